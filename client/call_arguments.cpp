@@ -1,5 +1,6 @@
 #include "penstock/detail/call_arguments.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <memory>
 
@@ -10,7 +11,8 @@ namespace {
 
 using Pieces = std::vector<CallArguments::Piece>;
 
-// Submits a task when its last argument is available.
+// Submits a task when its last argument is available. It takes the position of the last task that has made an argument, so a
+// graph runs depth first, and results are used before further ones are made.
 class Waiting : public std::enable_shared_from_this<Waiting> {
  public:
   Waiting(PortPtr port, PlanPtr plan, Pieces pieces, Few<std::shared_ptr<const void>> uses, TimePoint deadline)
@@ -26,7 +28,12 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
       if (const auto self = weak.lock(); self && !self->is_over_.exchange(true)) self->expected_.reset();
     });
     expiry_ = port.expire(result_, *plan_, deadline_);
-    for (const auto& piece : pieces_) missing_ += piece.cell != nullptr;
+    for (const auto& piece : pieces_) {
+      missing_ += piece.cell != nullptr;
+      // A small result that is here already frees no memory, so its user need not overtake other tasks.
+      follows_inputs_ =
+          follows_inputs_ || (piece.cell && (!piece.cell->settled() || !piece.cell->outcome().kept.empty()));
+    }
     for (const auto& piece : pieces_) {
       if (piece.cell) {
         piece.cell->is_shared = true;
@@ -53,6 +60,7 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
       }
       if (piece.cell) {
         input.add(piece.cell->outcome());
+        if (follows_inputs_) input.position = std::max(input.position, piece.cell->position.load());
       } else {
         input.bytes += piece.bytes.view();
       }
@@ -66,6 +74,7 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
            {}});
     }
     auto cell = port->submit(plan_, std::move(input), Want::kAnywhere);
+    result_->position = cell->position.load();
     cell->watch([cell, result = result_] { result->settle(cell->outcome()); });
     result_->watch([cell, weak = port_] {
       const auto alive = weak.lock();
@@ -86,6 +95,7 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
   const Few<std::shared_ptr<const void>> uses_;
   const TimePoint deadline_;
   std::atomic<bool> is_over_{false};  // the wait for the arguments
+  bool follows_inputs_ = false;
   std::shared_ptr<void> expected_;
   std::shared_ptr<void> expiry_;
   const CellPtr result_ = std::make_shared<Cell>();

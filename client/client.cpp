@@ -145,6 +145,7 @@ client::DriverOptions driver_options(const ClientOptions& given) {
   options.upload = given.upload;
   options.exact_build = given.exact_build;
   options.show_elements = given.show_elements;
+  options.show_output = given.show_output;
   options.loop = given.loop ? given.loop.get() : LoopThread().loop();
   return options;
 }
@@ -203,8 +204,8 @@ Client Client::connect(const std::string& address, ClientOptions options) {
 
 namespace {
 
-// The weight of the client that all tasks of a worker share. Tasks that they submit run before others. Otherwise more
-// and more tasks would wait for results.
+// The weight of the client that all tasks of a worker share. It matters only to old schedulers, which do not charge the
+// client that has caused a task. Without it, more and more tasks would wait for results there.
 constexpr unsigned kWeightOfTasks = 1000;
 
 Client client_of_tasks(detail::TaskCluster& cluster) {

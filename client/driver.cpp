@@ -10,6 +10,7 @@
 #include "penstock/detail/tasks/task_host.hpp"
 #include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
+#include "penstock/log.hpp"
 #include "proto/descriptors.hpp"
 #include "proto/features.hpp"
 #include "proto/limits.hpp"
@@ -51,12 +52,27 @@ void make_round_trip(Driver& driver) {
   answer.wait_for(kLastReportTimeout);
 }
 
+// Logs the lines that tasks have printed on one worker.
+void show(const v1::TaskOutput& output) {
+  for (std::string_view lines = output.lines(); !lines.empty();) {
+    const std::size_t end = std::min(lines.find('\n'), lines.size() - 1);
+    detail::forward_log(output.worker(), lines.substr(0, end + 1));
+    lines.remove_prefix(end + 1);
+  }
+  if (output.dropped() == 0) return;
+  detail::forward_log(
+      output.worker().empty() ? "scheduler" : output.worker(),
+      "(dropped lines: " + std::to_string(output.dropped()) +
+          ". Tasks print faster than ClientOptions::show_output forwards. The workers' logs have all lines)");
+}
+
 }  // namespace
 
 std::shared_ptr<Driver> Driver::start(DriverOptions options, Ready ready) {
   // A callback may hold the last reference for a moment, but must not wait for the end of the connection.
   std::shared_ptr<Driver> driver(new Driver(std::move(options), std::move(ready)),
                                  [](Driver* last) { proto_link::CallbackThread::dispose(last); });
+  driver->choose_store_plan();
   driver->link_.start();
   return driver;
 }
@@ -64,7 +80,7 @@ std::shared_ptr<Driver> Driver::start(DriverOptions options, Ready ready) {
 Driver::Driver(DriverOptions options, Ready ready)
     : options_(std::move(options)),
       dropped_(std::make_shared<DroppedHandles>([this] { link_.wake(Clock::now() + proto_limits::kLongestHold); })),
-      state_{.core = {}, .ready = std::move(ready)},
+      state_{.core = Core(options_.max_bytes), .ready = std::move(ready)},
       streams_([this] { make_round_trip(*this); }, options_.show_elements),
       fetcher_(options_.credentials),
       link_(link_options(options_), *this) {
@@ -165,7 +181,10 @@ void Driver::settle(Settle&& end) {
   detail::Outcome outcome;
   outcome.run = end.run;
   outcome.is_divided = end.is_divided;
-  if (auto* const value = std::get_if<std::string>(&end.outcome)) {
+  if (end.is_counted) {
+    const auto counted = std::make_shared<const CountedResult>(std::get<std::string>(std::move(end.outcome)), dropped_);
+    outcome.large = SharedText(counted, &counted->view);
+  } else if (auto* const value = std::get_if<std::string>(&end.outcome)) {
     outcome.value = std::move(*value);
   } else if (auto* const shared = std::get_if<SharedText>(&end.outcome)) {
     outcome.large = std::move(*shared);
@@ -240,6 +259,7 @@ void Driver::hello(ClientLink::Outgoing& message) {
   hello.set_weight(options_.weight);
   hello.set_worker(options_.worker);
   hello.set_task_key(options_.task_key);
+  hello.set_shows_output(wants_output());
   message.batch.set_clock_ns(proto_clock::number_of(Clock::now()));
   if (program_ != nullptr) *hello.mutable_program() = program_->offer();
 }
@@ -255,6 +275,9 @@ std::string Driver::begin() {
 void Driver::up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) {
   if (options_.exact_build && !proto_features::has(welcome, proto_features::kBuilds)) {
     return link_.hang_up(proto_features::needs_upgrade(options_.address, proto_features::kBuilds), true);
+  }
+  if (wants_output() && !proto_features::has(welcome, proto_features::kOutput)) {
+    log().warn("{}", proto_features::needs_upgrade(options_.address, proto_features::kOutput));
   }
   Ready ready;
   std::size_t resent = 0;
@@ -280,6 +303,7 @@ void Driver::received(ClientLink::Inbox& inbox) {
     changes_.notify();
   }
   for (const std::string& warning : batch.warnings()) log().warn("{}", detail::printable(warning));
+  for (const v1::TaskOutput& output : batch.output()) show(output);
   for (const v1::ProfileOrder& order : batch.profiles())
     recordings_.start(order.id(), std::chrono::milliseconds(order.duration_ms()), streams_.subject_of(order.stream()));
   std::vector<Event> events;

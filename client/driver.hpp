@@ -149,6 +149,9 @@ class Driver final : public detail::TaskPort,
   void settle(Settle&& action);
   void read(const ReadValue& action);
   void tell(const TellWait& action);
+  void choose_store_plan();
+  // A local cluster forwards all output of its workers anyway.
+  bool wants_output() const { return options_.show_output && !options_.has_own_workers; }
   void give_up(const OptionalTasks& tasks);
 
   detail::PlanPtr call_plan(const CallPlans::Call& call);
@@ -187,6 +190,7 @@ class Driver final : public detail::TaskPort,
   OptionalTasks optional_blocks_;
   OptionalTasks invitations_;
   CallPlans call_plans_;
+  detail::PlanPtr store_plan_;  // as in StorePlanChosen
   std::atomic<std::uint32_t> last_plan_{0};
   Published published_{*this};
   StreamReports streams_;

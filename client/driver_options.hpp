@@ -32,6 +32,7 @@ struct DriverOptions {
   std::shared_ptr<Loop> loop;
   bool exact_build = false;    // as in ClientOptions
   bool show_elements = false;  // the same
+  bool show_output = false;    // the same
 };
 
 }  // namespace penstock::client

@@ -44,11 +44,17 @@ detail::PlanPtr Driver::make_plan(std::vector<detail::Stage> stages, TaskOptions
   PlanTerms terms{wire::label_of(stages), options.retries, options.pause,
                   options.timeout > Duration::zero() ? 1 : std::size_t{options.batch}};
   if (!stages.empty()) terms.node = stages.front().node;
+  if (!options_.task_key.empty()) terms.account = detail::task_context().account;
   if (!options.worker.empty()) terms.worker = std::make_shared<const std::string>(options.worker);
   const auto plan =
       std::make_shared<const RegisteredPlan>(PlanId{++last_plan_}, std::move(stages), std::move(options), dropped_);
   handle(PlanMade{plan->id, std::move(terms), plan});
   return plan;
+}
+
+void Driver::choose_store_plan() {
+  store_plan_ = make_plan({built_in(detail::kStoreStage)}, {.batch = 1});
+  handle(StorePlanChosen{id_of(store_plan_)});
 }
 
 detail::PlanPtr Driver::call_plan(const detail::TaskEntry& entry, const std::string& constants,
@@ -96,8 +102,14 @@ detail::CellPtr Driver::submit(const detail::PlanPtr& plan, detail::Encoded inpu
     return !static_cast<const StoredValue&>(*part.value).belongs_to(dropped_);
   });
   if (is_foreign) return submit_when_here(plan, std::move(input), want);
-  return submit(
-      {id_of(plan), input_of(input), nullptr, want == detail::Want::kHere, std::move(near), {}, input.deadline});
+  const TaskId position{input.position};
+  return submit({id_of(plan),
+                 input_of(input),
+                 nullptr,
+                 want == detail::Want::kHere,
+                 std::move(near),
+                 {position},
+                 input.deadline});
 }
 
 detail::CellPtr Driver::submit(TaskSubmitted&& task) {
@@ -106,6 +118,10 @@ detail::CellPtr Driver::submit(TaskSubmitted&& task) {
   task.receiver = cell;
   with_core([&](Core& core, TimePoint now, std::vector<Action>& out) {
     cell->id = static_cast<std::uint64_t>(core.next_task());
+    // The position may be that of another client's task.
+    task.before.position = std::min(task.before.position, core.next_task());
+    const auto inherited = static_cast<std::uint64_t>(task.before.position);
+    cell->position.store(inherited != 0 ? inherited : cell->id, std::memory_order_relaxed);
     if (task.straggler) task.straggler->id = cell->id;
     core.submit(std::move(task), now, out);
   });

@@ -90,6 +90,21 @@ class StoredValue final : public detail::KeptValue {
   const std::size_t size_;
 };
 
+// A result that counts as memory of the program's futures.
+class CountedResult final {
+ public:
+  CountedResult(std::string value, DroppedHandlesPtr dropped) : bytes(std::move(value)), dropped_(std::move(dropped)) {}
+  ~CountedResult() { dropped_->add(ResultDropped{bytes.size()}); }
+  CountedResult(const CountedResult&) = delete;
+  CountedResult& operator=(const CountedResult&) = delete;
+
+  const std::string bytes;
+  const std::string_view view = bytes;
+
+ private:
+  const DroppedHandlesPtr dropped_;
+};
+
 // A broadcast value.
 class BroadcastHandle final {
  public:

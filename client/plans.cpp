@@ -23,12 +23,10 @@ detail::PlanPtr CallPlans::find(const Call& call, Make make) {
   }
   const detail::TaskContext& context = detail::task_context();
   constexpr int kHighest = std::numeric_limits<int>::max();
-  if (context.host == nullptr || context.priority == kHighest || call.options.priority > context.priority) {
-    return find_exactly(call, make);
-  }
+  if (context.host == nullptr) return find_exactly(call, make);
   TaskOptions higher = call.options;
-  higher.priority = context.priority + 1;
-  return find_exactly({call.entry, call.constants, higher, call.is_brief}, make);
+  if (context.priority < kHighest) higher.priority = std::max(higher.priority, context.priority + 1);
+  return find_exactly({call.entry, call.constants, higher, call.is_brief, context.account}, make);
 }
 
 detail::PlanPtr CallPlans::find_exactly(const Call& call, Make make) {
@@ -37,8 +35,8 @@ detail::PlanPtr CallPlans::find_exactly(const Call& call, Make make) {
   const detail::MutexLock lock(mutex_);
   if (!recent_.empty()) {  // most calls are like the one before
     const auto& [key, last] = *recent_.back();
-    if (key.entry == call.entry && last.libraries == libraries && key.constants == call.constants &&
-        std::is_eq(key.options <=> call.options))
+    if (key.entry == call.entry && last.libraries == libraries && key.account == call.account &&
+        key.constants == call.constants && std::is_eq(key.options <=> call.options))
       return last.recent;
   }
   auto known = plans_.find(call);
@@ -53,7 +51,7 @@ detail::PlanPtr CallPlans::find_exactly(const Call& call, Make make) {
       sweep_at_ = std::max<std::size_t>(1024, 2 * plans_.size());
     }
     plan = make(call.options);
-    known = plans_.try_emplace(Key{call.entry, std::string(call.constants), call.options}).first;
+    known = plans_.try_emplace(Key{call.entry, std::string(call.constants), call.options, call.account}).first;
     known->second.plan = plan;
     known->second.libraries = libraries;
   }

@@ -25,7 +25,8 @@ class CallPlans {
     const detail::TaskEntry* entry;  // null for tasks that are known by name
     std::string_view constants;
     const TaskOptions& options;
-    bool is_brief = false;  // it is never among the last ones used
+    bool is_brief = false;      // it is never among the last ones used
+    std::uint64_t account = 0;  // as in TaskContext; find() sets it
   };
   using Make = absl::FunctionRef<detail::PlanPtr(const TaskOptions&)>;
 
@@ -38,14 +39,15 @@ class CallPlans {
     const detail::TaskEntry* entry;
     std::string constants;
     TaskOptions options;
+    std::uint64_t account;
   };
   struct Order {
     using is_transparent = void;
     template <class A, class B>
     bool operator()(const A& a, const B& b) const {
       const auto view = [](const auto& call) {
-        return std::tuple<const detail::TaskEntry*, std::string_view, const TaskOptions&>(call.entry, call.constants,
-                                                                                          call.options);
+        return std::tuple<const detail::TaskEntry*, std::string_view, const TaskOptions&, std::uint64_t>(
+            call.entry, call.constants, call.options, call.account);
       };
       return view(a) < view(b);
     }

@@ -15,9 +15,14 @@ std::string in_words(const TaskErrorInfo& info) {
          std::to_string(info.attempt) + ")";
 }
 
+std::string last_lines_of(const TaskErrorInfo& info) {
+  if (info.output.empty()) return "";
+  return "\nLast lines of its output:\n" + info.output.substr(0, info.output.find_last_not_of('\n') + 1);
+}
+
 }  // namespace
 
-TaskError::TaskError(TaskErrorInfo info) : Error(in_words(info)), info_(std::move(info)) {}
+TaskError::TaskError(TaskErrorInfo info) : Error(in_words(info) + last_lines_of(info)), info_(std::move(info)) {}
 
 bool TaskError::is_outage() const {
   switch (info_.kind) {

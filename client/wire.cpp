@@ -42,6 +42,7 @@ v1::Submit& add_submit(ClientBatch& to, Dispatch&& from, PlanForm form, absl::Co
   submit.set_pinned(from.pinned);
   submit.set_deadline_ns(proto_clock::number_of(from.deadline));
   submit.set_divisible(from.divisible);
+  if (from.failed_on != nullptr) submit.mutable_failed_on()->Assign(from.failed_on->begin(), from.failed_on->end());
   to.payloads.push_back(std::move(input));
   return submit;
 }
@@ -112,7 +113,7 @@ std::string label_of(const std::vector<detail::Stage>& stages) {
 void decode(ClientInbox& from, std::vector<Event>& events) {
   v1::ClientInbox& inbox = from.batch;
   events.reserve(events.size() + static_cast<std::size_t>(inbox.outcomes_size()) + 1);
-  if (inbox.has_cluster()) events.emplace_back(ClusterChanged{inbox.cluster().threads()});
+  if (inbox.has_cluster()) events.emplace_back(ClusterChanged{inbox.cluster().threads(), inbox.cluster().workers()});
   for (v1::TasksWait& wait : *inbox.mutable_waits()) {
     events.emplace_back(
         TasksWait{send_of(wait.task()), std::move(*wait.mutable_reason()), std::move(*wait.mutable_advice())});
@@ -198,8 +199,9 @@ void add(ClientBatch& to, SendPlan&& action) {
   definition.set_label(shortened(label_of(stages), kLongestLabel));
   definition.set_module_name(stages.front().module_name);
   definition.set_priority(options.priority);
+  definition.set_account(action.account);
   if (const auto resources = proto_resources::parse(options.resources); resources.ok()) {
-    proto_resources::encode(*resources, *definition.mutable_resources());
+    proto_resources::encode(*resources, {}, *definition.mutable_resources());
   }
 }
 
@@ -252,7 +254,8 @@ std::exception_ptr error_of(Failure&& failure) {
   if (!raised && (failure.type == proto_limits::kOutage || failure.type == proto_limits::kTooLarge))
     failure.type.clear();
   return make_task_error({kind_of(failure.kind), std::move(failure.type), std::move(failure.text),
-                          std::move(failure.task), std::move(failure.worker), failure.attempt, outage});
+                          std::move(failure.task), std::move(failure.worker), failure.attempt, outage, "",
+                          std::move(failure.output)});
 }
 
 }  // namespace penstock::client::wire

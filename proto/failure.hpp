@@ -31,6 +31,7 @@ struct Failure {
   std::uint32_t lost_workers = 0;               // for kInputLost: how many workers died while running it
   bool outage = false;                          // the task is not at fault
   bool in_setup = false;                        // with `outage`: something that all tasks of the plan need has failed
+  std::string output = {};                      // the last lines that the task has printed
 
   friend bool operator==(const Failure&, const Failure&) = default;
 };

@@ -26,6 +26,7 @@ inline Failure failure_of(v1::Failure&& message) {
   failure.lost_workers = message.lost_workers();
   failure.outage = message.outage();
   failure.in_setup = message.in_setup();
+  failure.output = std::move(*message.mutable_output());
   return failure;
 }
 
@@ -44,6 +45,7 @@ inline void encode(Failure&& from, v1::Failure& to) {
   to.set_lost_workers(from.lost_workers);
   to.set_outage(from.outage);
   to.set_in_setup(from.in_setup);
+  if (!from.output.empty()) to.set_output(shortened(from.output));
 }
 
 }  // namespace penstock::proto_failure

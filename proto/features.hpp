@@ -18,8 +18,11 @@ inline constexpr Feature kManyStreams{"many streams", "show more than 200 stream
 inline constexpr Feature kStreamEnds{"stream ends", "show streams that have ended"};
 inline constexpr Feature kBuilds{"builds", "compare the libraries of workers, which ClientOptions::exact_build needs"};
 inline constexpr Feature kProfiles{"profiles", "profile streams"};
+inline constexpr Feature kAbandonedTasks{"abandoned tasks", "tell which unwanted tasks still run"};
+inline constexpr Feature kUnits{"units", "give named units of resources to tasks"};
+inline constexpr Feature kOutput{"output", "forward the output of tasks, which ClientOptions::show_output needs"};
 
-inline constexpr std::array kAll{kManyStreams, kStreamEnds, kBuilds, kProfiles};
+inline constexpr std::array kAll{kManyStreams, kStreamEnds, kBuilds, kProfiles, kAbandonedTasks, kUnits, kOutput};
 
 // `greeting` is a ClientHello, a WorkerHello or a Welcome.
 template <class Greeting>

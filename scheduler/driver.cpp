@@ -460,6 +460,12 @@ void Driver::perform(SendWarning& action) {
   }
 }
 
+void Driver::perform(SendOutput& action) {
+  if (auto* peer = peer_of(action.client)) {
+    peer->append(kItemBytes + action.lines.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
 void Driver::perform(SendHeartbeats&) { heartbeat_due_ = true; }
 
 void Driver::perform(CloseClient& action) {

@@ -134,6 +134,7 @@ class Driver {
   void perform(SendClusterState& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendWait& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendWarning& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendOutput& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendHeartbeats& action) PENSTOCK_REQUIRES(mutex_);
   void perform(CloseClient& action) PENSTOCK_REQUIRES(mutex_);
   void perform(CloseWorker& action) PENSTOCK_REQUIRES(mutex_);

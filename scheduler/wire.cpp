@@ -4,17 +4,13 @@
 #include <utility>
 
 #include "proto/failure_message.hpp"
+#include "proto/features.hpp"
 #include "proto/peer_clock.hpp"
 
 namespace penstock::scheduler::wire {
 namespace {
 
-template <typename Messages>
-Resources resources_of(Messages& messages) {
-  Resources resources;
-  for (auto& resource : messages) resources[std::move(*resource.mutable_name())] = resource.thousandths();
-  return resources;
-}
+using proto_resources::allocation_of;
 
 // Further libraries or signatures in one message are not compared.
 constexpr std::size_t kMostVersions = 10'000;
@@ -40,6 +36,9 @@ Event event_of(WorkerId worker, v1::TaskDone& done, absl::Cord&& value) {
     event.result = std::move(value);
     event.kept = done.kept();
     event.running = done.running();
+    event.all_failed = done.all_failed();
+    event.stored_bytes = done.stored_bytes();
+    event.found_no_room = done.found_no_room();
     for (v1::Failure& failure : *done.mutable_batch_failures()) {
       event.batch_failures.push_back(proto_failure::failure_of(std::move(failure)));
     }
@@ -65,6 +64,15 @@ StreamCopies copies_of(const v1::CopiesReport& from, TimePoint now) {
   return copies;
 }
 
+TasksAbandoned abandoned_of(WorkerId worker, const v1::AbandonedTasks& from) {
+  TasksAbandoned event{worker, from.count(), {}, from.cancels()};
+  for (const v1::AbandonedTask& task : from.tasks()) {
+    event.tasks.push_back({task.function(), ClientId{task.client()}, task.thread(), duration_of(task.run_ns()),
+                           allocation_of(task.resources())});
+  }
+  return event;
+}
+
 WorkerJoined joined_of(WorkerId worker, v1::WorkerHello& hello) {
   WorkerJoined event{
       worker, std::move(*hello.mutable_name()), hello.threads(), {}, hello.memory_limit(), hello.supervised()};
@@ -72,7 +80,10 @@ WorkerJoined joined_of(WorkerId worker, v1::WorkerHello& hello) {
     event.modules.push_back(
         {std::move(*module.mutable_build_id()), std::move(*module.mutable_name()), module.tasks(), module.signature()});
   }
-  event.resources = resources_of(*hello.mutable_resources());
+  Allocation all = allocation_of(hello.resources());
+  event.resources = std::move(all.amounts);
+  event.units = std::move(all.units);
+  event.lists_abandoned = proto_features::has(hello, proto_features::kAbandonedTasks);
   event.resource_group = std::move(*hello.mutable_resource_group());
   event.leave_when_idle = duration_of(hello.leave_when_idle_ns());
   event.launcher = std::move(*hello.mutable_launcher());
@@ -179,6 +190,7 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.rights.worker = std::move(*hello.mutable_worker());
     event.rights.task_key = std::move(*hello.mutable_task_key());
     event.clock = batch.clock_ns();
+    event.shows_output = hello.shows_output();
     events.emplace_back(std::move(event));
   } else {
     events.emplace_back(ClientHeard{client, batch.clock_ns()});
@@ -192,7 +204,8 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
                       std::move(*plan.mutable_module_name()),
                       plan.priority()};
     for (auto& module : *plan.mutable_modules()) event.modules.push_back(std::move(module));
-    event.resources = resources_of(*plan.mutable_resources());
+    event.resources = allocation_of(plan.resources()).amounts;
+    event.account = ClientId{plan.account()};
     for (auto& stage : *plan.mutable_stages()) event.stages.push_back(std::move(stage));
     event.nodes.assign(plan.nodes().begin(), plan.nodes().end());
     event.libraries = versions_of(plan.libraries());
@@ -212,6 +225,7 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.attempts = submit.attempts();
     event.deadline = submit.deadline_ns();
     event.divisible = submit.divisible();
+    for (auto& worker : *submit.mutable_failed_on()) event.failed_on.push_back(std::move(worker));
     events.emplace_back(std::move(event));
   }
   for (const auto id : batch.cancels()) events.emplace_back(TaskCancelled{client, id});
@@ -261,13 +275,19 @@ std::vector<Event> events_of(WorkerId worker, WorkerFrame&& frame) {
   std::vector<Event> events;
   events.reserve(batch.done_size() + batch.waits_size() + batch.returned_size() + 3);
   if (batch.has_hello()) {
-    events.emplace_back(joined_of(worker, *batch.mutable_hello()));
+    WorkerJoined joined = joined_of(worker, *batch.mutable_hello());
+    joined.abandoned = abandoned_of(worker, batch.abandoned());
+    events.emplace_back(std::move(joined));
   } else {
     events.emplace_back(WorkerHeard{worker});
   }
   if (batch.has_build()) events.emplace_back(BuildChanged{worker, build_of(batch.build())});
   if (batch.leaving()) events.emplace_back(WorkerLeaving{worker});
-  if (batch.has_abandoned()) events.emplace_back(TasksAbandoned{worker, batch.abandoned().count()});
+  if (batch.has_abandoned() && !batch.has_hello()) events.emplace_back(abandoned_of(worker, batch.abandoned()));
+  for (v1::TaskOutput& output : *batch.mutable_output()) {
+    events.emplace_back(
+        TasksPrinted{worker, ClientId{output.account()}, std::move(*output.mutable_lines()), output.dropped()});
+  }
   auto value = frame.payloads.begin();
   for (auto& done : *batch.mutable_done()) {
     events.push_back(event_of(worker, done, std::move(*value++)));
@@ -308,6 +328,10 @@ Event event_of(v1::WorkerExit&& exit) {
   event.stack = std::move(*exit.mutable_stack());
   event.stack_follows = exit.stack_follows();
   event.setup = std::move(*exit.mutable_setup());
+  event.printer = ClientId{exit.printer()};
+  for (int i = 0; i < std::min(exit.running_size(), exit.outputs_size()); ++i) {
+    event.outputs[TaskId{exit.running(i)}] = std::move(*exit.mutable_outputs(i));
+  }
   return event;
 }
 
@@ -386,6 +410,13 @@ void add(ClientInbox& inbox, SendWait&& action) {
 
 void add(ClientInbox& inbox, SendWarning&& action) { inbox.batch.add_warnings(std::move(action.text)); }
 
+void add(ClientInbox& inbox, SendOutput&& action) {
+  v1::TaskOutput& output = *inbox.batch.add_output();
+  output.set_worker(std::move(action.worker));
+  output.set_lines(std::move(action.lines));
+  output.set_dropped(action.dropped);
+}
+
 void add(ClientInbox& inbox, SendWorkers&& action) {
   auto& answer = *inbox.batch.add_answers();
   answer.set_id(action.request);
@@ -402,11 +433,7 @@ void add(ClientInbox& inbox, SendWorkers&& action) {
     info.set_failed(worker.failed);
     info.set_leaving(worker.leaving);
     info.set_waiting(worker.waiting);
-    for (const auto& [name, amount] : worker.resources) {
-      auto& resource = *info.add_resources();
-      resource.set_name(name);
-      resource.set_thousandths(amount);
-    }
+    proto_resources::encode(worker.resources, {}, *info.mutable_resources());
   }
 }
 
@@ -448,6 +475,10 @@ void add(WorkerInbox& inbox, SendTask&& action) {
   run.set_deadline_ns(proto_clock::number_of(action.deadline));
   run.set_divisible(action.divisible);
   run.set_movable(action.movable);
+  if (action.account != action.client) run.set_account(static_cast<std::uint64_t>(action.account));
+  run.set_shows_output(action.shows_output);
+  if (action.resources)
+    proto_resources::encode(action.resources->amounts, action.resources->units, *run.mutable_resources());
   for (const std::uint32_t input : action.skipped) run.add_skipped(input);
   inbox.payloads.push_back(std::move(action.input));
 }

@@ -29,6 +29,7 @@ void add(ClientInbox& inbox, SendOutcome&& action);
 void add(ClientInbox& inbox, const SendClusterState& action);
 void add(ClientInbox& inbox, SendWait&& action);
 void add(ClientInbox& inbox, SendWarning&& action);
+void add(ClientInbox& inbox, SendOutput&& action);
 void add(WorkerInbox& inbox, SendPlan&& action);
 void add(WorkerInbox& inbox, const SendForgetPlan& action);
 void add(WorkerInbox& inbox, SendTask&& action);

@@ -16,6 +16,9 @@ penstock_library(penstock_worker
   worker.cpp
   crash/crash_handler.cpp
   crash/crash_text.cpp
+  output/output_queue.cpp
+  output/standard_streams.cpp
+  output/task_output.cpp
   supervisor/child_process.cpp
   supervisor/launched.cpp
   supervisor/launcher.cpp

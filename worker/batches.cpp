@@ -48,12 +48,14 @@ class BatchResults {
     large_.clear();
     shown_.clear();
     used_ = large_bytes_ = 0;
+    has_value_ = false;
   }
 
   void add(Result result, const std::string& last) {
     if (const auto* shared = std::get_if<Kept>(&result)) result = std::string(shared->value->bytes().view);
     auto* const value = std::get_if<std::string>(&result);
     if (value == nullptr) return add(std::get<Failure>(std::move(result)));
+    has_value_ = true;
     if (value->size() > proto_limits::kMaxValueBytes) return add(too_large_to_travel(value->size(), "", last));
     if (value->size() > kMostCopied) return add_large(std::move(*value));
     add(*value);
@@ -76,7 +78,7 @@ class BatchResults {
       bytes_ = std::move(all);
     }
     if (shown_.empty()) return std::move(bytes_);
-    return PartlyFailed{std::move(bytes_), std::move(shown_)};
+    return PartlyFailed{std::move(bytes_), std::move(shown_), !has_value_};
   }
 
  private:
@@ -123,6 +125,7 @@ class BatchResults {
   std::size_t large_bytes_ = 0;
   std::string spare_;
   std::vector<Failure> shown_;
+  bool has_value_ = false;  // a function has returned one
 };
 
 void RunningBatch::reset(std::span<const std::uint32_t> skipped) {

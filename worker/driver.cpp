@@ -34,7 +34,7 @@ std::size_t wire_bytes(const SendDone& done) {
   if (std::holds_alternative<Kept>(done.result)) return kKeptBytes + kDoneOverheadBytes;
   if (const auto* batch = std::get_if<PartlyFailed>(&done.result)) return 2 * batch->value.size() + kDoneOverheadBytes;
   const auto& failure = std::get<Failure>(done.result);
-  return failure.type.size() + failure.text.size() + failure.task.size() + kDoneOverheadBytes;
+  return failure.type.size() + failure.text.size() + failure.task.size() + failure.output.size() + kDoneOverheadBytes;
 }
 
 }  // namespace
@@ -56,6 +56,7 @@ void Outbound::clear() {
   returned.clear();
   status.reset();
   abandoned.reset();
+  output.clear();
   leaving = false;
 }
 
@@ -143,7 +144,6 @@ void Driver::connected(std::shared_ptr<Outbox> outbox) {
   held_ = false;  // of an earlier session
   outbox_ = std::move(outbox);
   writing_ = true;
-  told_abandoned_ = 0;
   follow_core();
 }
 
@@ -156,9 +156,11 @@ void Driver::disconnected() {
     values = values_->clear();
     round.handle(Disconnected{});
     for (Slot& slot : slots_) {
-      disown(slot, to_stop);
       slot.outlives_session = true;
+      orphan(slot, to_stop);
     }
+    printed_.end_session();
+    told_abandoned_ = {};
     plans_.clear();
     outbound_.clear();
     outbound_bytes_ = 0;
@@ -214,6 +216,7 @@ Take Driver::take(Outbound& out, std::size_t max_bytes) {
     writing_ = false;
     return Take::kNothing;
   }
+  printed_.take(outbound_.output);
   if (outbound_bytes_ <= max_bytes) {
     std::swap(out, outbound_);  // reuses the memory of both
     outbound_bytes_ = 0;
@@ -235,6 +238,7 @@ Take Driver::take(Outbound& out, std::size_t max_bytes) {
   std::swap(out.status, outbound_.status);
   std::swap(out.leaving, outbound_.leaving);
   std::swap(out.abandoned, outbound_.abandoned);
+  std::swap(out.output, outbound_.output);
   add_figures(out);
   return Take::kBatch;
 }
@@ -247,6 +251,7 @@ bool Driver::flush() {
 void Driver::report(const Usage& usage, std::string output) {
   Round round(*this);
   usage_ = usage;
+  printed_.renew_limits();
   if (output != output_) {
     output_ = std::move(output);
     output_is_sent_ = false;
@@ -259,7 +264,7 @@ const Job* Driver::first(std::uint32_t thread) {
   return await(thread, lock);
 }
 
-const Job* Driver::next(std::uint32_t thread, Result&& result, Duration run) {
+const Job* Driver::next(std::uint32_t thread, Result&& result, Duration run, std::string lines) {
   // Frees large objects, such as a value that is no longer needed, after the mutex is released.
   std::shared_ptr<const StoredValue> value;
   if (const Kept* kept = std::get_if<Kept>(&result)) value = kept->value;
@@ -276,7 +281,11 @@ const Job* Driver::next(std::uint32_t thread, Result&& result, Duration run) {
     measured(slot.job);
   }
   if (std::exchange(slot.lost, false)) --lost_threads_;
-  if (slot.timed_out) result = timed_out(*slot.job.plan, std::exchange(slot.setup, {}));
+  if (slot.timed_out) {
+    const auto* const failure = std::get_if<Failure>(&result);
+    result = timed_out(*slot.job.plan, std::exchange(slot.setup, {}),
+                       failure != nullptr ? failure->output : std::move(lines));
+  }
   round.handle(ThreadFinished{thread, std::move(result), run});
   if (slot.assigned && !stopped_) {
     if (may_hold(run)) {
@@ -354,6 +363,9 @@ void Driver::apply(Round& round, Execute& action) {
   slot.job.input = std::move(action.input);
   slot.job.kept = std::move(action.kept);
   slot.job.client = action.client;
+  slot.job.resources = std::move(action.resources);
+  slot.job.account = action.account;
+  slot.job.output_session = printed_.session();
   slot.job.begun.store(0, std::memory_order_relaxed);
   slot.job.batch.reset(action.skipped);
   // Consecutive tasks mostly have the same plan. Then its reference count, which all threads share, does not change.
@@ -364,6 +376,7 @@ void Driver::apply(Round& round, Execute& action) {
   slot.assigned = true;
   slot.unwanted = false;
   slot.outlives_session = false;
+  slot.orphaned = false;
   slot.timed_out = false;
   // The previous task was asked to stop, or will be. This must not reach the next task.
   if (std::exchange(slot.stopping, false)) slot.job.stop = std::stop_source();
@@ -381,7 +394,9 @@ Driver::TimePoint Driver::check_time(TimePoint now) {
     for (std::uint32_t thread = 0; thread < slots_.size(); ++thread) {
       Slot& slot = slots_[thread];
       if (!slot.assigned) continue;
-      if (is_overdue(slot, now, to_stop)) round.handle(TaskOverdue{thread, timed_out(*slot.job.plan, slot.setup)});
+      if (is_overdue(thread, now, to_stop)) {
+        round.handle(TaskOverdue{thread, timed_out(*slot.job.plan, slot.setup, slot.job.output.last_lines())});
+      }
       if (const RunningBatch& batch = slot.job.batch; batch.begun() > 0)
         round.handle(BatchObserved{thread, batch.begun(), batch.size()});
       next = std::min({next, slot.due, slot.grace_end});
@@ -411,6 +426,10 @@ void Driver::apply(Round&, SendDone& action) {
     const Slot& slot = slots_[action.thread];
     if (!slot.unwanted) values_->hold(slot.job.client, {action.task, action.attempt}, kept->value);
   }
+  // Only the thread itself reports a value that is not a division.
+  if (std::holds_alternative<std::string>(action.result) && action.running.empty()) {
+    action.found_no_room = slots_[action.thread].job.found_no_room;
+  }
   outbound_bytes_ += wire_bytes(action);
   outbound_.done.push_back(std::move(action));
 }
@@ -438,7 +457,9 @@ void Driver::apply(Round& round, Divide& action) {
 
 void Driver::follow_core() {
   check_time_at(core_.next_tick());
-  if (core_.abandoned() != told_abandoned_) outbound_.abandoned = told_abandoned_ = core_.abandoned();
+  if (core_.abandoned_counts() == told_abandoned_ || !outbox_) return;
+  told_abandoned_ = core_.abandoned_counts();
+  outbound_.abandoned = abandoned();
 }
 
 // Queued tasks wait for much longer than this anyway.

@@ -30,6 +30,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "worker/batches.hpp"
 #include "worker/core/core.hpp"
+#include "worker/output/task_output.hpp"
 #include "worker/plan.hpp"
 #include "worker/stop_requests.hpp"
 #include "worker/values/value_store.hpp"
@@ -49,6 +50,11 @@ struct Job {
   mutable std::atomic<std::chrono::steady_clock::rep> begun{0};
   mutable detail::StageMeter meter;  // belongs to the thread while it runs the job
   mutable RunningBatch batch;
+  AllocationPtr resources;
+  Account account;
+  std::uint64_t output_session = 0;  // as in OutputQueue
+  mutable TaskOutput output;
+  mutable bool found_no_room = false;  // as in SendDone; the thread sets it
 };
 
 // The contents of one message from the scheduler.
@@ -104,7 +110,8 @@ struct Outbound {
   std::optional<Status> status;
   std::vector<PlanFigures> figures;  // sent only together with something else
   bool leaving = false;
-  std::optional<std::uint32_t> abandoned;  // as in Core, if it has changed
+  std::optional<Abandoned> abandoned;  // if it has changed
+  std::vector<PrintedLines> output;    // sent only together with something else
 
   bool empty() const { return done.empty() && waits.empty() && returned.empty() && !status && !leaving && !abandoned; }
   void clear();
@@ -136,7 +143,7 @@ enum class Take {
 
 class Driver {
  public:
-  // Stores results in `values`, and clears them when a session ends. If the worker `is_replaceable`, a cancelled task
+  // Stores results in `values`, and clears them when a session ends. If the worker `is_replaceable`, an unwanted task
   // must stop within its grace period too. Another worker would be gone for good.
   explicit Driver(const CoreOptions& options,
                   std::shared_ptr<ValueStore> values = std::make_shared<ValueStore>(ValueStoreLimits{}),
@@ -144,8 +151,12 @@ class Driver {
 
   const std::shared_ptr<ValueStore>& values() const { return values_; }
 
+  OutputQueue& output_queue() { return printed_; }
+
   // ---- for the connection ----
 
+  // Returns the tasks of earlier sessions that still run, for the first message of the next one.
+  Abandoned greet();
   // A session begins. The connection calls pump() first, when it can write.
   void connected(std::shared_ptr<Outbox> outbox);
   // The session has ended. Asks running tasks to stop, because their outcomes are no longer needed.
@@ -179,8 +190,8 @@ class Driver {
   // Blocks until the thread has its first task. Returns null if the thread should end.
   const Job* first(std::uint32_t thread);
   // Takes the outcome of the thread's task and returns the next task. Blocks while there is none. Returns null if the
-  // thread should end.
-  const Job* next(std::uint32_t thread, Result&& result, Duration run);
+  // thread should end. `lines` are the last ones that the task has printed, in case it has timed out.
+  const Job* next(std::uint32_t thread, Result&& result, Duration run, std::string lines = {});
   // The thread's task waits for other tasks and gives its run slot to another one. If that needs one more thread, first
   // calls start(N), which must start a thread that calls first(N). N can be the number of a thread that has ended.
   // Throws Error if too many tasks wait, and passes on the exceptions of start(). Then nothing has changed.
@@ -209,10 +220,11 @@ class Driver {
     bool outlives_session = false;           // the job belongs to an earlier session, which had other ids for plans
     bool timed_out = false;                  // the task was asked to stop because of its timeout
     bool stopping = false;                   // the task was asked to stop, or will be
+    bool orphaned = false;                   // its client or its session is gone
     bool lost = false;                       // the task was reported as failed but still runs
     bool waits = false;                      // the task has no run slot
     TimePoint due = TimePoint::max();        // the next deadline for check_time()
-    TimePoint grace_end = TimePoint::max();  // of a cancelled task
+    TimePoint grace_end = TimePoint::max();  // of an unwanted task
     std::string setup;                       // the name of the TaskSetup that is running, or that has timed out
     Duration time_left{};                    // of the task's timeout, during a TaskSetup
     std::condition_variable wake;
@@ -235,7 +247,10 @@ class Driver {
   void follow_core() PENSTOCK_REQUIRES(mutex_);
   void check_time_at(TimePoint at) PENSTOCK_REQUIRES(mutex_);
   void begin_grace(Slot& slot) PENSTOCK_REQUIRES(mutex_);
-  bool is_overdue(Slot& slot, TimePoint now, std::vector<std::stop_source>& to_stop) PENSTOCK_REQUIRES(mutex_);
+  void orphan(Slot& slot, std::vector<std::stop_source>& to_stop) PENSTOCK_REQUIRES(mutex_);
+  Abandoned abandoned() const PENSTOCK_REQUIRES(mutex_);
+  bool is_overdue(std::uint32_t thread, TimePoint now, std::vector<std::stop_source>& to_stop)
+      PENSTOCK_REQUIRES(mutex_);
   void disown(const Inbound& inbound, std::vector<std::stop_source>& to_stop) PENSTOCK_REQUIRES(mutex_);
   static void disown(Slot& slot, std::vector<std::stop_source>& to_stop);
   void watch_time(Slot& slot, Duration timeout) PENSTOCK_REQUIRES(mutex_);
@@ -270,7 +285,8 @@ class Driver {
   TimePoint next_check_ PENSTOCK_GUARDED_BY(mutex_) = TimePoint::max();
   std::size_t lost_threads_ PENSTOCK_GUARDED_BY(mutex_) = 0;
   std::string last_lost_task_ PENSTOCK_GUARDED_BY(mutex_);
-  std::uint32_t told_abandoned_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // in this session
+  AbandonedCounts told_abandoned_ PENSTOCK_GUARDED_BY(mutex_);  // in this session, or in the greeting of the next one
+  OutputQueue printed_;
   StopRequests stop_requests_;
   std::atomic<bool> leaving_{false};
 };

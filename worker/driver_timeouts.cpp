@@ -7,6 +7,13 @@
 #include "worker/driver.hpp"
 
 namespace penstock::worker {
+namespace {
+
+// When the scheduler is lost, all workers have abandoned tasks at once. They should not all restart for tasks that are
+// about to return, because a new process has to load its models again.
+constexpr Duration kLeastGraceAfterSession = std::chrono::seconds(10);
+
+}  // namespace
 
 void Driver::watch_time(Slot& slot, Duration timeout) {
   if (slot.job.plan->timeout == Duration{0}) return;
@@ -26,7 +33,7 @@ void Driver::disown(const Inbound& inbound, std::vector<std::stop_source>& to_st
   const std::vector<ClientId>& gone = inbound.gone_clients;
   for (Slot& slot : slots_) {
     if (std::find(gone.begin(), gone.end(), slot.job.client) != gone.end()) {
-      disown(slot, to_stop);  // without a grace period, because a restart would harm the other clients
+      orphan(slot, to_stop);
     } else if (std::binary_search(inbound.cancels.begin(), inbound.cancels.end(), slot.job.task)) {
       if (slot.assigned && !slot.stopping) begin_grace(slot);
       disown(slot, to_stop);
@@ -42,16 +49,43 @@ void Driver::disown(Slot& slot, std::vector<std::stop_source>& to_stop) {
   to_stop.push_back(slot.job.stop);
 }
 
+void Driver::orphan(Slot& slot, std::vector<std::stop_source>& to_stop) {
+  if (slot.assigned && !slot.stopping) {
+    slot.orphaned = true;
+    begin_grace(slot);
+  }
+  disown(slot, to_stop);
+}
+
+Abandoned Driver::greet() {
+  const detail::MutexLock lock(mutex_);
+  told_abandoned_ = core_.abandoned_counts();
+  return abandoned();
+}
+
+Abandoned Driver::abandoned() const {
+  Abandoned all = core_.abandoned(std::chrono::steady_clock::now());
+  for (AbandonedTask& task : all.tasks) task.function = slots_[task.thread].job.plan->functions;
+  return all;
+}
+
 void Driver::begin_grace(Slot& slot) {
-  if (!is_replaceable_ || slot.job.plan->grace == Duration{0}) return;
-  slot.grace_end = std::chrono::steady_clock::now() + slot.job.plan->grace;
+  Duration grace = slot.job.plan->grace;
+  // Old clients send no grace period. They expect that cancel() never restarts a worker.
+  if (!is_replaceable_ || (grace == Duration{0} && !slot.orphaned)) return;
+  if (grace == Duration{0} || (slot.orphaned && slot.outlives_session))
+    grace = std::max(grace, kLeastGraceAfterSession);
+  slot.grace_end = std::chrono::steady_clock::now() + grace;
   check_time_at(slot.grace_end);
 }
 
 // Returns true once, when the task has not stopped within its grace period.
-bool Driver::is_overdue(Slot& slot, TimePoint now, std::vector<std::stop_source>& to_stop) {
+bool Driver::is_overdue(std::uint32_t thread, TimePoint now, std::vector<std::stop_source>& to_stop) {
+  Slot& slot = slots_[thread];
   // The task may wait for a setup. A new process would begin that again, and perhaps never finish it.
-  if (slot.grace_end <= now && std::ranges::any_of(slots_, [](const Slot& any) { return !any.setup.empty(); })) {
+  const auto is_in_setup = [](const Slot& any) { return !any.setup.empty(); };
+  if (slot.grace_end <= now &&
+      (std::ranges::any_of(slots_, is_in_setup) || (slot.orphaned && core_.has_older_neighbour(thread)))) {
     slot.grace_end = now + std::max(slot.job.plan->grace, kLongTask);
   }
   if (slot.due > now && slot.grace_end > now) return false;

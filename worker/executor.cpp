@@ -5,8 +5,10 @@
 #include <condition_variable>
 #include <cstdlib>
 #include <exception>
+#include <map>
 #include <new>
 #include <utility>
+#include <vector>
 
 #include <penstock/detail/tasks/registration.hpp>
 #include <penstock/detail/tasks/task_host.hpp>
@@ -67,7 +69,9 @@ Result run(const Job& job, InputAssembler& inputs, Driver& driver, std::uint32_t
 }
 
 // Stores a large result on this worker, or sends it if that is not possible.
-void keep(Result& result, const RunnablePlan& plan, Driver& driver) {
+void keep(Result& result, const Job& job, Driver& driver) {
+  const RunnablePlan& plan = *job.plan;
+  job.found_no_room = false;
   auto* const bytes = std::get_if<std::string>(&result);
   const auto* const shared = std::get_if<Kept>(&result);
   if (bytes == nullptr && shared == nullptr) return;
@@ -82,6 +86,7 @@ void keep(Result& result, const RunnablePlan& plan, Driver& driver) {
       result = Kept{std::move(value)};
       return;
     }
+    job.found_no_room = driver.values()->keeps_values() && !driver.values()->has_room(size);
   }
   if (!can_travel) {
     const std::string_view why = plan.keeps ? ", and this worker has no room to store it (--max-value-bytes)" : "";
@@ -89,6 +94,20 @@ void keep(Result& result, const RunnablePlan& plan, Driver& driver) {
   } else if (shared != nullptr) {
     result = std::string(shared->value->bytes().view);
   }
+}
+
+// Returns the units of the task by resource. `all` are those of the worker.
+auto units_of(const proto_resources::Allocation& task, const proto_resources::Units& all) {
+  std::map<std::string, std::vector<this_task::Unit>> units;
+  for (const auto& [resource, names] : all) {
+    const auto own = task.units.find(resource);
+    unsigned index = 0;
+    for (const auto& [name, amount] : names) {
+      if (own != task.units.end() && own->second.contains(name)) units[resource].push_back({name, index});
+      ++index;
+    }
+  }
+  return units;
 }
 
 }  // namespace
@@ -108,6 +127,7 @@ struct Executor::Threads : std::enable_shared_from_this<Threads> {
   const std::shared_ptr<BlackBox> black_box;  // can be null
   detail::TaskCluster cluster;
   unsigned openmp_threads = 0;
+  proto_resources::Units units;
 
   detail::Mutex mutex;
   std::condition_variable one_ended;
@@ -158,6 +178,10 @@ void Executor::Thread::run() {
     context.stop = &job_->stop;
     context.meter = &job_->meter;
     context.submitted.clear();
+    context.account = static_cast<std::uint64_t>(job_->account.client);
+    context.units.clear();
+    if (job_->resources) context.units = units_of(*job_->resources, threads_.units);
+    job_->output.begin(driver.output_queue(), job_->output_session, job_->account, threads_.black_box.get(), number_);
     note_begin();
     Clock::time_point begin = Clock::now();
     job_->begun.store(begin.time_since_epoch().count(), std::memory_order_relaxed);
@@ -170,10 +194,11 @@ void Executor::Thread::run() {
     Duration time = Clock::now() - begin;
     // Run times predict the next tasks, which need no setup unless this one has failed.
     if (const Duration setup = std::exchange(setup_time_, {}); !context.has_setup_failed) time -= setup;
-    keep(result, *job_->plan, driver);
+    keep(result, *job_, driver);
+    std::string lines = job_->output.end();
     work.plan = 0;
     note_end();
-    job_ = driver.next(number_, std::move(result), time);
+    job_ = driver.next(number_, std::move(result), time, std::move(lines));
   }
   context = {};  // destructors of thread_local objects may read it
 }
@@ -239,6 +264,7 @@ Executor::Executor(std::shared_ptr<Driver> driver, std::shared_ptr<InputAssemble
     : threads_(std::make_shared<Threads>(std::move(driver), std::move(inputs), std::move(black_box))) {
   proto_values::share_large_values();
   threads_->openmp_threads = openmp_threads;
+  threads_->units = std::move(address.units);
   threads_->cluster.worker = std::move(address.worker);
   threads_->cluster.scheduler = std::move(address.scheduler);
   threads_->cluster.credentials = std::make_shared<const proto_access::Credentials>(std::move(address.credentials));

@@ -32,6 +32,7 @@ struct WorkerAddress {
   proto_access::Credentials credentials;
   std::shared_ptr<proto_channel::InProcessChannel> channel;  // used instead of the address; can be null
   std::string task_key = {};                                 // as in Identity
+  proto_resources::Units units = {};                         // the same
 };
 
 class Executor {

@@ -6,6 +6,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include "penstock/detail/tasks/libraries.hpp"
+#include "proto/features.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/channel.hpp"
 #include "proto/own_addresses.hpp"
@@ -149,6 +150,8 @@ void Link::hello(SchedulerLink::Outgoing& message) {
   serve_values();
   reported_libraries_ = detail::library_generation();
   wire::encode_hello(options_.identity, message);
+  if (const Abandoned left = driver_->greet(); !left.tasks.empty())
+    wire::encode(left, *message.batch.mutable_abandoned());
 }
 
 std::shared_ptr<proto_link::Poller> Link::poller() {
@@ -156,7 +159,10 @@ std::shared_ptr<proto_link::Poller> Link::poller() {
   return options_.channel ? nullptr : proto_link::Poller::shared();  // an in-process channel has no socket
 }
 
-void Link::up(const std::shared_ptr<Connection>& connection, const v1::Welcome&) {
+void Link::up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) {
+  if (!options_.identity.units.empty() && !proto_features::has(welcome, proto_features::kUnits)) {
+    return link_.hang_up(proto_features::needs_upgrade(options_.scheduler, proto_features::kUnits), true);
+  }
   log().info("connected to the scheduler at {} as {} with {} thread{}",
              options_.credentials.reached_address(options_.scheduler), options_.identity.name,
              options_.identity.threads, options_.identity.threads == 1 ? "" : "s");
@@ -287,9 +293,11 @@ void Link::stuck() {
   }
   if (std::exchange(stuck_, true)) return;
   if (leave_because(LinkEnd::Reason::kStuck)) {
-    log().warn("the task '{}' did not stop after its timeout or cancellation. {} exits when its other tasks are done{}",
-               proto_text::printable(driver_->last_lost_task()), options_.identity.name,
-               options_.identity.supervised ? " and is then restarted" : "");
+    log().warn(
+        "the task '{}' did not stop after its timeout, its cancellation or the loss of its client. {} exits when its "
+        "other tasks are done{}",
+        proto_text::printable(driver_->last_lost_task()), options_.identity.name,
+        options_.identity.supervised ? " and is then restarted" : "");
   }
   driver_->leave(true);
 }

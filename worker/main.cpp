@@ -61,6 +61,7 @@ SupervisorOptions app_options(const ProgramOptions& program) {
 SupervisorOptions supervisor_options(const ProgramOptions& program, unsigned index, std::function<void()> on_end) {
   SupervisorOptions options = app_options(program);
   if (program.workers > 1) options.settings.name += "-" + std::to_string(index + 1);
+  options.take_share_of_units(index, program.workers);
   options.on_end = std::move(on_end);
   return options;
 }

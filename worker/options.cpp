@@ -67,10 +67,12 @@ void declare(CommandLine& line, ProgramOptions& options) {
                  "Memory limit of each worker, such as 4GiB. A worker that exceeds it by 20 % is restarted.\n"
                  "0 means unlimited"},
                 options.settings.memory_limit);
-  line.add_text({"--resources", "RESOURCES", "PENSTOCK_WORKER_RESOURCES",
-                 "Resources of each worker that tasks can request, such as \"gpu=1, licence=2\".\n"
-                 "The worker also has its memory limit as \"memory\", unless you set that here"},
-                options.settings.resources);
+  line.add_text(
+      {"--resources", "RESOURCES", "PENSTOCK_WORKER_RESOURCES",
+       "Resources of each worker that tasks can request, such as \"gpu=1, licence=2\".\n"
+       "Named units, as in \"gpu=[0,1]\", are divided among the workers; gpu also sets CUDA_VISIBLE_DEVICES.\n"
+       "The worker also has its memory limit as \"memory\", unless you set that here"},
+      options.settings.resources);
   line.add_size({"--max-value-bytes", "SIZE", "PENSTOCK_WORKER_MAX_VALUE_BYTES",
                  "Maximum size of all results that are stored on each worker, such as 4GiB\n"
                  "Default: half of its memory limit, or of its share of the machine's memory"},
@@ -145,8 +147,11 @@ absl::Status check(ProgramOptions& options) {
   auto address = proto_address::complete(options.settings.scheduler);
   if (!address.ok()) return address.status();
   options.settings.scheduler = *address;
-  if (const auto resources = proto_resources::parse(options.settings.resources); !resources.ok()) {
-    return absl::InvalidArgumentError(absl::StrCat("--resources: ", resources.status().message()));
+  const auto resources = proto_resources::parse_with_units(options.settings.resources);
+  if (!resources.ok()) return absl::InvalidArgumentError(absl::StrCat("--resources: ", resources.status().message()));
+  if (!resources->units.empty() && options.through.empty() && options.workers < options.max_workers) {
+    return absl::InvalidArgumentError(
+        "--resources: named units are divided among the workers of this machine, so --workers must be a fixed number");
   }
   if (options.app.empty() && options.settings.load.empty() && !options.accept_uploads) {
     return absl::InvalidArgumentError(

@@ -60,18 +60,21 @@ inline Duration setup_timeout(const RunnablePlan& plan) {
   return std::max<Duration>(plan.timeout, std::chrono::minutes(10));
 }
 
-// `setup` is empty unless a TaskSetup has taken too long.
-inline Failure timed_out(const RunnablePlan& plan, const std::string& setup) {
+// `setup` is empty unless a TaskSetup has taken too long. `output` is as in Failure.
+inline Failure timed_out(const RunnablePlan& plan, const std::string& setup, std::string output) {
   if (!setup.empty()) {
     const double seconds = std::chrono::duration<double>(setup_timeout(plan)).count();
     return {.kind = FailureKind::kTimedOut,
             .type = proto_limits::kOutage,
             .text = absl::StrCat(setup, " ran for longer than ", seconds, " s"),
             .outage = true,
-            .in_setup = true};
+            .in_setup = true,
+            .output = std::move(output)};
   }
   const double milliseconds = std::chrono::duration<double, std::milli>(plan.timeout).count();
-  return Failure{FailureKind::kTimedOut, "", absl::StrCat("it ran for longer than ", milliseconds, " ms"), ""};
+  return {.kind = FailureKind::kTimedOut,
+          .text = absl::StrCat("it ran for longer than ", milliseconds, " ms"),
+          .output = std::move(output)};
 }
 
 // The failure of a task whose result must be sent in a message but is too large for one. `why` follows "can be sent".

@@ -23,6 +23,7 @@
 #include "proto/link/token.hpp"
 #include "worker/crash/crash_handler.hpp"
 #include "worker/log.hpp"
+#include "worker/output/standard_streams.hpp"
 #include "worker/process_end.hpp"
 #include "worker/supervisor/launched.hpp"
 #include "worker/system/environment.hpp"
@@ -117,6 +118,7 @@ void run_worker_process() {
   // The kernel may have taken the name from a path such as /proc/self/fd/7; see pinned_file.hpp.
   prctl(PR_SET_NAME, program_invocation_short_name);
   std::setvbuf(stdout, nullptr, _IOLBF, 0);  // shows each printed line at once, although this is a pipe
+  watch_standard_streams();
   stop_signal_fd();
   absl::StatusOr<Environment> environment = take_environment();
   if (!environment.ok()) refuse(std::string(environment.status().message()));

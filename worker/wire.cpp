@@ -25,6 +25,7 @@
 #include "proto/resources.hpp"
 #include "proto/values/value_reader.hpp"
 #include "worker/batches.hpp"
+#include "worker/output/task_output.hpp"
 
 namespace penstock::worker {
 namespace {
@@ -49,6 +50,8 @@ Result run(const detail::BoundPlan& plan, const TaskInput& input) {
   std::optional<detail::TaskFailure> failure =
       input.spare != nullptr ? plan.run(input.bytes.view, *input.spare, meter)
                              : plan.run(Decoder(input.bytes.view, input.bytes.owner), output, meter);
+  TaskOutput* const printed = TaskOutput::current();
+  std::string lines = printed != nullptr && (failure || input.spare != nullptr) ? printed->finish() : std::string();
   if (!failure && input.spare != nullptr) return std::move(*input.spare);
   if (!failure && !output.memory()) return output.take();
   if (!failure) {
@@ -61,7 +64,8 @@ Result run(const detail::BoundPlan& plan, const TaskInput& input) {
                  .text = std::move(failure->text),
                  .task = std::move(failure->function),
                  .outage = failure->is_outage || context.has_setup_failed,
-                 .in_setup = context.has_setup_failed};
+                 .in_setup = context.has_setup_failed,
+                 .output = std::move(lines)};
 }
 
 // Returns the function of a stage that every worker has.
@@ -108,10 +112,12 @@ void encode_done(SendDone& from, const Identity& identity, v1::TaskDone& to, abs
   if (!from.running.empty()) to.set_running(std::move(from.running));
   if (auto* value = std::get_if<std::string>(&from.result)) {
     payload = absl::Cord(std::move(*value));
+    to.set_found_no_room(from.found_no_room);
     return;
   }
   if (auto* batch = std::get_if<PartlyFailed>(&from.result)) {
     payload = absl::Cord(std::move(batch->value));
+    to.set_all_failed(batch->all_failed);
     for (Failure& failure : batch->failures)
       encode_failure(failure, identity.name, from.attempt, *to.add_batch_failures());
     return;
@@ -120,6 +126,7 @@ void encode_done(SendDone& from, const Identity& identity, v1::TaskDone& to, abs
     const std::shared_ptr<const StoredValue> value = std::move(kept->value);
     payload = absl::Cord(encode_kept(from, *value, identity));
     to.set_kept(true);
+    to.set_stored_bytes(value->size());
     return;
   }
   encode_failure(std::get<Failure>(from.result), identity.name, from.attempt, *to.mutable_failure());
@@ -186,7 +193,7 @@ void wire::encode_hello(const Identity& identity, WorkerBatch& to) {
   hello.set_threads(identity.threads);
   hello.set_memory_limit(identity.memory_limit);
   hello.set_supervised(identity.supervised);
-  proto_resources::encode(identity.resources, *hello.mutable_resources());
+  proto_resources::encode(identity.resources, identity.units, *hello.mutable_resources());
   hello.set_resource_group(identity.resource_group);
   hello.set_leave_when_idle_ns(static_cast<std::uint64_t>(identity.leave_when_idle.count()));
   hello.set_launcher(identity.launcher);
@@ -210,6 +217,20 @@ void wire::encode_build(v1::Build& to) {
     version.set_name(library.name);
     version.set_id(library.build_id);
     if (library.is_own) *to.add_own() = version;
+  }
+}
+
+void wire::encode(const Abandoned& from, v1::AbandonedTasks& to) {
+  to.set_count(from.counts.run_slots);
+  to.set_cancels(from.counts.cancels);
+  for (const AbandonedTask& task : from.tasks) {
+    v1::AbandonedTask& out = *to.add_tasks();
+    out.set_function(task.function);
+    out.set_client(static_cast<std::uint64_t>(task.client));
+    out.set_thread(task.run_slot);
+    out.set_run_ns(static_cast<std::uint64_t>(task.run.count()));
+    if (task.resources)
+      proto_resources::encode(task.resources->amounts, task.resources->units, *out.mutable_resources());
   }
 }
 
@@ -241,7 +262,13 @@ void wire::encode(Outbound& from, const Identity& identity, WorkerBatch& to) {
     }
   }
   to.batch.set_leaving(from.leaving);
-  if (from.abandoned) to.batch.mutable_abandoned()->set_count(*from.abandoned);
+  if (from.abandoned) encode(*from.abandoned, *to.batch.mutable_abandoned());
+  for (PrintedLines& printed : from.output) {
+    v1::TaskOutput& out = *to.batch.add_output();
+    out.set_account(static_cast<std::uint64_t>(printed.account));
+    out.set_lines(std::move(printed.lines));
+    out.set_dropped(printed.dropped);
+  }
   if (!from.status) return;
   v1::WorkerStatus& status = *to.batch.mutable_status();
   status.set_memory(from.status->usage.memory);
@@ -280,6 +307,12 @@ void wire::decode(WorkerInbox& from, const Binder& bind, Inbound& to) {
                                    run.movable(),
                                    {run.skipped().begin(), run.skipped().end()},
                                    inputs});
+    TaskArrived& task = to.tasks.back();
+    task.account = {ClientId{run.account() != 0 ? run.account() : run.client()}, run.shows_output()};
+    if (!run.resources().empty()) {
+      task.resources =
+          std::make_shared<const proto_resources::Allocation>(proto_resources::allocation_of(run.resources()));
+    }
   }
   for (const std::uint64_t task : inbox.cancels()) to.cancels.push_back(TaskId{task});
   for (const v1::SkippedInput& skip : inbox.skips()) to.skips.push_back({TaskId{skip.task()}, skip.index()});

@@ -28,6 +28,7 @@ struct Identity {
   std::string values_address;            // of its ValueServer
   Duration leave_when_idle{0};           // as in WorkerOptions
   std::string launcher = {};             // as in WorkerParts
+  proto_resources::Units units = {};     // of `resources`
 };
 
 namespace wire {
@@ -37,6 +38,8 @@ using WorkerInbox = proto_frame::Frame<v1::WorkerInbox>;
 
 // Creates the first message of a session, which lists the modules that are loaded at the moment.
 void encode_hello(const Identity& identity, WorkerBatch& to);
+
+void encode(const Abandoned& from, v1::AbandonedTasks& to);
 
 // Describes the program and the libraries that are loaded at the moment.
 void encode_build(v1::Build& to);

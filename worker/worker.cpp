@@ -58,11 +58,11 @@ worker::ValueStoreLimits value_limits(const WorkerOptions& options) {
   return {*options.max_value_bytes, static_cast<std::size_t>(descriptors.rlim_cur / 2)};
 }
 
-proto_resources::Resources resources_of(const WorkerOptions& options) {
-  auto resources = proto_resources::parse(options.resources);
+proto_resources::Allocation resources_of(const WorkerOptions& options) {
+  auto resources = proto_resources::parse_with_units(options.resources);
   if (!resources.ok()) throw Error(std::string(resources.status().message()));
   if (options.memory_limit > 0) {
-    resources->emplace("memory", static_cast<std::int64_t>(options.memory_limit * 1000));
+    resources->amounts.emplace("memory", static_cast<std::int64_t>(options.memory_limit * 1000));
   }
   return *std::move(resources);
 }
@@ -78,8 +78,9 @@ worker::LinkOptions link_options(const WorkerOptions& options, worker::WorkerPar
                    options.memory_limit,
                    options.supervised,
                    task_key,
-                   resources_of(options),
+                   resources_of(options).amounts,
                    options.resource_group};
+  link.identity.units = resources_of(options).units;
   link.identity.leave_when_idle = options.leave_when_idle.not_negative("WorkerOptions::leave_when_idle");
   link.identity.launcher = std::move(parts.launcher);
   link.credentials = *parts.credentials;
@@ -163,7 +164,8 @@ void Worker::start() {
   auto inputs = std::make_shared<worker::InputAssembler>(options.name, state_->driver->values(), state_->credentials);
   state_->executor = std::make_unique<worker::Executor>(
       state_->driver, std::move(inputs), options.threads,
-      worker::WorkerAddress{options.name, options.scheduler, state_->credentials, state_->channel, state_->task_key},
+      worker::WorkerAddress{options.name, options.scheduler, state_->credentials, state_->channel, state_->task_key,
+                            resources_of(options).units},
       state_->black_box, state_->openmp_threads);
   state_->link.start();
 }

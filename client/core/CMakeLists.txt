@@ -4,6 +4,7 @@ penstock_library(penstock_client_core
   core.cpp
   gate.cpp
   invariants.cpp
+  memory.cpp
   outcomes.cpp
   questions.cpp
   sending.cpp

@@ -20,6 +20,7 @@ struct SendPlan {
   PlanId plan;
   PlanForm form;
   PlanPtr definition;
+  std::uint64_t account = 0;  // as in PlanTerms
 };
 struct SendForgetPlan {
   PlanId plan;
@@ -37,6 +38,7 @@ struct Dispatch {
   std::uint32_t lost_workers = 0;  // workers that died while running it
   TimePoint deadline = TimePoint::max();
   bool divisible = false;  // a batch or a run that its worker may divide
+  WorkersPtr failed_on = nullptr;
 };
 struct SendTask {
   struct Stored {
@@ -92,6 +94,7 @@ struct Settle {
   Input input;
   bool is_run = false;
   bool is_divided = false;  // these are the first results of a run, and its straggler gets the next one
+  bool is_counted = false;  // ResultDropped must follow when the program no longer has the value
 };
 // Destroys objects whose destructors may call the driver.
 struct Release {

@@ -67,6 +67,7 @@ bool Core::missed_broadcast(TaskId id, Task& task, Failure& failure) {
     failure.text = std::move(refusal);
     return false;
   }
+  task.lost_workers = std::max(task.lost_workers, failure.lost_workers);
   const auto [waiting, is_new] = broadcast.waiting.try_emplace(failure.worker);
   waiting->second.push_back(id);
   pause(id, task, std::min(kFirstPause * (1 << std::min<unsigned>(task.missed - 1, 10)), kLongestPause));

@@ -41,7 +41,10 @@ void Core::on(Disconnected&&, Actions&) {
   connection_.threads = 0;
 }
 
-void Core::on(ClusterChanged&& event, Actions&) { connection_.threads = event.threads; }
+void Core::on(ClusterChanged&& event, Actions&) {
+  connection_.threads = event.threads;
+  connection_.workers = event.workers;
+}
 
 void Core::on(Written&&, Actions& out) {
   connection_.writing = false;

@@ -47,6 +47,9 @@ class Core {
  public:
   using Actions = std::vector<Action>;
 
+  // The core warns if futures keep more than `max_bytes` in memory.
+  explicit Core(std::size_t max_bytes = SIZE_MAX) : memory_{max_bytes} {}
+
   void handle(Event&& event, TimePoint now, Actions& out);
   // The same without making an Event.
   void submit(TaskSubmitted&& event, TimePoint now, Actions& out) {
@@ -105,6 +108,7 @@ class Core {
     ValueId makes{};    // the stored value that it makes again
     TimePoint deadline = TimePoint::max();
     Receiver straggler = nullptr;  // as in TaskSubmitted, until the run is divided
+    WorkersPtr failed_on = nullptr;
     std::uint32_t attempts = 0;
     std::uint32_t lost_workers = 0;
     std::uint32_t failed = 0;      // times
@@ -136,6 +140,8 @@ class Core {
     unsigned failed_reads = 0;  // since the last successful one
     unsigned holds = 1;         // receivers, and tasks that need it; with the last one, the worker frees it
     unsigned uses = 0;          // recipes that contain it; with the last one, it is forgotten
+    std::size_t counted = 0;    // the bytes of its recipe, if they count as memory of futures
+    std::size_t lineage = 0;    // the same, together with the recipes that only this value needs
 
     // Returns true if the value must be sent, because reading it from workers has failed repeatedly.
     bool must_travel() const { return failed_reads >= kMostFailedReads && size <= proto_limits::kMaxValueBytes; }
@@ -175,6 +181,7 @@ class Core {
   // ---- tasks.cpp
   void on(PlanMade&& event, Actions& out);
   void on(PlanDropped&& event, Actions& out);
+  void on(StorePlanChosen&& event, Actions& out);
   void on(TaskSubmitted&& event, Actions& out);
   void on(TaskCancelled&& event, Actions& out);
   void on(TasksWait&& event, Actions& out);
@@ -221,6 +228,8 @@ class Core {
   void batch_failed(const Submission& submission, const Failure& failure, Actions& out);
   void finish(TaskId id, Task& task, Result&& result, Duration run, Actions& out);
   bool runs_again(TaskId id, Task& task, Failure& failure, Actions& out);
+  bool tries_other_worker(Task& task, const Failure& failure) const;
+  static bool note_failed_on(Task& task, const std::string& worker);
   void observe(Plan& plan, Duration run, std::size_t tasks, Actions& out, Duration cost = Batching::kCost);
 
   // ---- values.cpp
@@ -241,6 +250,13 @@ class Core {
   void free(LocationPtr value, std::uint64_t session);
   void note_read(const ValueRead& event, Actions& out);
   bool cuts_chain(const Input& input) const;
+
+  // ---- memory.cpp
+  void on(ResultDropped&& event, Actions& out);
+  bool count_result(const Task& task, const Outcome& outcome, Actions& out);
+  void count_recipe(ValueId id, Value& value, Actions& out);
+  void replace_recipe(Value& value, const SharedText& bytes, Actions& out);
+  void check_memory(Actions& out);
 
   // ---- broadcasts.cpp
   void on(BroadcastMade&& event, Actions& out);
@@ -267,6 +283,7 @@ class Core {
     bool writing = false;
     std::uint64_t session = 0;  // counts them
     unsigned threads = 0;       // of all workers
+    unsigned workers = 0;
     std::optional<TimePoint> reconnected = {};
   };
   struct Outgoing {
@@ -288,6 +305,14 @@ class Core {
     bool shares = true;         // inputs can be in shared memory: no worker on another machine is known
     std::uint64_t remade = 0;   // counts lost values that were made again
   };
+  // What the program's futures keep in its memory, after their tasks have finished.
+  struct Memory {
+    std::size_t limit = 0;
+    std::size_t recipes = 0;
+    std::size_t results = 0;
+    bool has_warned = false;  // since the sum was last far below the limit
+    Plan* store = nullptr;    // as in StorePlanChosen
+  };
   struct Questions {
     std::map<QuestionId, OpenQuestion> open;
     std::uint64_t last = 0;
@@ -307,6 +332,7 @@ class Core {
   std::multimap<TimePoint, TaskId> pauses_;  // some are over already
   std::set<std::pair<TimePoint, TaskId>> deadlines_;
   Values values_;
+  Memory memory_;
   std::map<std::string, Broadcast> broadcasts_;
   std::unordered_map<TaskId, Gift> gifts_;
   Questions questions_;

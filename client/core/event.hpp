@@ -29,6 +29,7 @@ struct Closed {
 
 struct ClusterChanged {
   unsigned threads;  // of all workers
+  unsigned workers = 0;
 };
 
 // ---- plans and tasks ----
@@ -38,6 +39,10 @@ struct PlanMade {
   PlanTerms terms;
   std::weak_ptr<const detail::Plan> handle;  // the core keeps it alive while tasks or values need it
 };
+// The plan stores its input on any worker. The core may use it until it is dropped.
+struct StorePlanChosen {
+  PlanId plan;
+};
 // The last reference to the handle is gone.
 struct PlanDropped {
   PlanId plan;
@@ -45,7 +50,7 @@ struct PlanDropped {
 
 // The history of an element in a run, before it becomes a task of its own.
 struct InRun {
-  TaskId position{};             // of the run in the queue; 0: there was no run
+  TaskId position{};  // of the run in the queue, or of the tasks that made the input; 0: the end of the queue
   FailurePtr failure = nullptr;  // null: it has not run
   bool of_all = false;           // the whole run has failed, not this element
 };
@@ -108,6 +113,10 @@ struct ValueWanted {
 struct ValueDropped {
   ValueId value;
 };
+// The program does not have a result any more that was counted.
+struct ResultDropped {
+  std::size_t bytes;
+};
 // The answer to ReadValue.
 struct ValueRead {
   enum class End : std::uint8_t { kRead, kGone, kUnreachable };
@@ -166,6 +175,7 @@ struct ProgramSent {};
 using Event = std::variant<OutcomeArrived, BatchArrived, TaskSubmitted, BurstBegan, BurstEnded, TaskCancelled, Written,
                            Tick, BeatDue, ClusterChanged, Connected, Disconnected, Closed, PlanMade, PlanDropped,
                            TasksWait, ValueWanted, ValueDropped, ValueRead, BroadcastMade, BroadcastDropped, Asked,
-                           Answered, QuestionDropped, NameWithdrawn, Replied, ProgramAsked, ProgramSent, RunMeasured>;
+                           Answered, QuestionDropped, NameWithdrawn, Replied, ProgramAsked, ProgramSent, RunMeasured,
+                           StorePlanChosen, ResultDropped>;
 
 }  // namespace penstock::client

@@ -43,10 +43,13 @@ void Core::check_invariants() const {
   PENSTOCK_CHECK(!connection_.is_up || connection_.writing || outgoing_.flush_at || unsent == 0);
 
   std::unordered_map<ValueId, unsigned> uses;
+  std::size_t recipes = 0;
   for (const auto& [id, value] : values_.stored) {
+    recipes += value.counted;
     ++users[value.plan];
     for (const Input::Part& part : value.recipe.parts) ++uses[part.value];
   }
+  PENSTOCK_CHECK(recipes == memory_.recipes);
   for (const auto& [name, broadcast] : broadcasts_) {
     ++users[broadcast.share];
     ++holds[broadcast.value];

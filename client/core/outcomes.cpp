@@ -18,6 +18,9 @@ constexpr std::chrono::milliseconds kLookForWorker{200};
 constexpr std::chrono::milliseconds kWhileFull{50};
 constexpr unsigned kMostFull = 200;
 
+// A task remembers only the last workers on which it has failed.
+constexpr std::size_t kMostFailedOn = 16;
+
 // The pause doubles with each failure, up to a year.
 Duration pause_after(Duration first, unsigned failed) {
   constexpr Duration kLongest = std::chrono::hours{24 * 365};
@@ -176,11 +179,35 @@ void Core::finish(TaskId id, Task& task, Result&& result, Duration run, Actions&
   }
 }
 
+// Returns false if the task has failed there before.
+bool Core::note_failed_on(Task& task, const std::string& worker) {
+  if (worker.empty() || task.pinned) return false;
+  auto names = task.failed_on != nullptr ? *task.failed_on : std::vector<std::string>();
+  if (std::ranges::count(names, worker) > 0) return false;
+  if (names.size() == kMostFailedOn) names.erase(names.begin());
+  names.push_back(worker);
+  task.failed_on = std::make_shared<const std::vector<std::string>>(std::move(names));
+  return true;
+}
+
+// If a worker cannot make a per_worker() object, the task is not at fault. So it needs no retry to go to another worker. The
+// scheduler sends it to the same one again only if there is no other. It has also tried others already if workers have died.
+bool Core::tries_other_worker(Task& task, const Failure& failure) const {
+  if (!failure.in_setup || failure.kind == FailureKind::kWorkerLost || task.input.is_run) return false;
+  if (!note_failed_on(task, failure.worker) || task.failed_on->size() == kMostFailedOn) return false;
+  return task.plan->setup_failures.add_worker(failure.worker) < connection_.workers;
+}
+
 // Returns false if the failure counts. May change it.
 bool Core::runs_again(TaskId id, Task& task, Failure& failure, Actions& out) {
   if (task.deadline != TimePoint::max() && failure.kind == FailureKind::kTimedOut &&
       failure.type == proto_limits::kDeadline) {
     task.state = Waiting{};  // it fails when the deadline has passed on this clock too
+    return true;
+  }
+  if (tries_other_worker(task, failure)) {
+    task.attempts = failure.attempt;
+    send_again(id, task);
     return true;
   }
   switch (failure.kind) {
@@ -208,6 +235,7 @@ bool Core::runs_again(TaskId id, Task& task, Failure& failure, Actions& out) {
       if (task.input.is_run || task.failed >= task.plan->terms.retries) return false;
       ++task.failed;
       task.attempts = failure.attempt;
+      note_failed_on(task, failure.worker);
       pause(id, task, pause_after(task.plan->terms.pause, task.failed));
       return true;
     default:

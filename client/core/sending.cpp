@@ -16,7 +16,10 @@ constexpr std::size_t kOverheadBytes = 32;
 // How many tasks for other workers are passed over to fill a batch.
 constexpr std::size_t kLookAhead = 512;
 
-bool same_worker(const WorkerPtr& a, const WorkerPtr& b) { return a == b || (a && b && *a == *b); }
+template <class Pointer>
+bool are_equal(const Pointer& a, const Pointer& b) {
+  return a == b || (a && b && *a == *b);
+}
 
 }  // namespace
 
@@ -95,6 +98,7 @@ std::size_t Core::send_next(Actions& out) {
                     first->attempts,
                     first->lost_workers,
                     first->deadline};
+  dispatch.failed_on = first->failed_on;
   const std::size_t most = travels_alone(*first) ? 1 : plan.batching.size(outgoing_.shared, connection_.threads);
   std::vector<TaskId> batch;
   std::vector<absl::Cord> inputs;
@@ -124,9 +128,10 @@ std::size_t Core::add_similar(TaskId id, const Task& first, std::size_t most, Di
     const TaskId next = tasks.front();
     Task* const task = ledger_.find(next);
     if (task != nullptr && task->is<Unsent>()) {
-      // Tasks of a batch share its number of attempts.
+      // Tasks of a batch share its number of attempts, and the workers that it avoids.
       if (task->plan != first.plan || task->attempts != first.attempts || travels_alone(*task)) break;
-      if (!same_worker(task->near, first.near)) {
+      if (!are_equal(task->failed_on, first.failed_on)) break;
+      if (!are_equal(task->near, first.near)) {
         others.push_back(next);
         tasks.pop_front();
         continue;
@@ -209,7 +214,7 @@ void Core::send_plan(Plan& plan, PlanForm form, Actions& out) {
   const auto bit = static_cast<std::uint8_t>(1U << static_cast<unsigned>(form));
   if ((plan.sent & bit) != 0) return;
   plan.sent |= bit;
-  out.emplace_back(SendPlan{plan.id, form, plan.in_use});
+  out.emplace_back(SendPlan{plan.id, form, plan.in_use, plan.terms.account});
 }
 
 }  // namespace penstock::client

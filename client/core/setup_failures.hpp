@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <set>
+#include <string>
 
 #include "client/core/types.hpp"
 
@@ -30,8 +32,15 @@ class SetupFailures {
     return true;
   }
 
+  // Returns the number of workers on which the setup has failed since the last success.
+  std::size_t add_worker(const std::string& name) {
+    constexpr std::size_t kMostWorkers = 10'000;
+    if (workers_.size() < kMostWorkers) workers_.insert(name);
+    return workers_.size();
+  }
+
   void succeeded() {
-    if (wasted_ > Duration{0}) *this = {};
+    if (wasted_ > Duration{0} || !workers_.empty()) *this = {};
   }
 
   // Whether a new task should fail with last().
@@ -43,6 +52,7 @@ class SetupFailures {
   Duration pause_{};
   TimePoint until_{};
   FailurePtr last_;
+  std::set<std::string> workers_;
 };
 
 }  // namespace penstock::client

@@ -19,6 +19,7 @@ void Core::on(PlanDropped&& event, Actions&) {
        {PlanForm::kUsual, PlanForm::kBatched, PlanForm::kKeepsNothing, PlanForm::kRun, PlanForm::kStoredRun}) {
     if ((found->second.sent >> static_cast<unsigned>(form) & 1) != 0) send_later(SendForgetPlan{event.plan, form});
   }
+  if (memory_.store == &found->second) memory_.store = nullptr;
   plans_.erase(found);
 }
 
@@ -180,9 +181,10 @@ void Core::settle(TaskId id, Task& task, Outcome outcome, Duration run, Actions&
   const bool can_rerun = failure != nullptr && task.plan != nullptr && (*failure)->kind != FailureKind::kCancelled;
   Receiver receiver = std::move(task.receiver);
   const bool is_run = task.is_run;
+  const bool is_counted = count_result(task, outcome, out);
   auto [plan, input] = remove(id, task, can_rerun, out);
-  out.emplace_back(
-      Settle{std::move(receiver), std::move(outcome), run, can_rerun, std::move(plan), std::move(input), is_run});
+  out.emplace_back(Settle{std::move(receiver), std::move(outcome), run, can_rerun, std::move(plan), std::move(input),
+                          is_run, false, is_counted});
 }
 
 // Returns why no message can carry the input, or an empty text. The connection would break again and again.

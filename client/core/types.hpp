@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include "absl/strings/cord.h"
 #include "penstock/detail/few.hpp"
@@ -41,6 +42,9 @@ using PlanPtr = std::shared_ptr<const detail::Plan>;
 
 // The name of a worker; null if there is none.
 using WorkerPtr = std::shared_ptr<const std::string>;
+
+// The names of the workers on which a task has failed, the last one at the end; null if there are none.
+using WorkersPtr = std::shared_ptr<const std::vector<std::string>>;
 
 // Bytes that others may use, too.
 using SharedText = std::shared_ptr<const std::string_view>;
@@ -105,6 +109,7 @@ struct PlanTerms {
   std::size_t batch = 0;       // tasks that are sent together; 0: as many as seems best
   WorkerPtr worker = nullptr;  // the only one that may run them
   std::uint64_t node = 0;      // of the stream that runs them; 0: none
+  std::uint64_t account = 0;   // as in TaskContext, if a task has made the plan
 };
 
 }  // namespace penstock::client

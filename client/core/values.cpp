@@ -43,8 +43,12 @@ void Core::keep(TaskId id, Task& task, LocationPtr where, Duration run, Actions&
     ++input.uses;
     made.generation = std::max(made.generation, input.generation + 1);
   }
-  values_.stored.emplace(value, std::move(made));
-  if (!task.wanted_here) return settle(id, task, StoredResult{value, size}, run, out);
+  Value& stored = values_.stored.emplace(value, std::move(made)).first->second;
+  if (!task.wanted_here) {
+    // A stream drops its values soon.
+    if (task.plan->terms.node == 0) count_recipe(value, stored, out);
+    return settle(id, *ledger_.find(id), StoredResult{value, size}, run, out);
+  }
   // From now on, the task only reads its result.
   bytes_ -= task.input.bytes.size();
   let_go(task.input, out);
@@ -82,6 +86,12 @@ void Core::on(ValueRead&& event, Actions& out) {
   if (task == nullptr || !task->is<Reading>()) return;
   const Input::Part part = task->input.parts[0];
   Value& value = values_.stored.at(part.value);
+  if (task->receiver == nullptr) {  // the core has wanted a copy, and can do without
+    if (event.end == ValueRead::End::kRead) replace_recipe(value, event.bytes, out);
+    settle(event.task, *task, std::string(), {}, out);
+    check_memory(out);
+    return write_if_due(out);
+  }
   if (event.end == ValueRead::End::kRead) {
     value.failed_reads = 0;
     settle(event.task, *task, std::move(event.bytes), value.run, out);
@@ -223,6 +233,7 @@ void Core::forget_unused(ValueId first, Actions& out) {
     for (const Input::Part& part : value.recipe.parts) {
       if (--values_.stored.at(part.value).uses == 0) ids.push_back(part.value);
     }
+    memory_.recipes -= value.counted;
     PlanPtr plan = release(*value.plan);
     out.emplace_back(Release{std::move(value.recipe), std::move(plan)});
     values_.stored.erase(found);

@@ -92,7 +92,7 @@ void add_thread_worker(LocalCluster& cluster, const LocalOptions& options, const
   with.scheduler = "127.0.0.1:" + std::to_string(cluster.server->port());
   with.name = worker_name(number);
   with.threads = *options.threads;
-  with.resources = options.resources;
+  with.resources = proto_resources::share_of_worker(options.resources, number - 1, count_of(options.workers));
   with.max_value_bytes = worker::default_value_bytes(0, options.workers);
   with.token = token;
   worker::WorkerParts parts;
@@ -117,6 +117,7 @@ worker::SupervisorOptions process_options(const LocalCluster& cluster, const Loc
 void add_process_worker(LocalCluster& cluster, const LocalOptions& options, const std::string& token, unsigned number) {
   worker::SupervisorOptions with = process_options(cluster, options, token);
   with.settings.name = worker_name(number);
+  with.take_share_of_units(number - 1, count_of(options.workers));
   with.settings.max_value_bytes = worker::default_value_bytes(0, options.workers);
   auto supervisor = std::make_shared<worker::Supervisor>(std::move(with));
   supervisor->start();
@@ -255,7 +256,7 @@ Client Client::local(LocalOptions options) {
   const std::string token =
       connection.credentials.token().empty() ? proto_random::token() : connection.credentials.token();
   connection.credentials = proto_access::Credentials(token);
-  if (const auto resources = proto_resources::parse(options.resources); !resources.ok()) {
+  if (const auto resources = proto_resources::parse_with_units(options.resources); !resources.ok()) {
     throw Error("LocalOptions::resources: " + std::string(resources.status().message()));
   }
   auto cluster = std::make_shared<LocalCluster>();

@@ -12,6 +12,12 @@ std::stop_token stop_token() {
 
 const std::string& worker() { return detail::task_context().worker; }
 
+std::vector<Unit> units(const std::string& resource) {
+  const auto& all = detail::task_context().units;
+  const auto found = all.find(resource);
+  return found != all.end() ? found->second : std::vector<Unit>();
+}
+
 std::uint32_t attempt() { return detail::task_context().attempt; }
 
 }  // namespace penstock::this_task

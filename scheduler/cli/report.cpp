@@ -69,6 +69,9 @@ constexpr std::size_t kKeptErrors = 100;  // by the scheduler
 
 bool is_stuck(const json& worker) { return !worker["longest"].is_null() && worker["longest"]["stuck"]; }
 
+// An older scheduler knows no broken workers.
+bool is_broken(const json& worker) { return !worker.value("broken", json()).is_null(); }
+
 // The type of its exception. Other errors, such as a lost worker, have none.
 std::string type_of(const json& error) {
   std::string type = clean(error["type"]);
@@ -210,7 +213,10 @@ std::string dead_streams(const json& overview) {
 
 std::string longest_task(const json& task) {
   if (task.is_null()) return "-";
-  return clean(task["task"]) + " for " + age(task["run"]) + (task["stuck"] ? " (hangs)" : "");
+  return clean(task["task"]) + " for " + age(task["run"]) +
+         (task.value("abandoned", false) ? " (abandoned)"
+          : task["stuck"]                ? " (hangs)"
+                                         : "");
 }
 
 std::string one_line(const json& error) {
@@ -321,9 +327,10 @@ std::string workers(const json& overview) {
   for (const json& worker : overview["workers"]) {
     const double limit = worker["memory_limit"];
     const std::string build = clean(worker.value("build", json("")));
-    rows.push_back({clean(worker["name"]), worker["running"].dump(), worker["threads"].dump(),
-                    fmt::format("{:.1f}", worker["cpu"].get<double>()), mebibytes(worker["memory"]),
-                    limit > 0 ? mebibytes(limit) : "-", longest_task(worker["longest"]), build.empty() ? "-" : build});
+    rows.push_back({clean(worker["name"]) + (is_broken(worker) ? " (broken)" : ""), worker["running"].dump(),
+                    worker["threads"].dump(), fmt::format("{:.1f}", worker["cpu"].get<double>()),
+                    mebibytes(worker["memory"]), limit > 0 ? mebibytes(limit) : "-", longest_task(worker["longest"]),
+                    build.empty() ? "-" : build});
   }
   return rows.size() > 1 ? table(std::move(rows)) : "No worker is connected. Start penstock-worker.\n";
 }
@@ -378,6 +385,7 @@ bool is_well(const json& overview) {
   const json& all = overview["streams"];
   const json& workers = overview["workers"];
   return (!workers.empty() || overview["is_local"]) && std::none_of(workers.begin(), workers.end(), is_stuck) &&
+         std::none_of(workers.begin(), workers.end(), is_broken) &&
          std::none_of(all.begin(), all.end(), has_snapshot_problem) &&
          warnings_of_copies(overview, "problem").empty() &&
          std::ranges::none_of(ended_streams(overview), has_broken_off) &&
@@ -405,6 +413,11 @@ std::string summary(const json& overview) {
     if (is_stuck(worker)) {
       out += fmt::format("A task hangs on {}: {} has run for {}.\n", clean(worker["name"]), clean(longest["task"]),
                          age(longest["run"]));
+    }
+    if (is_broken(worker)) out += "The " + clean(worker["broken"]) + ".\n";
+    if (const std::uint64_t abandoned = worker.value("abandoned", std::uint64_t{0}); abandoned > 0) {
+      out += fmt::format("{} still runs {} that nothing needs any more.\n", clean(worker["name"]),
+                         counted(abandoned, "task"));
     }
   }
   for (const json& certificate : overview.value("certificates", json::array()))

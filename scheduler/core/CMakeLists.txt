@@ -1,5 +1,6 @@
 # The logic of the scheduler, without network and clock.
 penstock_library(penstock_scheduler_core
+  abandoned.cpp
   builds.cpp
   clients.cpp
   core.cpp
@@ -14,10 +15,13 @@ penstock_library(penstock_scheduler_core
   loss.cpp
   names.cpp
   node_errors.cpp
+  output.cpp
+  placement.cpp
   plan_table.cpp
   plans.cpp
   pools.cpp
   programs.cpp
+  quarantine.cpp
   resources.cpp
   rights.cpp
   run_time_estimate.cpp

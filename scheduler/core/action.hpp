@@ -36,6 +36,9 @@ struct SendTask {
   bool divisible = false;                   // as in TaskSubmitted
   bool movable = false;                     // other workers can run it too
   std::vector<std::uint32_t> skipped = {};  // cancelled inputs of a batch
+  AllocationPtr resources = nullptr;
+  ClientId account{};         // the client that has caused the task
+  bool shows_output = false;  // as in Account
 };
 
 struct SendCancel {
@@ -135,6 +138,14 @@ struct SendWarning {
   std::string text;
 };
 
+// Lines that the client's tasks have printed.
+struct SendOutput {
+  ClientId client;
+  std::string worker;  // its name; empty if the scheduler has dropped the lines
+  std::string lines;   // as in TasksPrinted
+  std::uint64_t dropped = 0;
+};
+
 // Requests the client's program, which arrives in pieces. Ends with ProgramArrived, ProgramFailed or DropProgram.
 struct SendProgramRequest {
   ClientId client;
@@ -194,9 +205,9 @@ struct Log {
   std::string text;
 };
 
-using Action =
-    std::variant<SendPlan, SendForgetPlan, SendTask, SendCancel, SendOutcome, SendFree, SendGoneClient, SendWorkers,
-                 SendAnswer, SendNameAsked, SendRetire, SendProgramRequest, DropProgram, SendOrders, RefuseReport,
-                 SendLaunch, SendClusterState, SendWait, SendWarning, SendHeartbeats, CloseClient, CloseWorker, Log>;
+using Action = std::variant<SendPlan, SendForgetPlan, SendTask, SendCancel, SendOutcome, SendFree, SendGoneClient,
+                            SendWorkers, SendAnswer, SendNameAsked, SendRetire, SendProgramRequest, DropProgram,
+                            SendOrders, RefuseReport, SendLaunch, SendClusterState, SendWait, SendWarning, SendOutput,
+                            SendHeartbeats, CloseClient, CloseWorker, Log>;
 
 }  // namespace penstock::scheduler

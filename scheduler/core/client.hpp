@@ -32,17 +32,19 @@ struct Client {
   std::optional<TimePoint> refusal_logged;
   std::optional<TimePoint> warned_of_libraries;
   std::optional<TimePoint> warned_of_mixture;
+  std::optional<TimePoint> warned_of_full_store;
   TimePoint joined;
   TimePoint heard;
   proto_clock::PeerClock clock;
   std::optional<std::uint64_t> last_id;
   TaskIndex tasks;
   std::map<std::uint32_t, ClientPlan> plans;
-  // By requirement and priority. The order depends on addresses, so nothing may depend on it.
-  std::map<std::pair<Requirement*, std::int32_t>, std::unique_ptr<Lane>> lanes;
-  std::uint64_t turn = 0;     // when its last turn ended
-  std::uint32_t weight = 1;   // tasks in each turn
-  std::uint32_t started = 0;  // tasks of the current turn that have started
+  // The order depends on addresses, so nothing may depend on it.
+  std::map<LaneKey, std::unique_ptr<Lane>> lanes;
+  Account account;                  // its own
+  bool is_of_tasks = false;         // it is the client that the tasks of a worker share
+  std::size_t output_bytes = 0;     // that it has got since the last heartbeat
+  std::uint64_t dropped_lines = 0;  // the same, beyond the limit
   std::uint64_t waiting = 0;
   std::uint64_t assigned = 0;
   std::uint64_t done = 0;

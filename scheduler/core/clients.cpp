@@ -24,8 +24,9 @@ void Core::State::on(ClientJoined& event) {
   auto client = std::make_unique<Client>();
   client->id = event.client;
   client->name = std::move(event.name);
-  client->weight = event.weight;
+  client->account = {event.client, event.weight, event.shows_output};
   client->rights = std::move(event.rights);
+  client->is_of_tasks = !client->rights.task_key.empty();
   client->joined = client->heard = now;
   client->clock.observe(event.clock, now);
   Client& joined = clients.add(std::move(client));

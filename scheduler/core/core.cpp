@@ -21,6 +21,7 @@ void Core::handle(Event&& event, TimePoint now, std::vector<Action>& out) {
   state_->now = now;
   state_->out = &out;
   std::visit([this](auto& happened) { state_->on(happened); }, event);
+  while (state_->needs_dispatch) state_->dispatch_all();
   state_->out = nullptr;
 }
 

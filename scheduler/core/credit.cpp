@@ -11,6 +11,10 @@ constexpr Duration kLongestRoundTrip = std::chrono::milliseconds(500);
 
 constexpr Duration kBrief = std::chrono::microseconds(20);
 
+// The tasks that free a large result cannot overtake those that are queued on a worker. So the results of one thread's queue
+// should not be larger than this.
+constexpr std::uint64_t kPrefetchedBytes = std::uint64_t{8} << 20;
+
 // Speeds that differ by less than this factor count as equal, because run times are noisy.
 constexpr double kNoticeable = 1.5;
 constexpr double kMostDifferent = 100;
@@ -29,7 +33,9 @@ Duration charge_of(const CoreOptions& options, const Plan& plan, const Worker& w
   if (!plan.measured || plan.mean_run >= options.prefetch) return budget;
   const bool differs = worker.slowness > kNoticeable || worker.slowness < 1 / kNoticeable;
   const Duration run = differs ? std::chrono::duration_cast<Duration>(plan.mean_run * worker.slowness) : plan.mean_run;
-  return run >= options.prefetch ? budget : std::min(run, (budget + Duration{1}) / 2);
+  if (run >= options.prefetch) return budget;
+  const double memory = static_cast<double>(std::min(plan.stored_bytes, kPrefetchedBytes)) / kPrefetchedBytes;
+  return std::min(std::max(run, std::chrono::duration_cast<Duration>(budget * memory)), (budget + Duration{1}) / 2);
 }
 
 Duration charge_within(const CoreOptions& options, const Worker& worker, Duration charge, Duration time_left) {
@@ -53,8 +59,9 @@ void measure(Worker& worker, const Plan& plan, Duration run, Duration since_disp
 
 Credit credit_of(const CoreOptions& options, const Worker& worker) {
   const std::size_t assigned = worker.assigned.size() - worker.waiting + worker.abandoned;
+  if (worker.alone > 0) return Credit::kNone;
   if (assigned < worker.threads) return Credit::kIdle;
-  if (worker.stalled) return Credit::kNone;
+  if (worker.stalled || worker.has_just_failed) return Credit::kNone;
   const bool room = worker.outstanding < worker.threads * budget_of(options, worker) &&
                     assigned < worker.threads * (1 + options.max_prefetch);
   return room ? Credit::kSpare : Credit::kNone;

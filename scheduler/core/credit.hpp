@@ -1,7 +1,8 @@
 // Decides how many tasks a worker is sent in advance: about `prefetch` of work for each thread. So threads never wait
 // for the next short task, and no task queues behind a long one. `prefetch` should exceed the few milliseconds for
 // which an operating system suspends a busy thread. A distant worker gets the time of a round trip in addition. Run times
-// are scaled by the worker's own speed, so that a slow worker does not queue more than the others.
+// are scaled by the worker's own speed, so that a slow worker does not queue more than the others. A worker whose last task
+// has failed gets nothing in advance, because it may be broken.
 //
 //   mean run time of the plan        tasks for each thread, at most
 //   unknown, or at least prefetch    1

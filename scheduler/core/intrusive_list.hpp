@@ -24,6 +24,14 @@ class IntrusiveList {
   static T* next(const T& element) { return (element.*kHook).next; }
   static T* prev(const T& element) { return (element.*kHook).prev; }
 
+  // Returns the first element for which the predicate is true, or null.
+  template <typename Predicate>
+  T* find_if(Predicate&& predicate) const {
+    T* element = front_;
+    while (element != nullptr && !predicate(*element)) element = next(*element);
+    return element;
+  }
+
   void push_back(T& element) { link(element, back_, nullptr); }
   void push_front(T& element) { link(element, nullptr, front_); }
   void insert_after(T& place, T& element) { link(element, &place, next(place)); }

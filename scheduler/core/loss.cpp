@@ -29,8 +29,24 @@ class PresumedRunning {
 constexpr std::chrono::seconds kStackTimeout{10};
 constexpr std::size_t kLongestStack = 4096;
 
+// Even a task that runs alone gets neighbours while it waits for other tasks. It must not kill workers forever that way.
+constexpr std::size_t kMostSharedDeaths = 10;
+
 bool names(const WorkerExited& report, TaskId id) {
   return !report.asked_to_leave && std::binary_search(report.running.begin(), report.running.end(), id);
+}
+
+// A death in a setup has a known cause, however many tasks have waited for it.
+bool names_several(const WorkerExited& report) { return report.running.size() > 1 && report.setup.empty(); }
+
+bool runs_several(const Worker& worker) {
+  return worker.threads > 1 && worker.assigned.size() - worker.waiting + worker.abandoned > 1;
+}
+
+// Returns false if somebody may simply have killed the process, or its connection may have broken.
+bool is_own_fault(const WorkerExited* report) {
+  constexpr int kKill = 9;
+  return report != nullptr && (report->signal != kKill || !report->reason.empty());
 }
 
 ErrorSample::Death death_of(TimePoint at, std::string_view worker, const WorkerExited* report) {
@@ -42,6 +58,7 @@ ErrorSample::Death death_of(TimePoint at, std::string_view worker, const WorkerE
 void Core::State::on(WorkerExited& event) {
   std::sort(event.running.begin(), event.running.end());
   event.last_lines = last_part(event.last_lines);
+  for (auto& [task, lines] : event.outputs) lines = last_part(lines);
   event.stack = shortened(event.stack, kLongestStack);
   // The worker has left in good order, but not because a user wanted that.
   if (event.asked_to_leave && !event.reason.empty()) return note_exit(event.name, now, &event);
@@ -98,6 +115,7 @@ void Core::State::forget_worker(Worker& worker) {
     if (worker.has_plan[slot]) plans.at_slot(slot).holders.erase(worker.id);
   }
   workers_by_name.erase(worker.name);
+  take_abandoned(worker, {.cancels = worker.cancels});  // other workers may share its resources
   worker.stock.reset();
   const auto stock = stocks.find(worker.resource_group);
   if (stock != stocks.end() && stock->second.expired()) stocks.erase(stock);
@@ -121,15 +139,16 @@ void Core::State::settle_with_report(Worker& worker, const WorkerExited& report)
   log(Log::Level::kWarning, "worker " + last_end);
   note_exit(worker.name, now, &report);
   while (Task* task = worker.assigned.front()) {
-    settle(*task, names(report, task->id()), worker.name, &report);
+    settle(*task, {names(report, task->id()), names_several(report), task->assigned()->is_trial}, worker.name, &report);
   }
 }
 
 void Core::State::settle_without_report(Worker& worker) {
   note_exit(worker.name, now, nullptr);
   PresumedRunning was_running(worker);
+  const bool with_others = runs_several(worker);
   while (Task* task = worker.assigned.front()) {
-    settle(*task, was_running(*task), worker.name, nullptr);
+    settle(*task, {was_running(*task), with_others, task->assigned()->is_trial}, worker.name, nullptr);
   }
 }
 
@@ -147,6 +166,7 @@ LostWorker& Core::State::suspect(Worker& worker, const WorkerExited* report) {
   lost.name = worker.name;
   lost.number = losses;
   lost.at = now;
+  lost.ran_several = runs_several(worker);
   lost.deadline = deadlines.add(now + options.exit_report_timeout, ExitReportOverdue{&lost});
   PresumedRunning was_running(worker);
   // Such a task must not kill one worker after the other while its stack is being looked up.
@@ -154,11 +174,12 @@ LostWorker& Core::State::suspect(Worker& worker, const WorkerExited* report) {
   while (Task* task = worker.assigned.front()) {
     if (report != nullptr ? !names(*report, task->id()) : !was_running(*task) && !has_crashed.contains(task->id())) {
       lost.requeued.push_back(task->id());
-      settle(*task, false, worker.name, nullptr);
+      settle(*task, {}, worker.name, nullptr);
       continue;
     }
+    const bool is_trial = task->assigned()->is_trial;
     detach(*task);
-    task->state = Suspected{&lost};
+    task->state = Suspected{&lost, is_trial};
     ++task->lane->client->waiting;
     ++task->plan->waiting;
     lost.suspects.push_back(*task);
@@ -178,40 +199,67 @@ void Core::State::settle(LostWorker& lost, const WorkerExited* report) {
     log(Log::Level::kWarning, "worker " + last_end);
   }
   note_exit(lost.name, lost.at, report);
+  const bool with_others = report != nullptr ? names_several(*report) : lost.ran_several;
   while (Task* task = lost.suspects.front()) {
-    settle(*task, report == nullptr || names(*report, task->id()), lost.name, report);
+    const bool was_running = report == nullptr || names(*report, task->id());
+    settle(*task, {was_running, with_others, std::get<Suspected>(task->state).is_trial}, lost.name, report);
   }
   // Outcomes may be lost with the connection. Then the task that ran last is not among the oldest.
   for (TaskId id : lost.requeued) {
     Task* const task = report != nullptr && names(*report, id) ? tasks.find(id) : nullptr;
     if (task == nullptr) continue;
-    // If the task runs on another worker already, that run decides.
-    deaths[id].push_back(death_of(lost.at, lost.name, report));
-    if (++task->blamed >= options.max_lost_workers && task->waits()) {
+    Placement placement = blame(*task, {true, with_others}, lost.name, report);
+    deaths[id].back().at = lost.at;
+    if (!task->waits()) continue;  // it runs on another worker already, and that run decides
+    if (task->blamed >= options.max_lost_workers) {
       fail_lost(*task, true, lost.name, report);
+    } else {
+      requeue(*task, std::move(placement));
     }
   }
   if (deadlines.contains(lost.deadline)) deadlines.cancel(lost.deadline);
   lost_workers.erase({lost.name, lost.number});
 }
 
-void Core::State::settle(Task& task, bool was_running, std::string_view worker, const WorkerExited* report) {
-  if (was_running) {
-    ++task.blamed;
-    deaths[task.id()].push_back(death_of(now, worker, report));
-  }
-  if (task.is_pinned() || (was_running && task.blamed >= options.max_lost_workers)) {
-    fail_lost(task, was_running, worker, report);
+void Core::State::settle(Task& task, Involvement how, const std::string& worker, const WorkerExited* report) {
+  Placement placement = how.was_running ? blame(task, how, worker, report) : task.lane->placement;
+  if (task.is_pinned() || (how.was_running && task.blamed >= options.max_lost_workers)) {
+    fail_lost(task, how.was_running, worker, report);
   } else {
     ++statistics.counters.redispatched;
-    requeue(task);
+    requeue(task, std::move(placement));
   }
+}
+
+// Counts the death for a task that was running, and returns where it may run next.
+//
+// A death that several tasks may have caused is never the last one of a task. Each of them then runs alone, so that
+// the next death has one cause. Without a report, the network or the machine is the likelier cause. So then only the last
+// attempt runs alone, and other workers are not emptied for nothing.
+Placement Core::State::blame(Task& task, Involvement how, const std::string& worker, const WorkerExited* report) {
+  Placement placement = task.lane->placement;
+  std::vector<ErrorSample::Death>& earlier = deaths[task.id()];
+  const bool is_repeated = std::ranges::count(earlier, worker, &ErrorSample::Death::worker) > 0;
+  earlier.push_back(death_of(now, worker, report));
+  const bool has_no_excuse_left = placement.alone && earlier.size() > options.max_lost_workers + kMostSharedDeaths;
+  if (how.with_others && !has_no_excuse_left && !task.is_pinned()) {
+    task.blamed = std::max(task.blamed, std::min(task.blamed + 1, options.max_lost_workers - 1));
+    placement.alone = placement.alone || report != nullptr || task.blamed + 1 >= options.max_lost_workers;
+    return placement;
+  }
+  // A trial on a worker that the task avoids does count. Otherwise the task could kill it again and again.
+  const bool is_excused = how.is_trial && !placement.avoids(worker);
+  if (!is_excused) ++task.blamed;
+  task.has_failed_trial = task.has_failed_trial || is_excused;
+  if (is_own_fault(report) || is_excused) note_failure_on(worker, task, "it died: " + cause_of_death(report));
+  if (is_own_fault(report) || is_excused || is_repeated) placement.avoided.push_back(worker);
+  return placement;
 }
 
 void Core::State::fail_lost(Task& task, bool was_running, std::string_view worker, const WorkerExited* report) {
   const std::uint32_t before = task.blamed - (was_running ? 1 : 0);
   Failure failure{.kind = FailureKind::kWorkerLost,
-                  .text = worker_lost_text(worker, *task.plan, was_running, before, report),
+                  .text = worker_lost_text(worker, task, was_running, before, report),
                   .task = *task.plan->label,
                   .worker = std::string(worker),
                   .attempt = task.attempt};

@@ -46,7 +46,8 @@ struct Plan {
   std::uint64_t references = 0;
   std::set<WorkerId> holders;  // workers that have the plan
   bool measured = false;
-  Duration mean_run{};  // an exponentially weighted mean
+  Duration mean_run{};             // an exponentially weighted mean
+  std::uint64_t stored_bytes = 0;  // the size of the last result, if its worker has stored it
   std::uint64_t waiting = 0;
   std::uint64_t assigned = 0;
   std::uint64_t done = 0;

@@ -39,7 +39,7 @@ void Core::State::on(PlanDefined& event) {
   if (event.modules.empty()) client->keeps_values = true;  // plans without modules store values on workers
   ++plan.references;
   defined.plan = &plan;
-  defined.lane = &lane_for(*client, *plan.requirement, event.priority);
+  defined.lane = &lane_for(*client, {plan.requirement, event.priority, account_of(*client, event.account)});
 }
 
 void Core::State::on(PlanMeasured& event) {
@@ -87,14 +87,27 @@ std::string Core::State::refusal_for(const PlanDefined& event) const {
   return "";
 }
 
-Lane& Core::State::lane_for(Client& client, Requirement& requirement, std::int32_t priority) {
-  auto& lane = client.lanes[{&requirement, priority}];
+// Only a worker's own tasks may name another account. Older workers name none, so their oldest task counts as the cause.
+Account Core::State::account_of(const Client& client, ClientId claimed) const {
+  const auto worker = client.is_of_tasks ? workers_by_name.find(client.rights.worker) : workers_by_name.end();
+  if (worker == workers_by_name.end() || worker->second->task_key != client.rights.task_key) return client.account;
+  if (claimed != ClientId{}) {
+    const Client* const cause = clients.find(claimed);
+    return cause != nullptr ? cause->account : Account{claimed};
+  }
+  const Task* const oldest = worker->second->assigned.front();
+  if (oldest == nullptr) return {client.id};
+  // That is a guess, so the output must not go there.
+  return {oldest->lane->account.client, oldest->lane->account.weight};
+}
+
+Lane& Core::State::lane_for(Client& client, LaneKey key) {
+  auto& lane = client.lanes[key];
   if (lane == nullptr) {
     lane = std::make_unique<Lane>();
+    ++key.requirement->references;
+    static_cast<LaneKey&>(*lane) = std::move(key);
     lane->client = &client;
-    lane->requirement = &requirement;
-    lane->priority = priority;
-    ++requirement.references;
   }
   ++lane->references;
   return *lane;
@@ -105,7 +118,7 @@ void Core::State::release(Lane& lane) {
   if (--lane.references > 0) return;
   PENSTOCK_CHECK(lane.waiting.empty() && !lane.wait);
   Requirement& requirement = *lane.requirement;
-  lane.client->lanes.erase({&requirement, lane.priority});
+  lane.client->lanes.erase(LaneKey(lane));
   pools.release(requirement);
 }
 

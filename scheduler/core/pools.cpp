@@ -15,23 +15,14 @@ WorkerList* list_of(const Worker& worker, Credit credit) {
   return nullptr;
 }
 
-// Returns the first worker with enough free resources, or null.
-Worker* first_of(const WorkerList& list, const Requirement& requirement) {
-  Worker* worker = list.front();
-  while (worker != nullptr && !requirement.fits(*worker)) worker = WorkerList::next(*worker);
-  return worker;
-}
-
 void join(Pool& pool, Requirement& requirement) {
   requirement.pools.push_back(&pool);
   pool.requirements.push_back(&requirement);
-  if (!requirement.kit.resources.empty()) ++pool.picky;
 }
 
 void part(Pool& pool, Requirement& requirement) {
   std::erase(requirement.pools, &pool);
   std::erase(pool.requirements, &requirement);
-  if (!requirement.kit.resources.empty()) --pool.picky;
 }
 
 // Joins them, unless the requirement has better pools.
@@ -54,26 +45,17 @@ Worker* Pool::after(const Worker& worker) const {
   return worker.is_temporary() ? spare.front() : after_idle();
 }
 
-Worker* Requirement::choose_worker() {
-  Worker* temporary = nullptr;
-  Worker* spare = nullptr;
-  for (std::size_t i = 0; i < pools.size(); ++i) {
-    const std::size_t at = (next_pool + i) % pools.size();
-    if (Worker* idle = first_of(pools[at]->idle, *this)) {
-      next_pool = at + 1;
-      return idle;
-    }
-    if (temporary == nullptr) temporary = first_of(pools[at]->temporary, *this);
-    if (spare == nullptr) spare = first_of(pools[at]->spare, *this);
-  }
-  ++next_pool;
-  return temporary != nullptr ? temporary : spare;
+bool Requirement::has_idle_worker() const {
+  const auto is_usable = [this](const Worker& worker) { return fits(worker) && !worker.health->quarantine; };
+  return std::any_of(pools.begin(), pools.end(), [&](const Pool* pool) {
+    return pool->idle.find_if(is_usable) != nullptr || pool->temporary.find_if(is_usable) != nullptr;
+  });
 }
 
-bool Requirement::has_idle_worker() const {
-  return std::any_of(pools.begin(), pools.end(), [this](const Pool* pool) {
-    return first_of(pool->idle, *this) != nullptr || first_of(pool->temporary, *this) != nullptr;
-  });
+std::size_t Requirement::workers() const {
+  std::size_t all = 0;
+  for (const Pool* pool : pools) all += pool->workers;
+  return all;
 }
 
 Requirement& Pools::require(const Kit& kit) {
@@ -90,7 +72,7 @@ Requirement& Pools::require(const Kit& kit) {
 void Pools::release(Requirement& requirement) {
   PENSTOCK_CHECK(requirement.references > 0);
   if (--requirement.references > 0) return;
-  PENSTOCK_CHECK(requirement.ring.empty());
+  PENSTOCK_CHECK(requirement.lanes.empty());
   while (!requirement.pools.empty()) part(*requirement.pools.back(), requirement);
   const Kit key = std::move(requirement.kit);
   requirements_.erase(key);

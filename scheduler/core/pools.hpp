@@ -1,9 +1,10 @@
 // Finds workers for tasks, and tasks for workers. Workers with the same modules and resources form a pool. Each
 // distinct set of modules and resources that plans need is a requirement, and knows the pools that meet it. So a choice
-// looks at kinds of workers and tasks instead of at each of them. Only for tasks with resources it looks at every
-// worker with room, because workers differ in what is free.
+// looks at kinds of workers and tasks instead of at each of them. Only for tasks that not all workers of a pool may take
+// (placement.cpp), it looks at every worker with room.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -30,8 +31,7 @@ struct Pool {
   WorkerList temporary;
   WorkerList spare;                        // workers with Credit::kSpare
   std::vector<Requirement*> requirements;  // that this pool meets
-
-  std::size_t picky = 0;  // how many of them need resources
+  Shares shares;
 
   // Returns a worker with room, preferably an idle one, or null.
   Worker* first() const { return idle.empty() ? after_idle() : idle.front(); }
@@ -43,7 +43,7 @@ struct Pool {
 struct Requirement {
   Kit kit;
   std::uint64_t references = 0;      // plans and lanes that use it
-  LaneRing ring;                     // lanes with waiting tasks; if there are any, no worker with room fits
+  LaneList lanes;                    // those with waiting tasks; no worker with room may take one of them
   std::vector<Pool*> pools;          // that meet it; those with other libraries only if there are no others
   bool has_other_libraries = false;  // these pools have
   std::size_t next_pool = 0;         // where the next search begins
@@ -53,11 +53,28 @@ struct Requirement {
   std::optional<TimePoint> backlog_since;  // without an interruption, and without a new worker
   bool is_scalable = true;                 // the workers that are started on demand meet it, as far as is known
 
-  // Returns a worker with room that fits, preferably an idle one, or null. Pools take turns.
-  Worker* choose_worker();
-  bool has_idle_worker() const;
+  // Returns a worker with room for which may_take() is true, preferably an idle one, or null. Pools take turns.
+  template <typename MayTake>
+  Worker* choose_worker(MayTake may_take) {
+    Worker* temporary = nullptr;
+    Worker* spare = nullptr;
+    for (std::size_t i = 0; i < pools.size(); ++i) {
+      const std::size_t at = (next_pool + i) % pools.size();
+      if (Worker* idle = pools[at]->idle.find_if(may_take)) {
+        next_pool = at + 1;
+        return idle;
+      }
+      if (temporary == nullptr) temporary = pools[at]->temporary.find_if(may_take);
+      if (spare == nullptr) spare = pools[at]->spare.find_if(may_take);
+    }
+    ++next_pool;
+    return temporary != nullptr ? temporary : spare;
+  }
+  bool has_idle_worker() const;  // that fits, and is not in quarantine
+  bool includes(const Pool* pool) const { return std::ranges::find(pools, pool) != pools.end(); }
+  std::size_t workers() const;  // of its pools
   // Returns whether the worker has enough free resources.
-  bool fits(const Worker& worker) const { return kit.resources.empty() || covers(worker.stock->free, kit.resources); }
+  bool fits(const Worker& worker) const { return kit.resources.empty() || worker.stock->can_give(kit.resources); }
 };
 
 class Pools {

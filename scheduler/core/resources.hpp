@@ -2,13 +2,18 @@
 // Users define their meaning, and nothing measures or enforces them.
 #pragma once
 
-#include <cstdint>
-#include <map>
 #include <string>
+
+#include "proto/allocation.hpp"
 
 namespace penstock::scheduler {
 
-using Resources = std::map<std::string, std::int64_t>;  // by name, in thousandths
+using proto_resources::Allocation;
+using proto_resources::AllocationPtr;
+using proto_resources::Resources;
+using proto_resources::Units;
+
+struct Lane;
 
 // A resource that is missing counts as 0.
 bool covers(const Resources& had, const Resources& needed);
@@ -19,10 +24,25 @@ void subtract(Resources& from, const Resources& some);
 std::string in_words(const Resources& resources);
 
 // The resources of the workers of one group, which share them because they are on one machine. Most workers are a group
-// of their own.
+// of their own. An amount can be negative for a while, because a worker may report a task that is also still assigned.
 struct Stock {
+  Stock(const Resources& amounts, const Units& units)
+      : all(amounts), all_units(units), free(amounts), free_units(units) {}
+
+  // Of a resource with named units, a task gets whole units, and a fraction from a single further one.
+  bool can_give(const Resources& needed) const;
+  // Chooses the units, and takes the resources. can_give() must be true.
+  AllocationPtr give(const Resources& needed);
+  // Drops whatever this stock does not have, so that a worker's report cannot overflow a sum.
+  Allocation limited(const Allocation& reported) const;
+  void take(const Allocation& some);
+  void put_back(const Allocation& some);
+
   Resources all;
+  Units all_units;
   Resources free;  // not taken by a task
+  Units free_units;
+  Lane* reserved_for = nullptr;  // other tasks must leave what its first task needs
 };
 
 }  // namespace penstock::scheduler

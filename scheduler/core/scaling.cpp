@@ -58,7 +58,7 @@ void Core::State::on_due(LoadSampleDue) {
 void Core::State::measure_backlogs() {
   pools.for_each_requirement([](Requirement& requirement) {
     requirement.backlog = 0;
-    for (const Lane* lane = requirement.ring.front(); lane != nullptr; lane = LaneRing::next(*lane)) {
+    for (const Lane* lane = requirement.lanes.front(); lane != nullptr; lane = LaneList::next(*lane)) {
       requirement.backlog += lane->waiting.size();
     }
   });

@@ -4,6 +4,7 @@
 
 #include "scheduler/core/core.hpp"
 #include "scheduler/core/state.hpp"
+#include "scheduler/core/wording.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -27,6 +28,12 @@ WorkerSnapshot show(const Worker& worker, TimePoint now) {
   shown.heard = worker.heard;
   shown.output = worker.output;
   shown.build = worker.build;
+  shown.abandoned = worker.abandoned;
+  if (const auto& quarantine = worker.health->quarantine) {
+    const FailureStreak* const streak = worker.health->proven_streak(quarantine->function);
+    if (streak != nullptr) shown.broken = broken_worker_text(worker.name, quarantine->function, *streak);
+  }
+  for (auto& [name, amount] : shown.free) amount = std::max<std::int64_t>(amount, 0);
   for (const Timeline& timeline : worker.timelines) shown.timeline.push_back(timeline.spans(now));
   return shown;
 }
@@ -69,6 +76,17 @@ std::vector<RunningSnapshot> running_on(const Worker& worker, const TaskTable& t
   return running;
 }
 
+void add_abandoned(const Worker& worker, const PeerTable<ClientId, Client>& clients, std::vector<RunningSnapshot>& to) {
+  for (const AbandonedTask& task : worker.abandoned_tasks) {
+    const Client* const client = clients.find(task.client);
+    RunningSnapshot& shown = to.emplace_back(RunningSnapshot{task.function, client != nullptr ? client->name : ""});
+    shown.thread = task.thread;
+    shown.begin = worker.abandoned_reported - task.run;
+    shown.is_abandoned = true;
+  }
+  std::ranges::stable_sort(to, {}, &RunningSnapshot::begin);
+}
+
 ClientSnapshot show(const Client& client) {
   return {client.id, client.name, client.waiting, client.assigned, client.done, client.failed, client.joined};
 }
@@ -106,9 +124,10 @@ Snapshot Core::snapshot(TimePoint now) const {
   state_->workers.for_each([&](const Worker& worker) {
     result.workers.push_back(show(worker, now));
     result.workers.back().running = running_on(worker, state_->tasks, streams);
+    add_abandoned(worker, state_->clients, result.workers.back().running);
     result.workers.back().memory_history = state_->history.memory_of(worker.name);
     result.assigned += worker.assigned.size();
-    result.running += std::min<std::uint64_t>(worker.assigned.size() - worker.waiting, worker.threads);
+    result.running += result.workers.back().busy_threads();
   });
   state_->clients.for_each([&](const Client& client) {
     result.clients.push_back(show(client));

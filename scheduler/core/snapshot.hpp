@@ -1,6 +1,7 @@
 // A copy of the core's state and statistics at one moment, for the dashboard.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdint>
@@ -40,7 +41,8 @@ struct RunningSnapshot {
   std::string stream_name;
   std::uint32_t thread = 0;
   TimePoint begin;
-  Duration usual{};  // the mean run time of such tasks; 0: none has finished
+  Duration usual{};           // the mean run time of such tasks; 0: none has finished
+  bool is_abandoned = false;  // nothing needs its result, but it has not stopped yet
 };
 
 struct WorkerSnapshot {
@@ -64,6 +66,10 @@ struct WorkerSnapshot {
   std::vector<MemorySample> memory_history;  // of the last 10 min, oldest first
   std::string output;                        // the last lines
   std::string build = {};                    // its program and own libraries; empty: unknown
+  std::uint64_t abandoned = 0;               // threads that run tasks which nothing needs any more
+  std::string broken = {};                   // if it fails tasks that succeed elsewhere: a sentence for people
+
+  std::uint64_t busy_threads() const { return std::min<std::uint64_t>(assigned - waiting + abandoned, threads); }
 };
 
 struct ClientSnapshot {

@@ -33,6 +33,19 @@ namespace penstock::scheduler {
 
 struct WhyNobody;
 
+// How much speaks against a worker for one task. A task goes only to workers with the best standing that there is.
+enum class Standing : std::uint8_t { kSound, kSuspected, kAvoided, kBroken };
+
+// Whether a task should go to a worker, after all that has failed so far.
+enum class Suitability : std::uint8_t { kUnsuitable, kSuitable, kTrial };
+
+// How a task was involved in the death of its worker.
+struct Involvement {
+  bool was_running = false;
+  bool with_others = false;  // one of them may be the cause
+  bool is_trial = false;     // as in Assigned
+};
+
 struct Core::State {
   State(const CoreOptions& core_options, TimePoint at);
 
@@ -57,7 +70,8 @@ struct Core::State {
   void on(PlanMeasured& event);
   std::string refusal_for(const PlanDefined& event) const;
   // With one reference more.
-  Lane& lane_for(Client& client, Requirement& requirement, std::int32_t priority);
+  Lane& lane_for(Client& client, LaneKey key);
+  Account account_of(const Client& client, ClientId claimed) const;
   void release(Lane& lane);
   void release(Plan& plan);
 
@@ -79,13 +93,25 @@ struct Core::State {
   // Waits of new tasks begin here, of ones that came back as well. Dispatches nothing.
   void enqueue(Task& task);
   void requeue(Task& task);  // from wherever it is, to its place in the lane
+  void requeue(Task& task, Placement placement);
+  bool judge(Task& task, Worker& worker, const TaskFinished& event);
+  void measure_run(Task& task, Worker& worker, const TaskFinished& event, Duration run);
+  void warn_of_full_store(const Task& task, const Worker& worker);
   // Takes the task out of the list its state names; it is in none then.
   void detach(Task& task);
-  void forget(Task& task);                                // detach() and the end of its life, without an outcome
-  void call_back(Task& task, ClientId gone_client = {});  // forget(), and its worker need not start it
+  void forget(Task& task);  // detach() and the end of its life, without an outcome
   void fail(Task& task, FailureKind kind, std::string text, std::string worker = {});
   void send_outcome(Task& task, Result&& result, Duration run, bool kept = false);
   ErrorSample& note_failure(const Task& task, const Failure& failure, Duration run);
+
+  // ---- abandoned.cpp
+  void on(TasksAbandoned& event);
+  void call_back(Task& task, ClientId gone_client = {});  // forget(), and its worker need not start it
+  void take_abandoned(Worker& worker, TasksAbandoned&& report);
+
+  // ---- output.cpp
+  void on(TasksPrinted& event);
+  void renew_output_limits();
 
   // ---- names.cpp
   void on(NamePublished& event);
@@ -105,7 +131,6 @@ struct Core::State {
   void on(WorkerLeaving& event);
   void on(WorkerHeard& event);
   void on(WorkerReported& event);
-  void on(TasksAbandoned& event);
   void on(WorkersAsked& event);
   void on(WorkersRetired& event);
   void leave(Worker& worker);                         // it takes no more tasks, and finishes what runs
@@ -138,28 +163,53 @@ struct Core::State {
   void wait_for_stack(LostWorker& lost, WorkerExited report);
   void settle(LostWorker& lost, const WorkerExited* report);
   // Back to the queue, or the end of a task that was running on too many lost workers.
-  void settle(Task& task, bool was_running, std::string_view worker, const WorkerExited* report);
+  void settle(Task& task, Involvement how, const std::string& worker, const WorkerExited* report);
+  Placement blame(Task& task, Involvement how, const std::string& worker, const WorkerExited* report);
   void fail_lost(Task& task, bool was_running, std::string_view worker, const WorkerExited* report);
   LostWorker* find_lost(const std::string& name);
   void note_exit(const std::string& worker, TimePoint at, const WorkerExited* report);
 
   // ---- dispatch.cpp
   void dispatch_to(Pool& pool);
-  void dispatch_from(Requirement& requirement);
+  void dispatch_from(Lane& lane);
   void dispatch_all();
   void dispatch_after(const Worker& worker, bool took_resources);  // a task of it ended
   void dispatch_among(const Stock& stock);                         // to the workers that have it together
   // Of the lanes whose tasks this worker may run now.
-  Lane* next_lane(Requirement& requirement, const Worker& worker);
-  Lane* next_lane(const Worker& worker);
+  Lane* next_lane(const Worker& worker) const;
+  static bool is_ahead(const Lane& lane, const Lane& other, const Pool& pool);
+  bool is_trial(const Task& task, const Worker& worker) const;
   void assign(Task& task, Worker& worker);
-  void assign_pinned(Task& task);  // or fails it
+  static void pay(Task& task, Duration run);  // an assigned task has run for this time
+  void assign_pinned(Task& task);             // or fails it
   // The worker that has most of the task's input, if it has room as well; or `other`.
   Worker& nearest(const Task& task, Worker& other) const;
   void send_plan_once(Worker& worker, Plan& plan);
-  void place_at_end(Lane& lane);  // of its ring
-  void join_ring(Lane& lane);
-  void leave_ring(Lane& lane);
+  void note_served(Lane& lane);
+  void activate(Lane& lane);  // it has got its first waiting task
+  void deactivate(Lane& lane);
+
+  // ---- placement.cpp
+  bool may_take(const Lane& lane, const Worker& worker) const;  // the worker must meet the lane's requirement
+  Suitability suitability(const Lane& lane, const Worker& worker) const;
+  Standing best_standing(const Requirement& requirement, const Placement& placement) const;
+  bool has_other_sound_worker(const Requirement& requirement, const std::string& worker) const;
+  void place(Task& task, Placement placement);
+  void note_overtaking(const Lane& chosen, Worker& worker);
+  void overtake(Lane& lane, Worker& worker);
+  void end_reservations(Lane& lane);
+  void end_reservation(Worker& worker);
+  void review_lanes();
+
+  // ---- quarantine.cpp
+  void note_failure_on(const std::string& worker, const Task& task, std::string_view error);
+  void note_success_on(Worker& worker, const Task& task);
+  void add_proof(const std::string& worker, const Task& task);
+  void begin_quarantine(const std::string& worker, const std::string& function);
+  void end_quarantine(const std::string& worker);
+  void end_suspicions(const std::string& function);
+  bool runs_elsewhere(const std::string& function, const std::string& worker) const;
+  void review_quarantines();
 
   // ---- waits.cpp
   void consider_wait(Lane& lane);
@@ -243,6 +293,8 @@ struct Core::State {
   std::map<std::pair<std::string, std::uint64_t>, LostWorker> lost_workers;  // name, number
   std::map<std::string, TimePoint> retired;  // workers that may come back, by name: when they were lost
   std::uint64_t losses = 0;
+  std::map<std::string, Health> health;                      // by the name of the worker
+  std::set<std::string> quarantined;                         // the names whose record has a quarantine
   std::map<std::string, Published> published;                // by name
   std::vector<Asked> asked;                                  // in the order in which they came
   std::map<std::string, std::unique_ptr<Program>> programs;  // by SHA-256
@@ -254,11 +306,12 @@ struct Core::State {
   Streams streams;
   WorkerHistory history;
   std::unordered_map<TaskId, std::vector<ErrorSample::Death>> deaths;  // of workers, by the task that they ran
-  std::uint64_t moment = 0;         // ascends with every dispatch and every placing in a ring
-  std::uint64_t threads = 0;        // of the workers in pools
-  bool dispatch_postponed = false;  // to the end of the tick
-  bool no_worker_logged = false;    // since the last worker left
-  std::string last_end;             // of a worker: "'w' died: exit code 1"
+  std::uint64_t moment = 0;                                            // ascends whenever a lane is served
+  std::uint64_t threads = 0;                                           // of the workers in pools
+  bool dispatch_postponed = false;                                     // to the end of the tick
+  bool needs_dispatch = false;    // something has changed that may let any task run on any worker
+  bool no_worker_logged = false;  // since the last worker left
+  std::string last_end;           // of a worker: "'w' died: exit code 1"
 };
 
 }  // namespace penstock::scheduler

@@ -33,6 +33,11 @@ void Core::State::on_due(HeartbeatDue) {
   lose_silent_hosts();
   lose_silent_launchers();
   forget_retired();
+  review_quarantines();
+  review_lanes();
+  renew_output_limits();
+  pools.for_each_pool(
+      [this](Pool& pool) { pool.shares.forget([this](ClientId client) { return clients.find(client) == nullptr; }); });
   history.expire(now);
 }
 

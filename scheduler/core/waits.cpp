@@ -48,7 +48,7 @@ void Core::State::consider_wait(Lane& lane) {
 
 void Core::State::consider_all_waits() {
   pools.for_each_requirement([this](Requirement& requirement) {
-    for (Lane* lane = requirement.ring.front(); lane != nullptr; lane = LaneRing::next(*lane)) {
+    for (Lane* lane = requirement.lanes.front(); lane != nullptr; lane = LaneList::next(*lane)) {
       consider_wait(*lane);
     }
   });

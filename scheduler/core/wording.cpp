@@ -18,6 +18,7 @@ constexpr std::size_t kMostNamedTasks = 10'000;
 constexpr std::size_t kMostThreads = 1024;
 constexpr std::uint32_t kMostWeight = 1000;
 constexpr std::size_t kMostModulesNamed = 20;
+constexpr std::size_t kMostUnits = 1024;
 constexpr std::size_t kMostResources = 100;
 constexpr std::int64_t kMostOfResource = 1'000'000'000'000'000'000;  // in thousandths
 
@@ -167,18 +168,38 @@ std::string cause_of_death(const WorkerExited* report) {
   return report->reason.empty() ? end : end + ", because " + shortened(report->reason, 200);
 }
 
-std::string worker_lost_text(std::string_view worker, const Plan& plan, bool was_running, std::uint32_t deaths_before,
+std::string worker_lost_text(std::string_view worker, const Task& task, bool was_running, std::uint32_t deaths_before,
                              const WorkerExited* report) {
   std::string text = "worker " + std::string(worker) + " died " + (was_running ? "while running " : "before it ran ") +
-                     *plan.label + ": " + cause_of_death(report);
+                     *task.plan->label + ": " + cause_of_death(report);
   if (was_running && deaths_before > 0) {
     text += ". " + std::to_string(deaths_before + 1) + " workers have died while running this task";
   }
   if (report == nullptr) return text;
   if (report->signal == kIllegalInstruction) text += ". The program may have been built for a newer CPU";
   if (!report->stack.empty()) text += "\n" + report->stack;
-  if (!report->last_lines.empty()) text += "\nLast lines of its output:\n" + report->last_lines;
+  // The output of the process may contain lines of other clients' tasks.
+  std::string lines = report->last_lines;
+  if (report->printer != ClientId{} && report->printer != task.lane->account.client) {
+    const auto own = report->outputs.find(task.id());
+    lines = own != report->outputs.end() ? own->second : "";
+  }
+  if (!lines.empty()) text += "\nLast lines of its output:\n" + lines;
   return text;
+}
+
+std::string broken_worker_text(std::string_view worker, std::string_view function, const FailureStreak& streak) {
+  return "worker " + in_quotes(worker) + " is broken: it has failed " + counted(streak.failures, "task") + " of " +
+         in_quotes(function) +
+         " in a row, and such tasks succeed on other workers. It gets only trials until one succeeds. " +
+         "Repair or stop it. Its last error: " + in_quotes(streak.error);
+}
+
+std::string full_store_text(std::string_view worker, std::string_view function) {
+  return "worker " + in_quotes(worker) + " has no room for further large results, so those of " + in_quotes(function) +
+         " are sent to the program and take memory there. Destroy futures when you have read them, submit fewer tasks "
+         "at a "
+         "time, or raise --max-value-bytes or --memory-limit of the workers";
 }
 
 WhyNobody why_no_code(const Plan& plan, const Pools& pools, const Advice& advice) {
@@ -301,6 +322,17 @@ std::string refusal_of(const WorkerJoined& joined) {
   }
   if (std::any_of(joined.modules.begin(), joined.modules.end(), is_bad_module)) {
     return "build-ids must have 1 to 256 bytes and names of modules at most 256";
+  }
+  for (const auto& [resource, units] : joined.units) {
+    const auto is_bad = [](const auto& unit) {
+      return is_bad_name(unit.first) || unit.second != proto_resources::kWhole;
+    };
+    const auto amount = joined.resources.find(resource);
+    if (units.size() > kMostUnits || std::ranges::any_of(units, is_bad) || amount == joined.resources.end() ||
+        amount->second != static_cast<std::int64_t>(units.size()) * proto_resources::kWhole) {
+      return "the resource " + in_quotes(resource) +
+             " must have at most 1024 whole units, with names of 1 to 256 bytes";
+    }
   }
   if (joined.resource_group.size() > kLongestName) return "names of groups must have at most 256 bytes";
   return refusal_of(joined.resources, "a worker");

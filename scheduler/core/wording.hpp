@@ -36,8 +36,10 @@ std::string counted(std::size_t count, std::string_view noun);  // "1 task", "2 
 // Returns "signal 11 (SIGSEGV)" or "exit code 3", or "connection lost" without a report.
 std::string cause_of_death(const WorkerExited* report);
 // Explains why a task failed with its worker. `deaths_before`: how many other workers died before while running it.
-std::string worker_lost_text(std::string_view worker, const Plan& plan, bool was_running, std::uint32_t deaths_before,
+std::string worker_lost_text(std::string_view worker, const Task& task, bool was_running, std::uint32_t deaths_before,
                              const WorkerExited* report);
+std::string broken_worker_text(std::string_view worker, std::string_view function, const FailureStreak& streak);
+std::string full_store_text(std::string_view worker, std::string_view function);
 // Why no worker can run a task, and what to do about it.
 struct WhyNobody {
   FailureKind kind;

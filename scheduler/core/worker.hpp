@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -10,6 +11,7 @@
 
 #include "scheduler/core/deadlines.hpp"
 #include "scheduler/core/event.hpp"
+#include "scheduler/core/health.hpp"
 #include "scheduler/core/plan_table.hpp"
 #include "scheduler/core/resources.hpp"
 #include "scheduler/core/task.hpp"
@@ -28,12 +30,19 @@ enum class Credit : std::uint8_t {
   kIdle,   // a thread is idle
 };
 
+// The resources of a cancelled task whose worker has not yet said whether it runs.
+struct UnconfirmedCancel {
+  std::uint64_t cancel = 0;  // as in Worker::cancels
+  AllocationPtr resources;
+};
+
 struct Worker {
   WorkerId id{};
   std::string name;
   std::uint32_t threads = 1;
   std::uint64_t memory_limit = 0;
   Resources resources;           // all of them, free or not
+  Units units;                   // the same
   std::shared_ptr<Stock> stock;  // the free resources, possibly shared with other workers
   std::string resource_group;    // the workers that share `stock`
   bool supervised = false;
@@ -52,6 +61,15 @@ struct Worker {
   std::string build;  // for people
   Versions own_libraries;
   std::optional<TimePoint> task_ended;  // the last time
+  Health* health = nullptr;             // never null
+  bool has_just_failed = false;         // its last task
+
+  bool lists_abandoned = false;  // as in WorkerJoined
+  std::uint64_t cancels = 0;     // that it was sent
+  std::uint64_t confirmed_cancels = 0;
+  std::deque<UnconfirmedCancel> unconfirmed;
+  std::vector<AbandonedTask> abandoned_tasks;  // as of `abandoned_reported`
+  TimePoint abandoned_reported;
 
   Pool* pool = nullptr;  // null while it is leaving
   Hook<Worker> hook;     // in the pool's list for its credit
@@ -60,6 +78,7 @@ struct Worker {
   TaskList assigned;                      // in the order of dispatch
   std::size_t waiting = 0;                // assigned tasks that wait for other tasks
   std::size_t abandoned = 0;              // as in TasksAbandoned
+  std::size_t alone = 0;                  // assigned tasks that run alone, and do not wait
   Duration outstanding{};                 // the sum of the charges of all other assigned tasks
   Duration round_trip = Duration::max();  // the shortest so far
   double slowness = 1;                    // its run times, divided by those of all workers
@@ -93,6 +112,7 @@ struct LostWorker {
   TimePoint at;
   TaskList suspects;             // in the order of dispatch
   std::vector<TaskId> requeued;  // its other tasks, which were put back into their queues
+  bool ran_several = false;      // tasks, as far as the core can tell without a report
   Deadlines::Key deadline;
   std::optional<WorkerExited> first_report;  // while the one with the stack is awaited
 };

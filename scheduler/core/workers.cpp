@@ -9,7 +9,7 @@ namespace {
 constexpr std::chrono::minutes kRemembersRetired{1};
 
 WorkerInfo info_of(const Worker& worker) {
-  const std::uint64_t active = worker.assigned.size() - worker.waiting;
+  const std::uint64_t active = worker.assigned.size() - worker.waiting + worker.abandoned;
   const std::uint64_t running = std::min<std::uint64_t>(active, worker.threads);
   return {worker.name,      worker.threads, worker.memory, worker.memory_limit, worker.cpu,     running,
           active - running, worker.done,    worker.failed, worker.leaving,      worker.waiting, worker.resources};
@@ -44,7 +44,11 @@ void Core::State::on(WorkerJoined& event) {
   worker->supervised = event.supervised;
   worker->resources = std::move(event.resources);
   worker->resource_group = std::move(event.resource_group);
+  worker->units = std::move(event.units);
   worker->stock = stock_of(*worker);
+  worker->lists_abandoned = event.lists_abandoned;
+  take_abandoned(*worker, std::move(event.abandoned));
+  worker->health = &health[worker->name];
   worker->leave_when_idle = event.leave_when_idle;
   worker->launcher = std::move(event.launcher);
   worker->task_key = std::move(event.task_key);
@@ -125,19 +129,18 @@ void Core::State::on(WorkerReported& event) {
   worker->cpu = event.cpu;
   worker->running = std::move(event.tasks);
   worker->reported = now;
+  for (const WorkerReported::Task& running : worker->running) {
+    Task* const task = tasks.find(running.task);
+    const Assigned* const assigned = task != nullptr ? task->assigned() : nullptr;
+    if (assigned == nullptr || assigned->worker != worker) continue;
+    const Duration run = std::min(running.run, now - assigned->since);
+    if (!assigned->waits && run - assigned->waited > assigned->paid) pay(*task, run);
+  }
   worker->unmeasured.clear();
   if (!event.output.empty()) worker->output = last_part(event.output);
   history.used_memory(worker->name, event.memory, now);
   if (event.values > 0) worker->needed = now;
   retire_if_idle(*worker);
-}
-
-void Core::State::on(TasksAbandoned& event) {
-  Worker* const worker = hear(event.worker);
-  if (worker == nullptr) return;
-  worker->abandoned = std::min(event.count, worker->threads);
-  refresh_credit(*worker);
-  dispatch_after(*worker, false);
 }
 
 Worker* Core::State::hear(WorkerId id) {
@@ -176,12 +179,12 @@ std::string Core::State::refusal_for(const WorkerJoined& event) const {
 }
 
 std::shared_ptr<Stock> Core::State::stock_of(const Worker& worker) {
-  const auto own = [&] { return std::make_shared<Stock>(Stock{worker.resources, worker.resources}); };
+  const auto own = [&] { return std::make_shared<Stock>(worker.resources, worker.units); };
   if (worker.resource_group.empty() || worker.resources.empty()) return own();
   auto& known = stocks[worker.resource_group];
   auto stock = known.lock();
   // The worker was restarted with other resources.
-  if (stock == nullptr || stock->all != worker.resources) known = stock = own();
+  if (stock == nullptr || stock->all != worker.resources || stock->all_units != worker.units) known = stock = own();
   return stock;
 }
 
@@ -208,6 +211,7 @@ void Core::State::admit(Worker& worker, const Kit& kit, const std::vector<Module
 void Core::State::withdraw(Worker& worker) {
   if (worker.pool == nullptr) return;
   threads -= worker.threads;
+  end_reservation(worker);
   if (pools.withdraw(worker)) consider_all_waits();
 }
 

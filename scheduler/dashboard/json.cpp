@@ -121,6 +121,8 @@ class StatusWriter {
                      {"waiting", worker.waiting},
                      {"resources", resources(worker)},
                      {"leaving", worker.leaving},
+                     {"abandoned", worker.abandoned},
+                     {"broken", worker.broken.empty() ? json() : json(worker.broken)},
                      {"joined", at(worker.joined)},
                      {"heard", at(worker.heard)},
                      {"running", running(worker)},
@@ -141,6 +143,7 @@ class StatusWriter {
                      {"thread", task.thread},
                      {"begin", at(task.begin)},
                      {"usual", milliseconds(task.usual)},
+                     {"abandoned", task.is_abandoned},
                      {"stuck", is_stuck(task, snapshot_.at)}});
     }
     return out;

@@ -158,12 +158,18 @@ void add_peers(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
     cpu.push_back({labels[i], worker.cpu});
   }
   std::ptrdiff_t stuck = 0;
+  double abandoned = 0;
+  double broken = 0;
   for (const WorkerSnapshot& worker : snapshot.workers) {
+    abandoned += static_cast<double>(worker.abandoned);
+    broken += worker.broken.empty() ? 0 : 1;
     stuck += std::count_if(worker.running.begin(), worker.running.end(),
                            [&](const RunningSnapshot& task) { return is_stuck(task, snapshot.at); });
   }
   out.push_back(
       gauge("penstock_stuck_tasks", "Running tasks that take much longer than usual.", static_cast<double>(stuck)));
+  out.push_back(gauge("penstock_abandoned_tasks", "Running tasks that nothing needs any more.", abandoned));
+  out.push_back(gauge("penstock_broken_workers", "Workers that fail tasks which succeed elsewhere.", broken));
   out.push_back(gauge("penstock_workers", "Connected workers.", static_cast<double>(snapshot.workers.size())));
   out.push_back(gauge("penstock_workers_wanted", "Workers that the present load needs.",
                       static_cast<double>(snapshot.workers_wanted)));

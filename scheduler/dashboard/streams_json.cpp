@@ -177,12 +177,15 @@ class Writer {
                    {"stream_id", task.stream == 0 ? json() : json(stream_id(task.client, task.stream))},
                    {"run", three_digits(ms(snapshot_.at - task.begin))},
                    {"usual", three_digits(ms(task.usual))},
+                   {"abandoned", task.is_abandoned},
                    {"stuck", is_stuck(task, snapshot_.at)}};
       }
       workers.push_back({{"name", worker.name},
                          {"longest", std::move(longest)},
                          {"threads", worker.threads},
-                         {"running", std::min<std::uint64_t>(worker.assigned - worker.waiting, worker.threads)},
+                         {"running", worker.busy_threads()},
+                         {"abandoned", worker.abandoned},
+                         {"broken", worker.broken.empty() ? json() : json(worker.broken)},
                          {"memory", worker.memory},
                          {"memory_limit", worker.memory_limit},
                          {"build", worker.build},

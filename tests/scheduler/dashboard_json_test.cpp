@@ -31,7 +31,8 @@ TEST(StreamsJson, ShowsAllStreams) {
   EXPECT_EQ(out["exits"][0]["back"], 150.0);
   EXPECT_EQ(out["exits"][0]["output"], "");
   EXPECT_EQ(out["workers"][0]["longest"],
-            json::parse(R"({"task": "blur", "stream_id": "1-5", "run": 4000.0, "usual": 1.5, "stuck": false})"));
+            json::parse(R"({"task": "blur", "stream_id": "1-5", "run": 4000.0, "usual": 1.5, "stuck": false,
+      "abandoned": false})"));
   EXPECT_EQ(out["workers"][1]["longest"], json());
   ASSERT_EQ(out["streams"].size(), 1u);
   const json& stream = out["streams"][0];
@@ -244,7 +245,7 @@ TEST(StatusJson, ShowsWhatWorkersRunAndWhyTheyWereLost) {
   const json out = status(sample_snapshot());
   const json& worker = out["workers"][0];
   EXPECT_EQ(worker["running"][0], json::parse(R"({"task": "blur", "client": "camera", "stream": "orders",
-      "stream_id": "1-5", "thread": 1, "begin": 6000.0, "usual": 1.5, "stuck": false})"));
+      "stream_id": "1-5", "thread": 1, "begin": 6000.0, "usual": 1.5, "stuck": false, "abandoned": false})"));
   EXPECT_EQ(worker["memory_history"], json::parse("[[0.0, 4000]]"));
   EXPECT_FALSE(worker.contains("output"));
   EXPECT_EQ(out["exits"][0]["output"], "out of \uFFFD paper\n");

@@ -109,7 +109,7 @@ TEST_F(Dispatch, ServesClientsInTurn) {
                           HasSubstr("'b1'"), HasSubstr("'a2'"), HasSubstr("'b2'"), HasSubstr("'a3'")));
 }
 
-TEST_F(Dispatch, GivesEachClientTurnsByItsWeight) {
+TEST_F(Dispatch, GivesEachClientThreadsByItsWeight) {
   handle(ClientJoined{ClientId{1}, "c1", 3});
   taken();
   have_client(2);
@@ -122,7 +122,7 @@ TEST_F(Dispatch, GivesEachClientTurnsByItsWeight) {
   for (const std::string& action : taken()) {
     if (action.starts_with("run")) order += action[action.find('\'') + 1];
   }
-  EXPECT_EQ(order, "aaabaaabaa");
+  EXPECT_EQ(order, "abaabaaaab");
 }
 
 TEST_F(Dispatch, StartsTasksOfAHigherPriorityFirst) {

@@ -53,7 +53,7 @@ class Chaos {
 
   void step() {
     now_ += Duration{static_cast<std::int64_t>(any(40'000'000))};
-    switch (any(28)) {
+    switch (any(29)) {
       case 0:
         return join_client();
       case 1:
@@ -85,6 +85,8 @@ class Chaos {
         return handle(ProgramArrived{ClientId{pick(clients_)}, any_program().sha256});
       case 27:
         return any(3) == 0 ? handle(ProgramFailed{ClientId{pick(clients_)}, any_program().sha256, "no"}) : void();
+      case 28:
+        return report_abandoned();
       default:
         return any(2) == 0 ? submit() : finish();
     }
@@ -136,6 +138,9 @@ class Chaos {
       if (any(3) > 0) event.modules.push_back({module, module, 1});
     }
     if (any(2) == 0) event.resources["gpu"] = 2000;
+    if (!event.resources.empty() && any(2) == 0) event.units["gpu"] = {{"0", 1000}, {"1", 1000}};
+    if (any(3) == 0) event.resource_group = "machine";
+    event.lists_abandoned = any(2) == 0;
     workers_.insert(id);
     handle(std::move(event));
   }
@@ -156,6 +161,15 @@ class Chaos {
     handle(std::move(event));
   }
 
+  // The report may contain resources that the worker does not have.
+  void report_abandoned() {
+    TasksAbandoned event{WorkerId{pick(workers_)}, static_cast<std::uint32_t>(any(2)), {}, any(20)};
+    const std::int64_t amount = std::vector<std::int64_t>{500, -1, INT64_MAX}[any(3)];
+    if (any(2) == 0)
+      event.tasks.push_back({.resources = {{{"gpu", amount}}, {{"gpu", {{std::to_string(any(3)), amount}}}}}});
+    handle(std::move(event));
+  }
+
   void forget_plan() {
     const std::uint64_t client = pick(clients_);
     const auto plan = static_cast<std::uint32_t>(any(6));
@@ -173,6 +187,8 @@ class Chaos {
     const auto plan = static_cast<std::uint32_t>(any(6));
     TaskSubmitted event{ClientId{client}, id, plan, absl::Cord(std::to_string(id))};
     if (any(4) == 0) event.queue_position = any(next_task_ + 2);
+    while (any(5) == 0) event.failed_on.push_back("w" + std::to_string(any(6)));
+    if (any(10) == 0) event.lost_workers = 1;
     handle(std::move(event));
   }
 
@@ -191,7 +207,10 @@ class Chaos {
     const auto [task, attempt] = *runs.begin();
     if (any(10) > 0) runs.erase(runs.begin());  // otherwise the task is finished a second time later
     Result result = absl::Cord("ok");
-    if (any(10) == 0) result = Failure{FailureKind::kRaised, "E", "no"};
+    if (any(10) == 0 || worker % 3 == 0) {
+      result = Failure{FailureKind::kRaised, "E", "no"};
+      attempts_[task] = 0;  // a failed trial does not count
+    }
     handle(TaskFinished{WorkerId{worker}, task, any(20) == 0 ? 0 : attempt, std::move(result), 0,
                         Duration{static_cast<std::int64_t>(any(3'000'000))}});
   }
@@ -209,7 +228,7 @@ class Chaos {
     if (runs.empty()) return;
     const TaskId task = runs.rbegin()->first;
     runs.erase(task);
-    --attempts_[task];  // it has not begun
+    if (attempts_[task] > 0) --attempts_[task];  // it has not begun
     handle(TaskReturned{WorkerId{worker}, task});
   }
 
@@ -261,6 +280,7 @@ class Chaos {
   }
   void watch(const SendCancel&) {}
   void watch(const SendWarning&) {}
+  void watch(const SendOutput&) {}
   void watch(const SendFree&) {}
   void watch(const SendAnswer&) {}
   void watch(const SendNameAsked&) {}

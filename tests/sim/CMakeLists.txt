@@ -6,6 +6,7 @@ penstock_test(cluster_simulation_test LABEL sim BUSY COST 50 OPTIMISED
   SOURCES
     cluster_simulation_test.cpp
     scaling_test.cpp
+    sharing_test.cpp
     ${simulation}/client_judge.cpp
     ${simulation}/client_process.cpp
     ${simulation}/event_queue.cpp
@@ -22,6 +23,7 @@ penstock_test(cluster_simulation_test LABEL sim BUSY COST 50 OPTIMISED
     ${simulation}/stream.cpp
     ${simulation}/values.cpp
     ${simulation}/worker_batches.cpp
+    ${simulation}/worker_limits.cpp
     ${simulation}/worker_process.cpp
     ${simulation}/world.cpp
   LIBRARIES penstock_scheduler_core penstock_worker penstock_worker_core penstock_client penstock_client_core penstock_transport)

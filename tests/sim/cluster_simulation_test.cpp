@@ -113,6 +113,9 @@ TEST_F(ClusterSimulation, DeliversEveryElementOnceAndInOrderDespiteAllFaults) {
   EXPECT_GT(interventions_.divided_runs, seeds / 10);
   EXPECT_GT(interventions_.skipped, seeds / 20);
   EXPECT_GT(interventions_.missed_deadlines, seeds);
+  EXPECT_GT(interventions_.broken_runs, seeds);
+  EXPECT_GT(interventions_.shared_deaths, seeds / 10);
+  EXPECT_GT(interventions_.used_gpus, seeds);
   EXPECT_GT(values_.kept, seeds * 10);
   EXPECT_GT(values_.read, seeds * 10);
   EXPECT_GT(values_.freed, seeds * 10);

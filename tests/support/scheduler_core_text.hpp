@@ -129,6 +129,10 @@ struct ActionText {
            " threads=" + std::to_string(a.threads);
   }
   std::string operator()(const SendWarning& a) const { return "warn c" + number(a.client) + " " + a.text; }
+  std::string operator()(const SendOutput& a) const {
+    return "output c" + number(a.client) + " " + a.worker + " " + quote(a.lines) +
+           " dropped=" + std::to_string(a.dropped);
+  }
   std::string operator()(const SendWait& a) const {
     const std::string client = "wait c" + number(a.client);
     if (a.reason.empty()) return client + " is over";

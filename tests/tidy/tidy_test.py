@@ -88,7 +88,7 @@ def check_scheduler_sees_only_small_headers_of_the_runtime():
 
 # Headers without state that a core may include.
 PURE = ("penstock/detail/check.hpp", "penstock/detail/few.hpp", "proto/failure.hpp", "proto/limits.hpp",
-        "proto/peer_clock.hpp", "penstock/detail/row_totals.hpp", "absl/strings/cord.h")
+        "proto/allocation.hpp", "proto/peer_clock.hpp", "penstock/detail/row_totals.hpp", "absl/strings/cord.h")
 
 
 def check_cores_are_pure():

@@ -94,12 +94,15 @@ TEST(BlackBox, ShowsTheSetupOfARunningTask) {
 
 TEST(BlackBox, OfAnOlderSupervisorRecordsNoSetup) {
   const auto supervisors = created();
-  const off_t old_size = lseek(supervisors->fd(), 0, SEEK_END) - 128 * BlackBox::kMaxThreads;
+  const off_t old_size = lseek(supervisors->fd(), 0, SEEK_END) - (128 + 1024) * BlackBox::kMaxThreads - 8;
   ASSERT_EQ(ftruncate(supervisors->fd(), old_size), 0);
   const auto workers = *BlackBox::open(copied_fd(*supervisors));
   workers->started(1000, TaskId{1}, 1);
   workers->note_setup(1000, "a model");
   EXPECT_EQ(workers->setup_on(1000), "");
+  workers->note_printer(ClientId{1});
+  workers->note_task_output(1000, "a line\n");
+  EXPECT_EQ(workers->output_of(TaskId{1}), "");
   EXPECT_NE(workers->crash(), nullptr);
 }
 

@@ -135,7 +135,7 @@ TEST_F(WorkerDriver, AsksATaskToStopAfterItsTimeoutAndFailsItLater) {
   out.clear();
   EXPECT_EQ(driver_->take(out, kNoLimit), Take::kBatch);
   EXPECT_TRUE(out.done.empty());
-  EXPECT_EQ(out.abandoned, 0U);
+  EXPECT_EQ(out.abandoned.value().counts.run_slots, 0U);
 }
 
 TEST_F(WorkerDriver, ATaskThatStopsWhenAskedHasTimedOutRegardlessOfItsResult) {
@@ -257,7 +257,7 @@ TEST_F(WorkerDriver, DropsOutcomesOfAnEndedConnection) {
   Outbound out;
   EXPECT_EQ(driver_->take(out, kNoLimit), Take::kBatch);
   EXPECT_TRUE(out.done.empty());
-  EXPECT_EQ(out.abandoned, 1U);
+  EXPECT_EQ(out.abandoned.value().counts.run_slots, 1U);
 }
 
 TEST_F(WorkerDriver, IgnoresMessagesOfASessionThatWasNotAccepted) {

@@ -80,9 +80,9 @@ TEST_F(SlowTasks, AreLookedForLessOftenInLargeBatches) {
 TEST_F(SlowTasks, CountAsAbandonedFromTheirCancellationToTheirEnd) {
   handle(arrival(2));
   handle(TasksCancelled{{TaskId{2}}});
-  EXPECT_EQ(core_.abandoned(), 1U);
+  EXPECT_EQ(core_.abandoned_counts().run_slots, 1U);
   end_task();
-  EXPECT_EQ(core_.abandoned(), 0U);
+  EXPECT_EQ(core_.abandoned_counts().run_slots, 0U);
 }
 
 TEST_F(SlowTasks, DoNotLetAQueuedTaskStartAfterItsDeadlineOnAnotherClock) {

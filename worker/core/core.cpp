@@ -40,6 +40,8 @@ void Core::on(Disconnected&&, Actions& out) {
     return;
   }
   connected_ = false;
+  may_have_abandoned_ = true;
+  cancels_ = 0;
   counters_.dropped_tasks += queue_.size();
   queue_.clear();
   plans_.clear();
@@ -106,6 +108,7 @@ bool Core::refuse_if_late(const Queued& task, Actions& out) {
 
 void Core::on(TasksCancelled&& event, Actions& out) {
   const std::unordered_set<TaskId> unwanted(event.tasks.begin(), event.tasks.end());
+  if (connected_) cancels_ += event.tasks.size();
   const std::size_t before = queue_.size();
   std::vector<PlanId> plans;
   std::erase_if(queue_, [&](const Queued& queued) {
@@ -124,7 +127,7 @@ void Core::on(ThreadFinished&& event, Actions& out) {
   // This event comes from the driver's threads, once for each Execute, so a wrong one is a bug.
   PENSTOCK_CHECK(event.thread < threads_.size() && threads_[event.thread].has_value());
   threads_changed_ = true;
-  const Running done = *threads_[event.thread];
+  const Running done = *std::move(threads_[event.thread]);
   if (!done.waits) {
     free_run_slots_.push_back(done.run_slot);
   } else {
@@ -254,11 +257,15 @@ void Core::give_back(TaskId task, Actions& out) {
 
 void Core::execute(std::uint32_t thread, Queued&& task, Actions& out) {
   threads_changed_ = true;
-  take_run_slot(threads_[thread].emplace(Running{task.task, task.attempt, epoch_}));
-  watch(*threads_[thread], task);
+  Running& running = threads_[thread].emplace(Running{task.task, task.attempt, epoch_});
+  running.client = task.client;
+  running.resources = task.resources;
+  running.started = now_;
+  take_run_slot(running);
+  watch(running, task);
   ++awaited_;
   out.emplace_back(Execute{thread, task.task, task.attempt, task.plan, std::move(task.input), std::move(task.kept),
-                           task.client, std::move(task.skipped)});
+                           task.client, std::move(task.skipped), std::move(task.resources), task.account});
 }
 
 void Core::take_run_slot(Running& running) {
@@ -316,7 +323,7 @@ void Core::return_waiting(Actions& out) {
   for (auto& running : threads_) {
     if (!running || !is_awaited(*running)) continue;
     give_back(running->task, out);
-    running->overdue = true;
+    running->overdue = may_have_abandoned_ = true;
     --awaited_;
   }
 }

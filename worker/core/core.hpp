@@ -55,8 +55,11 @@ class Core {
   void handle(Event&& event, TimePoint now, std::vector<Action>& out);
 
   TimePoint next_tick() const { return next_tick_; }  // TimePoint::max(): it needs none
-  // The run slots whose tasks the scheduler has forgotten. It must be told, or it would take them for idle.
-  std::uint32_t abandoned() const { return abandoned_; }
+  AbandonedCounts abandoned_counts() const { return {abandoned_run_slots_, abandoned_tasks_, cancels_}; }
+  Abandoned abandoned(TimePoint now) const;
+  // Returns whether a task that is needed has been running since before the task of this thread was abandoned. A restart
+  // would have to wait for it anyway, and the other threads would be idle meanwhile.
+  bool has_older_neighbour(std::uint32_t thread) const;
 
   std::size_t queued() const { return queue_.size(); }
   // Returns whether one more thread is needed before another task can wait. Call add_thread() before the ThreadWaits.
@@ -89,6 +92,10 @@ class Core {
     bool divisible = false;
     std::size_t begun = 0;  // inputs of its batch
     TimePoint divide_at = TimePoint::max();
+    ClientId client{};
+    AllocationPtr resources = nullptr;
+    TimePoint started{};
+    TimePoint abandoned_at = TimePoint::max();
   };
   struct Plan {
     std::size_t queued = 0;  // queued tasks that use the plan
@@ -121,6 +128,9 @@ class Core {
   void watch_queue(const Queued& added);
   void learn_patience(PlanId plan, Duration run);
   TimePoint return_time() const;
+
+  // ---- abandoned.cpp
+  bool is_abandoned(const Running& running) const { return !is_awaited(running) || running.cancelled; }
   void count_abandoned();
 
   void on(SchedulerHeard&& event, Actions&) { scheduler_clock_.observe(event.clock, now_); }
@@ -148,7 +158,9 @@ class Core {
   proto_clock::PeerClock scheduler_clock_;
   bool watches_queue_ = false;  // it may contain movable tasks
   bool may_have_abandoned_ = false;
-  std::uint32_t abandoned_ = 0;
+  std::uint32_t abandoned_run_slots_ = 0;
+  std::uint32_t abandoned_tasks_ = 0;
+  std::uint64_t cancels_ = 0;  // in this session
   bool connected_ = false;
   bool leaving_ = false;
   bool stuck_ = false;

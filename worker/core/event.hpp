@@ -39,6 +39,8 @@ struct TaskArrived {
   bool movable = false;                     // other workers can run it too
   std::vector<std::uint32_t> skipped = {};  // cancelled inputs of a batch
   std::size_t inputs = 0;                   // of a divisible batch: it has at least so many
+  AllocationPtr resources = nullptr;
+  Account account = {};
 };
 
 // These tasks need not run. One event covers all cancels of a message, because each event searches the whole queue.

@@ -111,14 +111,4 @@ void Core::on(Tick&& /*event*/, Actions& out) {
   }
 }
 
-void Core::count_abandoned() {
-  abandoned_ = 0;
-  may_have_abandoned_ = false;
-  for (const std::optional<Running>& running : threads_) {
-    if (!running || (is_awaited(*running) && !running->cancelled)) continue;
-    may_have_abandoned_ = true;
-    if (!running->waits) ++abandoned_;
-  }
-}
-
 }  // namespace penstock::worker

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/cord.h"
+#include "proto/allocation.hpp"
 #include "proto/failure.hpp"
 
 namespace penstock::worker {
@@ -24,6 +25,7 @@ using TimePoint = std::chrono::steady_clock::time_point;  // the driver passes i
 
 using proto_failure::Failure;
 using proto_failure::FailureKind;
+using proto_resources::AllocationPtr;
 
 class StoredValue;
 
@@ -36,10 +38,42 @@ struct Kept {
 struct PartlyFailed {
   std::string value;
   std::vector<Failure> failures;  // the first few
+  bool all_failed = false;
 };
 
 // The encoded value, the failure, or a value that this worker stores.
 using Result = std::variant<std::string, Failure, Kept, PartlyFailed>;
+
+// The client that has caused a task. For a task of a task, that is not the client that has submitted it.
+struct Account {
+  ClientId client{};
+  bool shows_output = false;  // it wants the lines that the task prints
+};
+
+// A task that still runs, although the scheduler has forgotten it.
+struct AbandonedTask {
+  std::uint32_t thread = 0;
+  std::uint32_t run_slot = 0;
+  ClientId client{};  // 0: of an earlier session
+  Duration run{};     // until now
+  AllocationPtr resources = nullptr;
+  std::string function = {};  // the driver adds it
+};
+
+// Changes whenever the scheduler must be told about abandoned tasks. Otherwise it would take their threads and resources
+// for free.
+struct AbandonedCounts {
+  std::uint32_t run_slots = 0;
+  std::uint32_t tasks = 0;    // including those that wait for other tasks
+  std::uint64_t cancels = 0;  // that the worker has handled in this session
+
+  friend bool operator==(const AbandonedCounts&, const AbandonedCounts&) = default;
+};
+
+struct Abandoned {
+  AbandonedCounts counts;
+  std::vector<AbandonedTask> tasks;
+};
 
 // The maximum number of queued tasks for each thread: twice as many as a scheduler sends in advance.
 inline constexpr std::size_t kMaxQueuedPerThread = 8192;

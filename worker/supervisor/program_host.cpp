@@ -328,6 +328,7 @@ void ProgramHost::start(Program& program) {
       worker.settings.name += "-" + std::to_string(number);
       worker.settings.resource_group += "-" + std::to_string(number);
     }
+    worker.take_share_of_units(number - 1, options_.workers);
     worker.init_timeout = options_.init_timeout;
     worker.on_end = [this] {
       const detail::MutexLock lock(mutex_);

@@ -18,6 +18,7 @@
 
 #include "cluster.grpc.pb.h"
 #include "proto/link/token.hpp"
+#include "proto/resources.hpp"
 #include "worker/crash/crash_text.hpp"
 #include "worker/log.hpp"
 #include "worker/process.hpp"
@@ -25,6 +26,7 @@
 #include "worker/supervisor/child_process.hpp"
 #include "worker/supervisor/line_tail.hpp"
 #include "worker/system/black_box.hpp"
+#include "worker/system/devices.hpp"
 #include "worker/system/environment.hpp"
 #include "worker/system/library_threads.hpp"
 #include "worker/system/process_stat.hpp"
@@ -54,6 +56,11 @@ constexpr std::chrono::milliseconds kPauseAfterDistrust{3000};
 constexpr double kMemoryTolerance = 1.2;
 
 }  // namespace
+
+void SupervisorOptions::take_share_of_units(unsigned worker, unsigned workers) {
+  has_gpu_units = !device_variables(settings.resources, false).empty();
+  settings.resources = proto_resources::share_of_worker(settings.resources, worker, workers);
+}
 
 // The current child and its state.
 struct Supervisor::Life {
@@ -214,6 +221,8 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
   if (options_.credentials.uses_tls() || !options_.credentials.token().empty()) {
     variables.emplace_back(proto_token::kEnvironment, options_.credentials.token());
   }
+  for (auto& devices : device_variables(options_.settings.resources, options_.has_gpu_units))
+    variables.push_back(std::move(devices));
   const unsigned cpus = cpus_of_a_task(options_.workers_here, options_.settings.threads);
   for (auto& limit : library_thread_variables(surroundings_, cpus)) variables.push_back(std::move(limit));
   auto child = ChildProcess::spawn({.program = program_.path(),
@@ -352,8 +361,11 @@ void Supervisor::bury(const Life& life) {
   exit.set_signal(death.signal);
   exit.set_setup(setup);
   const auto crash = stopping() ? nullptr : life.crash();
-  for (const TaskId task : thread ? life.black_box.running_like(*thread) : running)
+  for (const TaskId task : thread ? life.black_box.running_like(*thread) : running) {
     exit.add_running(static_cast<std::uint64_t>(task));
+    exit.add_outputs(life.black_box.output_of(task));
+  }
+  exit.set_printer(static_cast<std::uint64_t>(life.black_box.printer()));
   exit.set_last_lines(life.log_tail.last_lines());
   if (crash) {
     exit.set_stack_follows(true);

@@ -45,6 +45,10 @@ struct SupervisorOptions {
 
   std::function<void()> on_end;  // called on the supervisor's thread, as its last action
   Variables variables{};         // further environment variables of the child
+  bool has_gpu_units = false;    // the machine has, even if none of them is left for this worker
+
+  // Keeps only the named units of this one of the machine's workers. `worker` counts from 0.
+  void take_share_of_units(unsigned worker, unsigned workers);
 };
 
 struct SupervisorEnd {

@@ -21,12 +21,12 @@ constexpr std::uint32_t kVersion = 3;
 absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::create() {
   const int fd = memfd_create("penstock-black-box", MFD_CLOEXEC);
   if (fd < 0) return absl::ErrnoToStatus(errno, "memfd_create");
-  if (ftruncate(fd, sizeof(WithSetups)) != 0) {
+  if (ftruncate(fd, sizeof(WithTaskOutputs)) != 0) {
     const int error = errno;
     ::close(fd);
     return absl::ErrnoToStatus(error, "ftruncate of the black box");
   }
-  auto box = map(fd, sizeof(WithSetups));
+  auto box = map(fd, sizeof(WithTaskOutputs));
   if (!box.ok()) return box;
   Layout& layout = *(*box)->layout_;
   layout.magic = kMagic;
@@ -54,7 +54,7 @@ absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::open(int fd) {
 }
 
 absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::map(int fd, std::uint64_t size) {
-  void* memory = mmap(nullptr, sizeof(WithSetups), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+  void* memory = mmap(nullptr, sizeof(WithTaskOutputs), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
   if (memory == MAP_FAILED) {
     const int error = errno;
     ::close(fd);
@@ -64,7 +64,7 @@ absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::map(int fd, std::uint64_t si
 }
 
 BlackBox::~BlackBox() {
-  munmap(layout_, sizeof(WithSetups));
+  munmap(layout_, sizeof(WithTaskOutputs));
   close_fd();
 }
 
@@ -126,6 +126,28 @@ std::string BlackBox::setup_on(std::optional<std::uint32_t> thread) const {
     if (each != thread.value_or(each) || !running_on(each)) continue;
     const std::string_view name = static_cast<const WithSetups*>(layout_)->setups[each].view();
     if (!name.empty()) return std::string(name);
+  }
+  return "";
+}
+
+void BlackBox::note_printer(ClientId account) {
+  if (task_outputs() == nullptr) return;
+  const auto id = static_cast<std::uint64_t>(account);
+  std::uint64_t earlier = 0;
+  if (!task_outputs()->printer.compare_exchange_strong(earlier, id) && earlier != id)
+    task_outputs()->printer = UINT64_MAX;
+}
+
+ClientId BlackBox::printer() const { return ClientId{task_outputs() != nullptr ? task_outputs()->printer.load() : 0}; }
+
+void BlackBox::note_task_output(std::uint32_t thread, std::string_view lines) {
+  if (thread >= kMaxThreads || task_outputs() == nullptr) return;
+  task_outputs()->outputs[thread].assign(lines.substr(lines.size() - std::min(lines.size(), kMaxTaskOutput)));
+}
+
+std::string BlackBox::output_of(TaskId task) const {
+  for (std::uint32_t thread = 0; thread < kMaxThreads && task_outputs() != nullptr; ++thread) {
+    if (running_on(thread) == task) return std::string(task_outputs()->outputs[thread].view());
   }
   return "";
 }

@@ -12,6 +12,7 @@
 //   output: version (4 bytes, odd while the supervisor writes), size (4 bytes), text (4096 bytes)
 //   a CrashRecord, unless the supervisor is of a version without it
 //   for each slot: the name of its TaskSetup (128 bytes), unless the supervisor is of a version without them
+//   the printer (8 bytes), and for each slot the last lines of its task (1024 bytes), with the same exception
 #pragma once
 
 #include <array>
@@ -69,6 +70,13 @@ class BlackBox {
   std::string setup_on(std::optional<std::uint32_t> thread) const;
   // Returns the first one.
   std::optional<std::uint32_t> thread_in_setup() const;
+
+  // A task of this account has printed something.
+  void note_printer(ClientId account);
+  ClientId printer() const;  // as in the message WorkerExit
+  // Replaces the last lines of the thread's task. Only their end is kept.
+  void note_task_output(std::uint32_t thread, std::string_view lines);
+  std::string output_of(TaskId task) const;
 
   // The size of the process's shared memory, which the supervisor cannot measure. See resident_bytes().
   void note_shared(std::uint64_t bytes) { layout_->shared_mib = static_cast<std::uint32_t>(bytes >> 20); }
@@ -148,6 +156,15 @@ class BlackBox {
   struct WithSetups : WithCrash {
     std::array<FixedText<124>, kMaxThreads> setups;
   };
+
+  static constexpr std::size_t kMaxTaskOutput = 1020;
+  struct WithTaskOutputs : WithSetups {
+    std::atomic<std::uint64_t> printer;
+    std::array<FixedText<kMaxTaskOutput>, kMaxThreads> outputs;
+  };
+  WithTaskOutputs* task_outputs() const {
+    return size_ >= sizeof(WithTaskOutputs) ? static_cast<WithTaskOutputs*>(layout_) : nullptr;
+  }
 
   BlackBox(int fd, Layout* layout, std::uint64_t size) : fd_(fd), layout_(layout), size_(size) {}
   static absl::StatusOr<std::unique_ptr<BlackBox>> map(int fd, std::uint64_t size);

@@ -63,8 +63,8 @@ namespace penstock {
 struct ClientOptions {
   // The name in the dashboard. Default: the program's name, the process id and six random letters.
   std::string name = {};
-  // The share of this client when several clients compete for workers: this many of its tasks start in each turn. 1 to
-  // 1000.
+  // The share of this client when several clients compete for workers: a client with the weight 2 gets twice as much of
+  // their time. 1 to 1000. Tasks that its tasks submit count too.
   Size weight = 1;
   // The cluster's token. Default: PENSTOCK_TOKEN from the environment, or else the token of another client of this
   // program at the same address. A local cluster without either makes a random token: see Client::token().
@@ -73,7 +73,8 @@ struct ClientOptions {
   Interval connect_timeout = std::chrono::seconds{5};
   // submit() blocks while this many tasks are in flight.
   Size max_tasks = 1'000'000;
-  // submit() blocks while this many bytes of arguments are in flight.
+  // submit() blocks while this many bytes of arguments are in flight. The log warns if the futures that the program holds keep
+  // more than this in memory, as results or as arguments for a recomputation.
   Size max_bytes = std::size_t{2} << 30;
   // Gives large arguments to workers on this machine through shared memory: they are copied once and can have any size.
   // Otherwise they travel in messages. Raises the soft limit on open files (ulimit -n) of this program.
@@ -94,6 +95,9 @@ struct ClientOptions {
   bool exact_build = false;
   // The dashboard and `penstock peek` show the last elements and the frequent keys of each node, to all who may read them.
   bool show_elements = false;
+  // The lines that this client's tasks print on any worker appear in this program's log, with the worker's name in front.
+  // Beyond 256 KiB per second and worker, lines are dropped and counted. Client::local() always shows its workers' output.
+  bool show_output = false;
 };
 
 // How Client::local() starts its workers.
@@ -105,7 +109,7 @@ struct LocalOptions {
   Workers mode = Workers::kProcesses;  // PENSTOCK_WORKERS=threads in the environment replaces it, for debuggers
   Size workers = 0;                    // 0 starts one for each CPU that this process may use
   std::optional<Size> threads = {};  // of each worker; default: 1, but with `through` one for each CPU that it may use
-  std::string resources = {};        // of each worker, for TaskOptions::resources: "gpu=1, memory=4GiB"
+  std::string resources = {};        // of each worker: "gpu=1, memory=4GiB"; the units of "gpu=[0,1]" are divided
   // Starts each worker with this shell command before its own, such as "srun -n1 -c8" or "ssh HOST". This program must
   // have the same path there, and `workers` must be set. The scheduler then accepts other machines, and the workers use TLS.
   // local() blocks until the first worker has connected, and throws Error if the command fails repeatedly.

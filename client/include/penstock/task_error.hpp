@@ -50,6 +50,7 @@ struct TaskErrorInfo {
   std::uint32_t attempt = 0;  // 1 is the first
   bool outage = false;        // the cluster is at fault, although `kind` may suggest otherwise
   std::string node = {};      // the name of the map_batches() node, for its tasks
+  std::string output = {};    // the last lines that the function has printed
 };
 
 // The base of all errors of tasks. Its message names the task and the reason.
@@ -72,6 +73,8 @@ class TaskError : public Error {
   std::uint32_t attempt() const { return info_.attempt; }
   // The name of the node, if the task was a batch of map_batches(). Otherwise empty.
   const std::string& node() const { return info_.node; }
+  // The last lines that the function has printed on a worker process, before it threw or timed out. what() ends with them.
+  const std::string& output() const { return info_.output; }
   // Whether the task is not at fault. This is true for CodeNotAvailable, NoWorker and TaskCancelled, for TaskRefused
   // unless a value is too large, for WorkerLost if the only worker that may run the task is gone or a stored value
   // cannot be read, for BadArguments if the worker's function has other types, and for TaskRaised if the function threw an

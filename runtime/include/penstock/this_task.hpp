@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 namespace penstock::this_task {
 
@@ -27,5 +28,18 @@ const std::string& worker();
 
 // The number of this attempt: 1, or more if the task was retried. 0 outside of a task.
 std::uint32_t attempt();
+
+// One named unit of a resource, such as the GPU "3" of a worker with --resources "gpu=[2,3]".
+struct Unit {
+  std::string name;
+  // Its position among the units of this worker, from 0. For the resource "gpu", that is the number for cudaSetDevice().
+  unsigned index = 0;
+
+  friend bool operator==(const Unit&, const Unit&) = default;
+};
+
+// The units of this resource that belong to this task until it returns. A task with "gpu=0.5" shares its unit. Empty if the
+// task has not asked for the resource, if its worker has not named the units, and outside of a task.
+std::vector<Unit> units(const std::string& resource);
 
 }  // namespace penstock::this_task

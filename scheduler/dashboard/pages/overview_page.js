@@ -189,6 +189,8 @@ export class OverviewPage {
       level: "bad", when: "for " + age(longest.run), href: "#/workers/" + encodeURIComponent(name),
       text: `A task hangs on ${name}: ${longest.task} usually takes ${duration(longest.usual)}.`,
     }));
+    const broken = workers.filter((one) => one.broken)
+        .map((one) => ({level: "bad", text: `The ${one.broken}.`, href: "#/workers/" + encodeURIComponent(one.name)}));
     const lost = lost_workers(data);
     const often = lost.filter((one) => one.level === "warn");
     const past = lost.filter((one) => one.level === "past");
@@ -196,7 +198,7 @@ export class OverviewPage {
     const died = dead.map((one) => ({level: level_of(one), text: one.text, href: "#/streams/" + one.row, when: ago(at - one.at), dismiss: one.id}));
     const expiring = certificates.map(({text}) => ({level: "warn", text}));
     const vacant = data.copies.filter((one) => one.problem).map((one) => ({level: "bad", text: one.problem}));
-    const alerts = [...vacant, ...died, ...held_up, ...unsaved, ...stuck, ...often, ...expiring].sort((a, b) => (b.level === "bad") - (a.level === "bad"));
+    const alerts = [...vacant, ...died, ...held_up, ...unsaved, ...stuck, ...broken, ...often, ...expiring].sort((a, b) => (b.level === "bad") - (a.level === "bad"));
     const lines = [...alerts, ...(held_up.length + dead.length + vacant.length ? [] : good_news(data)), ...past].slice(0, kNews);
     this.news_card.hidden = streams.length + workers.length + exits.length + alerts.length === 0;
     [...this.news.children].forEach((line, i) => line.update(lines[i]));

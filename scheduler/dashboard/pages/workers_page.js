@@ -36,6 +36,8 @@ function resources_text(worker) {
 }
 
 function state_of(worker) {
+  if (worker.broken) return ["bad", "fails tasks that succeed elsewhere"];
+  if (worker.abandoned) return ["warn", "runs abandoned tasks"];
   const stuck = worker.running.find((task) => task.stuck);
   if (stuck) return ["bad", `${stuck.task} runs for ${age(stuck.run)}`];
   if (worker.often) return ["warn", "is lost again and again"];
@@ -63,6 +65,7 @@ function worker_row(worker) {
     const [level, words] = state_of(now);
     set(pill, "class", "pill " + level);
     set_text(pill, words);
+    set(pill, "title", now.broken ?? undefined);
     set_text(resources, [now.build, resources_text(now)].filter(Boolean).join(", "));
     threads.update([["fill", now.cpu / Math.max(1, now.threads)]]);
     set_text(cores, `${now.cpu.toFixed(1)} of ${now.threads} cores`);
@@ -92,7 +95,7 @@ function running_row() {
     set_text(task, now.task);
     set(stream, "href", now.stream_id ? "#/streams/" + now.stream_id : undefined);
     set_text(stream, now.stream);
-    set_text(program, (now.stream ? " of " : "") + now.client);
+    set_text(program, now.abandoned ? "abandoned by " + (now.client || "a program that has left") : (now.stream ? " of " : "") + now.client);
     set_text(usual, duration(now.usual));
     set_text(worker, now.worker);
     set_text(thread, "thread " + now.thread);

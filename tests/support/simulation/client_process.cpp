@@ -28,6 +28,7 @@ scheduler::TaskSubmitted submit_of(const client::Dispatch& dispatch, client::Pla
   submit.attempts = dispatch.attempts;
   submit.deadline = proto_clock::number_of(dispatch.deadline);
   submit.divisible = dispatch.divisible;
+  if (dispatch.failed_on != nullptr) submit.failed_on = *dispatch.failed_on;
   return submit;
 }
 
@@ -172,7 +173,14 @@ void ClientProcess::broadcast(const std::string& model) {
   models_.push_back(model);
 }
 
+void ClientProcess::choose_store_plan() {
+  const PlanPtr store = make_plan({.mean_run = Duration(1000), .keep_percent = 100, .role = Role::kStore}, {});
+  store_plan_ = store;
+  handle(client::StorePlanChosen{store->id});
+}
+
 void ClientProcess::drop_broadcasts() {
+  store_plan_ = nullptr;
   for (std::string& model : std::exchange(models_, {})) handle(client::BroadcastDropped{std::move(model)});
 }
 
@@ -210,6 +218,7 @@ FromClient ClientProcess::hello() {
   FromClient batch;
   batch.hello = "client " + std::to_string(number_);
   batch.weight = static_cast<std::uint32_t>(1 + number_ % 3);
+  batch.rights = rights_;
   return batch;
 }
 
@@ -224,7 +233,7 @@ void ClientProcess::over(Ending) { environment_.report.fail("a client was refuse
 void ClientProcess::received(ToClient&& batch) {
   if (batch.cluster) {
     threads_ = batch.cluster->threads;
-    handle(client::ClusterChanged{threads_});
+    handle(client::ClusterChanged{threads_, batch.cluster->workers});
   }
   for (auto& outcome : batch.outcomes) {
     const client::SendId send{outcome.id / 2};
@@ -335,6 +344,8 @@ void ClientProcess::add(FromClient& batch, const client::SendPlan& action) {
   plan.label = made.label;
   plan.module_name = "program";
   plan.priority = function.priority;
+  plan.account = scheduler::ClientId{action.account};
+  if (function.gpus > 0) plan.resources = {{"gpu", function.gpus}};
   batch.plans.push_back(std::move(plan));
 }
 

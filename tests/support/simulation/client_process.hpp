@@ -58,6 +58,9 @@ class ClientProcess final : public Dialler<FromClient, ToClient>, private client
   }
   // The broadcast values are not needed any more.
   void drop_broadcasts();
+  void act_for_tasks(scheduler::Rights rights) { rights_ = std::move(rights); }
+  // Lets the core replace recipes by copies of their results, until drop_broadcasts().
+  void choose_store_plan();
 
   std::uint64_t number() const { return number_; }
   unsigned threads() const { return threads_; }
@@ -107,6 +110,8 @@ class ClientProcess final : public Dialler<FromClient, ToClient>, private client
   std::vector<client::Event> dropped_;  // by destructors
   std::shared_ptr<RunPort> port_{static_cast<RunPort*>(this), [](RunPort*) {}};
   std::vector<std::weak_ptr<detail::Cell>> cells_of_runs_;
+  scheduler::Rights rights_;
+  PlanPtr store_plan_;
   std::vector<std::string> models_;
   std::uint32_t last_plan_ = 0;
   unsigned threads_ = 0;

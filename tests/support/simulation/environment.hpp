@@ -22,12 +22,18 @@ struct Interventions {
   std::uint64_t divided_runs = 0;
   std::uint64_t skipped = 0;  // inputs of batches
   std::uint64_t missed_deadlines = 0;
+  std::uint64_t broken_runs = 0;    // of functions on a broken worker
+  std::uint64_t shared_deaths = 0;  // of workers, that only several tasks together have caused
+  std::uint64_t used_gpus = 0;      // tasks that began while a GPU of their worker was in use
 
   void operator+=(const Interventions& other) {
     divided_batches += other.divided_batches;
     divided_runs += other.divided_runs;
     skipped += other.skipped;
     missed_deadlines += other.missed_deadlines;
+    broken_runs += other.broken_runs;
+    shared_deaths += other.shared_deaths;
+    used_gpus += other.used_gpus;
   }
 };
 
@@ -70,6 +76,11 @@ struct Environment {
   std::function<std::string()> some_worker;
   // The minimum number of processes that died while running the task with this part of the input.
   std::unordered_map<std::string, unsigned> deaths;
+  // The same for deaths that the task cannot have caused alone.
+  std::unordered_map<std::string, unsigned> shared_deaths;
+  // A broken worker may be the only one that is connected for a while, so that retries must go there.
+  bool may_lack_sound_workers = false;
+  bool is_calm = false;  // as in Scenario
   // How often the task with this error has raised, as its client knows.
   std::unordered_map<std::string, std::size_t> raised;
 

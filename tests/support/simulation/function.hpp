@@ -31,6 +31,8 @@ struct Function {
   bool keeps_nothing = false;  // results are sent, and not stored
   std::int32_t priority = 0;   // only the scheduler knows it
   bool runs = false;           // with `batched`: a run, in the real format
+  bool is_heavy = false;       // two such tasks together exceed the memory of a worker
+  std::int64_t gpus = 0;       // in thousandths; only the scheduler knows it
 
   std::string definition() const;
   static Function parse(const std::string& definition);

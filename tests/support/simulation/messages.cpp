@@ -9,7 +9,17 @@ namespace {
 
 scheduler::Result result_of(worker::Result&& result) {
   if (auto* value = std::get_if<std::string>(&result)) return absl::Cord(std::move(*value));
+  if (auto* batch = std::get_if<worker::PartlyFailed>(&result)) return absl::Cord(std::move(batch->value));
   return std::get<worker::Failure>(std::move(result));
+}
+
+scheduler::TasksAbandoned abandoned_of(scheduler::WorkerId worker, const worker::Abandoned& from) {
+  scheduler::TasksAbandoned event{worker, from.counts.run_slots, {}, from.counts.cancels};
+  for (const worker::AbandonedTask& task : from.tasks) {
+    event.tasks.push_back(
+        {"", {}, task.run_slot, task.run, task.resources ? *task.resources : scheduler::Allocation()});
+  }
+  return event;
 }
 
 }  // namespace
@@ -31,7 +41,7 @@ scheduler::Result unpack_result(const std::string& packed) {
 std::vector<scheduler::Event> events_of(scheduler::ClientId client, FromClient&& batch) {
   std::vector<scheduler::Event> events;
   if (batch.hello) {
-    events.emplace_back(scheduler::ClientJoined{client, std::move(*batch.hello), batch.weight});
+    events.emplace_back(scheduler::ClientJoined{client, std::move(*batch.hello), batch.weight, {}, batch.rights});
   } else {
     events.emplace_back(scheduler::ClientHeard{client, batch.clock});
   }
@@ -57,23 +67,21 @@ std::vector<scheduler::Event> events_of(scheduler::WorkerId worker, FromWorker&&
   std::vector<scheduler::Event> events;
   if (batch.hello) {
     batch.hello->worker = worker;
+    if (batch.abandoned) batch.hello->abandoned = abandoned_of(worker, *std::exchange(batch.abandoned, std::nullopt));
     events.emplace_back(std::move(*batch.hello));
   } else {
     events.emplace_back(scheduler::WorkerHeard{worker});
   }
   if (batch.build) events.emplace_back(scheduler::BuildChanged{worker, *batch.build});
   if (batch.leaving) events.emplace_back(scheduler::WorkerLeaving{worker});
-  if (batch.abandoned) events.emplace_back(scheduler::TasksAbandoned{worker, *batch.abandoned});
+  if (batch.abandoned) events.emplace_back(abandoned_of(worker, *batch.abandoned));
   for (auto& [done, kept] : batch.done) {
-    events.emplace_back(scheduler::TaskFinished{worker,
-                                                scheduler::TaskId(static_cast<std::uint64_t>(done.task)),
-                                                done.attempt,
-                                                result_of(std::move(done.result)),
-                                                done.thread,
-                                                done.run,
-                                                kept,
-                                                {},
-                                                done.running});
+    const auto* const partly = std::get_if<worker::PartlyFailed>(&done.result);
+    const std::vector<worker::Failure> failures = partly != nullptr ? partly->failures : std::vector<worker::Failure>();
+    const bool all_failed = partly != nullptr && partly->all_failed;
+    events.emplace_back(scheduler::TaskFinished{worker, scheduler::TaskId(static_cast<std::uint64_t>(done.task)),
+                                                done.attempt, result_of(std::move(done.result)), done.thread, done.run,
+                                                kept, failures, done.running, all_failed});
   }
   for (const auto& waits : batch.waits) {
     events.emplace_back(scheduler::TaskWaits{worker, scheduler::TaskId(static_cast<std::uint64_t>(waits.task)),

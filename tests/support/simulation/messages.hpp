@@ -18,6 +18,7 @@ namespace penstock::simulation {
 struct FromClient {
   std::optional<std::string> hello;  // the name of the client
   std::uint32_t weight = 1;
+  scheduler::Rights rights;
   std::vector<scheduler::PlanDefined> plans;
   std::vector<scheduler::TaskSubmitted> submits;
   std::vector<std::uint64_t> cancels;
@@ -45,7 +46,7 @@ struct FromWorker {
   std::optional<worker::SendStatus> status;
   std::uint64_t values = 0;  // part of the status
   bool leaving = false;
-  std::optional<std::uint32_t> abandoned;
+  std::optional<worker::Abandoned> abandoned;
   std::optional<scheduler::Build> build;
 
   bool empty() const { return done.empty() && waits.empty() && returned.empty() && !status && !leaving && !abandoned; }

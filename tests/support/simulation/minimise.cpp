@@ -111,6 +111,8 @@ std::string text_of(const Scenario& scenario) {
   for (const WorkerSpec& worker : scenario.workers) {
     out << "  worker " << worker.name << ": threads " << worker.threads << ", modules";
     for (const std::string& module : worker.modules) out << ' ' << module;
+    if (worker.gpus > 0) out << ", GPUs " << worker.gpus;
+    if (worker.is_broken) out << ", broken";
     out << (worker.supervised ? ", supervised\n" : "\n");
   }
   for (std::size_t client = 0; client < scenario.clients.size(); ++client) {
@@ -119,6 +121,7 @@ std::string text_of(const Scenario& scenario) {
           << " elements, shape " << static_cast<int>(stream.shape) << ", run time " << stream.function.mean_run.count()
           << " ns, batch " << stream.terms.batch << ", retries " << stream.terms.retries
           << (stream.uses_model ? ", broadcast value" : "") << (stream.pinned ? ", pinned" : "")
+          << (stream.function.gpus > 0 ? ", GPUs" : "") << (stream.function.is_heavy ? ", heavy" : "")
           << (stream.cancel_percent > 0 ? ", cancels" : "") << '\n';
     }
   }

@@ -123,6 +123,37 @@ std::vector<Fault> draw_faults(Random& random, bool honest) {
   return faults;
 }
 
+void calm_down(Scenario& scenario) {
+  scenario.calm = true;
+  scenario.faults.clear();
+  for (auto& streams : scenario.clients) {
+    for (StreamSpec& stream : streams) {
+      stream.begin += seconds(1);  // all workers have connected by then
+      stream.function.kill_percent = stream.second.kill_percent = 0;
+      stream.function.hang_percent = stream.second.hang_percent = 0;
+    }
+  }
+}
+
+// The first worker is sound, and can run every task.
+void draw_imperfections(Random& random, Scenario& scenario) {
+  const bool has_gpus = random.chance(30);
+  for (WorkerSpec& worker : scenario.workers) worker.gpus = has_gpus ? static_cast<unsigned>(random.below(4)) : 0;
+  scenario.workers.front().gpus = has_gpus ? 2 : 0;
+  if (scenario.workers.size() > 1 && random.chance(30)) {
+    scenario.workers.back().is_broken = true;
+    if (random.chance(40)) calm_down(scenario);
+  }
+  for (auto& streams : scenario.clients) {
+    for (StreamSpec& stream : streams) {
+      if (stream.pinned) continue;  // such tasks take no resources, and die with their worker
+      if (has_gpus && random.chance(60)) stream.function.gpus = 500 * static_cast<std::int64_t>(random.between(1, 4));
+      stream.function.is_heavy =
+          scenario.honest && !scenario.calm && stream.function.ask_percent == 0 && random.chance(30);
+    }
+  }
+}
+
 }  // namespace
 
 Scenario draw_scenario(Random& random) {
@@ -154,6 +185,7 @@ Scenario draw_scenario(Random& random) {
     scenario.terms.scale_up_after = milliseconds(100);
   }
   scenario.faults = draw_faults(random, scenario.honest);
+  draw_imperfections(random, scenario);
   return scenario;
 }
 

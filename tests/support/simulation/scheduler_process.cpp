@@ -238,10 +238,20 @@ void SchedulerProcess::perform(scheduler::SendForgetPlan& action) {
 void SchedulerProcess::perform(scheduler::SendTask& action) {
   if (auto* peer = peer_of(action.worker)) {
     environment_.report.note("dispatch (worker, task, attempt)", peer->id, number(action.task), action.attempt);
-    append(*peer).runs.push_back(
-        {worker::TaskId{number(action.task)}, action.attempt, worker::PlanId{number(action.plan)},
-         std::move(action.input), absl::Cord(action.kept), worker::ClientId{number(action.client)}, action.pinned,
-         proto_clock::number_of(action.deadline), action.divisible, action.movable, action.skipped});
+    append(*peer).runs.push_back({worker::TaskId{number(action.task)},
+                                  action.attempt,
+                                  worker::PlanId{number(action.plan)},
+                                  std::move(action.input),
+                                  absl::Cord(action.kept),
+                                  worker::ClientId{number(action.client)},
+                                  action.pinned,
+                                  proto_clock::number_of(action.deadline),
+                                  action.divisible,
+                                  action.movable,
+                                  action.skipped,
+                                  0,
+                                  action.resources,
+                                  {worker::ClientId{number(action.account)}}});
   }
 }
 

@@ -307,19 +307,29 @@ void Stream::check(const Emitted& emitted, const Expected& expected, const sched
   if (emitted.cancelled) return;
   if (failure.text.starts_with("it missed its deadline")) return;  // the judge of the client has checked the time
   const auto are_to_blame = [&](const std::vector<std::string>& inputs) {
-    unsigned deaths = 0;
-    for (const auto& input : inputs) deaths = std::max(deaths, environment_.deaths[input]);
-    return deaths >= environment_.terms.max_lost_workers;
+    return std::ranges::any_of(inputs, [&](const std::string& input) {
+      const unsigned deaths = environment_.deaths[input];
+      return deaths > 0 && deaths + environment_.shared_deaths[input] >= environment_.terms.max_lost_workers;
+    });
   };
   if (failure.kind == Kind::kRaised && failure.text.starts_with("lost what ")) {
-    if (!are_to_blame(expected.asked) && environment_.garbled_percent == 0) fail("nothing that it asked for was lost");
+    if (!are_to_blame(expected.asked) && environment_.garbled_percent == 0 && !environment_.may_lack_sound_workers) {
+      fail("nothing that it asked for was lost");
+    }
+    return;
+  }
+  if (failure.text.starts_with("broken for ")) {
+    const bool had_no_choice = spec_.terms.retries == 0 || expected.pinned || environment_.may_lack_sound_workers;
+    if (!had_no_choice && expected.raises.empty() && environment_.garbled_percent == 0)
+      fail("a broken worker has failed it");
     return;
   }
   if (failure.text == "garbled" && environment_.garbled_percent > 0) return;
   if (failure.kind == (expected.hangs ? Kind::kTimedOut : Kind::kRaised) && !expected.raises.empty()) {
     if (failure.text != "cannot take " + expected.raises) return fail("the error of another element");
-    const std::size_t times =
-        environment_.raised[failure.text] + environment_.raised["lost what " + expected.raises + " asked for"];
+    const std::size_t times = environment_.raised[failure.text] +
+                              environment_.raised["lost what " + expected.raises + " asked for"] +
+                              environment_.raised["broken for " + expected.raises];
     if (times != spec_.terms.retries + 1) {
       fail("ran " + std::to_string(times) + " times with " + std::to_string(spec_.terms.retries) + " retries");
     }
@@ -329,7 +339,8 @@ void Stream::check(const Emitted& emitted, const Expected& expected, const sched
                                    failure.kind == Kind::kCodeNotAvailable || failure.kind == Kind::kRefused;
   if (expected.pinned && has_no_other_worker) return;
   if (failure.kind == Kind::kWorkerLost) {
-    if (!are_to_blame(expected.inputs)) fail("blamed for the loss of workers, but too few died while it ran");
+    if (!are_to_blame(expected.inputs))
+      fail("blamed for the loss of workers, but too few died while it ran: " + failure.text);
     return;
   }
   fail("failed with kind " + std::to_string(static_cast<int>(failure.kind)) + ": " + failure.text);

@@ -14,6 +14,12 @@ namespace {
 constexpr Duration kFarewell = std::chrono::milliseconds(300);
 constexpr std::uint64_t kFirstClientOfTasks = 1'000;
 
+worker::Result with_failures(std::string results, std::vector<worker::Failure> failures, std::size_t calls) {
+  if (failures.empty()) return results;
+  const bool all_failed = failures.size() == calls;
+  return worker::PartlyFailed{std::move(results), std::move(failures), all_failed};
+}
+
 }  // namespace
 
 WorkerProcess::WorkerProcess(Environment& environment, Network& network, WorkerSpec spec, std::uint64_t number,
@@ -32,8 +38,13 @@ FromWorker WorkerProcess::hello() {
   for (const auto& module : spec_.modules) joined.modules.push_back({module, module + ".so", 1});
   joined.leave_when_idle = spec_.leave_when_idle;
   joined.launcher = spec_.launcher;
+  joined.lists_abandoned = true;
+  joined.task_key = "key " + std::to_string(number_);
+  offer_gpus(joined);
   FromWorker batch;
   batch.hello = std::move(joined);
+  batch.abandoned = core_.abandoned(now());
+  told_abandoned_ = batch.abandoned->counts;
   return batch;
 }
 
@@ -42,7 +53,6 @@ void WorkerProcess::welcomed() {
   models_.clear();
   plans_.clear();
   outbound_ = {};
-  told_abandoned_ = 0;
   open_ = true;
   handle(worker::Connected{});
 }
@@ -112,7 +122,7 @@ bool WorkerProcess::fill(FromWorker& batch) {
   batch.values = store_.count();
   batch.leaving = outbound_.leaving;
   batch.abandoned = outbound_.abandoned;
-  if (environment_.random.chance(2))
+  if (!environment_.is_calm && environment_.random.chance(2))
     batch.build = {"", {{"libown.so", std::to_string(number_ % 2)}}};  // a task has loaded it
   outbound_ = {};
   outbound_.done = std::move(rest);
@@ -191,7 +201,10 @@ void WorkerProcess::handle(worker::Event&& event) {
   }
   actions_.clear();
   if (environment_.is_checked_now()) core_.check_invariants();
-  if (core_.abandoned() != told_abandoned_) outbound_.abandoned = told_abandoned_ = core_.abandoned();
+  if (open_ && core_.abandoned_counts() != told_abandoned_) {
+    outbound_.abandoned = core_.abandoned(now());
+    told_abandoned_ = outbound_.abandoned->counts;
+  }
   arm();
   if (open_ && (!outbound_.empty() || left_)) write();
 }
@@ -222,6 +235,9 @@ void WorkerProcess::apply(worker::Execute& action) {
                              action.client,
                              action.plan};
   jobs_[action.thread]->skipped = std::move(action.skipped);
+  jobs_[action.thread]->resources = std::move(action.resources);
+  jobs_[action.thread]->account = action.account.client;
+  check_gpus();
   if (jobs_[action.thread]->missing.empty()) return begin(action.thread);
   environment_.queue.after(environment_.latency(), life_, [this, thread = action.thread] { read_input(thread); });
 }
@@ -251,6 +267,8 @@ void WorkerProcess::read_input(std::uint32_t thread) {
 void WorkerProcess::begin(std::uint32_t thread) {
   jobs_[thread]->running_since = environment_.queue.now();
   const Job& job = *jobs_[thread];
+  if (job.function.is_heavy) environment_.queue.after(Duration{0}, life_, [this] { check_memory(); });
+  if (spec_.is_broken) return end_after(thread, std::chrono::microseconds(5));
   const Duration run = run_time(job);
   if (job.function.batched || !job.function.asks(job.input)) return end_after(thread, run);
   environment_.queue.after(run / 2, life_, [this, thread] { ask(thread); });
@@ -291,10 +309,12 @@ void WorkerProcess::end_after(std::uint32_t thread, Duration run) {
 void WorkerProcess::ask(std::uint32_t thread) {
   if (!client_) {
     client_ = std::make_unique<ClientProcess>(environment_, network_, kFirstClientOfTasks + number_);
+    client_->act_for_tasks({.worker = spec_.name, .task_key = "key " + std::to_string(number_)});
     client_->start();
   }
   Job& job = *jobs_[thread];
-  job.asked_plan = client_->make_plan(job.function.asked(), {"a"});
+  job.asked_plan = client_->make_plan(job.function.asked(), {"a"},
+                                      {.retries = 1, .batch = 1, .account = static_cast<std::uint64_t>(job.account)});
   job.asked = client_->submit(job.asked_plan, Function::asked_input(job.input), detail::Want::kHere);
   ++environment_.asked;
   PENSTOCK_CHECK(core_.may_wait());
@@ -368,6 +388,7 @@ worker::Result WorkerProcess::result_of(const Job& job) {
   if (!job.function.batched) return result_of_one(job, job.input);
   if (job.function.runs) return result_of_run(job);
   std::vector<std::string> results;
+  std::vector<worker::Failure> failures;
   for (const std::string& input : inputs_of(job)) {
     worker::Result result = result_of_one(job, input);
     if (std::ranges::count(job.skipped, results.size()) > 0) {
@@ -377,28 +398,33 @@ worker::Result WorkerProcess::result_of(const Job& job) {
     if (auto* const failure = std::get_if<worker::Failure>(&result)) {
       failure->worker = spec_.name;
       failure->attempt = job.attempt;
+      failures.push_back(*failure);
       results.push_back(pack(scheduler::Result(std::move(*failure))));
     } else {
       results.push_back(pack(scheduler::Result(absl::Cord(std::get<std::string>(result)))));
     }
   }
-  return pack(results);
+  return with_failures(pack(results), std::move(failures), results.size());
 }
 
 worker::Result WorkerProcess::result_of_run(const Job& job) {
   std::string results;
+  std::vector<worker::Failure> failures;
+  std::size_t calls = 0;
   for (const std::string& input : inputs_of(job)) {
+    calls += input.empty() ? 0 : 1;
     worker::Result result = input.empty() ? worker::Result(input) : result_of_one(job, input);
     auto* const failure = std::get_if<worker::Failure>(&result);
     if (failure != nullptr) {
       failure->worker = spec_.name;
       failure->attempt = job.attempt;
+      failures.push_back(*failure);
     }
     const std::string bytes = failure != nullptr ? pack(scheduler::Result(*failure)) : std::get<std::string>(result);
     proto_batch::append_head({bytes, failure != nullptr}, results);
     results += bytes;
   }
-  if (!job.function.keeps(job.input)) return results;
+  if (!job.function.keeps(job.input)) return with_failures(std::move(results), std::move(failures), calls);
   return worker::Kept{std::make_shared<worker::StoredValue>(std::move(results))};
 }
 
@@ -421,6 +447,10 @@ worker::Result WorkerProcess::result_of_one(const Job& job, const std::string& i
   const auto raised = [](std::string text) {
     return worker::Failure{worker::FailureKind::kRaised, "std::runtime_error", std::move(text)};
   };
+  if (spec_.is_broken) {
+    ++environment_.interventions.broken_runs;
+    return raised("broken for " + input);
+  }
   if (job.answer_lost) return raised("lost what " + input + " asked for");
   if (function.raises(input)) return raised("cannot take " + input);
   if (function.hangs(input)) return worker::Failure{worker::FailureKind::kTimedOut, "", "cannot take " + input};

@@ -25,6 +25,8 @@ struct WorkerSpec {
   unsigned slowness = 1;  // a factor for the run time of every task
   Duration leave_when_idle{0};
   std::string launcher = {};
+  unsigned gpus = 0;       // named units
+  bool is_broken = false;  // each function throws at once
 };
 
 class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
@@ -33,7 +35,8 @@ class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
     kLeft,     // it was asked to leave, and has done so
     kRefused,  // the scheduler refused it
     kKilled,   // by a task
-    kStuck,    // it left because a task ignored its timeout
+    kOutOfMemory,
+    kStuck,  // it left because a task ignored its timeout
   };
 
   // `on_end` is called once if the process ends by itself. It must not destroy the process.
@@ -78,6 +81,8 @@ class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
     bool answer_lost = false;
     bool wants_on = false;  // it has its answer, but no run slot
     std::vector<std::uint32_t> skipped = {};
+    worker::AllocationPtr resources = nullptr;
+    worker::ClientId account{};
     std::size_t most_inputs = SIZE_MAX;
     std::optional<TimePoint> running_since = {};  // after its input was read
     std::uint64_t timer = 0;                      // that ends it
@@ -111,6 +116,11 @@ class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
   std::size_t running_input(const Job& job) const;
   static std::vector<std::string> all_inputs_of(const Job& job);
 
+  // ---- worker_limits.cpp
+  void offer_gpus(scheduler::WorkerJoined& joined) const;
+  void check_gpus() const;
+  void check_memory();
+
   void read_input(std::uint32_t thread);
   void begin(std::uint32_t thread);
   void ask(std::uint32_t thread);
@@ -140,7 +150,7 @@ class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
   std::unique_ptr<ClientProcess> client_;
   std::optional<Job> finished_;  // the last one
   FromWorker outbound_;
-  std::uint32_t told_abandoned_ = 0;
+  worker::AbandonedCounts told_abandoned_;
   std::uint64_t timers_ = 0;
   TimePoint tick_at_ = TimePoint::max();
   bool open_ = false;  // there is a session in which to send

@@ -19,6 +19,9 @@ World::World(std::uint64_t seed, WorldOptions options)
   environment_.typical_latency = scenario_.typical_latency;
   environment_.batch_limit = scenario_.batch_limit;
   environment_.garbled_percent = scenario_.garbled_percent;
+  environment_.may_lack_sound_workers =
+      !scenario_.calm && std::ranges::any_of(scenario_.workers, &WorkerSpec::is_broken);
+  environment_.is_calm = scenario_.calm;
   environment_.read_value = [this](const ValuePlace& place) { return read_value(place); };
   environment_.is_needed = [this](const ValuePlace& place) { return is_needed(place); };
   environment_.some_worker = [this] {
@@ -99,7 +102,7 @@ void World::worker_ended(WorkerProcess& worker, WorkerProcess::End how) {
     environment_.report.note("worker gives up", worker.number());
     return;
   }
-  if (how == WorkerProcess::End::kKilled) return supervise_honestly(worker);
+  if (how == WorkerProcess::End::kKilled || how == WorkerProcess::End::kOutOfMemory) return supervise_honestly(worker);
   if (scenario_.honest && how != WorkerProcess::End::kStuck) {
     report_exit({worker.spec().name, 0, 0, worker.running(), ""}, prompt_report());
   }
@@ -158,6 +161,7 @@ void World::start_client(std::uint64_t number, const std::vector<StreamSpec>& st
     elements_ += spec.elements;
   }
   if (needs_model) client.process->broadcast(model);
+  if (environment_.random.chance(30)) client.process->choose_store_plan();
   client.process->start();
   for (auto& stream : client.streams) stream->start();
   clients_.push_back(std::move(client));
@@ -191,6 +195,7 @@ void World::heal() {
   WorkerSpec able;
   able.name = "able";
   able.threads = 2;
+  able.gpus = 2;
   able.modules = {"a", "b"};
   able.supervised = scenario_.honest;
   start_worker(std::move(able));

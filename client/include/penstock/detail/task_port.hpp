@@ -62,6 +62,7 @@ struct Encoded {
   Few<KeptPart> kept;
   Few<std::shared_ptr<const void>> uses;  // keeps alive what the bytes refer to, such as broadcast values
   TimePoint deadline = TimePoint::max();  // of the task whose input it is
+  std::uint64_t position = 0;             // of that task, as in Cell; 0: the end of the queue
 };
 
 // Whether a large result must be in this process when its cell settles.

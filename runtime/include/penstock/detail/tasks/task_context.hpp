@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <stop_token>
 #include <string>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "penstock/detail/export.hpp"
+#include "penstock/this_task.hpp"
 
 namespace penstock::detail {
 
@@ -27,6 +29,8 @@ struct TaskContext {
   bool has_setup_failed = false;           // whether an exception has left one
   // A TaskPort and a Cell for each task that this task has submitted.
   std::vector<std::pair<std::weak_ptr<void>, std::weak_ptr<void>>> submitted;
+  std::uint64_t account = 0;  // the scheduler's id of the client that has caused the task; 0 on other threads
+  std::map<std::string, std::vector<this_task::Unit>> units = {};  // by resource
 };
 
 // The context of the calling thread. The worker sets it before each task.

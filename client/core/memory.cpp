@@ -1,0 +1,86 @@
+// The memory that futures keep in the program after their tasks have finished: results that have come here, and the
+// arguments from which a stored result can be made again.
+//
+// Only the program can free it, so submit() must not wait for that, or a program that holds many futures would block
+// forever. The core warns instead. And if a stored result is much smaller than its recipe, a copy of it becomes the recipe.
+#include <string>
+#include <utility>
+
+#include "client/core/core.hpp"
+#include "proto/limits.hpp"
+
+namespace penstock::client {
+namespace {
+
+// Counting a smaller result would cost more than its task.
+constexpr std::size_t kLeastCountedResult = 1024;
+
+std::string in_mebibytes(std::size_t bytes) {
+  constexpr std::size_t kMebibyte = std::size_t{1} << 20;
+  return std::to_string((bytes + kMebibyte / 2) / kMebibyte) + " MiB";
+}
+
+}  // namespace
+
+void Core::on(StorePlanChosen&& event, Actions& /*out*/) { memory_.store = &plans_.at(event.plan); }
+
+void Core::on(ResultDropped&& event, Actions& out) {
+  memory_.results -= event.bytes;
+  check_memory(out);
+}
+
+// The results of streams do not count, because their in-flight limit covers them.
+bool Core::count_result(const Task& task, const Outcome& outcome, Actions& out) {
+  const auto* const value = std::get_if<std::string>(&outcome);
+  if (value == nullptr || value->size() < kLeastCountedResult || task.wanted_here) return false;
+  if (task.plan == nullptr || task.plan->terms.node != 0) return false;
+  memory_.results += value->size();
+  check_memory(out);
+  return true;
+}
+
+// Call it for a new value, while its task still holds its inputs.
+void Core::count_recipe(ValueId id, Value& value, Actions& out) {
+  value.lineage = value.counted = value.recipe.bytes.size();
+  memory_.recipes += value.counted;
+  for (const Input::Part& part : value.recipe.parts) {
+    const Value& input = values_.stored.at(part.value);
+    if (input.holds == 1 && input.uses == 1) value.lineage += input.lineage;
+  }
+  const bool is_worth_copying = value.size <= value.lineage / 2 && value.size <= proto_limits::kMaxValueBytes;
+  if (memory_.store == nullptr || !is_worth_copying) return check_memory(out);
+  Task copy{nullptr, {}, nullptr, Waiting{}};
+  copy.input.parts.push_back({0, id});
+  const TaskId task = add(std::move(copy));
+  read(task, *ledger_.find(task), out);
+}
+
+// The value stays on its worker. If it is lost there, a task stores these bytes on another one.
+void Core::replace_recipe(Value& value, const SharedText& bytes, Actions& out) {
+  if (memory_.store == nullptr || memory_.store->handle.expired()) return;
+  Input copy{absl::MakeCordFromExternal({bytes->data(), bytes->size()}, [bytes] {})};
+  Input old = std::exchange(value.recipe, std::move(copy));
+  memory_.recipes = memory_.recipes - value.counted + bytes->size();
+  value.lineage = value.counted = bytes->size();
+  value.generation = 1;
+  use(*memory_.store);
+  PlanPtr plan = release(*std::exchange(value.plan, memory_.store));
+  for (const Input::Part& part : old.parts) {
+    if (--values_.stored.at(part.value).uses == 0) forget_unused(part.value, out);
+  }
+  out.emplace_back(Release{std::move(old), std::move(plan)});
+}
+
+void Core::check_memory(Actions& out) {
+  const std::size_t bytes = memory_.recipes + memory_.results;
+  if (bytes <= memory_.limit / 2) memory_.has_warned = false;
+  if (bytes <= memory_.limit || std::exchange(memory_.has_warned, true)) return;
+  out.emplace_back(Log{
+      Log::Level::kWarning,
+      "the futures of this program keep more than ClientOptions::max_bytes (" + in_mebibytes(memory_.limit) +
+          ") in its memory: " + in_mebibytes(memory_.results) + " of results, and " + in_mebibytes(memory_.recipes) +
+          " of arguments in case a worker loses a result. Destroy futures when you have read them, submit fewer tasks "
+          "at a time, or raise the limit"});
+}
+
+}  // namespace penstock::client

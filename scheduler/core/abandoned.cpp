@@ -1,0 +1,60 @@
+// Follows tasks that nothing needs any more, but that may still run: cancelled ones, those of clients that have left,
+// those that have ignored their timeout, and those of an earlier session.
+//
+// Only the worker knows whether such a task has begun, and when it returns. So the resources of a cancelled task stay
+// taken until the worker has confirmed the cancellation. From then on, the worker's own list counts.
+#include <algorithm>
+#include <utility>
+
+#include "scheduler/core/state.hpp"
+#include "scheduler/core/wording.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+// A worker has at most 1024 threads, and 1000 further ones whose tasks wait.
+constexpr std::size_t kMostAbandoned = 2048;
+constexpr std::size_t kLongestAbandonedName = 1024;
+
+}  // namespace
+
+void Core::State::call_back(Task& task, ClientId gone_client) {
+  if (auto* const assigned = std::get_if<Assigned>(&task.state)) {
+    Worker& worker = *assigned->worker;
+    emit(SendCancel{worker.id, task.id(), std::nullopt, gone_client});
+    ++worker.cancels;
+    if (assigned->resources != nullptr && worker.lists_abandoned) {
+      worker.unconfirmed.push_back({worker.cancels, std::exchange(assigned->resources, nullptr)});
+    }
+  }
+  forget(task);
+}
+
+void Core::State::on(TasksAbandoned& event) {
+  Worker* const worker = hear(event.worker);
+  if (worker == nullptr) return;
+  take_abandoned(*worker, std::move(event));
+  refresh_credit(*worker);
+  dispatch_after(*worker, !worker->resources.empty());
+}
+
+void Core::State::take_abandoned(Worker& worker, TasksAbandoned&& report) {
+  Stock& stock = *worker.stock;
+  for (; !worker.unconfirmed.empty() && worker.unconfirmed.front().cancel <= report.cancels;
+       worker.unconfirmed.pop_front()) {
+    stock.put_back(*worker.unconfirmed.front().resources);
+  }
+  for (const AbandonedTask& task : worker.abandoned_tasks) stock.put_back(task.resources);
+  worker.abandoned = std::min(report.count, worker.threads);
+  worker.abandoned_tasks = std::move(report.tasks);
+  worker.abandoned_tasks.resize(std::min(worker.abandoned_tasks.size(), kMostAbandoned));
+  worker.abandoned_reported = now;
+  worker.confirmed_cancels = report.cancels;
+  for (AbandonedTask& task : worker.abandoned_tasks) {
+    task.function = shortened(task.function, kLongestAbandonedName);
+    task.resources = stock.limited(task.resources);
+    stock.take(task.resources);
+  }
+}
+
+}  // namespace penstock::scheduler

@@ -1,0 +1,38 @@
+// Passes the lines that tasks print on to the client that has caused the tasks.
+#include <algorithm>
+#include <utility>
+
+#include "scheduler/core/state.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+// For one client, from all workers together, between two heartbeats.
+constexpr std::size_t kMostOutputBytes = std::size_t{1} << 20;
+
+// The approximate size of a message without its lines.
+constexpr std::size_t kOutputOverheadBytes = 64;
+
+}  // namespace
+
+void Core::State::on(TasksPrinted& event) {
+  const Worker* const worker = hear(event.worker);
+  Client* const client = clients.find(event.account);
+  if (worker == nullptr || client == nullptr || !client->account.shows_output) return;
+  const std::size_t bytes = event.lines.size() + kOutputOverheadBytes;
+  if (client->output_bytes + bytes > kMostOutputBytes) {
+    client->dropped_lines += event.dropped + static_cast<std::uint64_t>(std::ranges::count(event.lines, '\n'));
+    return;
+  }
+  client->output_bytes += bytes;
+  emit(SendOutput{client->id, worker->name, std::move(event.lines), event.dropped});
+}
+
+void Core::State::renew_output_limits() {
+  clients.for_each([this](Client& client) {
+    client.output_bytes = 0;
+    if (client.dropped_lines > 0) emit(SendOutput{client.id, "", "", std::exchange(client.dropped_lines, 0)});
+  });
+}
+
+}  // namespace penstock::scheduler

@@ -1,0 +1,168 @@
+// Decides whether a worker may take the first task of a lane now.
+//
+// - The task avoids workers on which it has failed, and those in quarantine, if there are others.
+// - The worker must have the task's resources free. A task that runs alone needs a worker without any other task.
+// - A task that needs much would wait forever while smaller ones take whatever becomes free. So once it has been
+//   overtaken for a while, it reserves what it needs on one worker, and later on some more.
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "scheduler/core/state.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+// The time from the first overtaking to the first reservation. It doubles before each further one.
+constexpr Duration kPatienceWhenOvertaken = std::chrono::seconds(1);
+
+// The other workers may stay busy for hours. So after this time, a worker on which a task has failed gets it as a trial.
+constexpr Duration kWaitForOtherWorker = std::chrono::seconds(10);
+
+// A task avoids only the last of its workers, and only the very last one if its client has more lanes.
+constexpr std::size_t kMostAvoided = 16;
+constexpr std::size_t kManyLanes = 1000;
+
+Standing standing_of(const Worker& worker, const Placement& placement) {
+  const std::optional<Quarantine>& quarantine = worker.health->quarantine;
+  if (quarantine && quarantine->is_proven) return Standing::kBroken;
+  if (placement.avoids(worker.name)) return Standing::kAvoided;
+  return quarantine ? Standing::kSuspected : Standing::kSound;
+}
+
+// A cancelled task may still run, unless the worker has said otherwise.
+bool is_without_tasks(const Worker& worker) {
+  return worker.assigned.size() - worker.waiting + worker.abandoned == 0 &&
+         (!worker.lists_abandoned || worker.confirmed_cancels >= worker.cancels);
+}
+
+bool has_what_it_needs(const Lane& lane, const Worker& worker) {
+  return lane.requirement->fits(worker) && (!lane.placement.alone || is_without_tasks(worker));
+}
+
+// Returns whether a task of `lane` would take something that the first task of `other` needs on this worker.
+bool competes(const Lane& lane, const Lane& other, const Stock& stock) {
+  const Resources& needed = other.requirement->kit.resources;
+  return std::ranges::any_of(lane.requirement->kit.resources, [&](const auto& taken) {
+    const auto need = needed.find(taken.first);
+    return need != needed.end() &&
+           (stock.all_units.contains(need->first) || stock.free.at(need->first) - taken.second < need->second);
+  });
+}
+
+bool is_held_back(const Lane& lane, const Worker& worker) {
+  const Lane* const other = worker.stock->reserved_for;
+  if (other == nullptr || other == &lane) return false;
+  // A task that has the reserved resources may be waiting for this one.
+  if (lane.is_nested() && (worker.waiting > 0 || worker.stock.use_count() > 1)) return false;
+  return (other->placement.alone && std::ranges::count(other->reserved, &worker) > 0) ||
+         competes(lane, *other, *worker.stock);
+}
+
+}  // namespace
+
+// ---- workers on which tasks fail ----------------------------------------------------------------
+
+// Returns the best standing of any worker that can run the tasks. Only few workers have a bad one, so it looks only at these.
+Standing Core::State::best_standing(const Requirement& requirement, const Placement& placement) const {
+  std::size_t others = requirement.workers();
+  Standing best = Standing::kBroken;
+  const auto consider = [&](const std::string& name) {
+    const auto found = workers_by_name.find(name);
+    if (found == workers_by_name.end() || !requirement.includes(found->second->pool)) return;
+    best = std::min(best, standing_of(*found->second, placement));
+    --others;
+  };
+  for (const std::string& name : quarantined) consider(name);
+  for (const std::string& name : placement.avoided) {
+    if (!quarantined.contains(name)) consider(name);
+  }
+  return others > 0 ? Standing::kSound : best;
+}
+
+bool Core::State::has_other_sound_worker(const Requirement& requirement, const std::string& worker) const {
+  return best_standing(requirement, {{worker}}) == Standing::kSound;
+}
+
+Suitability Core::State::suitability(const Lane& lane, const Worker& worker) const {
+  const Standing standing = standing_of(worker, lane.placement);
+  if (standing == Standing::kSound || standing == best_standing(*lane.requirement, lane.placement)) {
+    return Suitability::kSuitable;
+  }
+  const std::optional<Quarantine>& quarantine = worker.health->quarantine;
+  const bool takes_trial = quarantine ? quarantine->is_trial_due && !lane.placement.avoids(worker.name) &&
+                                            worker.assigned.size() == worker.waiting
+                                      : lane.is_trial_due;
+  return takes_trial ? Suitability::kTrial : Suitability::kUnsuitable;
+}
+
+// Moves a task that is in no list to the lane with this placement.
+void Core::State::place(Task& task, Placement placement) {
+  Lane& old = *task.lane;
+  std::vector<std::string>& avoided = placement.avoided;
+  const std::size_t most = old.client->lanes.size() < kManyLanes ? kMostAvoided : 1;
+  if (avoided.size() > most) avoided.erase(avoided.begin(), avoided.end() - static_cast<std::ptrdiff_t>(most));
+  std::ranges::sort(avoided);
+  avoided.erase(std::unique(avoided.begin(), avoided.end()), avoided.end());
+  task.lane = &lane_for(*old.client, {old.requirement, old.priority, old.account, std::move(placement)});
+  release(old);
+}
+
+// ---- room and reservations ----------------------------------------------------------------------
+
+bool Core::State::may_take(const Lane& lane, const Worker& worker) const {
+  return has_what_it_needs(lane, worker) && !is_held_back(lane, worker) &&
+         suitability(lane, worker) != Suitability::kUnsuitable;
+}
+
+// Call it before a task of `chosen` goes to the worker.
+void Core::State::note_overtaking(const Lane& chosen, Worker& worker) {
+  for (const Requirement* requirement : worker.pool->requirements) {
+    for (Lane* lane = requirement->lanes.front(); lane != nullptr; lane = LaneList::next(*lane)) {
+      if (lane == &chosen || has_what_it_needs(*lane, worker) || !is_ahead(*lane, chosen, *worker.pool)) continue;
+      const bool loses = lane->placement.alone || competes(chosen, *lane, *worker.stock);
+      if (loses && suitability(*lane, worker) == Suitability::kSuitable) overtake(*lane, worker);
+    }
+  }
+}
+
+// Reserves at most half of the workers, because their running tasks may take hours.
+void Core::State::overtake(Lane& lane, Worker& worker) {
+  if (!lane.reserve_at) lane.reserve_at = now + (lane.placement.alone ? Duration{0} : kPatienceWhenOvertaken);
+  const std::size_t most = std::max<std::size_t>(lane.requirement->workers() / 2, 1);
+  if (now < *lane.reserve_at || worker.stock->reserved_for != nullptr || lane.reserved.size() >= most) return;
+  worker.stock->reserved_for = &lane;
+  lane.reserved.push_back(&worker);
+  constexpr std::size_t kMostDoublings = 10;
+  lane.reserve_at = now + kPatienceWhenOvertaken * (1 << std::min(lane.reserved.size(), kMostDoublings));
+}
+
+void Core::State::end_reservations(Lane& lane) {
+  while (!lane.reserved.empty()) end_reservation(*lane.reserved.back());
+  lane.reserve_at.reset();
+}
+
+void Core::State::end_reservation(Worker& worker) {
+  Lane* const lane = worker.stock->reserved_for;
+  if (lane == nullptr || std::erase(lane->reserved, &worker) == 0) return;
+  worker.stock->reserved_for = nullptr;
+  needs_dispatch = true;
+}
+
+void Core::State::review_lanes() {
+  pools.for_each_requirement([this](const Requirement& requirement) {
+    for (Lane* lane = requirement.lanes.front(); lane != nullptr; lane = LaneList::next(*lane)) {
+      if (!lane->placement.avoided.empty() && now - lane->served >= kWaitForOtherWorker) {
+        lane->is_trial_due = needs_dispatch = true;
+      }
+      for (Worker* const worker : std::vector(lane->reserved)) {
+        const bool is_useful =
+            requirement.includes(worker->pool) && suitability(*lane, *worker) == Suitability::kSuitable;
+        if (!is_useful) end_reservation(*worker);
+      }
+    }
+  });
+}
+
+}  // namespace penstock::scheduler

@@ -1,0 +1,163 @@
+// Finds workers that fail tasks which succeed elsewhere, and keeps work away from them.
+//
+// A worker that fails at once is always idle, so it would take all tasks before any other worker has finished one. That
+// is why a few failures in a row suffice for a quarantine. It is only a suspicion, and it ends without a message if the
+// function fails everywhere, or if a trial succeeds. A trial is a task that runs again elsewhere if it fails, without using
+// up a retry. The worker is reported as broken when tasks that it has failed have succeeded on others.
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "scheduler/core/state.hpp"
+#include "scheduler/core/wording.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+constexpr Duration kLongestTrialPause = std::chrono::seconds(30);
+
+// After this time, false alarms and the failures of a worker that has not come back are forgotten.
+constexpr Duration kHealthMemory = std::chrono::minutes(10);
+
+constexpr std::size_t kMostStreaks = 100;  // of one worker
+constexpr std::size_t kLongestStreakError = 200;
+
+FailureStreak& streak_of(Health& health, const std::string& function) {
+  if (health.streaks.size() >= kMostStreaks && !health.streaks.contains(function)) {
+    health.streaks.erase(
+        std::ranges::min_element(health.streaks, {}, [](const auto& one) { return one.second.failures; }));
+  }
+  return health.streaks[function];
+}
+
+}  // namespace
+
+void Core::State::note_failure_on(const std::string& worker, const Task& task, std::string_view error) {
+  if (task.is_pinned() || (health.size() >= 2 * options.max_workers && !health.contains(worker))) return;
+  const std::string& function = *task.plan->label;
+  Health& record = health[worker];
+  record.seen = now;
+  FailureStreak& streak = streak_of(record, function);
+  ++streak.failures;
+  streak.error = shortened(error, kLongestStreakError);
+  if (record.quarantine) {
+    if (!std::exchange(record.quarantine->is_trial_due, false)) return;  // the task was sent before the quarantine
+    streak.trial_pause = std::min(2 * streak.trial_pause, kLongestTrialPause);
+    record.quarantine->next_trial = now + streak.trial_pause;
+  } else if (streak.failures < record.tolerance && !streak.is_proven()) {
+    return;
+  } else if (has_other_sound_worker(*task.lane->requirement, worker)) {
+    begin_quarantine(worker, function);
+  } else {
+    end_suspicions(function);
+  }
+}
+
+void Core::State::note_success_on(Worker& worker, const Task& task) {
+  if (task.is_pinned()) return;
+  const std::string& function = *task.plan->label;
+  Health& record = *worker.health;
+  const auto own = record.streaks.find(function);
+  const bool fails_here_too = own != record.streaks.end();
+  if (fails_here_too && std::exchange(own->second, {}).is_reported) {
+    log(Log::Level::kWarning, "worker " + in_quotes(worker.name) + " runs " + in_quotes(function) + " again");
+  }
+  if (record.quarantine && (task.assigned()->is_trial || record.quarantine->function == function)) {
+    end_quarantine(worker.name);
+  }
+  for (const std::string& name : quarantined) {
+    Quarantine& other = *health.at(name).quarantine;
+    if (other.function != function || std::exchange(other.succeeds_elsewhere, true)) continue;
+    // The first trial need not wait, so that a false alarm costs little.
+    if (!other.is_proven) other.is_trial_due = needs_dispatch = true;
+  }
+  // A retry proves nothing if the function fails now and then on all workers.
+  if (fails_here_too && !task.has_failed_trial) return;
+  for (const std::string& name : task.lane->placement.avoided) {
+    if (name != worker.name) add_proof(name, task);
+  }
+}
+
+// The task has failed on this worker, and succeeded on another one.
+void Core::State::add_proof(const std::string& worker, const Task& task) {
+  const std::string& function = *task.plan->label;
+  const auto record = health.find(worker);
+  if (record == health.end()) return;
+  const auto found = record->second.streaks.find(function);
+  if (found == record->second.streaks.end() || found->second.failures == 0) return;
+  FailureStreak& streak = found->second;
+  streak.proofs += task.has_failed_trial ? kSuspiciousFailures : 1;
+  if (!streak.is_proven()) return;
+  if (!record->second.quarantine || !record->second.quarantine->is_proven) begin_quarantine(worker, function);
+  if (std::exchange(streak.is_reported, true)) return;
+  const std::string text = broken_worker_text(worker, function, streak);
+  log(Log::Level::kWarning, text);
+  if (clients.find(task.lane->account.client) != nullptr) emit(SendWarning{task.lane->account.client, text});
+}
+
+void Core::State::begin_quarantine(const std::string& worker, const std::string& function) {
+  Health& record = health.at(worker);
+  const FailureStreak& streak = record.streaks.at(function);
+  record.quarantine = Quarantine{function, now + streak.trial_pause, streak.is_proven()};
+  quarantined.insert(worker);
+  needs_dispatch = true;  // tasks that avoid all other workers can go to them now
+}
+
+void Core::State::end_quarantine(const std::string& worker) {
+  Health& record = health.at(worker);
+  if (!record.quarantine->is_proven) {
+    streak_of(record, record.quarantine->function) = {};
+    record.tolerance = std::min<std::uint64_t>(2 * record.tolerance, UINT32_MAX);
+    record.false_alarm = now;
+  }
+  record.quarantine.reset();
+  quarantined.erase(worker);
+  needs_dispatch = true;
+}
+
+// The function fails on all workers, so none of them is at fault, unless that was proven.
+void Core::State::end_suspicions(const std::string& function) {
+  for (const std::string& name : std::vector(quarantined.begin(), quarantined.end())) {
+    const Health& record = health.at(name);
+    if (record.quarantine->function == function && !record.quarantine->is_proven) end_quarantine(name);
+  }
+}
+
+bool Core::State::runs_elsewhere(const std::string& function, const std::string& worker) const {
+  bool runs = false;
+  workers.for_each([&](const Worker& other) {
+    if (other.name == worker) return;
+    for (const Task* task = other.assigned.front(); task != nullptr && !runs; task = TaskList::next(*task)) {
+      runs = *task->plan->label == function;
+    }
+  });
+  return runs;
+}
+
+void Core::State::review_quarantines() {
+  for (const std::string& name : std::vector(quarantined.begin(), quarantined.end())) {
+    Health& record = health.at(name);
+    Quarantine& quarantine = *record.quarantine;
+    if (quarantine.is_trial_due || now < quarantine.next_trial) continue;
+    // If no other worker has time for the function, nothing would ever confirm the suspicion.
+    if (quarantine.is_proven || quarantine.succeeds_elsewhere || runs_elsewhere(quarantine.function, name)) {
+      quarantine.is_trial_due = needs_dispatch = true;
+    } else {
+      end_quarantine(name);
+    }
+  }
+  for (auto record = health.begin(); record != health.end();) {
+    if (workers_by_name.contains(record->first)) record->second.seen = now;
+    if (now - record->second.false_alarm > kHealthMemory) record->second.tolerance = kSuspiciousFailures;
+    const bool is_useless = record->second.streaks.empty() && record->second.seen != now;
+    if (is_useless || now - record->second.seen > kHealthMemory) {
+      quarantined.erase(record->first);
+      record = health.erase(record);
+    } else {
+      ++record;
+    }
+  }
+}
+
+}  // namespace penstock::scheduler

@@ -1,0 +1,37 @@
+// Follows the tasks that still run, although the scheduler has forgotten them.
+#include <algorithm>
+
+#include "worker/core/core.hpp"
+
+namespace penstock::worker {
+
+void Core::count_abandoned() {
+  abandoned_run_slots_ = abandoned_tasks_ = 0;
+  for (std::optional<Running>& running : threads_) {
+    if (!running || !is_abandoned(*running)) continue;
+    running->abandoned_at = std::min(running->abandoned_at, now_);
+    ++abandoned_tasks_;
+    if (!running->waits) ++abandoned_run_slots_;
+  }
+  may_have_abandoned_ = abandoned_tasks_ > 0;
+}
+
+Abandoned Core::abandoned(TimePoint now) const {
+  Abandoned all{abandoned_counts(), {}};
+  for (std::uint32_t thread = 0; thread < threads_.size(); ++thread) {
+    const std::optional<Running>& running = threads_[thread];
+    if (!running || !is_abandoned(*running)) continue;
+    const ClientId client = connected_ && running->epoch == epoch_ ? running->client : ClientId{};
+    all.tasks.push_back({thread, running->run_slot, client, now - running->started, running->resources});
+  }
+  return all;
+}
+
+bool Core::has_older_neighbour(std::uint32_t thread) const {
+  const std::optional<Running>& own = threads_.at(thread);
+  return own && std::ranges::any_of(threads_, [&](const std::optional<Running>& other) {
+           return other && !is_abandoned(*other) && !other->waits && other->started <= own->abandoned_at;
+         });
+}
+
+}  // namespace penstock::worker

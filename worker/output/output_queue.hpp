@@ -1,0 +1,50 @@
+// The lines that tasks have printed for their clients, until the next message to the scheduler takes them. Beyond a limit,
+// lines are only counted, so a task never waits for its client. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "penstock/detail/mutex.hpp"
+#include "worker/core/types.hpp"
+
+namespace penstock::worker {
+
+// As in the message TaskOutput.
+struct PrintedLines {
+  ClientId account{};
+  std::string lines = {};
+  std::uint64_t dropped = 0;
+};
+
+class OutputQueue {
+ public:
+  // The limit for each client, from one heartbeat to the next.
+  static constexpr std::size_t kMostBytes = std::size_t{256} << 10;
+
+  // Drops the line if `session` is over, because the id may belong to another client now.
+  void add(std::uint64_t session, ClientId account, std::string_view line);
+  void take(std::vector<PrintedLines>& to);
+  void renew_limits();
+
+  std::uint64_t session() const { return session_; }
+  void end_session();
+
+ private:
+  struct Waiting {
+    PrintedLines printed;
+    std::size_t bytes = 0;  // since the last heartbeat, or since the oldest line that waits
+  };
+
+  std::atomic<std::uint64_t> session_{0};
+  std::atomic<bool> has_news_{false};
+  detail::Mutex mutex_;
+  std::map<ClientId, Waiting> waiting_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+}  // namespace penstock::worker

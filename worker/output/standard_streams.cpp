@@ -1,0 +1,87 @@
+#include "worker/output/standard_streams.hpp"
+
+#include <stdio_ext.h>
+#include <sys/types.h>
+
+#include <array>
+#include <cstdio>
+#include <iostream>
+#include <streambuf>
+#include <string_view>
+
+#include "penstock/detail/fork.hpp"
+#include "worker/output/task_output.hpp"
+
+namespace penstock::worker {
+namespace {
+
+void note_printed(std::string_view bytes) {
+  TaskOutput* const output = TaskOutput::current();
+  if (output != nullptr && !detail::cluster_stayed_in_parent()) output->write(bytes);
+}
+
+// Stands before the buffer of a C++ stream. It has no buffer of its own, so each call comes from the thread that prints.
+class WatchedBuffer final : public std::streambuf {
+ public:
+  explicit WatchedBuffer(std::streambuf* original) : original_(original) {}
+
+ private:
+  std::streamsize xsputn(const char* bytes, std::streamsize size) override {
+    note_printed({bytes, static_cast<std::size_t>(size)});
+    return original_->sputn(bytes, size);
+  }
+  int_type overflow(int_type next) override {
+    if (traits_type::eq_int_type(next, traits_type::eof())) return sync() == 0 ? traits_type::not_eof(next) : next;
+    const char byte = traits_type::to_char_type(next);
+    return xsputn(&byte, 1) == 1 ? next : traits_type::eof();
+  }
+  int sync() override { return original_->pubsync(); }
+
+  std::streambuf* const original_;
+};
+
+// The same for a C stream.
+struct WatchedFile {
+  std::FILE* original = nullptr;
+  std::FILE* replacement = nullptr;
+};
+
+ssize_t write_watched(void* cookie, const char* bytes, std::size_t size) {
+  const auto& file = *static_cast<const WatchedFile*>(cookie);
+  // If a task has given the stream a buffer, the bytes may be those of any thread.
+  if (__fbufsize(file.replacement) <= 1) note_printed({bytes, size});
+  const std::size_t written = std::fwrite(bytes, 1, size, file.original);
+  return std::fflush(file.original) == 0 ? static_cast<ssize_t>(written) : 0;
+}
+
+// glibc allows programs to assign other streams to stdout and stderr.
+void watch_file(std::FILE*& stream, WatchedFile& file) {
+  cookie_io_functions_t functions{};
+  functions.write = write_watched;
+  file = {stream, fopencookie(&file, "w", functions)};
+  if (file.replacement == nullptr) return;
+  std::setvbuf(file.replacement, nullptr, _IONBF, 0);
+  // Libraries call fileno() and freopen() for these streams. The first would fail for this kind, and the second would crash.
+  file.replacement->_fileno = fileno(stream);
+  file.replacement->_wide_data = stream->_wide_data;
+  stream = file.replacement;
+}
+
+}  // namespace
+
+// Nothing is ever destroyed, because the destructors of other objects may print.
+void watch_standard_streams() {
+  for (std::ostream* const stream : {&std::cout, &std::cerr, &std::clog}) {
+    if (stream->rdbuf() == nullptr) continue;
+    auto* const buffer = new WatchedBuffer(stream->rdbuf());
+    detail::never_free(buffer);
+    const std::ios::iostate state = stream->rdstate();  // the program may have silenced the stream
+    stream->rdbuf(buffer);
+    stream->clear(state);
+  }
+  static constinit std::array<WatchedFile, 2> files;
+  watch_file(stdout, files[0]);
+  watch_file(stderr, files[1]);
+}
+
+}  // namespace penstock::worker

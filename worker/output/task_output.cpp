@@ -1,0 +1,51 @@
+#include "worker/output/task_output.hpp"
+
+#include "worker/system/black_box.hpp"
+
+namespace penstock::worker {
+
+TaskOutput::TaskOutput()
+    : tail_([this](std::string_view line) {
+        if (account_.shows_output) queue_->add(session_, account_.client, line);
+      }) {}
+
+void TaskOutput::begin(OutputQueue& queue, std::uint64_t session, Account account, BlackBox* black_box,
+                       std::uint32_t thread) {
+  queue_ = &queue;
+  session_ = session;
+  account_ = account;
+  black_box_ = black_box;
+  thread_ = thread;
+  current_ = this;
+}
+
+void TaskOutput::write(std::string_view bytes) {
+  current_ = nullptr;  // a signal handler that prints must not wait for the lock
+  {
+    const detail::MutexLock lock(mutex_);
+    has_text_ = true;
+    tail_.feed(bytes);
+    if (black_box_ != nullptr) {
+      black_box_->note_printer(account_.client);
+      if (bytes.find('\n') != std::string_view::npos) black_box_->note_task_output(thread_, tail_.last_lines());
+    }
+  }
+  current_ = this;
+}
+
+std::string TaskOutput::take_lines() {
+  const detail::MutexLock lock(mutex_);
+  has_text_ = false;
+  tail_.finish();
+  std::string lines = tail_.last_lines();
+  tail_.clear();
+  if (black_box_ != nullptr) black_box_->note_task_output(thread_, "");
+  return lines;
+}
+
+std::string TaskOutput::last_lines() const {
+  const detail::MutexLock lock(mutex_);
+  return tail_.last_lines();
+}
+
+}  // namespace penstock::worker

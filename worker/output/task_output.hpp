@@ -1,0 +1,53 @@
+// What the task on one thread prints. The last lines are kept for its error, also in the black box in case it crashes. All
+// lines go to its client, if that wants them. Only last_lines() may be called by other threads.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "penstock/detail/mutex.hpp"
+#include "worker/core/types.hpp"
+#include "worker/output/output_queue.hpp"
+#include "worker/supervisor/line_tail.hpp"
+
+namespace penstock::worker {
+
+class BlackBox;
+
+class TaskOutput {
+ public:
+  TaskOutput();
+
+  // Returns the output of the task that the calling thread runs, or null.
+  static TaskOutput* current() { return current_; }
+
+  // The calling thread begins a task. `black_box` can be null. `session` is that of the queue when the task arrived.
+  void begin(OutputQueue& queue, std::uint64_t session, Account account, BlackBox* black_box, std::uint32_t thread);
+  // Returns the same as finish().
+  std::string end() {
+    current_ = nullptr;
+    return finish();
+  }
+
+  void write(std::string_view bytes);
+  // A function has returned. Returns its last lines, and forgets them, because a batch may call the function again.
+  std::string finish() { return has_text_ ? take_lines() : std::string(); }
+  std::string last_lines() const;
+
+ private:
+  std::string take_lines();
+
+  static inline constinit thread_local TaskOutput* current_ = nullptr;
+
+  OutputQueue* queue_ = nullptr;
+  std::uint64_t session_ = 0;
+  Account account_;
+  BlackBox* black_box_ = nullptr;
+  std::uint32_t thread_ = 0;
+  bool has_text_ = false;
+  mutable detail::Mutex mutex_;
+  LineTail tail_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+}  // namespace penstock::worker
