@@ -101,6 +101,13 @@ groups:
         annotations:
           summary: No copy runs a shard of {{ $labels.name }}. Start more copies.
 
+      - alert: PenstockWorkerBroken
+        expr: penstock_broken_workers > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A worker fails tasks that succeed elsewhere. penstock status names it.
+
       - alert: PenstockCertificateExpires
         expr: penstock_certificates_expiring > 0
         for: 5m

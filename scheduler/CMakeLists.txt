@@ -11,11 +11,13 @@ penstock_library(penstock_scheduler
   access/keeper.cpp
   access/tickets.cpp
   driver.cpp
+  driver_actions.cpp
   driver_dashboard.cpp
   program_store.cpp
   server.cpp
   service.cpp
-  wire.cpp)
+  wire.cpp
+  wire_actions.cpp)
 target_link_libraries(penstock_scheduler PUBLIC
   penstock_scheduler_core penstock_dashboard penstock_transport penstock_runtime
   absl::status absl::statusor spdlog::spdlog

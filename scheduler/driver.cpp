@@ -19,18 +19,6 @@ std::uint32_t milliseconds(Duration time) {
   return static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(time).count());
 }
 
-grpc::Status status_of(CloseKind kind, const std::string& reason) {
-  switch (kind) {
-    case CloseKind::kRefused:
-      return {grpc::StatusCode::FAILED_PRECONDITION, reason};
-    case CloseKind::kNameTaken:
-      return {grpc::StatusCode::ALREADY_EXISTS, reason};
-    case CloseKind::kLost:
-      break;
-  }
-  return {grpc::StatusCode::UNAVAILABLE, reason};
-}
-
 grpc::Status stopping() { return {grpc::StatusCode::UNAVAILABLE, "the scheduler is stopping"}; }
 
 std::string old_protocol(std::string_view who, std::uint32_t protocol) {
@@ -47,15 +35,6 @@ void grant_rights(ClientJoined& joined, const proto_access::Holder& holder) {
   joined.rights.is_admin = holder.role == proto_access::Role::kAdmin;
   joined.rights.is_worker = holder.role == proto_access::Role::kWorker;
   if (joined.program) joined.program->has_certificate = holder.has_certificate();
-}
-
-// The approximate size of an item without its payload. Counting it also limits batches of tiny tasks.
-constexpr std::size_t kItemBytes = 32;
-
-template <class PeerType>
-void touch(std::vector<std::shared_ptr<PeerType>>& touched, const std::shared_ptr<PeerType>& peer) {
-  // Searches from the end, because consecutive actions mostly go to the same few peers.
-  if (std::find(touched.rbegin(), touched.rend(), peer) == touched.rend()) touched.push_back(peer);
 }
 
 }  // namespace
@@ -326,163 +305,6 @@ void Driver::excuse_paused_peers() {
   if (now() - excused_at_ < options_.core.heartbeat / 2) return;
   excused_at_ = now();
   handle(PeersPaused{options_.paused_workers(), excused_at_ - timer_at_ > options_.core.heartbeat});
-}
-
-ClientPeer* Driver::peer_of(ClientId id, bool may_wait) {
-  const auto it = clients_.find(static_cast<std::uint64_t>(id));
-  if (it == clients_.end()) return nullptr;
-  if (may_wait && held_.empty()) held_until_ = now() + proto_limits::kLongestHold;
-  touch(may_wait ? held_ : afterwards_.clients, it->second);
-  return it->second.get();
-}
-
-WorkerPeer* Driver::peer_of(WorkerId id) {
-  const auto it = workers_.find(static_cast<std::uint64_t>(id));
-  if (it == workers_.end()) return nullptr;
-  touch(afterwards_.workers, it->second);
-  return it->second.get();
-}
-
-void Driver::perform(SendPlan& action) {
-  extend_profiles(action);
-  if (auto* peer = peer_of(action.worker)) {
-    peer->append(kItemBytes + action.definition.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
-  }
-}
-
-void Driver::perform(SendForgetPlan& action) {
-  if (auto* peer = peer_of(action.worker)) {
-    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, action); });
-  }
-}
-
-void Driver::perform(SendTask& action) {
-  if (auto* peer = peer_of(action.worker)) {
-    peer->append(kItemBytes + action.input.size() + action.kept.size(),
-                 [&](auto& inbox) { wire::add(inbox, std::move(action)); });
-  }
-}
-
-void Driver::perform(SendCancel& action) {
-  if (auto* peer = peer_of(action.worker)) {
-    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, action); });
-  }
-}
-
-void Driver::perform(SendOutcome& action) {
-  if (auto* peer = peer_of(action.client, action.may_wait)) {
-    const auto* value = std::get_if<absl::Cord>(&action.result);
-    peer->append(kItemBytes + (value != nullptr ? value->size() : std::get<Failure>(action.result).text.size()),
-                 [&](auto& inbox) { wire::add(inbox, std::move(action)); });
-  }
-}
-
-void Driver::perform(SendFree& action) {
-  if (auto* peer = peer_of(action.worker)) {
-    peer->append(kItemBytes * action.values.size(), [&](auto& inbox) { wire::add(inbox, action); });
-  }
-}
-
-void Driver::perform(SendAnswer& action) {
-  if (auto* peer = peer_of(action.client)) {
-    peer->append(kItemBytes * (1 + action.names.size()) + action.value.size(),
-                 [&](auto& inbox) { wire::add(inbox, std::move(action)); });
-  }
-}
-
-void Driver::perform(SendNameAsked& action) {
-  if (auto* peer = peer_of(action.client)) {
-    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, std::move(action)); });
-  }
-}
-
-void Driver::perform(SendGoneClient& action) {
-  if (auto* peer = peer_of(action.worker)) {
-    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, action); });
-  }
-}
-
-void Driver::perform(SendWorkers& action) {
-  if (auto* peer = peer_of(action.client)) {
-    peer->append(kItemBytes * (2 + 4 * action.workers.size()),
-                 [&](auto& inbox) { wire::add(inbox, std::move(action)); });
-  }
-}
-
-void Driver::perform(SendRetire& action) {
-  if (auto* peer = peer_of(action.worker)) {
-    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, action); });
-  }
-}
-
-void Driver::perform(SendProgramRequest& action) {
-  programs_.expect(action);
-  if (auto* peer = peer_of(action.client)) {
-    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, std::move(action)); });
-  }
-}
-
-void Driver::perform(DropProgram& action) { programs_.drop(action.sha256); }
-
-void Driver::perform(SendOrders& action) {
-  answer_host(action.report, grpc::Status::OK, wire::message_of(std::move(action)));
-}
-
-void Driver::perform(RefuseReport& action) {
-  answer_host(action.report, {grpc::StatusCode::UNAVAILABLE, action.reason}, {});
-}
-
-// shut_down() may have answered the report already.
-void Driver::answer_host(std::uint64_t report, grpc::Status status, v1::HostOrders orders) {
-  auto found = reports_.extract(report);
-  if (found.empty()) return;
-  afterwards_.host_answers.push_back([answer = std::move(found.mapped()), status = std::move(status),
-                                      orders = std::move(orders)] { answer(status, orders); });
-}
-
-void Driver::perform(SendLaunch& action) { afterwards_.launch = std::move(action); }
-
-void Driver::perform(SendClusterState& action) {
-  if (auto* peer = peer_of(action.client)) {
-    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, action); });
-  }
-}
-
-void Driver::perform(SendWait& action) {
-  if (auto* peer = peer_of(action.client)) {
-    peer->append(kItemBytes + action.reason.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
-  }
-}
-
-void Driver::perform(SendWarning& action) {
-  if (auto* peer = peer_of(action.client)) {
-    peer->append(kItemBytes + action.text.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
-  }
-}
-
-void Driver::perform(SendOutput& action) {
-  if (auto* peer = peer_of(action.client)) {
-    peer->append(kItemBytes + action.lines.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
-  }
-}
-
-void Driver::perform(SendHeartbeats&) { heartbeat_due_ = true; }
-
-void Driver::perform(CloseClient& action) {
-  if (const auto it = clients_.find(static_cast<std::uint64_t>(action.client)); it != clients_.end()) {
-    afterwards_.closed_clients.emplace_back(it->second, status_of(action.kind, action.reason));
-  }
-}
-
-void Driver::perform(CloseWorker& action) {
-  if (const auto it = workers_.find(static_cast<std::uint64_t>(action.worker)); it != workers_.end()) {
-    afterwards_.closed_workers.emplace_back(it->second, status_of(action.kind, action.reason));
-  }
-}
-
-void Driver::perform(Log& action) {
-  const bool warns = action.level == Log::Level::kWarning && !ending_;
-  log().log(warns ? spdlog::level::warn : spdlog::level::info, "{}", action.text);
 }
 
 void Driver::shut_down() {

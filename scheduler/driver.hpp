@@ -2,6 +2,7 @@
 // The resulting actions are in the peers' outgoing batches before the call returns.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
@@ -77,6 +78,15 @@ class Driver {
   void dismiss(const std::optional<StreamKey>& stream) { handle_all({StreamDismissed{stream}}); }
 
  private:
+  // The approximate size of an item without its payload. Counting it also limits batches of tiny tasks.
+  static constexpr std::size_t kItemBytes = 32;
+
+  template <class PeerType>
+  static void touch(std::vector<std::shared_ptr<PeerType>>& touched, const std::shared_ptr<PeerType>& peer) {
+    // Searches from the end, because consecutive actions mostly go to the same few peers.
+    if (std::find(touched.rbegin(), touched.rend(), peer) == touched.rend()) touched.push_back(peer);
+  }
+
   // Calls to peers that have to wait until the lock is free; see peer.hpp.
   struct Afterwards {
     std::vector<std::shared_ptr<ClientPeer>> clients;  // to flush

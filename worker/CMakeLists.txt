@@ -3,6 +3,7 @@ add_subdirectory(core)
 penstock_library(penstock_worker
   batches.cpp
   driver.cpp
+  driver_outbound.cpp
   driver_status.cpp
   driver_timeouts.cpp
   executor.cpp

@@ -18,25 +18,6 @@ constexpr std::size_t kTasksPerRound = 256;
 // After a task that is shorter than this, a thread reads its next task itself, because waking it would take as long.
 constexpr std::chrono::microseconds kBriefTask{50};
 
-// If more bytes than this are ready, they are sent at once.
-constexpr std::size_t kMostHeldBytes = std::size_t{256} << 10;
-
-// The approximate size of an outcome in a message, without its value.
-constexpr std::size_t kDoneOverheadBytes = 32;
-
-// The approximate size of a stored value's location.
-constexpr std::size_t kKeptBytes = 256;
-
-std::size_t wire_bytes(const SendDone& done) {
-  if (const auto* value = std::get_if<std::string>(&done.result)) {
-    return value->size() + kDoneOverheadBytes;
-  }
-  if (std::holds_alternative<Kept>(done.result)) return kKeptBytes + kDoneOverheadBytes;
-  if (const auto* batch = std::get_if<PartlyFailed>(&done.result)) return 2 * batch->value.size() + kDoneOverheadBytes;
-  const auto& failure = std::get<Failure>(done.result);
-  return failure.type.size() + failure.text.size() + failure.task.size() + failure.output.size() + kDoneOverheadBytes;
-}
-
 }  // namespace
 
 void Inbound::clear() {
@@ -47,17 +28,6 @@ void Inbound::clear() {
   freed.clear();
   gone_clients.clear();
   skips.clear();
-}
-
-void Outbound::clear() {
-  figures.clear();
-  done.clear();
-  waits.clear();
-  returned.clear();
-  status.reset();
-  abandoned.reset();
-  output.clear();
-  leaving = false;
 }
 
 class PENSTOCK_SCOPED_LOCK Driver::Round {
@@ -206,41 +176,6 @@ void Driver::arrived(Inbound& inbound) {
   if (!inbound.freed.empty()) values_->free(inbound.freed);
   for (const ClientId client : inbound.gone_clients) values_->drop(client);
   inbound.clear();
-}
-
-Take Driver::take(Outbound& out, std::size_t max_bytes) {
-  const detail::MutexLock lock(mutex_);
-  PENSTOCK_CHECK(out.empty());
-  if (outbound_.empty()) {
-    if (left_) return Take::kFinished;
-    writing_ = false;
-    return Take::kNothing;
-  }
-  printed_.take(outbound_.output);
-  if (outbound_bytes_ <= max_bytes) {
-    std::swap(out, outbound_);  // reuses the memory of both
-    outbound_bytes_ = 0;
-    add_figures(out);
-    return Take::kBatch;
-  }
-  std::size_t bytes = 0;
-  auto end = outbound_.done.begin();
-  do {
-    bytes += wire_bytes(*end);
-    ++end;
-  } while (end != outbound_.done.end() && bytes + wire_bytes(*end) <= max_bytes);
-  out.done.assign(std::make_move_iterator(outbound_.done.begin()), std::make_move_iterator(end));
-  outbound_.done.erase(outbound_.done.begin(), end);
-  outbound_bytes_ -= bytes;
-  // Everything else is small, and should reach the scheduler soon.
-  std::swap(out.waits, outbound_.waits);
-  std::swap(out.returned, outbound_.returned);
-  std::swap(out.status, outbound_.status);
-  std::swap(out.leaving, outbound_.leaving);
-  std::swap(out.abandoned, outbound_.abandoned);
-  std::swap(out.output, outbound_.output);
-  add_figures(out);
-  return Take::kBatch;
 }
 
 bool Driver::flush() {
@@ -421,19 +356,6 @@ void Driver::apply(Round& round, DropPlan& action) {
   plans_.erase(plan);
 }
 
-void Driver::apply(Round&, SendDone& action) {
-  if (const Kept* kept = std::get_if<Kept>(&action.result)) {
-    const Slot& slot = slots_[action.thread];
-    if (!slot.unwanted) values_->hold(slot.job.client, {action.task, action.attempt}, kept->value);
-  }
-  // Only the thread itself reports a value that is not a division.
-  if (std::holds_alternative<std::string>(action.result) && action.running.empty()) {
-    action.found_no_room = slots_[action.thread].job.found_no_room;
-  }
-  outbound_bytes_ += wire_bytes(action);
-  outbound_.done.push_back(std::move(action));
-}
-
 void Driver::apply(Round&, SendWaits& action) { outbound_.waits.push_back(action); }
 
 void Driver::apply(Round&, SendReturned& action) { outbound_.returned.push_back(action.task); }
@@ -463,17 +385,6 @@ void Driver::follow_core() {
 }
 
 // Queued tasks wait for much longer than this anyway.
-Duration Driver::longest_hold(Duration run) const {
-  const Duration backlog = run * static_cast<Duration::rep>(core_.queued() / run_slots_);
-  return std::clamp<Duration>(backlog / 2, proto_limits::kLongestHold, proto_limits::kLongestHoldWithBacklog);
-}
-
-bool Driver::may_hold(Duration run) const {
-  return outbox_ && !writing_ && run < longest_hold(run) && outbound_bytes_ < kMostHeldBytes &&
-         outbound_.done.size() < core_.queued() && outbound_.waits.empty() && outbound_.returned.empty() &&
-         !outbound_.status && !outbound_.leaving;
-}
-
 const Job* Driver::await(std::uint32_t thread, detail::UniqueLock& lock, bool may_read) {
   Slot& slot = slots_[thread];
   if (!slot.assigned && core_.has_spare_thread()) {

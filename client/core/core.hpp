@@ -305,7 +305,7 @@ class Core {
     bool shares = true;         // inputs can be in shared memory: no worker on another machine is known
     std::uint64_t remade = 0;   // counts lost values that were made again
   };
-  // What the program's futures keep in its memory, after their tasks have finished.
+  // The memory that the program's futures keep after their tasks have finished.
   struct Memory {
     std::size_t limit = 0;
     std::size_t recipes = 0;

@@ -1,4 +1,4 @@
-// What the core knows about the failures on the worker of one name. It outlives the worker's process, because a broken
+// The record of the failures on the worker of one name. It outlives the worker's process, because a broken
 // worker may also crash. quarantine.cpp has the rules.
 #pragma once
 

@@ -34,7 +34,7 @@ struct Placement {
   friend auto operator<=>(const Placement&, const Placement&) = default;
 };
 
-// What the tasks of one lane have in common.
+// The properties that all tasks of one lane share.
 struct LaneKey {
   Requirement* requirement = nullptr;
   std::int32_t priority = 0;

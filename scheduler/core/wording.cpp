@@ -198,8 +198,7 @@ std::string broken_worker_text(std::string_view worker, std::string_view functio
 std::string full_store_text(std::string_view worker, std::string_view function) {
   return "worker " + in_quotes(worker) + " has no room for further large results, so those of " + in_quotes(function) +
          " are sent to the program and take memory there. Destroy futures when you have read them, submit fewer tasks "
-         "at a "
-         "time, or raise --max-value-bytes or --memory-limit of the workers";
+         "at a time, or raise --max-value-bytes or --memory-limit of the workers";
 }
 
 WhyNobody why_no_code(const Plan& plan, const Pools& pools, const Advice& advice) {

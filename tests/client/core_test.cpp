@@ -72,6 +72,7 @@ class ClientCoreRules : public testing::Test {
     Texts texts;
     for (const Action& action : actions) {
       if (std::string text = std::visit(Text(), action); !text.empty()) texts.push_back(std::move(text));
+      if (const auto* const task = std::get_if<SendTask>(&action)) failed_on_ = task->dispatch.failed_on;
       if (const auto* const end = std::get_if<Settle>(&action)) {
         if (const auto* const stored = std::get_if<StoredResult>(&end->outcome)) stored_ = stored->value;
       }
@@ -121,6 +122,7 @@ class ClientCoreRules : public testing::Test {
   const TaskId first_ = core_.next_task();
   TaskId last_{};
   ValueId stored_{};
+  WorkersPtr failed_on_;  // of the last task that was sent
   std::vector<std::shared_ptr<char>> plans_, receivers_;
 };
 
@@ -439,6 +441,26 @@ TEST_F(ClientCoreRules, AClosedClientRefusesTasks) {
   submit("a");
   EXPECT_THAT(handle(Closed{FailureKind::kCancelled, "closed"}), ElementsAre("failed: closed"));
   EXPECT_THAT(submit("b"), ElementsAre("failed: closed, can rerun"));
+}
+
+TEST_F(ClientCoreRules, TellsOnWhichWorkersARetryHasFailed) {
+  submit("a");
+  handle(Written{});
+  handle(OutcomeArrived{SendId{1}, failed({FailureKind::kRaised, "", "no", "f", "w1", 1})});
+  wait(0s);
+  handle(Written{});
+  handle(OutcomeArrived{SendId{2}, failed({FailureKind::kRaised, "", "no", "f", "w2", 2})});
+  wait(0s);
+  ASSERT_NE(failed_on_, nullptr);
+  EXPECT_THAT(*failed_on_, ElementsAre("w1", "w2"));
+}
+
+TEST_F(ClientCoreRules, ReplacesLargeArgumentsByACopyOfTheirSmallResult) {
+  make_plan(2, {"store", 0, 0s, 1});
+  handle(StorePlanChosen{PlanId{2}});
+  submit(std::string(1000, 'a'), false);
+  handle(Written{});
+  EXPECT_THAT(handle(OutcomeArrived{SendId{1}, on("w1")}), ElementsAre("read from w1", "stored"));
 }
 
 }  // namespace

@@ -137,10 +137,10 @@ TEST_P(IndependentFutures, ReplaceOnlyAWorkerProcessIfTheyIgnoreTheirCancellatio
   EXPECT_FALSE(std::filesystem::exists(door_.name() + ".stuck"));
 }
 
-TEST_P(IndependentFutures, OfAClientThatHasLeftReplaceNoWorker) {
+TEST_P(IndependentFutures, OfAClientThatHasLeftReplaceNoWorkerWithinTheirGracePeriod) {
   const Client client = cluster(1);
   {
-    const Client other = Client::connect(client.address()).with({.grace = Ms(1)});
+    const Client other = Client::connect(client.address()).with({.grace = std::chrono::hours(1)});
     other.submit(when_open, 1, door_.name());
     ASSERT_TRUE(door_.is_reached());
   }

@@ -12,7 +12,7 @@ set_tests_properties(docs PROPERTIES LABELS unit)
 
 # The examples on pages about connectors need all of these libraries.
 set(pages learn/streams learn/back-pressure learn/errors learn/windows learn/dashboard
-          do/commits do/finite-jobs do/testing do/loops do/distributed-streams do/futures do/request-server do/graphs
+          do/commits do/finite-jobs do/testing do/loops do/distributed-streams do/futures do/task-problems do/request-server do/graphs
           do/images-and-arrays do/detector-frames do/models-and-batches do/event-time do/keyed-state do/keys
           operate/services operate/compose operate/engines look-up/worker-process)
 set(connectors)

@@ -38,7 +38,7 @@ class Process {
     auto& [number, thread] = *std::next(threads_.begin(), static_cast<std::ptrdiff_t>(step.number % threads_.size()));
     if (step.id == kFinish) return finish(number);
     if (step.id == kWaitOrGoOn) return wait_or_go_on(number, thread);
-    if (step.id == kOverdue) return handle(TaskOverdue{number, timed_out(*thread.plan, "")});
+    if (step.id == kOverdue) return handle(TaskOverdue{number, timed_out(*thread.plan, "", "")});
   }
 
   void finish_all() {

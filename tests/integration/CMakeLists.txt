@@ -58,6 +58,10 @@ target_link_libraries(ordinary_code PRIVATE penstock::penstock ${CMAKE_DL_LIBS})
 add_library(farewell_plugin MODULE farewell_plugin.cpp)
 add_dependencies(ordinary_code farewell_plugin)
 
+# Has the tasks of programs that share a cluster.
+penstock_test_program(shared_cluster shared_cluster.cpp)
+target_link_libraries(shared_cluster PRIVATE penstock::penstock)
+
 # With debug information, and so without the precompiled header.
 penstock_program(crashes crashes.cpp)
 target_compile_options(crashes PRIVATE -O0 -g1)
@@ -200,6 +204,23 @@ foreach(case
     runs_in_one_process_that_may_be_paused
     keeps_a_worker_that_a_debugger_has_paused)
   penstock_cluster_test(${case} integration crash_test.py)
+  set_tests_properties(cluster.${case} PROPERTIES SKIP_RETURN_CODE 77)
+endforeach()
+foreach(case
+    finishes_a_job_beside_a_broken_worker_and_names_it
+    finishes_a_stream_beside_a_broken_worker
+    needs_no_retries_if_one_worker_cannot_make_its_model
+    fails_only_the_task_that_exceeds_the_memory_limit_alone
+    ends_the_tasks_of_a_program_after_ctrl_c
+    shows_a_cancelled_task_and_keeps_its_gpu_until_it_returns
+    reduces_a_tree_depth_first
+    names_the_limits_that_unread_results_reach
+    gives_each_task_its_own_device
+    shows_each_program_only_the_output_of_its_own_tasks
+    lets_tasks_use_the_standard_streams_in_unusual_ways
+    counts_each_line_of_output_that_it_drops
+    ends_the_error_of_a_task_with_its_last_lines)
+  penstock_cluster_test(${case} integration shared_cluster_test.py)
   set_tests_properties(cluster.${case} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 # ThreadSanitizer delays signals until the stack has changed.

@@ -194,6 +194,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="PenstockShardVacant", name="billing"}', value: 1}
 
+  - name: a worker that stays broken alerts
+    interval: 1m
+    input_series:
+      - {series: 'penstock_broken_workers', values: 0 1x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{alertname="PenstockWorkerBroken"}', value: 1}
+
   - name: a certificate that expires alerts
     interval: 1m
     input_series:

@@ -58,12 +58,15 @@ ssize_t write_watched(void* cookie, const char* bytes, std::size_t size) {
 void watch_file(std::FILE*& stream, WatchedFile& file) {
   cookie_io_functions_t functions{};
   functions.write = write_watched;
-  file = {stream, fopencookie(&file, "w", functions)};
+  const std::FILE* const spare = fdopen(fileno(stream), "w");  // lends its state for wide characters, and is never used
+  file = {stream, spare != nullptr ? fopencookie(&file, "w", functions) : nullptr};
   if (file.replacement == nullptr) return;
   std::setvbuf(file.replacement, nullptr, _IONBF, 0);
-  // Libraries call fileno() and freopen() for these streams. The first would fail for this kind, and the second would crash.
+  // For this kind of stream, fileno() and wprintf() would fail, and freopen() would crash. With these members, the last two
+  // turn it into an ordinary file.
   file.replacement->_fileno = fileno(stream);
-  file.replacement->_wide_data = stream->_wide_data;
+  file.replacement->_wide_data = spare->_wide_data;
+  file.replacement->_mode = 0;
   stream = file.replacement;
 }
 

@@ -1,4 +1,4 @@
-// What the task on one thread prints. The last lines are kept for its error, also in the black box in case it crashes. All
+// Collects the text that the task on one thread prints. The last lines are kept for its error, also in the black box in case it crashes. All
 // lines go to its client, if that wants them. Only last_lines() may be called by other threads.
 #pragma once
 

@@ -37,8 +37,8 @@ struct IgnoredFlag {
 }  // namespace detail
 
 struct TaskOptions {
-  // How often a task runs again after its function threw or timed out. Default: 0. Tasks of lost workers always run
-  // again and do not use up retries.
+  // How often a task runs again after its function threw or timed out. Default: 0. A retry goes to a worker on which the
+  // task has not failed, if there is one. Tasks of lost workers always run again and do not use up retries.
   Size retries = 0;
   // The time before the first retry. It doubles with each further retry.
   Interval pause = {};
@@ -58,12 +58,12 @@ struct TaskOptions {
   // fails with TaskTimedOut. Tasks with a timeout are not combined into batches.
   Interval timeout = {};
 
-  // How long a task may take to return after it was asked to stop because of its timeout, its deadline or cancel(). After
+  // How long a task may take to return after it was asked to stop because of its timeout, its deadline, cancel() or the end of its program. After
   // that the task fails at once, and its worker process is replaced when its other running tasks have finished. Queued
   // tasks, and those that wait for other tasks, run elsewhere.
   Interval grace = std::chrono::seconds(2);
 
-  // The resources that the task takes from its worker while it is there, for example "gpu=1, memory=4GiB". Workers get
+  // The resources that the task takes from its worker until its function returns, for example "gpu=1, memory=4GiB". Workers get
   // resources with penstock-worker --resources. Penstock only counts them and does not enforce limits. If no worker has
   // enough, the task fails with NoWorker after 10 s (penstock-scheduler --code-timeout).
   std::string resources = {};

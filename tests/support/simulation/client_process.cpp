@@ -225,6 +225,7 @@ FromClient ClientProcess::hello() {
 void ClientProcess::ended() {
   environment_.report.note("client lost its connection", number_);
   threads_ = 0;
+  garbled_divisions_.clear();
   handle(client::Disconnected{});
 }
 
@@ -237,7 +238,10 @@ void ClientProcess::received(ToClient&& batch) {
   }
   for (auto& outcome : batch.outcomes) {
     const client::SendId send{outcome.id / 2};
+    // The core has failed the whole batch, and ignores the outcome of the rest. So that is no attempt of a task.
+    is_ignored_ = garbled_divisions_.erase(outcome.id) > 0;
     if (!outcome.kept && environment_.random.chance(environment_.garbled_percent)) {
+      if (!outcome.running.empty()) garbled_divisions_.insert(outcome.id);
       outcome.result = scheduler::Failure{scheduler::FailureKind::kBadArguments, "", "garbled"};
       outcome.running.clear();
     }
@@ -268,7 +272,8 @@ client::Result ClientProcess::result_of(scheduler::SendOutcome&& outcome) {
 
 client::Result ClientProcess::result_of(scheduler::Failure&& failure) {
   using Kind = scheduler::FailureKind;
-  if (failure.kind == Kind::kRaised || failure.kind == Kind::kTimedOut) ++environment_.raised[failure.text];
+  if (!is_ignored_ && (failure.kind == Kind::kRaised || failure.kind == Kind::kTimedOut))
+    ++environment_.raised[failure.text];
   return std::make_unique<client::Failure>(std::move(failure));
 }
 

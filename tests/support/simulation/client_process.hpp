@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -112,6 +113,8 @@ class ClientProcess final : public Dialler<FromClient, ToClient>, private client
   std::vector<std::weak_ptr<detail::Cell>> cells_of_runs_;
   scheduler::Rights rights_;
   PlanPtr store_plan_;
+  std::set<std::uint64_t> garbled_divisions_;  // batches whose second outcome is still to come
+  bool is_ignored_ = false;                    // the outcome that is being handled
   std::vector<std::string> models_;
   std::uint32_t last_plan_ = 0;
   unsigned threads_ = 0;

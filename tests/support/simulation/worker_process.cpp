@@ -192,6 +192,14 @@ std::vector<scheduler::TaskId> WorkerProcess::running() const {
   return ids;
 }
 
+std::vector<scheduler::TaskId> WorkerProcess::suspects() const {
+  std::vector<scheduler::TaskId> ids;
+  for (const auto& job : jobs_) {
+    if (job && !job->asked && !job->wants_on) ids.push_back(scheduler::TaskId{static_cast<std::uint64_t>(job->task)});
+  }
+  return ids;
+}
+
 // ---- the core -----------------------------------------------------------------------------------
 
 void WorkerProcess::handle(worker::Event&& event) {

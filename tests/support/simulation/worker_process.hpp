@@ -62,6 +62,8 @@ class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
   void send_stale(const std::vector<scheduler::TaskId>& tasks);
   // Returns the tasks that a supervisor would find after the end.
   std::vector<scheduler::TaskId> running() const;
+  // The running tasks that a supervisor would report. A task that waits for others cannot be the cause of a death.
+  std::vector<scheduler::TaskId> suspects() const;
 
  private:
   struct Job {

@@ -124,7 +124,7 @@ Duration World::prompt_report() {
 // Reports the running tasks before the new process starts, as a real supervisor does.
 void World::supervise_honestly(const WorkerProcess& worker) {
   const Duration delay = prompt_report();
-  report_exit({worker.spec().name, -1, 11, worker.running(), "segmentation fault"}, delay);
+  report_exit({worker.spec().name, -1, 11, worker.suspects(), "segmentation fault"}, delay);
   start_worker_later(worker.spec(), delay + environment_.random.between(milliseconds(10), seconds(1)));
 }
 

@@ -47,7 +47,7 @@ struct WorkerOptions {
   Size threads = 0;
   // The memory limit of this process in bytes, which the scheduler gets to know. Default: 0, which means unlimited.
   Size memory_limit = 0;
-  // The resources that tasks can request with TaskOptions::resources, such as "gpu=1, memory=4GiB". With a
+  // The resources that tasks can request with TaskOptions::resources, such as "gpu=1, memory=4GiB", or "gpu=[0,1]" for named units. With a
   // memory_limit, memory has that value unless you set it here. The constructor throws Error if the text is invalid.
   // Default: none.
   std::string resources;

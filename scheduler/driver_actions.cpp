@@ -1,0 +1,184 @@
+// The part of the driver that carries out the actions of the core. Most of them add something to the next message of a peer.
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "scheduler/driver.hpp"
+#include "scheduler/log.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+grpc::Status status_of(CloseKind kind, const std::string& reason) {
+  switch (kind) {
+    case CloseKind::kRefused:
+      return {grpc::StatusCode::FAILED_PRECONDITION, reason};
+    case CloseKind::kNameTaken:
+      return {grpc::StatusCode::ALREADY_EXISTS, reason};
+    case CloseKind::kLost:
+      break;
+  }
+  return {grpc::StatusCode::UNAVAILABLE, reason};
+}
+
+}  // namespace
+
+ClientPeer* Driver::peer_of(ClientId id, bool may_wait) {
+  const auto it = clients_.find(static_cast<std::uint64_t>(id));
+  if (it == clients_.end()) return nullptr;
+  if (may_wait && held_.empty()) held_until_ = std::chrono::steady_clock::now() + proto_limits::kLongestHold;
+  touch(may_wait ? held_ : afterwards_.clients, it->second);
+  return it->second.get();
+}
+
+WorkerPeer* Driver::peer_of(WorkerId id) {
+  const auto it = workers_.find(static_cast<std::uint64_t>(id));
+  if (it == workers_.end()) return nullptr;
+  touch(afterwards_.workers, it->second);
+  return it->second.get();
+}
+
+void Driver::perform(SendPlan& action) {
+  extend_profiles(action);
+  if (auto* peer = peer_of(action.worker)) {
+    peer->append(kItemBytes + action.definition.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(SendForgetPlan& action) {
+  if (auto* peer = peer_of(action.worker)) {
+    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, action); });
+  }
+}
+
+void Driver::perform(SendTask& action) {
+  if (auto* peer = peer_of(action.worker)) {
+    peer->append(kItemBytes + action.input.size() + action.kept.size(),
+                 [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(SendCancel& action) {
+  if (auto* peer = peer_of(action.worker)) {
+    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, action); });
+  }
+}
+
+void Driver::perform(SendOutcome& action) {
+  if (auto* peer = peer_of(action.client, action.may_wait)) {
+    const auto* value = std::get_if<absl::Cord>(&action.result);
+    peer->append(kItemBytes + (value != nullptr ? value->size() : std::get<Failure>(action.result).text.size()),
+                 [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(SendFree& action) {
+  if (auto* peer = peer_of(action.worker)) {
+    peer->append(kItemBytes * action.values.size(), [&](auto& inbox) { wire::add(inbox, action); });
+  }
+}
+
+void Driver::perform(SendAnswer& action) {
+  if (auto* peer = peer_of(action.client)) {
+    peer->append(kItemBytes * (1 + action.names.size()) + action.value.size(),
+                 [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(SendNameAsked& action) {
+  if (auto* peer = peer_of(action.client)) {
+    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(SendGoneClient& action) {
+  if (auto* peer = peer_of(action.worker)) {
+    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, action); });
+  }
+}
+
+void Driver::perform(SendWorkers& action) {
+  if (auto* peer = peer_of(action.client)) {
+    peer->append(kItemBytes * (2 + 4 * action.workers.size()),
+                 [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(SendRetire& action) {
+  if (auto* peer = peer_of(action.worker)) {
+    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, action); });
+  }
+}
+
+void Driver::perform(SendProgramRequest& action) {
+  programs_.expect(action);
+  if (auto* peer = peer_of(action.client)) {
+    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(DropProgram& action) { programs_.drop(action.sha256); }
+
+void Driver::perform(SendOrders& action) {
+  answer_host(action.report, grpc::Status::OK, wire::message_of(std::move(action)));
+}
+
+void Driver::perform(RefuseReport& action) {
+  answer_host(action.report, {grpc::StatusCode::UNAVAILABLE, action.reason}, {});
+}
+
+// shut_down() may have answered the report already.
+void Driver::answer_host(std::uint64_t report, grpc::Status status, v1::HostOrders orders) {
+  auto found = reports_.extract(report);
+  if (found.empty()) return;
+  afterwards_.host_answers.push_back([answer = std::move(found.mapped()), status = std::move(status),
+                                      orders = std::move(orders)] { answer(status, orders); });
+}
+
+void Driver::perform(SendLaunch& action) { afterwards_.launch = std::move(action); }
+
+void Driver::perform(SendClusterState& action) {
+  if (auto* peer = peer_of(action.client)) {
+    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, action); });
+  }
+}
+
+void Driver::perform(SendWait& action) {
+  if (auto* peer = peer_of(action.client)) {
+    peer->append(kItemBytes + action.reason.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(SendWarning& action) {
+  if (auto* peer = peer_of(action.client)) {
+    peer->append(kItemBytes + action.text.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(SendOutput& action) {
+  if (auto* peer = peer_of(action.client)) {
+    peer->append(kItemBytes + action.lines.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(SendHeartbeats&) { heartbeat_due_ = true; }
+
+void Driver::perform(CloseClient& action) {
+  if (const auto it = clients_.find(static_cast<std::uint64_t>(action.client)); it != clients_.end()) {
+    afterwards_.closed_clients.emplace_back(it->second, status_of(action.kind, action.reason));
+  }
+}
+
+void Driver::perform(CloseWorker& action) {
+  if (const auto it = workers_.find(static_cast<std::uint64_t>(action.worker)); it != workers_.end()) {
+    afterwards_.closed_workers.emplace_back(it->second, status_of(action.kind, action.reason));
+  }
+}
+
+void Driver::perform(Log& action) {
+  const bool warns = action.level == Log::Level::kWarning && !ending_;
+  log().log(warns ? spdlog::level::warn : spdlog::level::info, "{}", action.text);
+}
+
+}  // namespace penstock::scheduler

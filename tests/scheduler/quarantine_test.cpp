@@ -1,0 +1,139 @@
+// Tests where tasks run after a failure, and how the scheduler finds a broken worker.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "tests/support/matchers.hpp"
+#include "tests/support/scheduler_runs.hpp"
+
+namespace penstock::scheduler::testing {
+namespace {
+
+using penstock::matchers::ElementsAre;
+using std::chrono::seconds;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+// The worker w1 is busy with the task "long", and w2 is idle.
+class FailingWorker : public SchedulerRunsTest {
+ protected:
+  FailingWorker() {
+    handle(worker(1));
+    submit("long");
+    handle(worker(2));
+  }
+
+  void fail_three_tasks() {
+    for (const std::string input : {"a", "b", "c"}) {
+      submit(input);
+      fail(input);
+    }
+  }
+  void prove_it_broken() {
+    fail_three_tasks();
+    for (const std::string input : {"a", "b", "c"}) submit(input, 1, {"w2"});
+    for (const std::string input : {"long", "a", "b", "c"}) finish(input);
+  }
+  std::string why_broken() const { return snapshot().workers.at(1).broken; }
+};
+
+TEST_F(FailingWorker, DoesNotGetTheRetryOfItsTask) {
+  submit("retry", 1, {"w2"});
+  submit("new");
+  EXPECT_THAT(running(), ElementsAre("long on w1", "new on w2"));
+  finish("new");
+  finish("long");
+  EXPECT_THAT(running(), ElementsAre("retry on w1"));
+}
+
+TEST_F(FailingWorker, GetsARetryThatHasFailedEverywhere) {
+  submit("retry", 1, {"w1", "w2"});
+  EXPECT_THAT(running(), ElementsAre("long on w1", "retry on w2"));
+}
+
+TEST_F(FailingWorker, GetsARetryWhenTheLastOtherWorkerHasLeft) {
+  finish("long");
+  submit("other");
+  const bool is_on_first = running().front() == "other on w1";
+  submit("retry", 1, {is_on_first ? "w2" : "w1"});
+  handle(WorkerLeaving{runs_.front().worker});
+  EXPECT_EQ(running().back(), is_on_first ? "retry on w2" : "retry on w1");
+}
+
+TEST_F(FailingWorker, GetsARetryAsAFreeTrialIfTheOthersStayBusy) {
+  submit("retry", 1, {"w2"});
+  advance(seconds(11));
+  EXPECT_THAT(running(), ElementsAre("long on w1", "retry on w2"));
+  fail("retry");
+  EXPECT_THAT(outcomes_, IsEmpty());
+  finish("long");
+  EXPECT_THAT(running(), ElementsAre("retry on w1"));
+  EXPECT_EQ(runs_.front().attempt, 1U);
+}
+
+TEST_F(FailingWorker, GetsNoWorkAfterThreeFailuresButIsNotAccusedYet) {
+  fail_three_tasks();
+  submit("d");
+  EXPECT_THAT(running(), ElementsAre("long on w1"));
+  EXPECT_EQ(why_broken(), "");
+  EXPECT_THAT(warnings_, IsEmpty());
+}
+
+TEST_F(FailingWorker, IsNamedOnceWhenItsTasksSucceedElsewhere) {
+  prove_it_broken();
+  ASSERT_EQ(warnings_.size(), 1U);
+  EXPECT_THAT(warnings_.front(), HasSubstr("'w2'"));
+  EXPECT_THAT(why_broken(), HasSubstr("no data"));
+}
+
+TEST_F(FailingWorker, GetsTrialsThatBecomeRarerAndFailNoTask) {
+  prove_it_broken();
+  submit("long");
+  submit("d");
+  outcomes_.clear();
+  int trials = 0;
+  for (int second = 0; second < 120; ++second) {
+    advance(seconds(1));
+    if (runs_.size() == 1) continue;
+    fail(std::string(runs_.back().input));
+    submit("after " + std::to_string(++trials));
+  }
+  EXPECT_GE(trials, 6);
+  EXPECT_LE(trials, 9);
+  EXPECT_THAT(outcomes_, IsEmpty());
+}
+
+TEST_F(FailingWorker, GetsWorkAgainAfterASuccessfulTrial) {
+  prove_it_broken();
+  for (const std::string input : {"long", "d", "e"}) submit(input);
+  advance(seconds(2));
+  finish("d");
+  EXPECT_THAT(running(), ElementsAre("long on w1", "e on w2"));
+  EXPECT_EQ(why_broken(), "");
+}
+
+TEST_F(FailingWorker, StaysBrokenWhenItsProcessIsReplaced) {
+  prove_it_broken();
+  handle(WorkerLeft{WorkerId{2}});
+  WorkerJoined again = worker(3);
+  again.name = "w2";
+  handle(again);
+  submit("long");
+  submit("d");
+  EXPECT_THAT(running(), ElementsAre("long on w1"));
+}
+
+TEST_F(FailingWorker, IsNotAtFaultIfTheFunctionFailsEverywhere) {
+  finish("long");
+  for (int task = 0; task < 100; ++task) submit(std::to_string(task));
+  while (!runs_.empty()) fail(std::string(runs_.front().input));
+  EXPECT_EQ(outcomes_.size(), 101U);
+  EXPECT_THAT(warnings_, IsEmpty());
+}
+
+}  // namespace
+}  // namespace penstock::scheduler::testing

@@ -1,0 +1,105 @@
+// The part of the driver that collects outcomes for the scheduler, and decides when and how many of them are sent.
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include <penstock/detail/check.hpp>
+
+#include "proto/limits.hpp"
+#include "worker/driver.hpp"
+
+namespace penstock::worker {
+namespace {
+
+// If more bytes than this are ready, they are sent at once.
+constexpr std::size_t kMostHeldBytes = std::size_t{256} << 10;
+
+// The approximate size of an outcome in a message, without its value.
+constexpr std::size_t kDoneOverheadBytes = 32;
+
+// The approximate size of a stored value's location.
+constexpr std::size_t kKeptBytes = 256;
+
+std::size_t wire_bytes(const SendDone& done) {
+  if (const auto* value = std::get_if<std::string>(&done.result)) {
+    return value->size() + kDoneOverheadBytes;
+  }
+  if (std::holds_alternative<Kept>(done.result)) return kKeptBytes + kDoneOverheadBytes;
+  if (const auto* batch = std::get_if<PartlyFailed>(&done.result)) return 2 * batch->value.size() + kDoneOverheadBytes;
+  const auto& failure = std::get<Failure>(done.result);
+  return failure.type.size() + failure.text.size() + failure.task.size() + failure.output.size() + kDoneOverheadBytes;
+}
+
+}  // namespace
+
+void Outbound::clear() {
+  figures.clear();
+  done.clear();
+  waits.clear();
+  returned.clear();
+  status.reset();
+  abandoned.reset();
+  output.clear();
+  leaving = false;
+}
+
+Take Driver::take(Outbound& out, std::size_t max_bytes) {
+  const detail::MutexLock lock(mutex_);
+  PENSTOCK_CHECK(out.empty());
+  if (outbound_.empty()) {
+    if (left_) return Take::kFinished;
+    writing_ = false;
+    return Take::kNothing;
+  }
+  printed_.take(outbound_.output);
+  if (outbound_bytes_ <= max_bytes) {
+    std::swap(out, outbound_);  // reuses the memory of both
+    outbound_bytes_ = 0;
+    add_figures(out);
+    return Take::kBatch;
+  }
+  std::size_t bytes = 0;
+  auto end = outbound_.done.begin();
+  do {
+    bytes += wire_bytes(*end);
+    ++end;
+  } while (end != outbound_.done.end() && bytes + wire_bytes(*end) <= max_bytes);
+  out.done.assign(std::make_move_iterator(outbound_.done.begin()), std::make_move_iterator(end));
+  outbound_.done.erase(outbound_.done.begin(), end);
+  outbound_bytes_ -= bytes;
+  // Everything else is small, and should reach the scheduler soon.
+  std::swap(out.waits, outbound_.waits);
+  std::swap(out.returned, outbound_.returned);
+  std::swap(out.status, outbound_.status);
+  std::swap(out.leaving, outbound_.leaving);
+  std::swap(out.abandoned, outbound_.abandoned);
+  std::swap(out.output, outbound_.output);
+  add_figures(out);
+  return Take::kBatch;
+}
+
+void Driver::apply(Round& /*round*/, SendDone& action) {
+  if (const Kept* kept = std::get_if<Kept>(&action.result)) {
+    const Slot& slot = slots_[action.thread];
+    if (!slot.unwanted) values_->hold(slot.job.client, {action.task, action.attempt}, kept->value);
+  }
+  // Only the thread itself reports a value that is not a division.
+  if (std::holds_alternative<std::string>(action.result) && action.running.empty()) {
+    action.found_no_room = slots_[action.thread].job.found_no_room;
+  }
+  outbound_bytes_ += wire_bytes(action);
+  outbound_.done.push_back(std::move(action));
+}
+
+Duration Driver::longest_hold(Duration run) const {
+  const Duration backlog = run * static_cast<Duration::rep>(core_.queued() / run_slots_);
+  return std::clamp<Duration>(backlog / 2, proto_limits::kLongestHold, proto_limits::kLongestHoldWithBacklog);
+}
+
+bool Driver::may_hold(Duration run) const {
+  return outbox_ && !writing_ && run < longest_hold(run) && outbound_bytes_ < kMostHeldBytes &&
+         outbound_.done.size() < core_.queued() && outbound_.waits.empty() && outbound_.returned.empty() &&
+         !outbound_.status && !outbound_.leaving;
+}
+
+}  // namespace penstock::worker
