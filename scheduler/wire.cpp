@@ -1,6 +1,7 @@
 #include "scheduler/wire.hpp"
 
 #include <algorithm>
+#include <random>
 #include <utility>
 
 #include "proto/failure_message.hpp"
@@ -39,6 +40,8 @@ Event event_of(WorkerId worker, v1::TaskDone& done, absl::Cord&& value) {
     event.all_failed = done.all_failed();
     event.stored_bytes = done.stored_bytes();
     event.found_no_room = done.found_no_room();
+    event.is_inconclusive = done.is_inconclusive();
+    if (!done.hidden_error().empty()) event.hidden_failure = Failure{FailureKind::kRaised, "", done.hidden_error()};
     for (v1::Failure& failure : *done.mutable_batch_failures()) {
       event.batch_failures.push_back(proto_failure::failure_of(std::move(failure)));
     }
@@ -178,6 +181,12 @@ StreamReport report_of(v1::StreamReport& from, TimePoint now) {
 
 }  // namespace
 
+std::uint64_t salted(std::uint64_t account) {
+  constexpr int kIdBits = 33;
+  static const std::uint64_t salt = (std::uint64_t{std::random_device()()} | 1) << kIdBits;
+  return account != 0 ? account ^ salt : 0;
+}
+
 std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
   v1::ClientBatch& batch = frame.batch;
   std::vector<Event> events;
@@ -205,7 +214,7 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
                       plan.priority()};
     for (auto& module : *plan.mutable_modules()) event.modules.push_back(std::move(module));
     event.resources = allocation_of(plan.resources()).amounts;
-    event.account = ClientId{plan.account()};
+    event.account = ClientId{salted(plan.account())};
     for (auto& stage : *plan.mutable_stages()) event.stages.push_back(std::move(stage));
     event.nodes.assign(plan.nodes().begin(), plan.nodes().end());
     event.libraries = versions_of(plan.libraries());
@@ -286,7 +295,7 @@ std::vector<Event> events_of(WorkerId worker, WorkerFrame&& frame) {
   if (batch.has_abandoned() && !batch.has_hello()) events.emplace_back(abandoned_of(worker, batch.abandoned()));
   for (v1::TaskOutput& output : *batch.mutable_output()) {
     events.emplace_back(
-        TasksPrinted{worker, ClientId{output.account()}, std::move(*output.mutable_lines()), output.dropped()});
+        TasksPrinted{worker, ClientId{salted(output.account())}, std::move(*output.mutable_lines()), output.dropped()});
   }
   auto value = frame.payloads.begin();
   for (auto& done : *batch.mutable_done()) {
@@ -328,7 +337,7 @@ Event event_of(v1::WorkerExit&& exit) {
   event.stack = std::move(*exit.mutable_stack());
   event.stack_follows = exit.stack_follows();
   event.setup = std::move(*exit.mutable_setup());
-  event.printer = ClientId{exit.printer()};
+  event.printer = ClientId{salted(exit.printer())};
   for (int i = 0; i < std::min(exit.running_size(), exit.outputs_size()); ++i) {
     event.outputs[TaskId{exit.running(i)}] = std::move(*exit.mutable_outputs(i));
   }

@@ -15,6 +15,10 @@ using WorkerFrame = proto_frame::Frame<v1::WorkerBatch>;
 using ClientInbox = proto_frame::Frame<v1::ClientInbox>;
 using WorkerInbox = proto_frame::Frame<v1::WorkerInbox>;
 
+// Converts the id of a client to its account in messages, and back. Workers may still use an account after the scheduler
+// has restarted, and then it must not stand for the new client with the same id.
+std::uint64_t salted(std::uint64_t account);
+
 // Returns the events of a batch in an order that the core accepts, with plans before tasks. Moves the payloads out.
 std::vector<Event> events_of(ClientId client, ClientFrame&& frame);
 std::vector<Event> events_of(WorkerId worker, WorkerFrame&& frame);

@@ -126,7 +126,7 @@ void add(WorkerInbox& inbox, SendTask&& action) {
   run.set_deadline_ns(proto_clock::number_of(action.deadline));
   run.set_divisible(action.divisible);
   run.set_movable(action.movable);
-  if (action.account != action.client) run.set_account(static_cast<std::uint64_t>(action.account));
+  run.set_account(salted(static_cast<std::uint64_t>(action.account)));
   run.set_shows_output(action.shows_output);
   if (action.resources)
     proto_resources::encode(action.resources->amounts, action.resources->units, *run.mutable_resources());

@@ -55,7 +55,7 @@ class BatchResults {
     if (const auto* shared = std::get_if<Kept>(&result)) result = std::string(shared->value->bytes().view);
     auto* const value = std::get_if<std::string>(&result);
     if (value == nullptr) return add(std::get<Failure>(std::move(result)));
-    has_value_ = true;
+    has_value_ = has_value_ || !value->empty();
     if (value->size() > proto_limits::kMaxValueBytes) return add(too_large_to_travel(value->size(), "", last));
     if (value->size() > kMostCopied) return add_large(std::move(*value));
     add(*value);
@@ -66,6 +66,7 @@ class BatchResults {
 
   // If the worker is going to store the results, they are written straight to shared memory.
   Result take(bool may_share) {
+    if (has_value_) detail::task_context().evidence.was_cut_short = false;
     bytes_.resize(used_);
     detail::SharedMemoryPtr memory = may_share && shown_.empty() ? detail::allocate_shared(size()) : nullptr;
     if (memory) {
@@ -125,7 +126,7 @@ class BatchResults {
   std::size_t large_bytes_ = 0;
   std::string spare_;
   std::vector<Failure> shown_;
-  bool has_value_ = false;  // a function has returned one
+  bool has_value_ = false;  // a function has returned one, and no filter has dropped it
 };
 
 void RunningBatch::reset(std::span<const std::uint32_t> skipped) {

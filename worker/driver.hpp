@@ -54,7 +54,7 @@ struct Job {
   Account account;
   std::uint64_t output_session = 0;  // as in OutputQueue
   mutable TaskOutput output;
-  mutable bool found_no_room = false;  // as in SendDone; the thread sets it
+  mutable ValueRemarks remarks;  // the thread sets them
 };
 
 // The contents of one message from the scheduler.

@@ -22,7 +22,7 @@ constexpr std::size_t kKeptBytes = 256;
 
 std::size_t wire_bytes(const SendDone& done) {
   if (const auto* value = std::get_if<std::string>(&done.result)) {
-    return value->size() + kDoneOverheadBytes;
+    return value->size() + done.remarks.hidden_error.size() + kDoneOverheadBytes;
   }
   if (std::holds_alternative<Kept>(done.result)) return kKeptBytes + kDoneOverheadBytes;
   if (const auto* batch = std::get_if<PartlyFailed>(&done.result)) return 2 * batch->value.size() + kDoneOverheadBytes;
@@ -85,7 +85,7 @@ void Driver::apply(Round& /*round*/, SendDone& action) {
   }
   // Only the thread itself reports a value that is not a division.
   if (std::holds_alternative<std::string>(action.result) && action.running.empty()) {
-    action.found_no_room = slots_[action.thread].job.found_no_room;
+    action.remarks = std::move(slots_[action.thread].job.remarks);
   }
   outbound_bytes_ += wire_bytes(action);
   outbound_.done.push_back(std::move(action));

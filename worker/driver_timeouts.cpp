@@ -82,8 +82,8 @@ void Driver::begin_grace(Slot& slot) {
 // Returns true once, when the task has not stopped within its grace period.
 bool Driver::is_overdue(std::uint32_t thread, TimePoint now, std::vector<std::stop_source>& to_stop) {
   Slot& slot = slots_[thread];
-  // The task may wait for a setup. A new process would begin that again, and perhaps never finish it.
-  const auto is_in_setup = [](const Slot& any) { return !any.setup.empty(); };
+  // The task may wait for a setup that a client still needs. A new process would begin that again, and perhaps never finish it.
+  const auto is_in_setup = [](const Slot& any) { return !any.setup.empty() && !any.orphaned; };
   if (slot.grace_end <= now &&
       (std::ranges::any_of(slots_, is_in_setup) || (slot.orphaned && core_.has_older_neighbour(thread)))) {
     slot.grace_end = now + std::max(slot.job.plan->grace, kLongTask);

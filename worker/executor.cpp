@@ -17,6 +17,7 @@
 #include "proto/limits.hpp"
 #include "proto/profile/thread_work.hpp"
 #include "worker/crash/crash_handler.hpp"
+#include "worker/system/devices.hpp"
 #include "worker/system/library_threads.hpp"
 #include "worker/task_threads.hpp"
 #include "worker/values/input_assembler.hpp"
@@ -68,10 +69,15 @@ Result run(const Job& job, InputAssembler& inputs, Driver& driver, std::uint32_t
   }
 }
 
+ValueRemarks remarks_on(const detail::CallEvidence& evidence) {
+  constexpr std::size_t kLongestError = 1024;
+  return {.is_inconclusive = evidence.was_cut_short,
+          .hidden_error = evidence.has_returned ? "" : evidence.first_error.substr(0, kLongestError)};
+}
+
 // Stores a large result on this worker, or sends it if that is not possible.
 void keep(Result& result, const Job& job, Driver& driver) {
   const RunnablePlan& plan = *job.plan;
-  job.found_no_room = false;
   auto* const bytes = std::get_if<std::string>(&result);
   const auto* const shared = std::get_if<Kept>(&result);
   if (bytes == nullptr && shared == nullptr) return;
@@ -86,7 +92,7 @@ void keep(Result& result, const Job& job, Driver& driver) {
       result = Kept{std::move(value)};
       return;
     }
-    job.found_no_room = driver.values()->keeps_values() && !driver.values()->has_room(size);
+    job.remarks.found_no_room = driver.values()->keeps_values() && !driver.values()->has_room(size);
   }
   if (!can_travel) {
     const std::string_view why = plan.keeps ? ", and this worker has no room to store it (--max-value-bytes)" : "";
@@ -97,13 +103,18 @@ void keep(Result& result, const Job& job, Driver& driver) {
 }
 
 // Returns the units of the task by resource. `all` are those of the worker.
-auto units_of(const proto_resources::Allocation& task, const proto_resources::Units& all) {
+auto units_of(const proto_resources::Allocation& task, const proto_resources::Units& all,
+              const std::optional<std::string>& visible_gpus) {
   std::map<std::string, std::vector<this_task::Unit>> units;
   for (const auto& [resource, names] : all) {
     const auto own = task.units.find(resource);
+    if (own == task.units.end()) continue;
     unsigned index = 0;
     for (const auto& [name, amount] : names) {
-      if (own != task.units.end() && own->second.contains(name)) units[resource].push_back({name, index});
+      if (own->second.contains(name)) {
+        units[resource].push_back(
+            {name, resource == "gpu" ? device_number(name, visible_gpus).value_or(index) : index});
+      }
       ++index;
     }
   }
@@ -128,6 +139,7 @@ struct Executor::Threads : std::enable_shared_from_this<Threads> {
   detail::TaskCluster cluster;
   unsigned openmp_threads = 0;
   proto_resources::Units units;
+  const std::optional<std::string> visible_gpus = visible_devices();
 
   detail::Mutex mutex;
   std::condition_variable one_ended;
@@ -180,7 +192,7 @@ void Executor::Thread::run() {
     context.submitted.clear();
     context.account = static_cast<std::uint64_t>(job_->account.client);
     context.units.clear();
-    if (job_->resources) context.units = units_of(*job_->resources, threads_.units);
+    if (job_->resources) context.units = units_of(*job_->resources, threads_.units, threads_.visible_gpus);
     job_->output.begin(driver.output_queue(), job_->output_session, job_->account, threads_.black_box.get(), number_);
     note_begin();
     Clock::time_point begin = Clock::now();
@@ -194,6 +206,7 @@ void Executor::Thread::run() {
     Duration time = Clock::now() - begin;
     // Run times predict the next tasks, which need no setup unless this one has failed.
     if (const Duration setup = std::exchange(setup_time_, {}); !context.has_setup_failed) time -= setup;
+    job_->remarks = remarks_on(std::exchange(context.evidence, {}));
     keep(result, *job_, driver);
     std::string lines = job_->output.end();
     work.plan = 0;

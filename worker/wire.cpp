@@ -112,7 +112,9 @@ void encode_done(SendDone& from, const Identity& identity, v1::TaskDone& to, abs
   if (!from.running.empty()) to.set_running(std::move(from.running));
   if (auto* value = std::get_if<std::string>(&from.result)) {
     payload = absl::Cord(std::move(*value));
-    to.set_found_no_room(from.found_no_room);
+    to.set_found_no_room(from.remarks.found_no_room);
+    to.set_is_inconclusive(from.remarks.is_inconclusive);
+    if (!from.remarks.hidden_error.empty()) to.set_hidden_error(std::move(from.remarks.hidden_error));
     return;
   }
   if (auto* batch = std::get_if<PartlyFailed>(&from.result)) {

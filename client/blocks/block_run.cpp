@@ -99,6 +99,7 @@ class BlockRun {
             ? kLongestBlock.count()
             : kWorkForPartial.count() * static_cast<std::int64_t>(steps_.most_partials());
     output_.work = steps_.work();
+    if (!output_.results.empty()) task_context().evidence.has_returned = true;
   }
 
  private:

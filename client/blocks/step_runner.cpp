@@ -7,6 +7,7 @@
 
 #include <array>
 #include "penstock/detail/tasks/shared_values.hpp"
+#include "penstock/detail/tasks/task_context.hpp"
 #include "runtime/tasks/described.hpp"
 
 namespace penstock::detail {
@@ -72,6 +73,7 @@ bool StepRunner::add(Value& record, std::uint64_t line) {
   } catch (const MissingSharedValue&) {
     throw;
   } catch (...) {
+    note_caught();
     take_back();
     is_done = false;
   }

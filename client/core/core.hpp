@@ -311,7 +311,8 @@ class Core {
     std::size_t recipes = 0;
     std::size_t results = 0;
     bool has_warned = false;  // since the sum was last far below the limit
-    Plan* store = nullptr;    // as in StorePlanChosen
+    Plan* store = nullptr;    // as in StorePlanChosen; null if the core makes no copies
+    unsigned failed_copies = 0;
   };
   struct Questions {
     std::map<QuestionId, OpenQuestion> open;

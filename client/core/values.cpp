@@ -109,8 +109,13 @@ void Core::on(ValueRead&& event, Actions& out) {
 // If no worker can be reached from here, values are sent instead of stored.
 void Core::note_read(const ValueRead& event, Actions& out) {
   if (event.end == ValueRead::End::kRead) values_.any_read = true;
-  if (event.end != ValueRead::End::kUnreachable || values_.any_read || ++values_.failed_reads != kMostFailedReads)
+  if (event.end != ValueRead::End::kUnreachable || values_.any_read) return;
+  // The program may never read a value itself, so the core's own copies must not change where results go.
+  if (const Task* const task = ledger_.find(event.task); task != nullptr && task->receiver == nullptr) {
+    if (++memory_.failed_copies == kMostFailedReads) memory_.store = nullptr;
     return;
+  }
+  if (++values_.failed_reads != kMostFailedReads) return;
   values_.none_stays = true;
   out.emplace_back(Log{Log::Level::kWarning,
                        event.why + ". Large results travel through the scheduler from now on, which is slower"});

@@ -30,7 +30,7 @@ void batch_failed(const BatchCall& call, const BatchElements& elements, std::exc
       return submit_parts(call, elements, is_costly ? 1 : (elements.size() + 1) / 2);
     }
     error = make_task_error({failed.kind(), failed.type(), failed.text(), failed.task(), failed.worker(),
-                             failed.attempt(), failed.is_outage(), call.node});
+                             failed.attempt(), failed.is_outage(), call.node, failed.output()});
   } catch (...) {  // it has no name for the node
   }
   for (const BatchElement& element : elements) element.result->settle({"", error, run});

@@ -356,7 +356,9 @@ std::optional<TaskFailure> BoundPlan::run(Decoder input, StageMeter* meter,
       const bool first = &step == &steps_.front() && step.entry->call_first != nullptr;
       (first ? step.entry->call_first : step.entry->call)(step.bound.get(), value);
       run.next();
-      if (!value.has_value()) break;
+      if (value.has_value()) continue;
+      if (&step != &steps_.back()) task_context().evidence.was_cut_short = true;
+      break;
     }
     run.finish();
     if (!value.has_value()) return std::nullopt;
@@ -404,8 +406,17 @@ std::shared_ptr<const void> share_object(const void* object, void (*destroy)(con
 
 std::string module_of_name(std::string_view name) { return std::string(kNamedTask) + std::string(name); }
 
+void note_caught() {
+  std::string& first = task_context().evidence.first_error;
+  if (!first.empty()) return;
+  const ExceptionText what = describe_exception();
+  first = what.type + ": " + what.text;
+}
+
 void note_batch(std::size_t elements, std::size_t failures) {
-  if (StageMeter* const meter = task_context().meter) meter->took(elements, failures);
+  TaskContext& context = task_context();
+  if (elements > failures) context.evidence.has_returned = true;
+  if (context.meter != nullptr) context.meter->took(elements, failures);
 }
 
 void rethrow_unless_divisible(std::size_t elements) {
@@ -414,7 +425,7 @@ void rethrow_unless_divisible(std::size_t elements) {
   } catch (const MissingSharedValue&) {
     throw;
   } catch (...) {
-    if (elements > 1 && !is_outage(std::current_exception())) return;
+    if (elements > 1 && !is_outage(std::current_exception())) return note_caught();
     note_batch(elements, elements);
     throw;
   }

@@ -30,6 +30,19 @@ void Core::State::call_back(Task& task, ClientId gone_client) {
   forget(task);
 }
 
+void Core::State::cancel_tasks_caused_by(const Client& gone) {
+  const auto is_caused = [&](const LaneKey& lane) { return lane.account.ends_tasks && lane.account.client == gone.id; };
+  clients.for_each([&](const Client& client) {
+    if (std::ranges::none_of(client.lanes, [&](const auto& lane) { return is_caused(lane.first); })) return;
+    for (Task* const task : client.tasks.all()) {
+      if (!is_caused(*task->lane)) continue;
+      emit(SendOutcome{client.id, task->client_task, cause_has_left(*task->plan), Duration{0}});
+      ++statistics.counters.cancelled;
+      call_back(*task);
+    }
+  });
+}
+
 void Core::State::on(TasksAbandoned& event) {
   Worker* const worker = hear(event.worker);
   if (worker == nullptr) return;

@@ -61,6 +61,7 @@ void Core::State::lose_client(Client& client, bool was_silent) {
       "client " + in_quotes(client.name) + " " + why + " with " + counted(unfinished, "unfinished task"));
   client.knows_of_wait = false;  // the client has left, so it need not hear that no task waits
   while (Task* task = client.tasks.front()) call_back(*task, client.id);
+  cancel_tasks_caused_by(client);
   for (auto& [number, defined] : client.plans) {
     if (defined.plan == nullptr) continue;
     release(*defined.lane);

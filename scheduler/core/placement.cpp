@@ -22,19 +22,29 @@ constexpr Duration kWaitForOtherWorker = std::chrono::seconds(10);
 
 // A task avoids only the last of its workers, and only the very last one if its client has more lanes.
 constexpr std::size_t kMostAvoided = 16;
+constexpr std::size_t kMostDoubted = 256;
 constexpr std::size_t kManyLanes = 1000;
 
 Standing standing_of(const Worker& worker, const Placement& placement) {
   const std::optional<Quarantine>& quarantine = worker.health->quarantine;
   if (quarantine && quarantine->is_proven) return Standing::kBroken;
   if (placement.avoids(worker.name)) return Standing::kAvoided;
-  return quarantine ? Standing::kSuspected : Standing::kSound;
+  return quarantine || std::ranges::binary_search(placement.doubted, worker.name) ? Standing::kSuspected
+                                                                                  : Standing::kSound;
 }
 
 // A cancelled task may still run, unless the worker has said otherwise.
 bool is_without_tasks(const Worker& worker) {
   return worker.assigned.size() - worker.waiting + worker.abandoned == 0 &&
          (!worker.lists_abandoned || worker.confirmed_cancels >= worker.cancels);
+}
+
+bool has_room_for_trial(const Worker& worker) {
+  if (worker.credit != Credit::kIdle) return false;
+  for (const Task* task = worker.assigned.front(); task != nullptr; task = TaskList::next(*task)) {
+    if (task->assigned()->is_trial && !task->assigned()->waits) return false;
+  }
+  return true;
 }
 
 bool has_what_it_needs(const Lane& lane, const Worker& worker) {
@@ -75,8 +85,10 @@ Standing Core::State::best_standing(const Requirement& requirement, const Placem
     --others;
   };
   for (const std::string& name : quarantined) consider(name);
-  for (const std::string& name : placement.avoided) {
-    if (!quarantined.contains(name)) consider(name);
+  for (const auto* const names : {&placement.avoided, &placement.doubted}) {
+    for (const std::string& name : *names) {
+      if (!quarantined.contains(name)) consider(name);
+    }
   }
   return others > 0 ? Standing::kSound : best;
 }
@@ -91,10 +103,22 @@ Suitability Core::State::suitability(const Lane& lane, const Worker& worker) con
     return Suitability::kSuitable;
   }
   const std::optional<Quarantine>& quarantine = worker.health->quarantine;
-  const bool takes_trial = quarantine ? quarantine->is_trial_due && !lane.placement.avoids(worker.name) &&
-                                            worker.assigned.size() == worker.waiting
-                                      : lane.is_trial_due;
+  const bool takes_trial =
+      quarantine ? quarantine->is_trial_due && !lane.placement.avoids(worker.name) && has_room_for_trial(worker)
+                 : lane.is_trial_due;
   return takes_trial ? Suitability::kTrial : Suitability::kUnsuitable;
+}
+
+// All workers of a machine may be broken. They are the idle ones, so they would get the retries before their quarantine.
+std::vector<std::string> Core::State::failing_workers(const Task& task, const Placement& placement) const {
+  std::vector<std::string> names;
+  for (const auto& [name, record] : health) {
+    const auto streak = record.streaks.find(*task.plan->label);
+    if (streak != record.streaks.end() && streak->second.failures > 0 && !placement.avoids(name)) names.push_back(name);
+    if (names.size() == kMostDoubted) break;
+  }
+  std::ranges::sort(names);
+  return names;
 }
 
 // Moves a task that is in no list to the lane with this placement.
@@ -105,6 +129,7 @@ void Core::State::place(Task& task, Placement placement) {
   if (avoided.size() > most) avoided.erase(avoided.begin(), avoided.end() - static_cast<std::ptrdiff_t>(most));
   std::ranges::sort(avoided);
   avoided.erase(std::unique(avoided.begin(), avoided.end()), avoided.end());
+  placement.doubted = avoided.empty() || most == 1 ? std::vector<std::string>() : failing_workers(task, placement);
   task.lane = &lane_for(*old.client, {old.requirement, old.priority, old.account, std::move(placement)});
   release(old);
 }

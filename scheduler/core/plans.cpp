@@ -39,7 +39,7 @@ void Core::State::on(PlanDefined& event) {
   if (event.modules.empty()) client->keeps_values = true;  // plans without modules store values on workers
   ++plan.references;
   defined.plan = &plan;
-  defined.lane = &lane_for(*client, {plan.requirement, event.priority, account_of(*client, event.account)});
+  defined.lane = &lane_for(*client, {plan.requirement, event.priority, account_of(*client, event)});
 }
 
 void Core::State::on(PlanMeasured& event) {
@@ -88,12 +88,15 @@ std::string Core::State::refusal_for(const PlanDefined& event) const {
 }
 
 // Only a worker's own tasks may name another account. Older workers name none, so their oldest task counts as the cause.
-Account Core::State::account_of(const Client& client, ClientId claimed) const {
+Account Core::State::account_of(const Client& client, const PlanDefined& plan) const {
   const auto worker = client.is_of_tasks ? workers_by_name.find(client.rights.worker) : workers_by_name.end();
   if (worker == workers_by_name.end() || worker->second->task_key != client.rights.task_key) return client.account;
-  if (claimed != ClientId{}) {
-    const Client* const cause = clients.find(claimed);
-    return cause != nullptr ? cause->account : Account{claimed};
+  if (plan.account != ClientId{}) {
+    const Client* const cause = clients.find(plan.account);
+    Account account = cause != nullptr ? cause->account : Account{plan.account};
+    // A stream or a stored value may stay in a static variable, and serve the tasks of later clients.
+    account.ends_tasks = plan.nodes.empty() && !plan.modules.empty();
+    return account;
   }
   const Task* const oldest = worker->second->assigned.front();
   if (oldest == nullptr) return {client.id};

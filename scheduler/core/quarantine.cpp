@@ -17,6 +17,9 @@ namespace {
 
 constexpr Duration kLongestTrialPause = std::chrono::seconds(30);
 
+// A worker that is only suspected must not stay idle because its trial takes long, or because it gets none.
+constexpr Duration kLongestSuspicion = std::chrono::seconds(10);
+
 // After this time, false alarms and the failures of a worker that has not come back are forgotten.
 constexpr Duration kHealthMemory = std::chrono::minutes(10);
 
@@ -60,6 +63,7 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
   Health& record = *worker.health;
   const auto own = record.streaks.find(function);
   const bool fails_here_too = own != record.streaks.end();
+  const bool has_just_recovered = fails_here_too && own->second.failures > 0;
   if (fails_here_too && std::exchange(own->second, {}).is_reported) {
     log(Log::Level::kWarning, "worker " + in_quotes(worker.name) + " runs " + in_quotes(function) + " again");
   }
@@ -72,8 +76,8 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
     // The first trial need not wait, so that a false alarm costs little.
     if (!other.is_proven) other.is_trial_due = needs_dispatch = true;
   }
-  // A retry proves nothing if the function fails now and then on all workers.
-  if (fails_here_too && !task.has_failed_trial) return;
+  // A retry proves nothing if the function fails now and then on all workers, and neither does a trial during an outage.
+  if (has_just_recovered || (fails_here_too && !task.has_failed_trial)) return;
   for (const std::string& name : task.lane->placement.avoided) {
     if (name != worker.name) add_proof(name, task);
   }
@@ -139,7 +143,12 @@ void Core::State::review_quarantines() {
   for (const std::string& name : std::vector(quarantined.begin(), quarantined.end())) {
     Health& record = health.at(name);
     Quarantine& quarantine = *record.quarantine;
-    if (quarantine.is_trial_due || now < quarantine.next_trial) continue;
+    if (now < quarantine.next_trial) continue;
+    if (quarantine.is_trial_due) {
+      if (now - quarantine.next_trial > (quarantine.is_proven ? kHealthMemory : kLongestSuspicion))
+        end_quarantine(name);
+      continue;
+    }
     // If no other worker has time for the function, nothing would ever confirm the suspicion.
     if (quarantine.is_proven || quarantine.succeeds_elsewhere || runs_elsewhere(quarantine.function, name)) {
       quarantine.is_trial_due = needs_dispatch = true;

@@ -19,6 +19,7 @@ struct Account {
   ClientId client{};
   std::uint32_t weight = 1;
   bool shows_output = false;  // the client wants the lines that its tasks print
+  bool ends_tasks = false;    // the tasks are those of another client, but are cancelled when this one leaves
 
   friend auto operator<=>(const Account&, const Account&) = default;
 };

@@ -71,7 +71,7 @@ struct Core::State {
   std::string refusal_for(const PlanDefined& event) const;
   // With one reference more.
   Lane& lane_for(Client& client, LaneKey key);
-  Account account_of(const Client& client, ClientId claimed) const;
+  Account account_of(const Client& client, const PlanDefined& plan) const;
   void release(Lane& lane);
   void release(Plan& plan);
 
@@ -107,6 +107,7 @@ struct Core::State {
   // ---- abandoned.cpp
   void on(TasksAbandoned& event);
   void call_back(Task& task, ClientId gone_client = {});  // forget(), and its worker need not start it
+  void cancel_tasks_caused_by(const Client& gone);
   void take_abandoned(Worker& worker, TasksAbandoned&& report);
 
   // ---- output.cpp
@@ -194,6 +195,7 @@ struct Core::State {
   Suitability suitability(const Lane& lane, const Worker& worker) const;
   Standing best_standing(const Requirement& requirement, const Placement& placement) const;
   bool has_other_sound_worker(const Requirement& requirement, const std::string& worker) const;
+  std::vector<std::string> failing_workers(const Task& task, const Placement& placement) const;
   void place(Task& task, Placement placement);
   void note_overtaking(const Lane& chosen, Worker& worker);
   void overtake(Lane& lane, Worker& worker);

@@ -37,6 +37,14 @@ Task* TaskIndex::find(std::uint64_t client_task) const {
 
 Task* TaskIndex::front() const { return entries_.empty() ? nullptr : entries_.front().task; }
 
+std::vector<Task*> TaskIndex::all() const {
+  std::vector<Task*> tasks;
+  for (const Entry& entry : entries_) {
+    if (entry.task != nullptr) tasks.push_back(entry.task);
+  }
+  return tasks;
+}
+
 void TaskIndex::compact() {
   std::erase_if(entries_, [](const Entry& entry) { return entry.task == nullptr; });
   entries_.shrink_to_fit();

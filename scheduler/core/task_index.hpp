@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <vector>
 
 #include "scheduler/core/task.hpp"
 
@@ -19,6 +20,7 @@ class TaskIndex {
 
   Task* find(std::uint64_t client_task) const;  // null if unknown or finished
   Task* front() const;                          // the task with the lowest id, or null
+  std::vector<Task*> all() const;
   std::size_t size() const { return size_; }
 
  private:

@@ -195,6 +195,10 @@ std::string broken_worker_text(std::string_view worker, std::string_view functio
          "Repair or stop it. Its last error: " + in_quotes(streak.error);
 }
 
+Failure cause_has_left(const Plan& plan) {
+  return {FailureKind::kCancelled, "", "the program whose task has submitted it has left", *plan.label};
+}
+
 std::string full_store_text(std::string_view worker, std::string_view function) {
   return "worker " + in_quotes(worker) + " has no room for further large results, so those of " + in_quotes(function) +
          " are sent to the program and take memory there. Destroy futures when you have read them, submit fewer tasks "

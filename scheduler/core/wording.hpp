@@ -39,6 +39,7 @@ std::string cause_of_death(const WorkerExited* report);
 std::string worker_lost_text(std::string_view worker, const Task& task, bool was_running, std::uint32_t deaths_before,
                              const WorkerExited* report);
 std::string broken_worker_text(std::string_view worker, std::string_view function, const FailureStreak& streak);
+Failure cause_has_left(const Plan& plan);  // for a task of a task
 std::string full_store_text(std::string_view worker, std::string_view function);
 // Why no worker can run a task, and what to do about it.
 struct WhyNobody {

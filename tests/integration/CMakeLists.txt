@@ -209,9 +209,12 @@ endforeach()
 foreach(case
     finishes_a_job_beside_a_broken_worker_and_names_it
     finishes_a_stream_beside_a_broken_worker
+    names_a_broken_worker_although_a_filter_drops_elements_before_they_fail
+    names_a_broken_worker_of_a_node_with_state
     needs_no_retries_if_one_worker_cannot_make_its_model
     fails_only_the_task_that_exceeds_the_memory_limit_alone
     ends_the_tasks_of_a_program_after_ctrl_c
+    ends_the_tasks_of_tasks_with_their_program
     shows_a_cancelled_task_and_keeps_its_gpu_until_it_returns
     reduces_a_tree_depth_first
     names_the_limits_that_unread_results_reach

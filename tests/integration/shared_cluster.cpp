@@ -55,6 +55,18 @@ struct Model {
 };
 int predict(int x, const Model& /*model*/) { return read_data(x); }
 
+struct HangingModel {
+  HangingModel() { hold("forever"); }
+};
+
+// Each task submits the next one, and does not wait for it.
+int crawl(int depth) {
+  note("crawl");
+  pause_for(20);
+  Client::current().submit(crawl, depth + 1);
+  return depth;
+}
+
 // Does not return before the worker's supervisor has looked at its memory.
 int use_memory(int mebibytes) {
   const std::string memory(mebibytes * kMebibyte, 1);
@@ -87,7 +99,8 @@ int talk(const std::string& name) {
   hold(name);
   std::printf("%s by printf\n", name.c_str());
   std::cerr << name << " by cerr\n";
-  return 1;
+  return std::system(
+      "echo a secret of a child");  // NOLINT(concurrency-mt-unsafe,cert-env33-c,bugprone-command-processor): as users do
 }
 int flood(int lines) {
   for (int line = 0; line < lines; ++line) std::cout << "flood " + std::string(100, 'x') + "\n";
@@ -121,6 +134,24 @@ void sum_stream(const Client& client,
   std::cout << sum << '\n';
 }
 
+// Emits elements until the test ends the program. The errors of elements are skipped.
+void keep_streaming(const Client& client, const std::string& kind) {
+  const penstock::Stream<int> source;
+  const auto remote = source.scatter(client);
+  const auto skip = penstock::ErrorPolicy::skip();
+  if (kind == "filter") {
+    remote.filter([](int x) { return x % 2 == 0; }).map(read_data).gather().on_error(skip).sink([](int) {});
+  } else {
+    const auto last =
+        remote.keyed_accumulate([](int x) { return x % 50; }, [](int /*last*/, int x) { return read_data(x); }, 0);
+    last.gather().on_error(skip).sink([](const auto& /*pair*/) {});
+  }
+  for (int i = 0; i < 1'000'000; ++i) {
+    source.emit(i);
+    pause_for(1);
+  }
+}
+
 // Workers do not wait for a program that a busy machine delays. So every fourth load waits until the program has caught up.
 void reduce_tree(const Client& client) {
   std::vector<std::string> names(128);
@@ -151,6 +182,14 @@ void run(const std::string& program, const std::string& name) {
       {"model",
        [&] {
          sum_stream(client, [](const auto& in) { return in.map(predict, penstock::per_worker<Model>()).gather(); });
+       }},
+      {"keep_streaming", [&] { keep_streaming(client, name); }},
+      {"hanging_model",
+       [&] { client.submit([](const HangingModel&) { return 1; }, penstock::per_worker<HangingModel>()).get(); }},
+      {"crawl",
+       [&] {
+         client.submit(crawl, 0).get();
+         await("never");
        }},
       {"memory",
        [&] {

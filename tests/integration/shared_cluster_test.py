@@ -7,6 +7,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import time
 
 import cluster_test
 from cluster_test import wait_until
@@ -65,6 +66,16 @@ def finishes_a_stream_beside_a_broken_worker(cluster):
     assert Shared(cluster, names=("broken", "sound")).run("stream").out() == "20100\n"
 
 
+def names_a_broken_worker_although_a_filter_drops_elements_before_they_fail(cluster):
+    program = Shared(cluster, names=("broken", "sound")).start("keep_streaming", "filter")
+    program.wait_for_log("worker 'broken' is broken.*the data is not mounted")
+
+
+def names_a_broken_worker_of_a_node_with_state(cluster):
+    program = Shared(cluster, names=("broken", "sound")).start("keep_streaming", "keyed")
+    program.wait_for_log("worker 'broken' is broken.*the data is not mounted")
+
+
 def needs_no_retries_if_one_worker_cannot_make_its_model(cluster):
     program = Shared(cluster, names=("broken", "sound")).run("model")
     assert program.out() == "20100\n", program.out()
@@ -79,12 +90,26 @@ def fails_only_the_task_that_exceeds_the_memory_limit_alone(cluster):
 
 def ends_the_tasks_of_a_program_after_ctrl_c(cluster):
     shared = Shared(cluster)
-    program = shared.start("hold", "forever")
-    shared.wait_for_note("begin forever")
-    program.kill(signal.SIGINT)
     shared.release("next")
-    shared.run("hold", "next")
-    assert shared.notes() == ["begin forever", "begin next", "end next"]
+    for earlier, arguments in enumerate([("hold", "forever"), ("hanging_model",)]):
+        program = shared.start(*arguments)
+        wait_until(lambda earlier=earlier: shared.notes().count("begin forever") > earlier, "the task")
+        program.kill(signal.SIGINT)
+        shared.run("hold", "next")
+    assert shared.notes() == ["begin forever", "begin next", "end next"] * 2
+
+
+def ends_the_tasks_of_tasks_with_their_program(cluster):
+    shared = Shared(cluster, threads=2)
+    program = shared.start("crawl")
+    wait_until(lambda: len(shared.notes()) > 5, "some generations of tasks")
+    program.kill(signal.SIGINT)
+
+    def has_ended():
+        before = len(shared.notes())
+        time.sleep(1)
+        return len(shared.notes()) == before
+    wait_until(has_ended, "the end of the tasks")
 
 
 def shows_a_cancelled_task_and_keeps_its_gpu_until_it_returns(cluster):
@@ -156,9 +181,12 @@ def counts_each_line_of_output_that_it_drops(cluster):
 
 def ends_the_error_of_a_task_with_its_last_lines(cluster):
     shared = Shared(cluster)
+    shared.release("other")
+    shared.run("talk", "other")
     for how in "throw", "timeout", "abort":
         error = shared.run("give_up", how, status=1).out()
         assert re.findall(r"last words before (\w+)", error) == [how], error
+        assert "secret" not in error, error
 
 
 if __name__ == "__main__":

@@ -127,6 +127,42 @@ TEST_F(FailingWorker, StaysBrokenWhenItsProcessIsReplaced) {
   EXPECT_THAT(running(), ElementsAre("long on w1"));
 }
 
+TEST_F(FailingWorker, DoesNotGetTheRetryFromAnotherWorkerOfItsMachine) {
+  handle(worker(3));
+  for (const std::string input : {"a", "b"}) submit(input);
+  for (const std::string input : {"a", "b"}) fail(input);
+  submit("retry", 1, {"w3"});
+  EXPECT_THAT(running(), ElementsAre("long on w1"));
+}
+
+TEST_F(FailingWorker, GetsATrialBesideALongTaskAndIsNotSuspectedForLong) {
+  handle(WorkerLeft{WorkerId{2}});
+  handle(worker(3, 3));
+  submit("hours");
+  fail_three_tasks();
+  for (const std::string input : {"d", "e"}) submit(input);
+  advance(seconds(2));
+  EXPECT_THAT(running(), ElementsAre("long on w1", "hours on w3", "d on w3"));
+  advance(seconds(11));
+  EXPECT_EQ(running().back(), "e on w3");
+}
+
+TEST_F(FailingWorker, StaysBrokenIfAFilterHasDroppedItsTrial) {
+  prove_it_broken();
+  for (const std::string input : {"long", "d"}) submit(input);
+  advance(seconds(2));
+  const SendTask trial = take("d");
+  handle(TaskFinished{
+      .worker = trial.worker, .task = trial.task, .attempt = 1, .result = absl::Cord(), .is_inconclusive = true});
+  EXPECT_NE(why_broken(), "");
+}
+
+TEST_F(FailingWorker, IsNoLongerNamedAfterTenMinutesWithoutTasks) {
+  prove_it_broken();
+  advance(std::chrono::minutes(11));
+  EXPECT_EQ(why_broken(), "");
+}
+
 TEST_F(FailingWorker, IsNotAtFaultIfTheFunctionFailsEverywhere) {
   finish("long");
   for (int task = 0; task < 100; ++task) submit(std::to_string(task));

@@ -2,9 +2,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <optional>
 #include <string>
 
 #include "proto/resources.hpp"
+#include "worker/system/devices.hpp"
 
 namespace penstock::proto_resources {
 namespace {
@@ -29,6 +31,12 @@ TEST(NamedUnits, AreDividedAmongTheWorkersOfAMachineUnlikePlainAmounts) {
   EXPECT_EQ(share_of_worker("gpu=[0,1,2], licence=2", 0, 2), "gpu=[0,2], licence=2");
   EXPECT_EQ(share_of_worker("gpu=[0,1,2], licence=2", 1, 2), "gpu=[1], licence=2");
   EXPECT_EQ(share_of_worker("gpu=[0], licence=2", 1, 2), "licence=2");
+}
+
+TEST(NamedUnits, HaveTheNumbersThatCudaUsesInThisProcess) {
+  EXPECT_EQ(worker::device_number("6", "4,6"), 1U);
+  EXPECT_EQ(worker::device_number("6", std::nullopt), 6U);
+  EXPECT_EQ(worker::device_number("GPU-5e1f", std::nullopt), std::nullopt);
 }
 
 }  // namespace

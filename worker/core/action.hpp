@@ -52,7 +52,7 @@ struct SendDone {
   Duration run{};
   std::uint32_t run_slot = 0;  // the last one of the task; a worker has one for each task that it runs at the same time
   std::string running = {};    // after a Divide: a batch of the input that still runs
-  bool found_no_room = false;  // the driver sets it for a large result that the full store has not taken
+  ValueRemarks remarks = {};   // the driver adds them
 };
 
 // The task waits for other tasks, or has stopped waiting.

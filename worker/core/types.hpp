@@ -41,6 +41,13 @@ struct PartlyFailed {
   bool all_failed = false;
 };
 
+// Facts about a value that the scheduler cannot see, as in the message TaskDone.
+struct ValueRemarks {
+  bool found_no_room = false;
+  bool is_inconclusive = false;
+  std::string hidden_error = {};
+};
+
 // The encoded value, the failure, or a value that this worker stores.
 using Result = std::variant<std::string, Failure, Kept, PartlyFailed>;
 

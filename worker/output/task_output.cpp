@@ -11,6 +11,8 @@ TaskOutput::TaskOutput()
 
 void TaskOutput::begin(OutputQueue& queue, std::uint64_t session, Account account, BlackBox* black_box,
                        std::uint32_t thread) {
+  // The task may print in ways that write() does not see.
+  if (black_box != nullptr && account.client != account_.client) black_box->note_printer(account.client);
   queue_ = &queue;
   session_ = session;
   account_ = account;
@@ -25,9 +27,8 @@ void TaskOutput::write(std::string_view bytes) {
     const detail::MutexLock lock(mutex_);
     has_text_ = true;
     tail_.feed(bytes);
-    if (black_box_ != nullptr) {
-      black_box_->note_printer(account_.client);
-      if (bytes.find('\n') != std::string_view::npos) black_box_->note_task_output(thread_, tail_.last_lines());
+    if (black_box_ != nullptr && bytes.find('\n') != std::string_view::npos) {
+      black_box_->note_task_output(thread_, tail_.last_lines());
     }
   }
   current_ = this;

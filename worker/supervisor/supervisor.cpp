@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstdlib>
 #include <utility>
 
 #include <grpcpp/grpcpp.h>
@@ -59,13 +58,13 @@ constexpr double kMemoryTolerance = 1.2;
 }  // namespace
 
 void SupervisorOptions::take_share_of_units(unsigned worker, unsigned workers) {
-  const char* const visible = std::getenv(kVisibleDevices);
-  if (worker == 0 && visible != nullptr && names_other_gpus(settings.resources, visible)) {
+  const std::optional<std::string> visible = visible_devices();
+  if (worker == 0 && visible && names_other_gpus(settings.resources, *visible)) {
     log().warn(
         "the resources \"{0}\" name a GPU that is not in {1}={2}, so the workers may use the GPU of another job. To "
         "use "
         "the listed ones, write \"gpu=[${1}]\"",
-        proto_text::printable(settings.resources), kVisibleDevices, proto_text::printable(visible));
+        proto_text::printable(settings.resources), kVisibleDevices, proto_text::printable(*visible));
   }
   has_gpu_units = !device_variables(settings.resources, false).empty();
   settings.resources = proto_resources::share_of_worker(settings.resources, worker, workers);

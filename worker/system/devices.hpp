@@ -2,6 +2,8 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdlib>
+#include <optional>
 #include <string>
 
 #include "proto/resources.hpp"
@@ -10,6 +12,23 @@
 namespace penstock::worker {
 
 inline constexpr const char* kVisibleDevices = "CUDA_VISIBLE_DEVICES";
+
+inline std::optional<std::string> visible_devices() {
+  const char* const list = std::getenv(kVisibleDevices);  // NOLINT(concurrency-mt-unsafe): Penstock never sets it
+  return list != nullptr ? std::optional<std::string>(list) : std::nullopt;
+}
+
+// Returns the number that CUDA has for the GPU with this name, if that is known. Workers that are threads of one process
+// see the same GPUs, so it may differ from the position among a worker's units.
+inline std::optional<unsigned> device_number(const std::string& name, const std::optional<std::string>& visible) {
+  unsigned number = 0;
+  if (!visible) return absl::SimpleAtoi(name, &number) ? std::optional(number) : std::nullopt;
+  for (const absl::string_view listed : absl::StrSplit(*visible, ',')) {
+    if (absl::StripAsciiWhitespace(listed) == name) return number;
+    ++number;
+  }
+  return std::nullopt;
+}
 
 // Returns whether the resources name a GPU that is not in this list.
 inline bool names_other_gpus(const std::string& resources, const std::string& visible) {

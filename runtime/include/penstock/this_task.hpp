@@ -32,7 +32,8 @@ std::uint32_t attempt();
 // One named unit of a resource, such as the GPU "3" of a worker with --resources "gpu=[2,3]".
 struct Unit {
   std::string name;
-  // Its position among the units of this worker, from 0. For the resource "gpu", that is the number for cudaSetDevice().
+  // For the resource "gpu", the number for cudaSetDevice() in this process. Otherwise its position among the units of this
+  // worker, from 0.
   unsigned index = 0;
 
   friend bool operator==(const Unit&, const Unit&) = default;

@@ -76,6 +76,7 @@ struct AccumulateItem {
     } catch (const BadInput& bad) {
       return {false, "", "", bad.text(), context.worker, context.attempt};
     } catch (...) {
+      note_caught();
       ExceptionText what = describe_exception();
       return {false, "", std::move(what.type), std::move(what.text), context.worker, context.attempt, what.is_outage};
     }

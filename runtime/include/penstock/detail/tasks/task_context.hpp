@@ -17,6 +17,14 @@ namespace penstock::detail {
 class StageMeter;
 class TaskHost;
 
+// Tells whether a task's result shows that its worker can run the user's functions. A task with state, or one for a block
+// of a file, has a result even if every call has thrown.
+struct CallEvidence {
+  std::string first_error;     // of the exceptions that the task has caught; empty if there were none
+  bool has_returned = false;   // a call among those has succeeded
+  bool was_cut_short = false;  // a filter has dropped the input before the last function
+};
+
 struct TaskContext {
   std::string worker;                      // the worker's name; empty on threads that are not a worker's
   std::uint32_t attempt = 0;               // 1 for the first attempt
@@ -31,6 +39,7 @@ struct TaskContext {
   std::vector<std::pair<std::weak_ptr<void>, std::weak_ptr<void>>> submitted;
   std::uint64_t account = 0;  // the scheduler's id of the client that has caused the task; 0 on other threads
   std::map<std::string, std::vector<this_task::Unit>> units = {};  // by resource
+  CallEvidence evidence = {};
 };
 
 // The context of the calling thread. The worker sets it before each task.
@@ -38,6 +47,9 @@ PENSTOCK_EXPORT TaskContext& task_context();
 
 // The name of the function that the calling thread runs for a task, or null. A signal handler may call it.
 PENSTOCK_EXPORT const std::string* running_function();
+
+// Call it in a catch block, if the exception of a user's function does not fail the whole task.
+PENSTOCK_EXPORT void note_caught();
 
 // Tells the meter, if there is one, that the running function has handled several elements.
 PENSTOCK_EXPORT void note_batch(std::size_t elements, std::size_t failures);
