@@ -65,6 +65,14 @@ add_later_tiers() {
   fi
 }
 
+# An upgraded package gives its headers old modification times. So Ninja keeps the precompiled header, which clang then refuses.
+drop_stale_header() {
+  local header=tests/CMakeFiles/test_header.dir/cmake_pch.hxx.gch used
+  [ -e "build/dev/$header" ] || return 0
+  mapfile -t used < <(ninja -C build/dev -t deps "$header" | sed -n 's|^ *\(/usr/.*\)|\1|p')
+  [ ${#used[@]} = 0 ] || [ -z "$(find "${used[@]}" -cnewer "build/dev/$header" -print -quit 2>&1)" ] || rm "build/dev/$header"
+}
+
 build() {
   local targets=(all)
   say "installing missing packages"
@@ -76,6 +84,7 @@ build() {
   else
     add_later_tiers
   fi
+  drop_stale_header
   say "building (dev)"
   cmake --build --preset dev --target "${targets[@]}"
 }

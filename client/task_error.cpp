@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "penstock/detail/utf8.hpp"
+
 namespace penstock {
 namespace {
 
@@ -17,7 +19,8 @@ std::string in_words(const TaskErrorInfo& info) {
 
 std::string last_lines_of(const TaskErrorInfo& info) {
   if (info.output.empty()) return "";
-  return "\nLast lines of its output:\n" + info.output.substr(0, info.output.find_last_not_of('\n') + 1);
+  return "\nLast lines of its output:\n" +
+         detail::printable_lines(info.output.substr(0, info.output.find_last_not_of('\n') + 1));
 }
 
 }  // namespace

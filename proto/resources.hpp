@@ -2,6 +2,7 @@
 // a resource: "gpu=[0,1]".
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <map>
@@ -81,20 +82,27 @@ inline Resources units_of(absl::string_view text) {
   return units;
 }
 
+// Returns whether the name of a unit looks like "0-3", which does not mean four units.
+inline bool is_range(const Resources::value_type& unit) {
+  return unit.first.find('-') != std::string::npos && unit.first.find_first_not_of("0123456789-") == std::string::npos;
+}
+
 // Parses the resources of a worker, such as "gpu=[0,1], memory=4GiB". Errors say what is wrong.
 inline absl::StatusOr<Allocation> parse_with_units(absl::string_view text) {
   Allocation all;
   for (const absl::string_view part : parts_of(text)) {
     const auto [name, value] = sides_of(part);
     Resources units = units_of(value);
-    if (units.empty() && value.substr(0, 1) == "[") {
+    if ((units.empty() && value.substr(0, 1) == "[") || std::ranges::any_of(units, is_range)) {
       return absl::InvalidArgumentError(absl::StrCat("\"", part, "\" is not a list of units: write 1 to ", kMostUnits,
                                                      " different names between brackets, as in \"gpu=[0,1]\""));
     }
     const std::int64_t amount = units.empty() ? amount_of(value) : static_cast<std::int64_t>(units.size()) * kWhole;
     if (name.empty() || amount == 0) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "\"", part, "\" is not a resource: write name=amount, as in \"gpu=1, memory=4GiB, licence=0.5\""));
+      return absl::InvalidArgumentError(
+          absl::StrCat("\"", part,
+                       "\" is not a resource: write name=amount, as in \"gpu=1, memory=4GiB, licence=0.5\". A worker "
+                       "can also name units, as in \"gpu=[0,1]\""));
     }
     if (!all.amounts.emplace(name, amount).second) {
       return absl::InvalidArgumentError(absl::StrCat("the resource ", name, " is given twice"));

@@ -17,6 +17,7 @@
 #include "proto/limits.hpp"
 #include "proto/profile/thread_work.hpp"
 #include "worker/crash/crash_handler.hpp"
+#include "worker/output/standard_streams.hpp"
 #include "worker/system/devices.hpp"
 #include "worker/system/library_threads.hpp"
 #include "worker/task_threads.hpp"
@@ -209,6 +210,7 @@ void Executor::Thread::run() {
     job_->remarks = remarks_on(std::exchange(context.evidence, {}));
     keep(result, *job_, driver);
     std::string lines = job_->output.end();
+    keep_watching_standard_streams();
     work.plan = 0;
     note_end();
     job_ = driver.next(number_, std::move(result), time, std::move(lines));

@@ -2,6 +2,7 @@
 // worker may also crash. quarantine.cpp has the rules.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -16,6 +17,9 @@ namespace penstock::scheduler {
 inline constexpr std::uint32_t kSuspiciousFailures = 3;
 inline constexpr Duration kFirstTrialPause = std::chrono::seconds(1);
 
+// A worker that is only suspected must not stay idle because its trial is late or takes long.
+inline constexpr Duration kLongestSuspicion = std::chrono::seconds(10);
+
 // The failures of one function since it last succeeded on the worker.
 struct FailureStreak {
   std::uint64_t failures = 0;
@@ -24,24 +28,34 @@ struct FailureStreak {
   std::string error = {};  // the last one
   bool is_reported = false;
 
+  // These outlast the streak. The tolerance doubles with each false alarm, but only as long as the same job keeps failing.
+  std::uint64_t tolerance = kSuspiciousFailures;
+  ClientId account{};
+  TimePoint last_failure = {};
+
+  void end() { *this = {.tolerance = tolerance, .account = account, .last_failure = last_failure}; }
+  Duration pause_before_trial() const { return is_proven() ? trial_pause : std::min(trial_pause, kLongestSuspicion); }
   bool is_proven() const { return failures >= kSuspiciousFailures && proofs >= kSuspiciousFailures; }
 };
 
 // The worker gets only trials, and tasks that no other worker can run.
 struct Quarantine {
   std::string function;
+  ClientId account;  // whose tasks have failed
   TimePoint next_trial;
   bool is_proven = false;  // as in FailureStreak
   bool is_trial_due = false;
   bool succeeds_elsewhere = false;  // a task of the function has, since the quarantine began
+  bool spares_others = false;       // a trial of another account has succeeded, so only `account` avoids the worker
+
+  bool applies_to(ClientId client) const { return !spares_others || client == account; }
 };
 
 struct Health {
   std::map<std::string, FailureStreak> streaks;  // by the label of the plan; only functions that have ever failed here
   std::optional<Quarantine> quarantine;
-  std::uint64_t tolerance = kSuspiciousFailures;  // doubles with each false alarm
-  TimePoint false_alarm;                          // the last one
-  TimePoint seen;                                 // when the worker was last connected
+  ClientId failed_for{};  // the account of its last task, if that has failed
+  TimePoint seen;         // when the worker was last connected
 
   // Returns null unless the function is known to fail only here.
   const FailureStreak* proven_streak(const std::string& function) const {

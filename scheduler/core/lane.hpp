@@ -29,7 +29,6 @@ struct LaneWait {   // no worker can run the lane's tasks
 struct Placement {
   std::vector<std::string> avoided = {};  // the names of workers on which it has failed
   bool alone = false;                     // its worker may run no other task meanwhile
-  std::vector<std::string> doubted = {};  // other workers, on which the last task of its function has failed
 
   bool avoids(const std::string& worker) const { return std::ranges::find(avoided, worker) != avoided.end(); }
   friend auto operator<=>(const Placement&, const Placement&) = default;

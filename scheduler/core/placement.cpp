@@ -22,15 +22,18 @@ constexpr Duration kWaitForOtherWorker = std::chrono::seconds(10);
 
 // A task avoids only the last of its workers, and only the very last one if its client has more lanes.
 constexpr std::size_t kMostAvoided = 16;
-constexpr std::size_t kMostDoubted = 256;
 constexpr std::size_t kManyLanes = 1000;
 
-Standing standing_of(const Worker& worker, const Placement& placement) {
-  const std::optional<Quarantine>& quarantine = worker.health->quarantine;
-  if (quarantine && quarantine->is_proven) return Standing::kBroken;
-  if (placement.avoids(worker.name)) return Standing::kAvoided;
-  return quarantine || std::ranges::binary_search(placement.doubted, worker.name) ? Standing::kSuspected
-                                                                                  : Standing::kSound;
+// If more workers have just failed, the function is the likelier cause, and looking at all of them would take long.
+constexpr std::size_t kMostFailing = 256;
+
+Standing standing_of(const Worker& worker, const Preferences& wanted) {
+  const Health& health = *worker.health;
+  const bool is_in_quarantine = health.quarantine && health.quarantine->applies_to(wanted.account);
+  if (is_in_quarantine && health.quarantine->is_proven) return Standing::kBroken;
+  if (wanted.placement.avoids(worker.name)) return Standing::kAvoided;
+  const bool has_just_failed = wanted.avoids_failing && health.failed_for == wanted.account;
+  return is_in_quarantine || has_just_failed ? Standing::kSuspected : Standing::kSound;
 }
 
 // A cancelled task may still run, unless the worker has said otherwise.
@@ -75,50 +78,44 @@ bool is_held_back(const Lane& lane, const Worker& worker) {
 // ---- workers on which tasks fail ----------------------------------------------------------------
 
 // Returns the best standing of any worker that can run the tasks. Only few workers have a bad one, so it looks only at these.
-Standing Core::State::best_standing(const Requirement& requirement, const Placement& placement) const {
+Standing Core::State::best_standing(const Requirement& requirement, const Preferences& wanted) const {
   std::size_t others = requirement.workers();
   Standing best = Standing::kBroken;
   const auto consider = [&](const std::string& name) {
     const auto found = workers_by_name.find(name);
     if (found == workers_by_name.end() || !requirement.includes(found->second->pool)) return;
-    best = std::min(best, standing_of(*found->second, placement));
+    best = std::min(best, standing_of(*found->second, wanted));
     --others;
   };
   for (const std::string& name : quarantined) consider(name);
-  for (const auto* const names : {&placement.avoided, &placement.doubted}) {
-    for (const std::string& name : *names) {
-      if (!quarantined.contains(name)) consider(name);
+  for (const std::string& name : wanted.placement.avoided) {
+    if (!quarantined.contains(name)) consider(name);
+  }
+  if (wanted.avoids_failing && others <= failing.size()) {
+    for (const std::string& name : failing) {
+      if (!quarantined.contains(name) && !wanted.placement.avoids(name)) consider(name);
     }
   }
   return others > 0 ? Standing::kSound : best;
 }
 
-bool Core::State::has_other_sound_worker(const Requirement& requirement, const std::string& worker) const {
-  return best_standing(requirement, {{worker}}) == Standing::kSound;
+bool Core::State::has_other_sound_worker(const Lane& lane, const std::string& worker) const {
+  return best_standing(*lane.requirement, {Placement{{worker}}, lane.account.client}) == Standing::kSound;
 }
 
+// Several workers may be broken. They are the idle ones, so they would get each other's retries before their quarantine.
 Suitability Core::State::suitability(const Lane& lane, const Worker& worker) const {
-  const Standing standing = standing_of(worker, lane.placement);
-  if (standing == Standing::kSound || standing == best_standing(*lane.requirement, lane.placement)) {
+  const Preferences wanted{lane.placement, lane.account.client,
+                           !lane.placement.avoided.empty() && failing.size() <= kMostFailing};
+  const Standing standing = standing_of(worker, wanted);
+  if (standing == Standing::kSound || standing == best_standing(*lane.requirement, wanted))
     return Suitability::kSuitable;
-  }
   const std::optional<Quarantine>& quarantine = worker.health->quarantine;
   const bool takes_trial =
-      quarantine ? quarantine->is_trial_due && !lane.placement.avoids(worker.name) && has_room_for_trial(worker)
-                 : lane.is_trial_due;
+      quarantine && quarantine->applies_to(wanted.account)
+          ? quarantine->is_trial_due && !lane.placement.avoids(worker.name) && has_room_for_trial(worker)
+          : lane.is_trial_due;
   return takes_trial ? Suitability::kTrial : Suitability::kUnsuitable;
-}
-
-// All workers of a machine may be broken. They are the idle ones, so they would get the retries before their quarantine.
-std::vector<std::string> Core::State::failing_workers(const Task& task, const Placement& placement) const {
-  std::vector<std::string> names;
-  for (const auto& [name, record] : health) {
-    const auto streak = record.streaks.find(*task.plan->label);
-    if (streak != record.streaks.end() && streak->second.failures > 0 && !placement.avoids(name)) names.push_back(name);
-    if (names.size() == kMostDoubted) break;
-  }
-  std::ranges::sort(names);
-  return names;
 }
 
 // Moves a task that is in no list to the lane with this placement.
@@ -129,7 +126,6 @@ void Core::State::place(Task& task, Placement placement) {
   if (avoided.size() > most) avoided.erase(avoided.begin(), avoided.end() - static_cast<std::ptrdiff_t>(most));
   std::ranges::sort(avoided);
   avoided.erase(std::unique(avoided.begin(), avoided.end()), avoided.end());
-  placement.doubted = avoided.empty() || most == 1 ? std::vector<std::string>() : failing_workers(task, placement);
   task.lane = &lane_for(*old.client, {old.requirement, old.priority, old.account, std::move(placement)});
   release(old);
 }

@@ -17,10 +17,13 @@ namespace {
 
 constexpr Duration kLongestTrialPause = std::chrono::seconds(30);
 
-// A worker that is only suspected must not stay idle because its trial takes long, or because it gets none.
-constexpr Duration kLongestSuspicion = std::chrono::seconds(10);
+// A trial that hangs until its timeout holds up a stream. So the pause is also so many times as long as the failed run.
+constexpr int kPauseForRunTime = 10;
 
-// After this time, false alarms and the failures of a worker that has not come back are forgotten.
+// After this time without a failure, earlier false alarms no longer count.
+constexpr Duration kToleranceMemory = std::chrono::seconds(5);
+
+// After this time, the failures of a worker that has not come back are forgotten.
 constexpr Duration kHealthMemory = std::chrono::minutes(10);
 
 constexpr std::size_t kMostStreaks = 100;  // of one worker
@@ -42,15 +45,24 @@ void Core::State::note_failure_on(const std::string& worker, const Task& task, s
   Health& record = health[worker];
   record.seen = now;
   FailureStreak& streak = streak_of(record, function);
+  const ClientId account = task.lane->account.client;
+  const bool is_other_job = std::exchange(streak.account, account) != account;
+  if (now - std::exchange(streak.last_failure, now) > kToleranceMemory || is_other_job)
+    streak.tolerance = kSuspiciousFailures;
+  if (std::exchange(record.failed_for, account) != account) needs_dispatch = true;
+  failing.insert(worker);
+  if (const Assigned* const run = task.assigned()) {
+    streak.trial_pause = std::clamp(kPauseForRunTime * (now - run->since), streak.trial_pause, kHealthMemory);
+  }
   ++streak.failures;
   streak.error = shortened(error, kLongestStreakError);
-  if (record.quarantine) {
+  if (record.quarantine && record.quarantine->applies_to(account)) {
     if (!std::exchange(record.quarantine->is_trial_due, false)) return;  // the task was sent before the quarantine
-    streak.trial_pause = std::min(2 * streak.trial_pause, kLongestTrialPause);
-    record.quarantine->next_trial = now + streak.trial_pause;
-  } else if (streak.failures < record.tolerance && !streak.is_proven()) {
+    streak.trial_pause = std::max(streak.trial_pause, std::min(2 * streak.trial_pause, kLongestTrialPause));
+    record.quarantine->next_trial = now + streak.pause_before_trial();
+  } else if (streak.failures < streak.tolerance && !streak.is_proven()) {
     return;
-  } else if (has_other_sound_worker(*task.lane->requirement, worker)) {
+  } else if (has_other_sound_worker(*task.lane, worker)) {
     begin_quarantine(worker, function);
   } else {
     end_suspicions(function);
@@ -64,11 +76,21 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
   const auto own = record.streaks.find(function);
   const bool fails_here_too = own != record.streaks.end();
   const bool has_just_recovered = fails_here_too && own->second.failures > 0;
-  if (fails_here_too && std::exchange(own->second, {}).is_reported) {
+  if (fails_here_too && own->second.is_reported) {
     log(Log::Level::kWarning, "worker " + in_quotes(worker.name) + " runs " + in_quotes(function) + " again");
   }
-  if (record.quarantine && (task.assigned()->is_trial || record.quarantine->function == function)) {
-    end_quarantine(worker.name);
+  if (fails_here_too) own->second.end();
+  if (std::exchange(record.failed_for, {}) != ClientId{}) {
+    failing.erase(worker.name);
+    needs_dispatch = true;
+  }
+  if (auto& own_quarantine = record.quarantine) {
+    const bool is_trial = task.assigned()->is_trial;
+    if (own_quarantine->function == function || (is_trial && own_quarantine->account == task.lane->account.client)) {
+      end_quarantine(worker.name);
+    } else if (is_trial) {
+      own_quarantine->spares_others = needs_dispatch = true;
+    }
   }
   for (const std::string& name : quarantined) {
     Quarantine& other = *health.at(name).quarantine;
@@ -103,7 +125,7 @@ void Core::State::add_proof(const std::string& worker, const Task& task) {
 void Core::State::begin_quarantine(const std::string& worker, const std::string& function) {
   Health& record = health.at(worker);
   const FailureStreak& streak = record.streaks.at(function);
-  record.quarantine = Quarantine{function, now + streak.trial_pause, streak.is_proven()};
+  record.quarantine = Quarantine{function, streak.account, now + streak.pause_before_trial(), streak.is_proven()};
   quarantined.insert(worker);
   needs_dispatch = true;  // tasks that avoid all other workers can go to them now
 }
@@ -111,9 +133,9 @@ void Core::State::begin_quarantine(const std::string& worker, const std::string&
 void Core::State::end_quarantine(const std::string& worker) {
   Health& record = health.at(worker);
   if (!record.quarantine->is_proven) {
-    streak_of(record, record.quarantine->function) = {};
-    record.tolerance = std::min<std::uint64_t>(2 * record.tolerance, UINT32_MAX);
-    record.false_alarm = now;
+    FailureStreak& streak = streak_of(record, record.quarantine->function);
+    streak.end();
+    streak.tolerance = std::min<std::uint64_t>(2 * streak.tolerance, UINT32_MAX);
   }
   record.quarantine.reset();
   quarantined.erase(worker);
@@ -158,10 +180,10 @@ void Core::State::review_quarantines() {
   }
   for (auto record = health.begin(); record != health.end();) {
     if (workers_by_name.contains(record->first)) record->second.seen = now;
-    if (now - record->second.false_alarm > kHealthMemory) record->second.tolerance = kSuspiciousFailures;
     const bool is_useless = record->second.streaks.empty() && record->second.seen != now;
     if (is_useless || now - record->second.seen > kHealthMemory) {
       quarantined.erase(record->first);
+      failing.erase(record->first);
       record = health.erase(record);
     } else {
       ++record;

@@ -36,6 +36,13 @@ struct WhyNobody;
 // How much speaks against a worker for one task. A task goes only to workers with the best standing that there is.
 enum class Standing : std::uint8_t { kSound, kSuspected, kAvoided, kBroken };
 
+// The facts about a task that decide the standing of a worker.
+struct Preferences {
+  const Placement& placement;
+  ClientId account;
+  bool avoids_failing = false;  // the workers on which the last task of this account has failed
+};
+
 // Whether a task should go to a worker, after all that has failed so far.
 enum class Suitability : std::uint8_t { kUnsuitable, kSuitable, kTrial };
 
@@ -193,9 +200,8 @@ struct Core::State {
   // ---- placement.cpp
   bool may_take(const Lane& lane, const Worker& worker) const;  // the worker must meet the lane's requirement
   Suitability suitability(const Lane& lane, const Worker& worker) const;
-  Standing best_standing(const Requirement& requirement, const Placement& placement) const;
-  bool has_other_sound_worker(const Requirement& requirement, const std::string& worker) const;
-  std::vector<std::string> failing_workers(const Task& task, const Placement& placement) const;
+  Standing best_standing(const Requirement& requirement, const Preferences& wanted) const;
+  bool has_other_sound_worker(const Lane& lane, const std::string& worker) const;
   void place(Task& task, Placement placement);
   void note_overtaking(const Lane& chosen, Worker& worker);
   void overtake(Lane& lane, Worker& worker);
@@ -297,6 +303,7 @@ struct Core::State {
   std::uint64_t losses = 0;
   std::map<std::string, Health> health;                      // by the name of the worker
   std::set<std::string> quarantined;                         // the names whose record has a quarantine
+  std::set<std::string> failing;                             // the same, with Health::failed_for
   std::map<std::string, Published> published;                // by name
   std::vector<Asked> asked;                                  // in the order in which they came
   std::map<std::string, std::unique_ptr<Program>> programs;  // by SHA-256

@@ -170,8 +170,9 @@ std::string cause_of_death(const WorkerExited* report) {
 
 std::string worker_lost_text(std::string_view worker, const Task& task, bool was_running, std::uint32_t deaths_before,
                              const WorkerExited* report) {
-  std::string text = "worker " + std::string(worker) + " died " + (was_running ? "while running " : "before it ran ") +
-                     *task.plan->label + ": " + cause_of_death(report);
+  std::string text = "worker " + std::string(worker) + " died " +
+                     (was_running ? "while running " : "before it had finished ") + *task.plan->label + ": " +
+                     cause_of_death(report);
   if (was_running && deaths_before > 0) {
     text += ". " + std::to_string(deaths_before + 1) + " workers have died while running this task";
   }

@@ -114,6 +114,7 @@ int print_unusually() {
 }
 int give_up(const std::string& how) {
   std::cout << "last words before " << how << '\n';
+  std::cout << "an unfinished line" << std::flush;
   if (how == "abort") std::abort();
   if (how == "timeout") pause_for(1000);
   throw std::runtime_error("no");
@@ -207,6 +208,7 @@ void run(const std::string& program, const std::string& name) {
       {"unread", [&] { penstock::wait(client.map(load, std::vector<std::string>(40))); }},
       {"devices", [&] { std::cout << gpu.submit(devices, name).get() << '\n'; }},
       {"talk", [&] { client.submit(talk, name).get(); }},
+      {"unsynchronise", [&] { client.submit([] { return std::ios::sync_with_stdio(false); }).get(); }},
       {"unusual", [&] { client.submit(print_unusually).get(); }},
       {"flood",
        [&] {

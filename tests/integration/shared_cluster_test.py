@@ -183,10 +183,11 @@ def ends_the_error_of_a_task_with_its_last_lines(cluster):
     shared = Shared(cluster)
     shared.release("other")
     shared.run("talk", "other")
+    shared.run("unsynchronise")
     for how in "throw", "timeout", "abort":
         error = shared.run("give_up", how, status=1).out()
         assert re.findall(r"last words before (\w+)", error) == [how], error
-        assert "secret" not in error, error
+        assert "an unfinished line" in error and "secret" not in error, error
 
 
 if __name__ == "__main__":

@@ -163,6 +163,46 @@ TEST_F(FailingWorker, IsNoLongerNamedAfterTenMinutesWithoutTasks) {
   EXPECT_EQ(why_broken(), "");
 }
 
+TEST_F(FailingWorker, ServesAnotherClientWhoseTrialHasSucceeded) {
+  prove_it_broken();
+  submit("long");
+  add_client({ClientId{2}, "c2"});
+  add_plan(2, {}, 2);
+  for (const std::string input : {"x", "y", "z"}) submit(input, 2, {}, 2);
+  advance(seconds(2));
+  submit("d");
+  finish("x");
+  fail("d");
+  submit("e");
+  finish("y");
+  EXPECT_THAT(running(), ElementsAre("long on w1", "z on w2"));
+  finish("z");
+  EXPECT_THAT(running(), ElementsAre("long on w1"));
+}
+
+TEST_F(FailingWorker, GetsFewTrialsIfEachOneHangsForLong) {
+  prove_it_broken();
+  for (const std::string input : {"long", "d", "e"}) submit(input);
+  advance(seconds(9));
+  fail("d");
+  advance(seconds(60));
+  EXPECT_THAT(running(), ElementsAre("long on w1"));
+  advance(seconds(30));
+  EXPECT_THAT(running(), ElementsAre("long on w1", "e on w2"));
+}
+
+TEST_F(FailingWorker, IsFoundAsQuicklyAfterAJobThatHasFailedEverywhere) {
+  finish("long");
+  for (int task = 0; task < 100; ++task) submit(std::to_string(task));
+  while (!runs_.empty()) fail(std::string(runs_.front().input));
+  advance(seconds(6));
+  submit("long");
+  outcomes_.clear();
+  for (int task = 0; task < 100; ++task) submit(std::to_string(task));
+  while (runs_.size() > 1) fail(std::string(runs_.back().input));
+  EXPECT_LE(outcomes_.size(), 3U);
+}
+
 TEST_F(FailingWorker, IsNotAtFaultIfTheFunctionFailsEverywhere) {
   finish("long");
   for (int task = 0; task < 100; ++task) submit(std::to_string(task));

@@ -18,7 +18,8 @@ TEST(NamedUnits, CountAsTheAmountOfTheirResource) {
 }
 
 TEST(NamedUnits, AreRefusedIfTheListIsEmptyOpenOrHasANameTwice) {
-  for (const char* const text : {"gpu=[]", "gpu=[0,1", "gpu=[0,0]", "gpu=[0,,1]", "gpu=[0 1]", "gpu=[0]x"}) {
+  for (const char* const text :
+       {"gpu=[]", "gpu=[0,1", "gpu=[0,0]", "gpu=[0,,1]", "gpu=[0 1]", "gpu=[0]x", "gpu=[0-3]"}) {
     EXPECT_THAT(std::string(parse_with_units(text).status().message()), testing::HasSubstr("is not a list")) << text;
   }
 }

@@ -2,8 +2,10 @@
 
 #include <stdio_ext.h>
 #include <sys/types.h>
+#include <ext/stdio_sync_filebuf.h>
 
 #include <array>
+#include <atomic>
 #include <cstdio>
 #include <iostream>
 #include <streambuf>
@@ -70,21 +72,39 @@ void watch_file(std::FILE*& stream, WatchedFile& file) {
   stream = file.replacement;
 }
 
+void replace_buffer(std::ostream& stream, std::streambuf* buffer) {
+  detail::never_free(buffer);
+  const std::ios::iostate state = stream.rdstate();  // the program may have silenced the stream
+  stream.rdbuf(buffer);
+  stream.clear(state);
+}
+
+// With the argument true, libstdc++ changes nothing.
+bool is_synchronised() { return std::ios::sync_with_stdio(true); }
+
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): it describes the global streams
+constinit std::atomic<bool> watches_synchronised_streams{false};
+
 }  // namespace
 
 // Nothing is ever destroyed, because the destructors of other objects may print.
 void watch_standard_streams() {
   for (std::ostream* const stream : {&std::cout, &std::cerr, &std::clog}) {
-    if (stream->rdbuf() == nullptr) continue;
-    auto* const buffer = new WatchedBuffer(stream->rdbuf());
-    detail::never_free(buffer);
-    const std::ios::iostate state = stream->rdstate();  // the program may have silenced the stream
-    stream->rdbuf(buffer);
-    stream->clear(state);
+    if (stream->rdbuf() != nullptr) replace_buffer(*stream, new WatchedBuffer(stream->rdbuf()));
   }
+  watches_synchronised_streams = is_synchronised();
   static constinit std::array<WatchedFile, 2> files;
   watch_file(stdout, files[0]);
   watch_file(stderr, files[1]);
+}
+
+// The streams write to the watched C streams from then on, because their new buffers are not thread-safe.
+void keep_watching_standard_streams() {
+  if (!watches_synchronised_streams || is_synchronised() || !watches_synchronised_streams.exchange(false)) return;
+  for (std::ostream* const stream : {&std::cout, &std::cerr, &std::clog}) {
+    stream->flush();
+    replace_buffer(*stream, new __gnu_cxx::stdio_sync_filebuf<char>(stream == &std::cout ? stdout : stderr));
+  }
 }
 
 }  // namespace penstock::worker

@@ -8,4 +8,7 @@ namespace penstock::worker {
 // thread. The text still reaches the descriptors. Call it once, before the process has further threads that print.
 void watch_standard_streams();
 
+// std::ios::sync_with_stdio(false) gives the C++ streams new buffers. This watches them again if a task has called it.
+void keep_watching_standard_streams();
+
 }  // namespace penstock::worker

@@ -27,9 +27,7 @@ void TaskOutput::write(std::string_view bytes) {
     const detail::MutexLock lock(mutex_);
     has_text_ = true;
     tail_.feed(bytes);
-    if (black_box_ != nullptr && bytes.find('\n') != std::string_view::npos) {
-      black_box_->note_task_output(thread_, tail_.last_lines());
-    }
+    if (black_box_ != nullptr) black_box_->note_task_output(thread_, tail_.last_lines() + tail_.unfinished_line());
   }
   current_ = this;
 }
@@ -46,7 +44,7 @@ std::string TaskOutput::take_lines() {
 
 std::string TaskOutput::last_lines() const {
   const detail::MutexLock lock(mutex_);
-  return tail_.last_lines();
+  return tail_.last_lines() + tail_.unfinished_line();
 }
 
 }  // namespace penstock::worker

@@ -22,6 +22,7 @@ class LineTail {
   void finish();
   // Returns the last lines, each with a newline.
   std::string last_lines() const;
+  const std::string& unfinished_line() const { return partial_; }
   void clear();
 
  private:

@@ -362,7 +362,7 @@ void Supervisor::bury(const Life& life) {
   }
   v1::WorkerExit exit;
   exit.set_asked_to_leave(stopping() || was_stuck);
-  if (was_stuck) exit.set_reason("a task did not stop after its timeout");
+  if (was_stuck) exit.set_reason("a task did not stop after its timeout, its cancellation or the end of its program");
   if (life.exceeded_memory) exit.set_reason("it exceeded its memory limit");
   exit.set_worker(options_.settings.name);
   exit.set_exit_code(death.exit_code);
