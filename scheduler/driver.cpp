@@ -168,6 +168,17 @@ void Driver::stopped_reading(std::uint64_t peer, std::size_t bytes) {
       fmt::format("dropped peer {}: it stopped reading, and {} MiB wait to be sent to it", peer, bytes >> 20), now());
 }
 
+void Driver::may_have_caught_up(ClientPeer& peer) {
+  Afterwards afterwards;
+  {
+    const detail::MutexLock lock(mutex_);
+    if (!peer.catches_up()) return;
+    handle(ClientBacklog{ClientId{peer.id}, false});
+    afterwards = take_afterwards();
+  }
+  carry_out(std::move(afterwards));
+}
+
 void Driver::gone(ClientPeer& peer) {
   if (peer.id == 0) return;
   leave(peer, ClientLeft{ClientId{peer.id}});
@@ -244,6 +255,7 @@ void Driver::handle_all(std::vector<Event>&& events) {
 void Driver::handle(Event&& event) {
   core_.handle(std::move(event), now(), actions_);
   execute();
+  for (; !behind_.empty(); behind_.pop_back()) core_.handle(ClientBacklog{behind_.back(), true}, now(), actions_);
 }
 
 void Driver::execute() {

@@ -54,6 +54,7 @@ class Driver {
   void received(WorkerPeer& peer, wire::WorkerFrame&& frame);
   void unreadable(std::uint64_t peer, const proto_access::Holder& holder);
   void stopped_reading(std::uint64_t peer, std::size_t bytes);
+  void may_have_caught_up(ClientPeer& peer);
   void gone(ClientPeer& peer);
   void gone(WorkerPeer& peer);
   void exited(v1::WorkerExit&& exit);
@@ -159,6 +160,7 @@ class Driver {
   DriverOptions options_;
   detail::Mutex mutex_;
   Core core_ PENSTOCK_GUARDED_BY(mutex_);
+  std::vector<ClientId> behind_ PENSTOCK_GUARDED_BY(mutex_);  // the core does not know it yet
   std::uint64_t last_id_ PENSTOCK_GUARDED_BY(mutex_) = 0;
   std::unordered_map<std::uint64_t, std::shared_ptr<ClientPeer>> clients_ PENSTOCK_GUARDED_BY(mutex_);
   std::unordered_map<std::uint64_t, std::shared_ptr<WorkerPeer>> workers_ PENSTOCK_GUARDED_BY(mutex_);

@@ -1,5 +1,6 @@
 // The part of the driver that carries out the actions of the core. Most of them add something to the next message of a peer.
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -9,6 +10,9 @@
 
 namespace penstock::scheduler {
 namespace {
+
+// Smaller results are not worth a look at the backlog of their client.
+constexpr std::size_t kLargeResult = 4096;
 
 grpc::Status status_of(CloseKind kind, const std::string& reason) {
   switch (kind) {
@@ -68,6 +72,8 @@ void Driver::perform(SendCancel& action) {
 void Driver::perform(SendOutcome& action) {
   if (auto* peer = peer_of(action.client, action.may_wait)) {
     const auto* value = std::get_if<absl::Cord>(&action.result);
+    // Only the earlier results count, so that tasks go on while a single large one travels.
+    if (value != nullptr && value->size() >= kLargeResult && peer->falls_behind()) behind_.push_back(action.client);
     peer->append(kItemBytes + (value != nullptr ? value->size() : std::get<Failure>(action.result).text.size()),
                  [&](auto& inbox) { wire::add(inbox, std::move(action)); });
   }

@@ -22,6 +22,7 @@ namespace penstock::scheduler {
 //   void received(Peer&, Frame<In>&&);  // on a thread of the poller, one call at a time
 //   void unreadable(id, holder);        // the peer sent something else, and the connection is closed
 //   void stopped_reading(id, bytes);    // too many bytes waited for the peer, and the connection is closed
+//   void may_have_caught_up(Peer&);     // after falls_behind(); the handler should call catches_up()
 //   std::size_t max_waiting_bytes() const;
 //   void gone(Peer&);                   // the last call; the peer may be destroyed right after it
 //
@@ -65,6 +66,16 @@ class Peer final : public proto_service::Call, public std::enable_shared_from_th
     write(written_);
   }
 
+  // These return true once, when so many bytes wait that no further ones should be made, and when that is over.
+  bool falls_behind() {
+    const detail::MutexLock lock(mutex_);
+    return bytes_ > kLargeBacklog && !std::exchange(is_behind_, true);
+  }
+  bool catches_up() {
+    const detail::MutexLock lock(mutex_);
+    return bytes_ <= kLargeBacklog && std::exchange(is_behind_, false);
+  }
+
   // Sends an empty batch, unless a batch is being sent.
   void heartbeat() {
     {
@@ -99,6 +110,8 @@ class Peer final : public proto_service::Call, public std::enable_shared_from_th
   bool can_profile = false;
 
  private:
+  static constexpr std::size_t kLargeBacklog = std::size_t{32} << 20;
+
   struct Batch {
     proto_frame::Frame<Out> frame;
     std::size_t bytes = 0;
@@ -125,15 +138,20 @@ class Peer final : public proto_service::Call, public std::enable_shared_from_th
 
   void on_written(bool ok) override {
     bool is_closed = false;
+    bool is_behind = false;
     {
       const detail::MutexLock lock(mutex_);
       writing_ = false;
       is_closed = closed_;
+      is_behind = is_behind_;
     }
     if (is_closed) {
       finish(std::move(status_));
     } else if (ok) {
       flush();
+      if constexpr (std::is_same_v<Out, v1::ClientInbox>) {
+        if (is_behind) handler_.may_have_caught_up(*this);
+      }
     }
   }
 
@@ -177,6 +195,7 @@ class Peer final : public proto_service::Call, public std::enable_shared_from_th
   grpc::ByteBuffer written_;
   Batch spare_ PENSTOCK_GUARDED_BY(mutex_);  // empty, with the memory of an earlier batch
   bool writing_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool is_behind_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool closed_ PENSTOCK_GUARDED_BY(mutex_) = false;
   grpc::Status status_;  // sent after the pending write
   std::shared_ptr<Peer> self_;

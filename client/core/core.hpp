@@ -136,12 +136,13 @@ class Core {
     TaskId position;  // of the task that made it
     Duration run{};   // of that task
     std::size_t size = 0;
-    unsigned generation = 1;    // the length of the chain of stored values that it was made of
-    unsigned failed_reads = 0;  // since the last successful one
-    unsigned holds = 1;         // receivers, and tasks that need it; with the last one, the worker frees it
-    unsigned uses = 0;          // recipes that contain it; with the last one, it is forgotten
-    std::size_t counted = 0;    // the bytes of its recipe, if they count as memory of futures
-    std::size_t lineage = 0;    // the same, together with the recipes that only this value needs
+    unsigned generation = 1;       // the length of the chain of stored values that it was made of
+    unsigned failed_reads = 0;     // since the last successful one
+    unsigned holds = 1;            // receivers, and tasks that need it; with the last one, the worker frees it
+    unsigned uses = 0;             // recipes that contain it; with the last one, it is forgotten
+    std::size_t counted = 0;       // the bytes of its recipe, if they count as memory of futures
+    std::size_t lineage = 0;       // the same, together with the recipes that only this value needs
+    bool is_being_copied = false;  // one of `holds` is that of the core's own read
 
     // Returns true if the value must be sent, because reading it from workers has failed repeatedly.
     bool must_travel() const { return failed_reads >= kMostFailedReads && size <= proto_limits::kMaxValueBytes; }

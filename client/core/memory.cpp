@@ -45,10 +45,11 @@ void Core::count_recipe(ValueId id, Value& value, Actions& out) {
   memory_.recipes += value.counted;
   for (const Input::Part& part : value.recipe.parts) {
     const Value& input = values_.stored.at(part.value);
-    if (input.holds == 1 && input.uses == 1) value.lineage += input.lineage;
+    if (input.holds == (input.is_being_copied ? 2 : 1) && input.uses == 1) value.lineage += input.lineage;
   }
   const bool is_worth_copying = value.size <= value.lineage / 2 && value.size <= proto_limits::kMaxValueBytes;
   if (memory_.store == nullptr || !is_worth_copying) return check_memory(out);
+  value.is_being_copied = true;
   Task copy{nullptr, {}, nullptr, Waiting{}};
   copy.input.parts.push_back({0, id});
   const TaskId task = add(std::move(copy));

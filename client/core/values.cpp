@@ -87,6 +87,7 @@ void Core::on(ValueRead&& event, Actions& out) {
   const Input::Part part = task->input.parts[0];
   Value& value = values_.stored.at(part.value);
   if (task->receiver == nullptr) {  // the core has wanted a copy, and can do without
+    value.is_being_copied = false;
     if (event.end == ValueRead::End::kRead) replace_recipe(value, event.bytes, out);
     settle(event.task, *task, std::string(), {}, out);
     check_memory(out);

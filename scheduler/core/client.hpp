@@ -42,6 +42,7 @@ struct Client {
   // The order depends on addresses, so nothing may depend on it.
   std::map<LaneKey, std::unique_ptr<Lane>> lanes;
   Account account;                  // its own
+  bool is_behind = false;           // as in ClientBacklog
   bool is_of_tasks = false;         // it is the client that the tasks of a worker share
   std::size_t output_bytes = 0;     // that it has got since the last heartbeat
   std::uint64_t dropped_lines = 0;  // the same, beyond the limit

@@ -43,6 +43,14 @@ void Core::State::on(ClientHeard& event) {
   if (Client* client = hear(event.client)) client->clock.observe(event.clock, now);
 }
 
+// A client that is behind has not yet submitted the tasks that would use these results, and so would free their memory.
+void Core::State::on(ClientBacklog& event) {
+  Client* const client = clients.find(event.client);
+  if (client == nullptr) return;
+  client->is_behind = event.is_behind;
+  if (!event.is_behind) dispatch_all();
+}
+
 Client* Core::State::hear(ClientId id) {
   Client* const client = clients.find(id);
   if (client != nullptr) {

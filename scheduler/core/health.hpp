@@ -47,7 +47,10 @@ struct Quarantine {
   bool is_trial_due = false;
   bool succeeds_elsewhere = false;  // a task of the function has, since the quarantine began
   bool spares_others = false;       // a trial of another account has succeeded, so only `account` avoids the worker
+  bool fails_others = false;        // a task of another account has failed too
 
+  // Other clients need not wait for the pause, because only the function of one may be affected.
+  bool wants_trial_of(ClientId client) const { return is_trial_due || (client != account && !fails_others); }
   bool applies_to(ClientId client) const { return !spares_others || client == account; }
 };
 

@@ -111,10 +111,10 @@ Suitability Core::State::suitability(const Lane& lane, const Worker& worker) con
   if (standing == Standing::kSound || standing == best_standing(*lane.requirement, wanted))
     return Suitability::kSuitable;
   const std::optional<Quarantine>& quarantine = worker.health->quarantine;
-  const bool takes_trial =
-      quarantine && quarantine->applies_to(wanted.account)
-          ? quarantine->is_trial_due && !lane.placement.avoids(worker.name) && has_room_for_trial(worker)
-          : lane.is_trial_due;
+  const bool takes_trial = quarantine && quarantine->applies_to(wanted.account)
+                               ? quarantine->wants_trial_of(wanted.account) && !lane.placement.avoids(worker.name) &&
+                                     has_room_for_trial(worker)
+                               : lane.is_trial_due;
   return takes_trial ? Suitability::kTrial : Suitability::kUnsuitable;
 }
 
@@ -133,7 +133,7 @@ void Core::State::place(Task& task, Placement placement) {
 // ---- room and reservations ----------------------------------------------------------------------
 
 bool Core::State::may_take(const Lane& lane, const Worker& worker) const {
-  return has_what_it_needs(lane, worker) && !is_held_back(lane, worker) &&
+  return !lane.client->is_behind && has_what_it_needs(lane, worker) && !is_held_back(lane, worker) &&
          suitability(lane, worker) != Suitability::kUnsuitable;
 }
 

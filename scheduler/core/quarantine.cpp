@@ -57,6 +57,7 @@ void Core::State::note_failure_on(const std::string& worker, const Task& task, s
   ++streak.failures;
   streak.error = shortened(error, kLongestStreakError);
   if (record.quarantine && record.quarantine->applies_to(account)) {
+    if (account != record.quarantine->account) record.quarantine->fails_others = true;
     if (!std::exchange(record.quarantine->is_trial_due, false)) return;  // the task was sent before the quarantine
     streak.trial_pause = std::max(streak.trial_pause, std::min(2 * streak.trial_pause, kLongestTrialPause));
     record.quarantine->next_trial = now + streak.pause_before_trial();

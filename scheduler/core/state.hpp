@@ -66,6 +66,7 @@ struct Core::State {
   void on(ClientJoined& event);
   void on(ClientLeft& event);
   void on(ClientHeard& event);
+  void on(ClientBacklog& event);
   Client* hear(ClientId id);  // restarts its silence clock; null and counted when unknown
   void lose_client(Client& client, bool was_silent);
   void tell_cluster_state(const Client& client);

@@ -461,6 +461,15 @@ TEST_F(ClientCoreRules, ReplacesLargeArgumentsByACopyOfTheirSmallResult) {
   submit(std::string(1000, 'a'), false);
   handle(Written{});
   EXPECT_THAT(handle(OutcomeArrived{SendId{1}, on("w1")}), ElementsAre("read from w1", "stored"));
+
+  // The next value of a chain gets a copy too, although the first copy is not here yet. Otherwise that one would stay.
+  const ValueId first = stored_;
+  Input next;
+  next.parts.push_back({0, first});
+  submit(std::move(next), false);
+  handle(Written{});
+  handle(ValueDropped{first});
+  EXPECT_THAT(handle(OutcomeArrived{SendId{2}, on("w2")}), testing::Contains("read from w2"));
 }
 
 }  // namespace

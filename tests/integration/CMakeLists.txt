@@ -218,6 +218,7 @@ foreach(case
     shows_a_cancelled_task_and_keeps_its_gpu_until_it_returns
     reduces_a_tree_depth_first
     names_the_limits_that_unread_results_reach
+    makes_no_further_results_for_a_program_that_is_behind
     gives_each_task_its_own_device
     shows_each_program_only_the_output_of_its_own_tasks
     lets_tasks_use_the_standard_streams_in_unusual_ways

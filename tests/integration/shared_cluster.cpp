@@ -206,6 +206,15 @@ void run(const std::string& program, const std::string& name) {
        }},
       {"tree", [&] { reduce_tree(client); }},
       {"unread", [&] { penstock::wait(client.map(load, std::vector<std::string>(40))); }},
+      {"many_results",
+       [&] {
+         std::vector<std::string> names(200);
+         names.front() = "first";
+         const auto futures = client.with({.batch = 1}).map(load, names);
+         client.list_workers();  // the scheduler has all tasks
+         note("submitted");
+         penstock::wait(futures);
+       }},
       {"devices", [&] { std::cout << gpu.submit(devices, name).get() << '\n'; }},
       {"talk", [&] { client.submit(talk, name).get(); }},
       {"unsynchronise", [&] { client.submit([] { return std::ios::sync_with_stdio(false); }).get(); }},

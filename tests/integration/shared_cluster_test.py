@@ -43,6 +43,11 @@ class Shared:
     def wait_for_note(self, text):
         wait_until(lambda: text in self.notes(), f"the note {text!r}")
 
+    def is_quiet(self):
+        before = len(self.notes())
+        time.sleep(1)
+        return len(self.notes()) == before
+
     def release(self, *names):
         for name in names:
             (self.folder / name).touch()
@@ -104,12 +109,7 @@ def ends_the_tasks_of_tasks_with_their_program(cluster):
     program = shared.start("crawl")
     wait_until(lambda: len(shared.notes()) > 5, "some generations of tasks")
     program.kill(signal.SIGINT)
-
-    def has_ended():
-        before = len(shared.notes())
-        time.sleep(1)
-        return len(shared.notes()) == before
-    wait_until(has_ended, "the end of the tasks")
+    wait_until(shared.is_quiet, "the end of the tasks")
 
 
 def shows_a_cancelled_task_and_keeps_its_gpu_until_it_returns(cluster):
@@ -135,6 +135,19 @@ def reduces_a_tree_depth_first(cluster):
 def names_the_limits_that_unread_results_reach(cluster):
     log = Shared(cluster, "--max-value-bytes", "8MiB").run("unread").log()
     assert log.count("--max-value-bytes") == 1 and log.count("ClientOptions::max_bytes") == 1, log
+
+
+def makes_no_further_results_for_a_program_that_is_behind(cluster):
+    shared = Shared(cluster, "--max-value-bytes", "2MiB")
+    program = shared.start("many_results")
+    shared.wait_for_note("submitted")
+    program.kill(signal.SIGSTOP)
+    shared.release("first")
+    wait_until(shared.is_quiet, "a pause of the tasks")
+    loads = shared.notes().count("load")
+    program.kill(signal.SIGCONT)
+    assert loads < 120, loads
+    assert program.wait() == 0, program.log()
 
 
 def gives_each_task_its_own_device(cluster):

@@ -169,11 +169,8 @@ TEST_F(FailingWorker, ServesAnotherClientWhoseTrialHasSucceeded) {
   add_client({ClientId{2}, "c2"});
   add_plan(2, {}, 2);
   for (const std::string input : {"x", "y", "z"}) submit(input, 2, {}, 2);
-  advance(seconds(2));
   submit("d");
   finish("x");
-  fail("d");
-  submit("e");
   finish("y");
   EXPECT_THAT(running(), ElementsAre("long on w1", "z on w2"));
   finish("z");

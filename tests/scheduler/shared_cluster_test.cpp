@@ -127,6 +127,16 @@ TEST_F(SharedWorker, LetsSmallTasksOvertakeALargeOneOnlyForAWhile) {
   EXPECT_THAT(running(), ElementsAre("large on w1"));
 }
 
+TEST_F(SharedWorker, StartsNoTaskOfAClientThatIsBehindWithItsResults) {
+  add_client({ClientId{2}, "c2"});
+  handle(ClientBacklog{ClientId{1}, true});
+  submit("load");
+  submit("other", 1, {}, 2);
+  EXPECT_THAT(running(), ElementsAre("other on w1"));
+  handle(ClientBacklog{ClientId{1}, false});
+  EXPECT_THAT(running(), ElementsAre("other on w1", "load on w1"));
+}
+
 TEST_F(SharedWorker, SendsOutputOnlyToAClientThatWantsIt) {
   add_client({.client = ClientId{2}, .name = "c2", .shows_output = true});
   handle(TasksPrinted{WorkerId{1}, ClientId{1}, "secret\n"});

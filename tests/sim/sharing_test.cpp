@@ -25,12 +25,13 @@ StreamSpec endless_stream(std::uint64_t number, Function function) {
 // Returns the number of tasks that the second client has finished.
 std::uint64_t finished_beside(const Function& first, const Function& second, const std::vector<WorkerSpec>& workers,
                               std::uint64_t seed) {
-  const Scenario scenario{.typical_latency = std::chrono::microseconds(300),
-                          .batch_limit = 1000,
-                          .workers = workers,
-                          .clients = {{endless_stream(1, first)}, {endless_stream(2, second)}},
-                          .fault_time = kSharedTime,
-                          .limit = std::chrono::minutes(10)};
+  Scenario scenario{.typical_latency = std::chrono::microseconds(300),
+                    .batch_limit = 1000,
+                    .workers = workers,
+                    .clients = {{endless_stream(1, first)}, {endless_stream(2, second)}},
+                    .fault_time = kSharedTime,
+                    .limit = std::chrono::minutes(10)};
+  scenario.calm = true;
   World world(seed, {.scenario = scenario});
   std::uint64_t finished = 0;
   world.look_at(kSharedTime, [&](const scheduler::Snapshot& snapshot) {

@@ -48,7 +48,7 @@ struct Scenario {
   // Supervisors send correct reports in time, and workers are lost only if they die. So it is known which task killed a
   // worker, and some tasks do.
   bool honest = false;
-  bool calm = false;                // no process dies or changes its libraries, and no connection breaks
+  bool calm = false;                // no process dies, lags or changes its libraries, and no connection breaks
   unsigned unreadable_percent = 0;  // stored values that cannot be read, in each attempt
   unsigned garbled_percent = 0;     // results that the client cannot read
   std::vector<Fault> faults;        // one after the other, within `fault_time`

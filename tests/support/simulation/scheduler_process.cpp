@@ -173,6 +173,13 @@ void SchedulerProcess::handle(scheduler::Event&& event) {
   arm();
 }
 
+void SchedulerProcess::report_backlog(scheduler::ClientId client, bool is_behind, Duration delay) {
+  environment_.queue.after(delay, life_, [this, client, is_behind] {
+    handle(scheduler::ClientBacklog{client, is_behind});
+    flush_all();
+  });
+}
+
 void SchedulerProcess::flush_all() {
   const bool beats = std::exchange(heartbeat_due_, false);
   for (auto& [id, peer] : clients_) flush(peer, beats && peer->greeted);
@@ -284,6 +291,11 @@ void SchedulerProcess::perform(scheduler::SendRetire& action) {
 void SchedulerProcess::perform(scheduler::SendOutcome& action) {
   if (auto* peer = peer_of(action.client)) {
     environment_.report.note("outcome (client, id, failed)", peer->id, action.id, action.result.index());
+    if (!environment_.is_calm &&
+        environment_.random.below(500) == 0) {  // the results of this client pile up for a while
+      report_backlog(action.client, true, Duration{0});
+      report_backlog(action.client, false, environment_.random.between(Duration{1}, std::chrono::milliseconds(100)));
+    }
     append(*peer).outcomes.push_back(std::move(action));
   }
 }

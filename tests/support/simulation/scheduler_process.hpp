@@ -67,6 +67,7 @@ class SchedulerProcess final : public Listener {
   void handle(scheduler::Event&& event);
   TimePoint now() const { return environment_.queue.now() + ahead_; }
   void flush_all();
+  void report_backlog(scheduler::ClientId client, bool is_behind, Duration delay);
   void arm();
   void tick();
 
