@@ -227,6 +227,7 @@ foreach(case
   penstock_cluster_test(${case} integration shared_cluster_test.py)
   set_tests_properties(cluster.${case} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
+penstock_cluster_test(shows_a_broken_worker_and_an_abandoned_task_in_a_browser browser shared_cluster_test.py)
 # ThreadSanitizer delays signals until the stack has changed.
 if(NOT PENSTOCK_SANITIZE MATCHES thread)
   foreach(case

@@ -12,6 +12,8 @@ import time
 import cluster_test
 from cluster_test import wait_until
 from crash_test import has_sanitizer
+from dashboard_browser_test import wait_for
+from dashboard_test import browser_at
 from ordinary_code_test import skip
 
 
@@ -123,6 +125,23 @@ def shows_a_cancelled_task_and_keeps_its_gpu_until_it_returns(cluster):
     shared.release("first")
     assert program.wait() == 0
     assert shared.notes() == ["begin first", "end first", "begin second", "end second"]
+
+
+def shows_a_broken_worker_and_an_abandoned_task_in_a_browser(cluster):
+    shared = Shared(cluster, "--resources", "gpu=1", names=("broken", "sound"))
+    shared.run("retries")
+    with browser_at(cluster.dashboard) as browser:
+        def wait_for_text(text):
+            wait_for(browser, f"document.body.innerText.includes({text!r})", text)
+
+        wait_for_text("The worker 'broken' is broken")
+        browser.evaluate("location.hash = '#/workers'")
+        wait_for_text("fails tasks that succeed elsewhere")
+        shared.start("cancel")
+        shared.wait_for_note("begin first")
+        shared.release("cancel")
+        wait_for_text("abandoned by shared_cluster")
+    shared.release("first", "second")
 
 
 def reduces_a_tree_depth_first(cluster):
