@@ -127,7 +127,8 @@ void Driver::perform(SendProgramRequest& action) {
 void Driver::perform(DropProgram& action) { programs_.drop(action.sha256); }
 
 void Driver::perform(SendOrders& action) {
-  answer_host(action.report, grpc::Status::OK, wire::message_of(std::move(action)));
+  const std::uint64_t report = action.report;
+  answer_host(report, grpc::Status::OK, wire::message_of(std::move(action)));
 }
 
 void Driver::perform(RefuseReport& action) {

@@ -109,6 +109,7 @@ int flood(int lines) {
 int print_unusually() {
   std::wprintf(L"wide %d\n", 7);
   std::FILE* const file = std::freopen((variable("NOTES") + "/reopened").c_str(), "w", stderr);
+  if (file == nullptr) return -1;
   std::fprintf(file, "descriptor %d\n", fileno(stderr));
   return std::fflush(file) + std::fflush(stdout);
 }

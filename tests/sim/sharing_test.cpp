@@ -14,7 +14,7 @@ namespace {
 constexpr std::chrono::seconds kSharedTime{30};
 constexpr std::uint64_t kSharingSeeds = 12;
 
-StreamSpec endless_stream(std::uint64_t number, Function function) {
+StreamSpec endless_stream(std::uint64_t number, const Function& function) {
   StreamSpec spec{.number = number, .elements = 1'000'000, .function = function, .modules = {"a"}};
   spec.terms.batch = 1;
   spec.window.elements = 100;

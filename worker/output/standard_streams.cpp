@@ -45,6 +45,7 @@ class WatchedBuffer final : public std::streambuf {
 // The same for a C stream.
 struct WatchedFile {
   std::FILE* original = nullptr;
+  std::FILE* spare = nullptr;  // only lends its state for wide characters
   std::FILE* replacement = nullptr;
 };
 
@@ -60,14 +61,14 @@ ssize_t write_watched(void* cookie, const char* bytes, std::size_t size) {
 void watch_file(std::FILE*& stream, WatchedFile& file) {
   cookie_io_functions_t functions{};
   functions.write = write_watched;
-  const std::FILE* const spare = fdopen(fileno(stream), "w");  // lends its state for wide characters, and is never used
-  file = {stream, spare != nullptr ? fopencookie(&file, "w", functions) : nullptr};
+  file = {stream, fdopen(fileno(stream), "w")};
+  if (file.spare != nullptr) file.replacement = fopencookie(&file, "w", functions);
   if (file.replacement == nullptr) return;
   std::setvbuf(file.replacement, nullptr, _IONBF, 0);
   // For this kind of stream, fileno() and wprintf() would fail, and freopen() would crash. With these members, the last two
   // turn it into an ordinary file.
   file.replacement->_fileno = fileno(stream);
-  file.replacement->_wide_data = spare->_wide_data;
+  file.replacement->_wide_data = file.spare->_wide_data;
   file.replacement->_mode = 0;
   stream = file.replacement;
 }
