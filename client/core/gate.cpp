@@ -26,14 +26,16 @@ bool Gate::enter(const Entry& entry, TimePoint now, Steps& out) {
   return begin_passing(Passes::kAll);
 }
 
-// Another emit() may have opened a run since close_run(). Its elements need not come before this mark.
+// Another thread may have opened a run since close_run(). The mark ends it, because the elements of a run must have consecutive
+// sequence numbers.
 bool Gate::enter_mark(const Entry& entry, Steps& out) {
-  if (passes_ != Passes::kNothing || !waiting_.empty()) {
+  const bool ends_run = open_.elements > 0;
+  if (ends_run || passes_ != Passes::kNothing || !waiting_.empty()) {
     wait(entry, out);
   } else {
     out.push_back(Step::kPassEntry);
   }
-  return false;
+  return ends_run && begin_passing(Passes::kAll);
 }
 
 bool Gate::enter_watermark() {

@@ -245,7 +245,8 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
       const MutexLock lock(mutex_);
       collect_freed();
       if (!entry.mark) take_off();
-      entry.reservation = sequence_->reserve(1);
+      // A probe passes on another thread than the elements, which must not take its number for their own.
+      if (!entry.mark || !entry.mark->is_probe()) entry.reservation = sequence_->reserve(1);
       passes = note_passer(core_.enter(form, Clock::now(), steps_));
       execute(entry, delivery, passing);
     }

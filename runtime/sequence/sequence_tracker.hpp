@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
+#include "penstock/detail/check.hpp"
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/shared.hpp"
@@ -148,9 +149,10 @@ class Reservation {
     first_ += count;
     return {tracker_, first_ - count, first_};
   }
-  // Adds a later reservation of the same tracker.
+  // Adds the next reservation of the same tracker.
   void append(Reservation later) {
     if (!later) return;
+    PENSTOCK_CHECK(!tracker_ || later.first_ == end_);
     if (!tracker_) first_ = later.first_;
     tracker_ = std::move(later.tracker_);
     end_ = later.end_;

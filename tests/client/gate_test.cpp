@@ -147,6 +147,14 @@ TEST_F(GateCore, KeepsMarksBehindWaitingElements) {
   EXPECT_EQ(free_ticket(1), "take entry watermark take entry");
 }
 
+TEST_F(GateCore, EndsARunThatAnotherThreadHasOpenedBeforeAMark) {
+  open(100);
+  enter();
+  EXPECT_EQ(enter(), "open remind join");
+  EXPECT_EQ(enter({Kind::kMark}), "close wait pass_ready take entry");
+  EXPECT_FALSE(gate.join_run(0));
+}
+
 TEST_F(GateCore, PassesAWatermarkAfterTheOpenRunWithoutClosingIt) {
   open(100);
   EXPECT_EQ(after(gate.enter_watermark()), "watermark");
