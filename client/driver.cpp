@@ -38,6 +38,9 @@ proto_link::LinkOptions link_options(const DriverOptions& options) {
   return link;
 }
 
+// A read of a stored value that fails during an outage of this client is repeated after this time.
+constexpr std::chrono::milliseconds kBetweenReads{500};
+
 // How long the end of a client waits for the scheduler to receive the last reports of its streams.
 constexpr std::chrono::seconds kLastReportTimeout{2};
 
@@ -105,7 +108,7 @@ void Driver::close() {
 
 void Driver::with_core(absl::FunctionRef<void(Core&, TimePoint, std::vector<Action>&)> use) {
   std::vector<Action> actions;
-  std::shared_ptr<Connection> connection;
+  std::shared_ptr<Session> session;
   TimePoint due;
   {
     const detail::MutexLock lock(mutex_);
@@ -114,11 +117,11 @@ void Driver::with_core(absl::FunctionRef<void(Core&, TimePoint, std::vector<Acti
       for (Event& event : dropped_->take()) state_.core.handle(std::move(event), now, actions);
     }
     use(state_.core, now, actions);
-    if (!actions.empty() && !detail::cluster_stayed_in_parent()) connection = state_.connection;
+    if (!actions.empty() && !detail::cluster_stayed_in_parent()) session = state_.session;
     due = state_.core.next_deadline().value_or(TimePoint::max());
   }
   link_.wake(due);
-  if (!actions.empty()) carry_out(actions, connection);
+  if (!actions.empty()) carry_out(actions, session);
 }
 
 void Driver::handle(Event event) {
@@ -126,17 +129,18 @@ void Driver::handle(Event event) {
 }
 
 // Messages first, so that the workers can begin.
-void Driver::carry_out(std::vector<Action>& actions, const std::shared_ptr<Connection>& connection) {
-  if (connection != nullptr && std::any_of(actions.begin(), actions.end(), is_sent)) {
-    connection->outgoing.clear();
+void Driver::carry_out(std::vector<Action>& actions, const std::shared_ptr<Session>& session) {
+  if (session != nullptr && std::any_of(actions.begin(), actions.end(), is_sent)) {
+    session->outgoing.clear();
     for (Action& action : actions) {
-      if (is_sent(action)) add(connection->outgoing, action);
+      if (is_sent(action)) add(session->outgoing, action);
     }
-    for (v1::PlanDefinition& plan : *connection->outgoing.batch.mutable_plans()) build_.add_to(plan);
-    streams_.add_to(connection->outgoing.batch);
-    recordings_.add_to(connection->outgoing.batch);
-    connection->outgoing.batch.set_clock_ns(proto_clock::number_of(Clock::now()));
-    connection->send(connection->outgoing);
+    for (v1::PlanDefinition& plan : *session->outgoing.batch.mutable_plans()) build_.add_to(plan);
+    streams_.add_to(session->outgoing.batch);
+    recordings_.add_to(session->outgoing.batch);
+    session->outgoing.batch.set_clock_ns(proto_clock::number_of(Clock::now()));
+    for (const std::uint64_t task : session->outgoing.batch.cancels()) session->hurry_cancel(task);
+    session->send(session->outgoing);
   }
   bool has_ended = false;
   for (Action& action : actions) {
@@ -153,6 +157,8 @@ void Driver::carry_out(std::vector<Action>& actions, const std::shared_ptr<Conne
       answer->reply != nullptr ? tell(std::move(answer->reply->answer)) : tell(absl::UnavailableError(answer->why));
     } else if (const auto* const wait = std::get_if<TellWait>(&action)) {
       tell(*wait);
+    } else if (const auto* const cancel = std::get_if<HurryCancel>(&action)) {
+      if (session != nullptr) session->hurry_cancel(wire::id_of(cancel->send, cancel->is_batch));
     } else if (std::holds_alternative<StopSharing>(action)) {
       cluster_.shares = false;
     } else if (const auto* const text = std::get_if<Log>(&action)) {
@@ -218,8 +224,14 @@ void Driver::read(const ReadValue& action) {
     return ValueRead{task, ValueRead::End::kRead, SharedText(holder, &holder->view)};
   };
   if (auto here = proto_values::read_here(where); here.ok()) return handle(read(std::move(here)));
-  fetcher_.read(std::move(where), [weak = weak_from_this(), read](absl::StatusOr<proto_values::Bytes> bytes) {
-    if (const auto driver = weak.lock()) driver->handle(read(std::move(bytes)));
+  fetcher_.read(std::move(where), [weak = weak_from_this(), read, action](absl::StatusOr<proto_values::Bytes> bytes) {
+    const auto driver = weak.lock();
+    if (!driver) return;
+    if (!absl::IsUnavailable(bytes.status()) || !driver->link_.may_be_cut_off())
+      return driver->handle(read(std::move(bytes)));
+    // The worker probably still has the value, so its task must not run again.
+    driver->remind(Clock::now() + kBetweenReads,
+                   [own = driver.get(), action](TimePoint /*now*/) { own->read(action); });
   });
 }
 
@@ -272,18 +284,19 @@ std::string Driver::begin() {
   return "";
 }
 
-void Driver::up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) {
+void Driver::up(const std::shared_ptr<Session>& session, const v1::Welcome& welcome) {
   if (options_.exact_build && !proto_features::has(welcome, proto_features::kBuilds)) {
     return link_.hang_up(proto_features::needs_upgrade(options_.address, proto_features::kBuilds), true);
   }
   if (wants_output() && !proto_features::has(welcome, proto_features::kOutput)) {
     log().warn("{}", proto_features::needs_upgrade(options_.address, proto_features::kOutput));
   }
+  if (session->is_resumable()) Session::end_at_exit(session);
   Ready ready;
   std::size_t resent = 0;
   bool was_lost = false;
   with_core([&](Core& core, TimePoint now, std::vector<Action>& out) PENSTOCK_REQUIRES(mutex_) {
-    state_.connection = connection;
+    state_.session = session;
     state_.dashboard = welcome.dashboard();
     was_lost = std::exchange(state_.lost, false);
     ready = std::exchange(state_.ready, nullptr);
@@ -293,6 +306,15 @@ void Driver::up(const std::shared_ptr<Connection>& connection, const v1::Welcome
   streams_.connected(options_.address, welcome);
   if (was_lost) log().info("reconnected to the scheduler at {}; resent tasks: {}", options_.address, resent);
   if (ready) ready(absl::OkStatus());
+}
+
+void Driver::resumed(const v1::Welcome& welcome) {
+  {
+    const detail::MutexLock lock(mutex_);
+    state_.lost = false;
+  }
+  streams_.connected(options_.address, welcome);
+  log().info("reconnected to the scheduler at {}, where the tasks have gone on", options_.address);
 }
 
 void Driver::received(ClientLink::Inbox& inbox) {
@@ -336,12 +358,14 @@ void Driver::down() {
   recordings_.cancel();
   with_core([&](Core& core, TimePoint now, std::vector<Action>& out) PENSTOCK_REQUIRES(mutex_) {
     core.handle(Disconnected{}, now, out);
-    state_.connection = nullptr;
+    state_.session = nullptr;
   });
   give_up(optional_blocks_);
 }
 
 void Driver::lost(const proto_link::Lost& lost) {
+  cluster_.workers = cluster_.threads = 0;
+  streams_.disconnected();
   std::size_t unfinished = 0;
   {
     const detail::MutexLock lock(mutex_);
@@ -349,8 +373,8 @@ void Driver::lost(const proto_link::Lost& lost) {
     state_.lost = true;
     unfinished = state_.core.load().tasks;
   }
-  log().warn("lost the scheduler at {}: {}. Reconnecting; unfinished tasks that will be resent: {}", options_.address,
-             lost.why, unfinished);
+  log().warn("lost the scheduler at {}: {}. Reconnecting; unfinished tasks: {}", options_.address, lost.why,
+             unfinished);
 }
 
 void Driver::over(const proto_link::Over& over) {

@@ -114,7 +114,7 @@ class Driver final : public detail::TaskPort,
 
  private:
   friend class Published;
-  using Connection = ClientLink::Connection;
+  using Session = ClientLink::Session;
 
   explicit Driver(DriverOptions options, Ready ready);
 
@@ -128,7 +128,8 @@ class Driver final : public detail::TaskPort,
   std::weak_ptr<RunPort> weak_port() override { return weak_from_this(); }
 
   // ---- for the link
-  void up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) override;
+  void up(const std::shared_ptr<Session>& session, const v1::Welcome& welcome) override;
+  void resumed(const v1::Welcome& welcome) override;
   void received(ClientLink::Inbox& inbox) override;
   void written() override { handle(Written{}); }
   std::string begin() override;
@@ -144,7 +145,7 @@ class Driver final : public detail::TaskPort,
 
   // Calls use() with the lock, and then carries out the actions.
   void with_core(absl::FunctionRef<void(Core& core, TimePoint now, std::vector<Action>& out)> use);
-  void carry_out(std::vector<Action>& actions, const std::shared_ptr<Connection>& connection);
+  void carry_out(std::vector<Action>& actions, const std::shared_ptr<Session>& session);
   void add(ClientLink::Outgoing& message, Action& action);
   void settle(Settle&& action);
   void read(const ReadValue& action);
@@ -163,9 +164,9 @@ class Driver final : public detail::TaskPort,
 
   struct State {
     Core core;
-    std::shared_ptr<Connection> connection = nullptr;  // of the current session
+    std::shared_ptr<Session> session = nullptr;
     std::string dashboard = {};
-    bool lost = false;      // the last session, and the log says so
+    bool lost = false;      // the last connection, and the log says so
     Ready ready = nullptr;  // until it was called
   };
   struct Cluster {

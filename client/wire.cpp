@@ -27,8 +27,7 @@ std::string shortened(const std::string& text, std::size_t limit) {
 
 const std::string& name_of(const detail::Stage& stage) { return stage.name.empty() ? stage.function : stage.name; }
 
-// The lowest bit of an id says whether it is a batch.
-std::uint64_t id_of(SendId send, bool is_batch) { return 2 * static_cast<std::uint64_t>(send) + (is_batch ? 1 : 0); }
+// The reverse of id_of().
 SendId send_of(std::uint64_t id) { return SendId{id / 2}; }
 
 v1::Submit& add_submit(ClientBatch& to, Dispatch&& from, PlanForm form, absl::Cord input) {

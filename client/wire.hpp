@@ -29,6 +29,11 @@ namespace wire {
 using ClientBatch = proto_frame::Frame<v1::ClientBatch>;
 using ClientInbox = proto_frame::Frame<v1::ClientInbox>;
 
+// Returns the id of a task in the messages. Its lowest bit says whether it is a batch.
+inline std::uint64_t id_of(SendId send, bool is_batch) {
+  return 2 * static_cast<std::uint64_t>(send) + (is_batch ? 1 : 0);
+}
+
 // The name of a plan, for people: "parse | score".
 std::string label_of(const std::vector<detail::Stage>& stages);
 

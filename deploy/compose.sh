@@ -16,7 +16,7 @@ read_dotenv() {
   local name value
   [ -f "$deploy/.env" ] || return 0
   for name in PENSTOCK_{PROJECT,DATA,USER,RESTART,COMPONENTS,DASHBOARD_PORT} COMPOSE_PROJECT_NAME; do
-    value=$(sed -nE "s/^(export )?$name=(\"([^\"]*)\".*|'([^']*)'.*|(.*[^ ]) +#.*|(.*[^[:space:]])\s*)$/\3\4\5\6/p" "$deploy/.env" | tail -1)
+    value=$(sed -nE "s/^(export )?$name=(\"([^\"]*)\".*|'([^']*)'.*|(.*[^ ]) +#.*|(.*[^[:space:]])[[:space:]]*)$/\3\4\5\6/p" "$deploy/.env" | tail -1)
     [[ -z ${!name+set} && -n $value ]] || continue
     value=${value/#\~/$HOME}
     if [[ $name =~ _(PROJECT|DATA)$ && $value != /* ]]; then value=$deploy/$value; fi
@@ -27,15 +27,16 @@ read_dotenv() {
 project_mentions() { grep -rqswE --include=CMakeLists.txt --include='*.cmake' "penstock::($1)" "$PENSTOCK_PROJECT"; }
 
 choose_project() {
-  local name user
+  local name user owner group
   [ -f "$PENSTOCK_PROJECT/CMakeLists.txt" ] || refuse "PENSTOCK_PROJECT is '$PENSTOCK_PROJECT', which has no CMakeLists.txt"
   [ -d "${PENSTOCK_DATA:=$PENSTOCK_PROJECT}" ] || refuse "PENSTOCK_DATA is '$PENSTOCK_DATA', which is not a folder"
   PENSTOCK_PROJECT=$(realpath -- "$PENSTOCK_PROJECT")
   PENSTOCK_DATA=$(realpath -- "$PENSTOCK_DATA")
   name=$(printf 'penstock-%s' "${PENSTOCK_PROJECT##*/}" | LC_ALL=C tr '[:upper:]' '[:lower:]' | LC_ALL=C tr -cs 'a-z0-9' -)
   user=$(id -u)
-  [ "$user" != 0 ] || user=$(stat -c %u "$PENSTOCK_DATA")
-  : "${PENSTOCK_USER:=$user:$(stat -c %g "$PENSTOCK_DATA")}" "${COMPOSE_PROJECT_NAME:=${name%-}}"
+  read -r _ _ owner group _ <<<"$(ls -dn "$PENSTOCK_DATA")"  # The options of stat differ between GNU and macOS.
+  [ "$user" != 0 ] || user=$owner
+  : "${PENSTOCK_USER:=$user:$group}" "${COMPOSE_PROJECT_NAME:=${name%-}}"
   : "${PENSTOCK_DASHBOARD_PORT:=0}"  # any free port, so that several clusters can run
   export PENSTOCK_DATA PENSTOCK_USER PENSTOCK_DASHBOARD_PORT COMPOSE_PROJECT_NAME PENSTOCK_DEPLOY=$deploy
   # Without a state, each restart would repeat the output.
@@ -121,7 +122,7 @@ case $1 in
   up)
     options=()
     for option in "${@:2}"; do [[ $option =~ ^(-d|--detach|--build)$ ]] || options+=("$option"); done
-    "$start" "${options[@]}" ;;
+    "$start" ${options[@]+"${options[@]}"} ;;  # Before Bash 4.4, an empty array counts as unset.
   dashboard) print_link ;;
   *) exec "${compose[@]}" "$@" ;;
 esac

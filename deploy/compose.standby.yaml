@@ -10,15 +10,9 @@ x-base: &base
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
+# Only the worker builds this image, because parallel builds of one tag fail.
 x-billing: &billing
   image: penstock-billing:${PENSTOCK_TAG:-latest}
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
-    target: billing
-    args:
-      BASE: ${PENSTOCK_BASE:-debian:12}
-      PRESET: ${PENSTOCK_PRESET:-release}
 
 services:
   postgres:
@@ -56,6 +50,8 @@ services:
 
   worker:
     <<: *billing
+    build:
+      target: billing
     deploy:
       replicas: 2
 
@@ -66,6 +62,9 @@ services:
     network_mode: none
     volumes:
       - orders:/orders
+    depends_on:
+      worker:
+        condition: service_started
 
   demo:
     profiles: [words] # so it does not start: these workers lack its program

@@ -60,8 +60,7 @@ services:
   demo:
     <<: *base
     restart: "no"
-    image: penstock-demo:${PENSTOCK_TAG:-latest}
-    build: *build
+    image: penstock-demo:${PENSTOCK_TAG:-latest} # Only the worker builds it, because parallel builds of one tag fail.
     entrypoint: [penstock-demo]
     command: [/data]
     environment:

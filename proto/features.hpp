@@ -21,8 +21,10 @@ inline constexpr Feature kProfiles{"profiles", "profile streams"};
 inline constexpr Feature kAbandonedTasks{"abandoned tasks", "tell which unwanted tasks still run"};
 inline constexpr Feature kUnits{"units", "give named units of resources to tasks"};
 inline constexpr Feature kOutput{"output", "forward the output of tasks, which ClientOptions::show_output needs"};
+inline constexpr Feature kOwnAnswers{"own answers", "mark its answers, which tells them from those of a proxy"};
 
-inline constexpr std::array kAll{kManyStreams, kStreamEnds, kBuilds, kProfiles, kAbandonedTasks, kUnits, kOutput};
+inline constexpr std::array kAll{kManyStreams,    kStreamEnds, kBuilds, kProfiles,
+                                 kAbandonedTasks, kUnits,      kOutput, kOwnAnswers};
 
 // `greeting` is a ClientHello, a WorkerHello or a Welcome.
 template <class Greeting>

@@ -41,6 +41,17 @@ grpc::Slice slice_of(const char* data, std::size_t size, std::unique_ptr<Owner> 
 
 }  // namespace
 
+Slices slices_of(const grpc::ByteBuffer& buffer) {
+  Slices slices;
+  if (!buffer.Dump(&slices).ok()) slices.clear();
+  return slices;
+}
+
+grpc::ByteBuffer buffer_of(Slices slices) {
+  if (slices.empty()) slices.emplace_back();  // an empty message needs a slice, too
+  return {slices.data(), slices.size()};
+}
+
 // ---- writing ------------------------------------------------------------------------------------
 
 void FrameWriter::add_message(const google::protobuf::MessageLite& message) {
@@ -65,6 +76,23 @@ void FrameWriter::add_item(std::uint32_t field, const google::protobuf::MessageL
   add_payload(payload);
 }
 
+void FrameWriter::add_bytes(std::uint32_t field, const Slices& bytes, std::size_t offset, std::size_t size) {
+  append_varint(tag_of(field), open_);
+  append_varint(size, open_);
+  for (auto slice = bytes.begin(); size > 0; ++slice) {
+    const std::size_t skipped = std::min(offset, slice->size());
+    const std::size_t taken = std::min(size, slice->size() - skipped);
+    offset -= skipped;
+    size -= taken;
+    if (taken <= kMostCopied) {
+      open_.append(reinterpret_cast<const char*>(slice->begin()) + skipped, taken);
+    } else {
+      seal();
+      slices_.push_back(slice->sub(skipped, skipped + taken));
+    }
+  }
+}
+
 void FrameWriter::add_payload(const absl::Cord& payload) {
   if (payload.size() <= kMostCopied) {
     for (const absl::string_view chunk : payload.Chunks()) open_.append(chunk.data(), chunk.size());
@@ -85,16 +113,14 @@ void FrameWriter::seal() {
   slices_.push_back(slice_of(data, size, std::move(bytes)));
 }
 
-grpc::ByteBuffer FrameWriter::finish() {
+Slices FrameWriter::finish() {
   seal();
-  if (slices_.empty()) slices_.emplace_back();  // an empty message needs a slice, too
-  return {slices_.data(), slices_.size()};
+  return std::move(slices_);
 }
 
 // ---- reading ------------------------------------------------------------------------------------
 
-FrameReader::FrameReader(const grpc::ByteBuffer& buffer) {
-  if (!buffer.Dump(&slices_).ok()) slices_.clear();
+FrameReader::FrameReader(Slices bytes) : slices_(std::move(bytes)) {
   std::erase_if(slices_, [](const grpc::Slice& slice) { return slice.size() == 0; });
   for (const grpc::Slice& slice : slices_) left_ += slice.size();
 }
@@ -211,6 +237,16 @@ bool FrameReader::read_item(std::uint32_t payload_field, google::protobuf::Messa
   return false;
 }
 
+std::size_t FrameReader::read_bytes(Slices& to) {
+  for (std::size_t length = item_; length > 0;) {
+    const std::size_t piece = std::min(length, contiguous());
+    to.push_back(slices_[slice_].sub(offset_, offset_ + piece));
+    advance(piece);
+    length -= piece;
+  }
+  return item_;
+}
+
 bool FrameReader::read_fields(std::uint32_t payload_field, absl::Cord& payload) {
   while (left_ > 0) {
     std::uint64_t tag = 0;
@@ -228,8 +264,7 @@ bool FrameReader::read_fields(std::uint32_t payload_field, absl::Cord& payload) 
 
 void merge_readable(const std::string& fields, google::protobuf::MessageLite& message) {
   constexpr std::uint32_t kNoField = 0;
-  const grpc::Slice slice(fields);
-  FrameReader reader(grpc::ByteBuffer(&slice, 1));
+  FrameReader reader({grpc::Slice(fields)});
   bool is_item = false;
   std::size_t begin = 0;
   while (!reader.done() && reader.next(kNoField, is_item) && !is_item) {

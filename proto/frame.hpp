@@ -81,6 +81,12 @@ struct Frame {
   }
 };
 
+// The bytes of a message, in the parts in which they were made or read.
+using Slices = std::vector<grpc::Slice>;
+
+Slices slices_of(const grpc::ByteBuffer& buffer);
+grpc::ByteBuffer buffer_of(Slices slices);
+
 // Builds the bytes of a message. Copies small parts, and refers to large ones.
 class FrameWriter {
  public:
@@ -88,21 +94,23 @@ class FrameWriter {
   // Adds the item as a field of the message.
   void add_item(std::uint32_t field, const google::protobuf::MessageLite& item, std::uint32_t payload_field,
                 const absl::Cord& payload);
-  grpc::ByteBuffer finish();
+  // Adds a field that refers to a part of these bytes.
+  void add_bytes(std::uint32_t field, const Slices& bytes, std::size_t offset, std::size_t size);
+  Slices finish();
 
  private:
   void add_payload(const absl::Cord& payload);
   void seal();
 
   std::string open_;  // small parts that are being copied together
-  std::vector<grpc::Slice> slices_;
+  Slices slices_;
 };
 
 // Parses a message that may contain anything.
 class FrameReader {
  public:
-  // Refers to the bytes of the buffer. Payloads keep them alive.
-  explicit FrameReader(const grpc::ByteBuffer& buffer);
+  // Payloads keep these bytes alive.
+  explicit FrameReader(Slices bytes);
 
   bool done() const { return left_ == 0; }
   // Reads the next field. Sets `is_item` if it is one of the items, and otherwise appends the field to rest(). Returns
@@ -112,6 +120,8 @@ class FrameReader {
   // only a part of the item could be read; `message` then contains that part.
   bool read_item(std::uint32_t payload_field, google::protobuf::MessageLite& message, std::string& inline_payload,
                  absl::Cord& payload);
+  // Instead of read_item(): appends the bytes of the item, and returns their number.
+  std::size_t read_bytes(Slices& to);
   const std::string& rest() const { return rest_; }
 
  private:
@@ -126,7 +136,7 @@ class FrameReader {
   std::size_t contiguous() const { return slices_[slice_].size() - offset_; }
   const char* here() const { return reinterpret_cast<const char*>(slices_[slice_].begin()) + offset_; }
 
-  std::vector<grpc::Slice> slices_;
+  Slices slices_;
   std::size_t slice_ = 0;   // the index of the current slice
   std::size_t offset_ = 0;  // the position in that slice
   std::size_t left_ = 0;    // bytes that may still be read
@@ -140,7 +150,7 @@ void merge_readable(const std::string& fields, google::protobuf::MessageLite& me
 
 // Does not change the frame.
 template <class Batch>
-grpc::ByteBuffer encode(Frame<Batch>& frame) {
+Slices encode_slices(Frame<Batch>& frame) {
   FrameWriter writer;
   // The encoding of a message is the sequence of its fields: here first all others, then the items.
   std::remove_reference_t<decltype(Items<Batch>::of(frame.batch))> items;
@@ -154,12 +164,17 @@ grpc::ByteBuffer encode(Frame<Batch>& frame) {
   return writer.finish();
 }
 
+template <class Batch>
+grpc::ByteBuffer encode(Frame<Batch>& frame) {
+  return buffer_of(encode_slices(frame));
+}
+
 // Replaces the contents of the frame. An item that cannot be read becomes one that fails, and other unreadable fields
 // are skipped, so that the rest of the batch counts. Returns false if the bytes are not a batch.
 template <class Batch>
-[[nodiscard]] bool decode(const grpc::ByteBuffer& buffer, Frame<Batch>& frame) {
+[[nodiscard]] bool decode(Slices bytes, Frame<Batch>& frame) {
   frame.clear();
-  FrameReader reader(buffer);
+  FrameReader reader(std::move(bytes));
   auto& items = Items<Batch>::of(frame.batch);
   while (!reader.done()) {
     bool is_item = false;
@@ -179,6 +194,11 @@ template <class Batch>
     merge_readable(reader.rest(), frame.batch);
   }
   return frame.payloads.size() == static_cast<std::size_t>(items.size());
+}
+
+template <class Batch>
+[[nodiscard]] bool decode(const grpc::ByteBuffer& buffer, Frame<Batch>& frame) {
+  return decode(slices_of(buffer), frame);
 }
 
 }  // namespace penstock::proto_frame

@@ -1,6 +1,7 @@
 // Numbers that must be the same on both ends of a connection.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -32,6 +33,14 @@ inline constexpr std::size_t kValuePieceBytes = std::size_t{1} << 20;
 
 // The size of the pieces in which a program is sent.
 inline constexpr std::size_t kProgramPieceBytes = std::size_t{1} << 20;
+
+// The size of the pieces of a value or a program if a larger one has not arrived in time.
+inline constexpr std::uint32_t kSmallPieceBytes = 8 << 10;
+
+// Returns the size of the pieces for a reader that has asked for this one: see ReadValue.
+constexpr std::size_t piece_size(std::uint32_t wanted, std::size_t most) {
+  return wanted == 0 ? most : std::clamp<std::size_t>(wanted, kSmallPieceBytes, most);
+}
 
 // The maximum size of an argument or result that is sent in a message. Two of them fit into one message.
 inline constexpr std::size_t kMaxValueBytes = std::size_t{kMaxMessageBytes} / 2;

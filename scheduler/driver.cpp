@@ -4,6 +4,7 @@
 #include <type_traits>
 
 #include "proto/features.hpp"
+#include "proto/random.hpp"
 #include "scheduler/core/wording.hpp"
 #include "scheduler/log.hpp"
 
@@ -16,7 +17,7 @@ constexpr Duration kSilenceInDebugger = std::chrono::hours{24 * 7};
 TimePoint now() { return std::chrono::steady_clock::now(); }
 
 std::uint32_t milliseconds(Duration time) {
-  return static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(time).count());
+  return static_cast<std::uint32_t>(std::min<std::int64_t>(time / std::chrono::milliseconds(1), UINT32_MAX));
 }
 
 grpc::Status stopping() { return {grpc::StatusCode::UNAVAILABLE, "the scheduler is stopping"}; }
@@ -56,24 +57,35 @@ void Driver::set_dashboard(std::string url) {
   options_.dashboard = std::move(url);
 }
 
-template <class PeerType>
-std::string Driver::welcome(PeerType& peer, std::uint32_t protocol, const char* who) {
-  if (protocol < proto_limits::kProtocolVersion) {
+template <class PeerType, class Batch>
+std::string Driver::welcome(PeerType& peer, const Batch& first, const char* who) {
+  if (const std::uint32_t protocol = first.hello().protocol(); protocol < proto_limits::kProtocolVersion) {
     const std::string text = old_protocol(fmt::format("the {}", who), protocol);
     log().warn("refused a connection: {}", text);
     return text;
   }
   peer.id = ++last_id_;
-  peer.append(kItemBytes, [&](auto& inbox) {
-    auto& welcome = *inbox.batch.mutable_welcome();
-    welcome.set_protocol(proto_limits::kProtocolVersion);
-    proto_features::announce(welcome);
-    welcome.set_scheduler(options_.id);
-    welcome.set_heartbeat_ms(milliseconds(options_.core.heartbeat));
-    welcome.set_silence_ms(milliseconds(options_.paused_workers ? kSilenceInDebugger : options_.core.silence));
-    welcome.set_dashboard(options_.dashboard);
-  });
+  if (first.has_resume()) peer.session_key = fmt::format("{} {}", peer.id, proto_random::token());
+  v1::Welcome welcome;
+  fill(welcome);
+  welcome.set_session_key(peer.session_key);
+  peer.append(kItemBytes, [&](auto& inbox) { *inbox.batch.mutable_welcome() = std::move(welcome); });
   return "";
+}
+
+void Driver::welcome_back(v1::Welcome& welcome) {
+  const detail::MutexLock lock(mutex_);
+  fill(welcome);
+}
+
+void Driver::fill(v1::Welcome& welcome) const {
+  welcome.set_protocol(proto_limits::kProtocolVersion);
+  proto_features::announce(welcome);
+  welcome.set_scheduler(options_.id);
+  welcome.set_heartbeat_ms(milliseconds(options_.core.heartbeat));
+  welcome.set_silence_ms(milliseconds(options_.paused_workers ? kSilenceInDebugger : options_.core.silence));
+  welcome.set_session_timeout_ms(milliseconds(options_.core.session_timeout));
+  welcome.set_dashboard(options_.dashboard);
 }
 
 // Handles the first batch of a connection. Returns false if the peer was refused.
@@ -87,7 +99,7 @@ bool Driver::admit(PeerType& peer, const Batch& first, const char* who) {
   std::string refusal;
   {
     const detail::MutexLock lock(mutex_);
-    refusal = welcome(peer, first.hello().protocol(), who);
+    refusal = welcome(peer, first, who);
     if (refusal.empty()) {
       peer.name = first.hello().name();
       peer.can_profile = proto_features::has(first.hello(), proto_features::kProfiles);
@@ -114,7 +126,6 @@ void Driver::received(ClientPeer& peer, wire::ClientFrame&& frame) {
   if (auto* const joined = std::get_if<ClientJoined>(&events.front())) grant_rights(*joined, peer.holder());
   if (uploaded) events.push_back(*std::move(uploaded));
   handle_all(std::move(events));
-  peer.flush();
 }
 
 void Driver::received(WorkerPeer& peer, wire::WorkerFrame&& frame) {
@@ -128,7 +139,18 @@ void Driver::received(WorkerPeer& peer, wire::WorkerFrame&& frame) {
   if (auto* const joined = std::get_if<WorkerJoined>(&events.front()))
     joined->certificate = certificate_of(peer.holder());
   handle_all(std::move(events));
-  peer.flush();
+}
+
+void Driver::heard(ClientPeer& peer, const proto_link::Arrival& arrival) {
+  const ClientId client{peer.id};
+  std::vector<Event> events;
+  events.emplace_back(ClientHeard{.client = client, .may_be_uploading = arrival.has_piece});
+  for (const std::uint64_t task : arrival.cancels) events.emplace_back(TaskCancelled{client, task});
+  handle_all(std::move(events));
+}
+
+void Driver::heard(WorkerPeer& peer, const proto_link::Arrival& /*arrival*/) {
+  handle_all({WorkerHeard{WorkerId{peer.id}}});
 }
 
 void Driver::unreadable(std::uint64_t peer, const proto_access::Holder& holder) {
@@ -289,9 +311,7 @@ void Driver::carry_out(Afterwards afterwards) {
   for (auto& peer : afterwards.workers) peer->flush();
   for (auto& peer : afterwards.beating_clients) peer->heartbeat();
   for (auto& peer : afterwards.beating_workers) peer->heartbeat();
-  for (auto& [peer, status] : afterwards.closed_clients) peer->close(status);
-  for (auto& [peer, status] : afterwards.closed_workers) peer->close(status);
-  for (auto& answer : afterwards.host_answers) answer();
+  for (auto& call : afterwards.calls) call();
 }
 
 void Driver::run_timer() {
@@ -324,10 +344,10 @@ void Driver::shut_down() {
   Afterwards afterwards;
   {
     const detail::MutexLock lock(mutex_);
-    for (auto& [id, peer] : clients_) afterwards.closed_clients.emplace_back(peer, bye);
-    for (auto& [id, peer] : workers_) afterwards.closed_workers.emplace_back(peer, bye);
+    for (auto& [id, peer] : clients_) afterwards.calls.push_back([peer = peer, bye] { peer->close(bye); });
+    for (auto& [id, peer] : workers_) afterwards.calls.push_back([peer = peer, bye] { peer->close(bye); });
     for (auto& [number, answer] : std::exchange(reports_, {})) {
-      afterwards.host_answers.push_back([answer = answer, bye] { answer(bye, {}); });
+      afterwards.calls.push_back([answer = answer, bye] { answer(bye, {}); });
     }
   }
   carry_out(std::move(afterwards));

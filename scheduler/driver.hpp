@@ -6,6 +6,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
+#include <cstdlib>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -19,6 +20,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "proto/access/holder.hpp"
 #include "proto/limits.hpp"
+#include "proto/link/token.hpp"
 #include "proto/warnings.hpp"
 #include "scheduler/core/core.hpp"
 #include "scheduler/dashboard/profiles.hpp"
@@ -52,6 +54,14 @@ class Driver {
 
   void received(ClientPeer& peer, wire::ClientFrame&& frame);
   void received(WorkerPeer& peer, wire::WorkerFrame&& frame);
+  void heard(ClientPeer& peer, const proto_link::Arrival& arrival);
+  void heard(WorkerPeer& peer, const proto_link::Arrival& arrival);
+  void interrupted(ClientPeer& peer) { handle_all({ClientInterrupted{ClientId{peer.id}}}); }
+  void interrupted(WorkerPeer& peer) { handle_all({WorkerInterrupted{WorkerId{peer.id}}}); }
+  // Returns null unless the caller may resume the session with this key.
+  template <class PeerType>
+  std::shared_ptr<PeerType> find_session(const PeerType& caller, const std::string& key);
+  void welcome_back(v1::Welcome& welcome);
   void unreadable(std::uint64_t peer, const proto_access::Holder& holder);
   void stopped_reading(std::uint64_t peer, std::size_t bytes);
   void may_have_caught_up(ClientPeer& peer);
@@ -92,19 +102,18 @@ class Driver {
   struct Afterwards {
     std::vector<std::shared_ptr<ClientPeer>> clients;  // to flush
     std::vector<std::shared_ptr<WorkerPeer>> workers;
-    std::vector<std::pair<std::shared_ptr<ClientPeer>, grpc::Status>> closed_clients;
-    std::vector<std::pair<std::shared_ptr<WorkerPeer>, grpc::Status>> closed_workers;
     std::vector<std::shared_ptr<ClientPeer>> beating_clients;
     std::vector<std::shared_ptr<WorkerPeer>> beating_workers;
-    std::vector<std::function<void()>> host_answers;
-    SendLaunch launch;  // the answer, if the event was the report of a launcher
+    std::vector<std::function<void()>> calls;  // these answer hosts and close peers
+    SendLaunch launch;                         // the answer, if the event was the report of a launcher
   };
 
   template <class PeerType, class Batch>
   bool admit(PeerType& peer, const Batch& first, const char* who);
   // Assigns an id to the peer and welcomes it. Returns why it was refused, or an empty string.
-  template <class PeerType>
-  std::string welcome(PeerType& peer, std::uint32_t protocol, const char* who) PENSTOCK_REQUIRES(mutex_);
+  template <class PeerType, class Batch>
+  std::string welcome(PeerType& peer, const Batch& first, const char* who) PENSTOCK_REQUIRES(mutex_);
+  void fill(v1::Welcome& welcome) const PENSTOCK_REQUIRES(mutex_);
   template <class PeerType>
   void leave(const PeerType& peer, Event&& event);
   auto& peers_of(const ClientPeer&) PENSTOCK_REQUIRES(mutex_) { return clients_; }
@@ -184,5 +193,15 @@ class Driver {
   bool stopping_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::thread timer_;
 };
+
+// A key begins with the id of its peer.
+template <class PeerType>
+std::shared_ptr<PeerType> Driver::find_session(const PeerType& caller, const std::string& key) {
+  const detail::MutexLock lock(mutex_);
+  const auto found = peers_of(caller).find(std::strtoull(key.c_str(), nullptr, 10));
+  if (found == peers_of(caller).end() || !proto_token::equal(key, found->second->session_key)) return nullptr;
+  const proto_access::Holder& owner = found->second->holder();
+  return owner.name == caller.holder().name && owner.role == caller.holder().role ? found->second : nullptr;
+}
 
 }  // namespace penstock::scheduler

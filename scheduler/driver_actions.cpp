@@ -21,9 +21,17 @@ grpc::Status status_of(CloseKind kind, const std::string& reason) {
     case CloseKind::kNameTaken:
       return {grpc::StatusCode::ALREADY_EXISTS, reason};
     case CloseKind::kLost:
+    case CloseKind::kInterrupted:
       break;
   }
   return {grpc::StatusCode::UNAVAILABLE, reason};
+}
+
+// `action` is a CloseClient or a CloseWorker.
+template <class PeerType, class Close>
+std::function<void()> closing(std::shared_ptr<PeerType> peer, const Close& action) {
+  if (action.kind == CloseKind::kInterrupted) return [peer] { peer->interrupt(); };
+  return [peer, status = status_of(action.kind, action.reason)] { peer->close(status); };
 }
 
 }  // namespace
@@ -66,6 +74,7 @@ void Driver::perform(SendTask& action) {
 void Driver::perform(SendCancel& action) {
   if (auto* peer = peer_of(action.worker)) {
     peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, action); });
+    if (!action.input) peer->hurry_cancel(static_cast<std::uint64_t>(action.task));
   }
 }
 
@@ -139,8 +148,8 @@ void Driver::perform(RefuseReport& action) {
 void Driver::answer_host(std::uint64_t report, grpc::Status status, v1::HostOrders orders) {
   auto found = reports_.extract(report);
   if (found.empty()) return;
-  afterwards_.host_answers.push_back([answer = std::move(found.mapped()), status = std::move(status),
-                                      orders = std::move(orders)] { answer(status, orders); });
+  afterwards_.calls.push_back([answer = std::move(found.mapped()), status = std::move(status),
+                               orders = std::move(orders)] { answer(status, orders); });
 }
 
 void Driver::perform(SendLaunch& action) { afterwards_.launch = std::move(action); }
@@ -173,13 +182,13 @@ void Driver::perform(SendHeartbeats&) { heartbeat_due_ = true; }
 
 void Driver::perform(CloseClient& action) {
   if (const auto it = clients_.find(static_cast<std::uint64_t>(action.client)); it != clients_.end()) {
-    afterwards_.closed_clients.emplace_back(it->second, status_of(action.kind, action.reason));
+    afterwards_.calls.push_back(closing(it->second, action));
   }
 }
 
 void Driver::perform(CloseWorker& action) {
   if (const auto it = workers_.find(static_cast<std::uint64_t>(action.worker)); it != workers_.end()) {
-    afterwards_.closed_workers.emplace_back(it->second, status_of(action.kind, action.reason));
+    afterwards_.calls.push_back(closing(it->second, action));
   }
 }
 

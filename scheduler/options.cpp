@@ -54,6 +54,10 @@ ProgramOptions parse_options(int argc, const char* const* argv) {
   line.add_duration(
       {"--silence", "SECONDS", "PENSTOCK_SILENCE", "Disconnect a client or worker that has sent nothing for this long"},
       core.silence, kLeast);
+  line.add_duration({"--session-timeout", "SECONDS", "PENSTOCK_SESSION_TIMEOUT",
+                     "How long a client or worker may be disconnected and still continue its tasks.\n"
+                     "The running tasks of a killed client end after this time"},
+                    core.session_timeout, kLeast);
   line.add_duration({"--code-timeout", "SECONDS", "PENSTOCK_CODE_TIMEOUT",
                      "Fail a task if none of the workers has had its code and resources for this long"},
                     core.code_timeout, kLeast);

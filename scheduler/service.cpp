@@ -1,5 +1,6 @@
 #include "scheduler/service.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -63,6 +64,8 @@ class ProgramCall final : public RequestCall<v1::ProgramName> {
     std::optional<absl::Cord> bytes = driver_.program(name.sha256());
     if (!bytes) return finish({grpc::StatusCode::NOT_FOUND, "the scheduler does not have this program"});
     bytes_ = *std::move(bytes);
+    offset_ = std::min<std::uint64_t>(name.offset(), bytes_.size());
+    piece_bytes_ = proto_limits::piece_size(name.piece_bytes(), proto_limits::kProgramPieceBytes);
     write_piece();
   }
 
@@ -72,7 +75,7 @@ class ProgramCall final : public RequestCall<v1::ProgramName> {
     if (offset_ == bytes_.size()) return finish(grpc::Status::OK);
     v1::ProgramPiece piece;
     piece.set_offset(offset_);
-    piece.set_bytes(std::string(bytes_.Subcord(offset_, proto_limits::kProgramPieceBytes)));
+    piece.set_bytes(std::string(bytes_.Subcord(offset_, piece_bytes_)));
     offset_ += piece.bytes().size();
     bool owned = false;
     piece_.Clear();  // gRPC aborts if the buffer is still in use
@@ -83,6 +86,7 @@ class ProgramCall final : public RequestCall<v1::ProgramName> {
   const Driver& driver_;
   absl::Cord bytes_;
   std::size_t offset_ = 0;
+  std::size_t piece_bytes_ = 0;
   grpc::ByteBuffer piece_;  // used by the pending write
 };
 

@@ -200,9 +200,10 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.rights.task_key = std::move(*hello.mutable_task_key());
     event.clock = batch.clock_ns();
     event.shows_output = hello.shows_output();
+    event.is_resumable = batch.has_resume();
     events.emplace_back(std::move(event));
   } else {
-    events.emplace_back(ClientHeard{client, batch.clock_ns()});
+    events.emplace_back(ClientHeard{client, batch.clock_ns(), batch.has_program()});
   }
   for (auto& plan : *batch.mutable_plans()) {
     PlanDefined event{client,
@@ -286,6 +287,7 @@ std::vector<Event> events_of(WorkerId worker, WorkerFrame&& frame) {
   if (batch.has_hello()) {
     WorkerJoined joined = joined_of(worker, *batch.mutable_hello());
     joined.abandoned = abandoned_of(worker, batch.abandoned());
+    joined.is_resumable = batch.has_resume();
     events.emplace_back(std::move(joined));
   } else {
     events.emplace_back(WorkerHeard{worker});
@@ -353,8 +355,8 @@ ProgramPiece piece_of(ClientFrame& frame) {
 Event event_of(std::uint64_t report, v1::HostReport&& message) {
   HostReported event{report, std::move(*message.mutable_name()), message.instance(), message.max_programs()};
   for (auto& program : *message.mutable_programs()) {
-    event.programs.push_back(
-        {offer_of(std::move(*program.mutable_program())), program.running(), std::move(*program.mutable_failure())});
+    event.programs.push_back({offer_of(std::move(*program.mutable_program())), program.running(),
+                              std::move(*program.mutable_failure()), program.bytes_read()});
   }
   return event;
 }

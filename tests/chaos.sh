@@ -8,6 +8,7 @@
 #   descriptors  leaves a worker or the scheduler without file descriptors for 2 s, every 5 s
 #   freeze       freezes a worker for longer than the silence limit, every 7 s
 #   tasks        lets tasks crash, never end, or take all memory of their worker
+#   relay        slows the relay of the client and of one worker, and cuts its connections, every 5 s
 #   disk         fills the disk with the logs and temporary files for 2 s, every 6 s
 #   partition    drops all packets to and from the scheduler's namespace for 4 s, every 15 s
 #

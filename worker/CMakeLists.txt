@@ -29,6 +29,7 @@ penstock_library(penstock_worker
   supervisor/program_file.cpp
   supervisor/program_host.cpp
   supervisor/scheduler_address.cpp
+  supervisor/search_paths.cpp
   supervisor/supervisor.cpp
   supervisor/surroundings.cpp
   supervisor/uploaded_libraries.cpp

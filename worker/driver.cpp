@@ -24,6 +24,7 @@ void Inbound::clear() {
   plans.clear();
   tasks.clear();
   cancels.clear();
+  are_copies = false;
   forgotten.clear();
   freed.clear();
   gone_clients.clear();
@@ -168,7 +169,7 @@ void Driver::arrived(Inbound& inbound) {
     {
       Round round(*this);
       disown(inbound, to_stop);
-      if (!inbound.cancels.empty()) round.handle(TasksCancelled{std::move(inbound.cancels)});
+      if (!inbound.cancels.empty()) round.handle(TasksCancelled{std::move(inbound.cancels), inbound.are_copies});
       for (const PlanId plan : inbound.forgotten) round.handle(PlanForgotten{plan});
     }
     stop_requests_.add(std::move(to_stop));

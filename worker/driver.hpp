@@ -66,6 +66,7 @@ struct Inbound {
   std::vector<Plan> plans;
   std::vector<TaskArrived> tasks;
   std::vector<TaskId> cancels;
+  bool are_copies = false;  // as in TasksCancelled
   std::vector<PlanId> forgotten;
   std::vector<ValueName> freed;        // stored values that are no longer needed
   std::vector<ClientId> gone_clients;  // clients that have disconnected, so their values are no longer needed

@@ -33,8 +33,8 @@ proto_link::LinkOptions link_options(const LinkOptions& options) {
 // The driver's way to the scheduler during one session.
 class Link::Session final : public Outbox {
  public:
-  Session(Link& link, std::shared_ptr<Connection> connection)
-      : link_(link), driver_(link.driver_), identity_(link.options_.identity), connection_(std::move(connection)) {
+  Session(Link& link, std::shared_ptr<SchedulerLink::Session> transport)
+      : link_(link), driver_(link.driver_), identity_(link.options_.identity), transport_(std::move(transport)) {
     if (link.value_server_) identity_.values_address = link.value_server_->address();
   }
 
@@ -45,27 +45,27 @@ class Link::Session final : public Outbox {
     outbound_.clear();
     switch (driver_->take(outbound_, proto_limits::kBatchBytes)) {
       case Take::kBatch:
-        wire::encode(outbound_, identity_, connection_->outgoing);
+        wire::encode(outbound_, identity_, transport_->outgoing);
         // A crash can leave the dynamic linker locked, so a mere heartbeat must not ask it.
         if (!outbound_.done.empty()) {
           if (const std::uint64_t now = detail::library_generation(); link_.reported_libraries_.exchange(now) != now)
-            wire::encode_build(*connection_->outgoing.batch.mutable_build());
+            wire::encode_build(*transport_->outgoing.batch.mutable_build());
         }
-        link_.recordings_.add_to(connection_->outgoing.batch);
-        connection_->send(connection_->outgoing);
+        link_.recordings_.add_to(transport_->outgoing.batch);
+        transport_->send(transport_->outgoing);
         break;
       case Take::kNothing:
         break;
       case Take::kFinished:
-        connection_->finish();
+        transport_->finish();
         hang_up_at_ = Clock::now() + kFarewell;
         link_.link_.wake(Clock::now());
         break;
     }
   }
 
-  void read_until(absl::FunctionRef<bool()> is_done) override { connection_->poller().take_over(is_done); }
-  void stop_reading() override { connection_->poller().hand_back(); }
+  void read_until(absl::FunctionRef<bool()> is_done) override { transport_->poller().take_over(is_done); }
+  void stop_reading() override { transport_->poller().hand_back(); }
 
   void look_at_the_time(TimePoint at) override { link_.link_.wake(at); }
 
@@ -100,7 +100,7 @@ class Link::Session final : public Outbox {
   Link& link_;
   const std::shared_ptr<Driver> driver_;
   Identity identity_;
-  const std::shared_ptr<Connection> connection_;
+  const std::shared_ptr<SchedulerLink::Session> transport_;
   std::atomic<TimePoint> flush_at_{TimePoint::max()};
   std::atomic<Duration> hold_{};  // of the last remind()
   std::atomic<TimePoint> hang_up_at_{TimePoint::max()};
@@ -159,7 +159,7 @@ std::shared_ptr<proto_link::Poller> Link::poller() {
   return options_.channel ? nullptr : proto_link::Poller::shared();  // an in-process channel has no socket
 }
 
-void Link::up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) {
+void Link::up(const std::shared_ptr<SchedulerLink::Session>& transport, const v1::Welcome& welcome) {
   if (!options_.identity.units.empty() && !proto_features::has(welcome, proto_features::kUnits)) {
     return link_.hang_up(proto_features::needs_upgrade(options_.scheduler, proto_features::kUnits), true);
   }
@@ -167,13 +167,18 @@ void Link::up(const std::shared_ptr<Connection>& connection, const v1::Welcome& 
              options_.credentials.reached_address(options_.scheduler), options_.identity.name,
              options_.identity.threads, options_.identity.threads == 1 ? "" : "s");
   if (options_.black_box) options_.black_box->note_connected();
-  const auto session = std::make_shared<Session>(*this, connection);
+  const auto session = std::make_shared<Session>(*this, transport);
   {
     const detail::MutexLock lock(mutex_);
     session_ = session;
   }
   driver_->connected(session);
   session->pump();
+}
+
+void Link::resumed(const v1::Welcome& /*welcome*/) {
+  log().info("reconnected to the scheduler at {}, and {} goes on with its tasks",
+             options_.credentials.reached_address(options_.scheduler), options_.identity.name);
 }
 
 std::shared_ptr<Link::Session> Link::session() {
@@ -214,6 +219,12 @@ void Link::received(SchedulerLink::Inbox& inbox) {
   link_.wake(Clock::now());
 }
 
+void Link::cancelled(const std::vector<std::uint64_t>& tasks) {
+  for (const std::uint64_t task : tasks) inbound_.cancels.push_back(TaskId{task});
+  inbound_.are_copies = true;
+  driver_->arrived(inbound_);
+}
+
 void Link::written() { session()->pump(); }
 
 void Link::beat() {
@@ -234,6 +245,7 @@ void Link::down() {
     const detail::MutexLock lock(mutex_);
     session.swap(session_);
   }
+  if (session == nullptr) return;  // up() has refused it
   session->end();
   recordings_.cancel();
   driver_->disconnected();
@@ -262,6 +274,7 @@ void Link::over(const proto_link::Over& over) {
       break;
     }
     case proto_link::Ending::kLost:
+    case proto_link::Ending::kClosed:
     case proto_link::Ending::kStopped:
       end.reason = cancelled_ ? LinkEnd::Reason::kCancelled : left_because_.load();
   }

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/link/link.hpp"
@@ -60,7 +61,7 @@ class Link final : private SchedulerLink::Owner {
   Link& operator=(const Link&) = delete;
 
   void start() { link_.start(); }
-  // Does not reconnect any more. Call Driver::leave() next: it ends the connection when the running tasks are done.
+  // Begins no further session. Call Driver::leave() next: it ends the session when the running tasks are done.
   void leave() { leave_because(LinkEnd::Reason::kLeft); }
   // Ends soon.
   void cancel();
@@ -68,12 +69,13 @@ class Link final : private SchedulerLink::Owner {
   std::optional<LinkEnd> wait_until(std::chrono::steady_clock::time_point deadline);
 
  private:
-  using Connection = SchedulerLink::Connection;
   using TimePoint = proto_link::TimePoint;
   class Session;
 
-  void up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) override;
+  void up(const std::shared_ptr<SchedulerLink::Session>& transport, const v1::Welcome& welcome) override;
+  void resumed(const v1::Welcome& welcome) override;
   void received(SchedulerLink::Inbox& inbox) override;
+  void cancelled(const std::vector<std::uint64_t>& tasks) override;
   void written() override;
   void hello(SchedulerLink::Outgoing& message) override;
   std::shared_ptr<proto_link::Poller> poller() override;

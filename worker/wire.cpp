@@ -100,6 +100,7 @@ std::string encode_kept(const SendDone& done, const StoredValue& value, const Id
   kept.set_size(value.size());
   kept.set_address(identity.values_address);
   kept.set_name(value.name());
+  kept.set_is_resumable(true);
   if (value.location() != nullptr) *kept.mutable_memory() = proto_values::message_of(*value.location());
   return kept.SerializeAsString();
 }

@@ -119,6 +119,11 @@ struct TellWait {
   std::string advice;
   bool any_task;  // is unfinished
 };
+// A SendCancel waits for the message that is being written, which may be large.
+struct HurryCancel {
+  SendId send;
+  bool is_batch;
+};
 // There are workers on other machines, so inputs must be sent.
 struct StopSharing {};
 struct Log {
@@ -128,7 +133,7 @@ struct Log {
 
 using Action = std::variant<SendTask, SendBatch, SendPlan, SendForgetPlan, SendCancel, SendFree, SendQuestion,
                             SendForgetQuestion, SendWithdraw, SendReply, SendProgramPiece, SendBeat, Settle, Release,
-                            ReadValue, Answer, TellWait, StopSharing, Log>;
+                            ReadValue, Answer, TellWait, HurryCancel, StopSharing, Log>;
 
 // Whether the scheduler gets it.
 inline bool is_sent(const Action& action) { return action.index() < 12; }

@@ -186,7 +186,7 @@ class Core {
   void on(TaskSubmitted&& event, Actions& out);
   void on(TaskCancelled&& event, Actions& out);
   void on(TasksWait&& event, Actions& out);
-  void withdraw(TaskId id, const Task& task);
+  void withdraw(TaskId id, const Task& task, Actions& out);
   void miss_deadline(TaskId id, Task& task, Actions& out);
   void fail_broken_plan(Actions& out);
   void use(Plan& plan);

@@ -93,7 +93,7 @@ TaskId Core::add(Task&& task) {
 void Core::on(TaskCancelled&& event, Actions& out) {
   Task* const task = ledger_.find(event.task);
   if (task == nullptr || task->receiver.get() != event.receiver) return;
-  withdraw(event.task, *task);
+  withdraw(event.task, *task, out);
   fail(event.task, *task, FailureKind::kCancelled, "the task was cancelled", out);
   write(out);
 }
@@ -102,18 +102,19 @@ void Core::miss_deadline(TaskId id, Task& task, Actions& out) {
   std::string text = "it missed its deadline";
   if (connection_.threads == 0)
     text += connection_.is_up ? ", and no worker is connected" : ", and the scheduler cannot be reached";
-  withdraw(id, task);
+  withdraw(id, task, out);
   fail(id, task, FailureKind::kTimedOut, std::move(text), out);
 }
 
 // Tells the scheduler that nothing needs the outcome.
-void Core::withdraw(TaskId id, const Task& task) {
+void Core::withdraw(TaskId id, const Task& task, Actions& out) {
   if (const Sent* const sent = std::get_if<Sent>(&task.state)) {
     // The other tasks of a batch go on.
     const SendId send = sent->send;
     if (--outgoing_.submissions.find(send)->wanted == 0) {
       const bool is_batch = !outgoing_.submissions.take(send).batch.empty();
       outgoing_.others.emplace_back(SendCancel{send, is_batch});
+      if (connection_.writing) out.emplace_back(HurryCancel{send, is_batch});
     } else {
       const std::vector<TaskId>& batch = outgoing_.submissions.find(send)->batch;
       outgoing_.others.emplace_back(
@@ -133,7 +134,7 @@ void Core::fail_broken_plan(Actions& out) {
   for (const TaskId id : tasks) {
     Task* const task = ledger_.find(id);
     if (task == nullptr) continue;  // it has failed with its input
-    withdraw(id, *task);
+    withdraw(id, *task, out);
     settle(id, *task, plan->setup_failures.last(), {}, out);
   }
 }

@@ -54,13 +54,6 @@ inline grpc::ChannelArguments client_arguments() {
   return arguments;
 }
 
-// Returns whether the server will end every further call with this status, so that reconnecting does not help. An
-// unreadable message is not such a case, because the next ones may be readable.
-inline bool is_final(grpc::StatusCode code) {
-  return code == grpc::StatusCode::FAILED_PRECONDITION || code == grpc::StatusCode::UNAUTHENTICATED ||
-         code == grpc::StatusCode::PERMISSION_DENIED || code == grpc::StatusCode::UNIMPLEMENTED;
-}
-
 inline std::shared_ptr<grpc::Channel> connect(const std::string& address) {
   return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), client_arguments());
 }

@@ -1,5 +1,4 @@
-// One connection of a client or a worker to the scheduler, from its first message to its end. Up and Down are the
-// messages of the two directions.
+// One connection of a client or a worker to the scheduler, from its first message to its end. It reads and writes bytes.
 #pragma once
 
 #include <grpcpp/generic/generic_stub.h>
@@ -13,14 +12,13 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/access/credentials.hpp"
-#include "proto/frame.hpp"
 #include "proto/link/callback_thread.hpp"
 #include "proto/link/poller.hpp"
+#include "proto/link/refusals.hpp"
 #include "proto/link/renewal.hpp"
 
 namespace penstock::proto_link {
 
-template <class Up, class Down>
 class Connection final {
  public:
   using Clock = std::chrono::steady_clock;
@@ -29,11 +27,11 @@ class Connection final {
   class Owner {
    public:
     virtual ~Owner() = default;
-    // The scheduler has answered the first message. The owner can send now.
-    virtual void up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) = 0;
-    virtual void received(proto_frame::Frame<Down>& frame) = 0;  // after up(), one call at a time
-    virtual void written() = 0;                          // the message was sent; the owner can send the next one
-    virtual void ended(const grpc::Status& status) = 0;  // no other call follows
+    // One call at a time, and only after the first message was written. If it returns false, the connection ends.
+    virtual bool received(const std::shared_ptr<Connection>& connection, const grpc::ByteBuffer& message) = 0;
+    virtual void written() = 0;  // after write(); the owner can write the next message
+    // No other call follows. `is_marked` means that the status comes from the scheduler itself: see refusals.hpp.
+    virtual void ended(const grpc::Status& status, bool is_marked) = 0;
   };
 
   // With the last reference to a channel, gRPC waits for its threads, so the connection must not be destroyed on one of
@@ -46,49 +44,42 @@ class Connection final {
     return connection;
   }
 
-  // Sends the first message. `session_key` may be empty: see renewal.hpp.
-  void start(const char* method, const proto_access::Credentials& credentials, proto_frame::Frame<Up>& hello,
-             const std::string& session_key = "") {
+  // Sends the first message. `renewal_key` may be empty: see renewal.hpp.
+  void start(const char* method, const proto_access::Credentials& credentials, const grpc::ByteBuffer& first,
+             const std::string& renewal_key) {
     heard_ = Clock::now().time_since_epoch().count();
     credentials.show(context_);
-    if (!session_key.empty()) context_.AddMetadata(kSessionKey, session_key);
-    written_ = proto_frame::encode(hello);
+    if (!renewal_key.empty()) context_.AddMetadata(kSessionKey, renewal_key);
+    written_ = first;
     stream_ = stub_.PrepareCall(&context_, method, poller_->queue());
     stream_->StartCall(starting_.start());
   }
 
-  // Sends the message and clears it. Wait for written() before the next call. Sends nothing if the connection has ended.
-  void send(proto_frame::Frame<Up>& frame) {
-    if (renewed_.load(std::memory_order_relaxed) != 0) frame.batch.set_certificate_expires(renewed_.exchange(0));
-    written_ = proto_frame::encode(frame);
-    frame.clear();  // inputs are not kept until the next message
+  // Takes the bytes. Wait for written() before the next call. Sends nothing if the connection has ended.
+  void write(grpc::ByteBuffer& message) {
     const detail::MutexLock lock(mutex_);
     if (closed_) return;
+    written_.Swap(&message);
     ++open_;
     stream_->Write(written_, writing_.start());
   }
-  // No more messages will be sent. The scheduler then closes the connection. Like send(), it must wait for written().
+  // No more messages will be sent. The scheduler then closes the connection. Like write(), it must wait for written().
   void finish() {
     const detail::MutexLock lock(mutex_);
-    if (closed_) return;
+    if (std::exchange(closed_, true)) return;
     ++open_;
     stream_->WritesDone(leaving_.start());
   }
-  // The next message tells the scheduler of a renewed certificate.
-  void note_renewal(proto_access::WallTime expires) { renewed_ = expires.time_since_epoch().count(); }
   // The connection ends soon.
   void cancel() { context_.TryCancel(); }
 
-  // Returns the scheduler's certificates, or an empty string. Call it after up().
+  // Returns the scheduler's certificates, or an empty string. Call it after the first message has arrived.
   std::string server_chain() const { return proto_access::chain_of(context_.auth_context().get()); }
 
   // When the last message arrived.
   Clock::time_point heard() const { return Clock::time_point(Clock::duration(heard_.load(std::memory_order_relaxed))); }
 
-  Poller& poller() const { return *poller_; }
-
-  // For the owner, which has one outgoing message at a time.
-  proto_frame::Frame<Up> outgoing;
+  const std::shared_ptr<Poller>& poller() const { return poller_; }
 
  private:
   using Operation = OperationOf<Connection>;
@@ -98,8 +89,12 @@ class Connection final {
 
   void started(bool ok) {
     if (!ok) return close();
-    ++open_;
     stream_->Write(written_, greeting_.start());
+  }
+
+  // After a failure, the read fails too and ends the connection.
+  void greeted(bool /*ok*/) {
+    written_.Clear();
     read();
   }
 
@@ -107,41 +102,19 @@ class Connection final {
 
   void was_read(bool ok) {
     Poller::has_read(read_.Length());
-    if (ok && !proto_frame::decode(read_, inbox_)) {
+    if (ok) heard_.store(Clock::now().time_since_epoch().count(), std::memory_order_relaxed);
+    if (ok && !owner_.received(self_.lock(), read_)) {
       context_.TryCancel();
       ok = false;
     }
     read_.Clear();
-    if (!ok) return close();
-    heard_.store(Clock::now().time_since_epoch().count(), std::memory_order_relaxed);
-    if (is_up_) {
-      owner_.received(inbox_);
-      Poller::defer(next_read_);
-    } else if (!inbox_.batch.has_welcome()) {
-      read();
-    } else if (open_conditions_.fetch_sub(1) == 1) {
-      begin();
-    }
-  }
-
-  void greeted(bool ok) {
-    written_.Clear();
-    if (open_conditions_.fetch_sub(1) == 1) begin();  // after a failure, too: its read fails and ends the connection
-    one_is_done(ok);
+    ok ? Poller::defer(next_read_) : close();
   }
 
   void was_written(bool ok) {
     written_.Clear();
     if (ok) owner_.written();
     one_is_done(ok);
-  }
-
-  // The first message is written, and the welcome has arrived.
-  void begin() {
-    is_up_ = true;
-    owner_.up(self_.lock(), inbox_.batch.welcome());
-    owner_.received(inbox_);
-    read();
   }
 
   // Nothing more can be read.
@@ -154,7 +127,7 @@ class Connection final {
   }
 
   void one_is_done(bool /*ok*/) {
-    if (--open_ == 0) owner_.ended(grpc::Status(status_));  // the last use of `this`
+    if (--open_ == 0) owner_.ended(grpc::Status(status_), is_own_answer(context_));  // the last use of `this`
   }
 
   Owner& owner_;
@@ -173,12 +146,8 @@ class Connection final {
   grpc::Status status_;
   grpc::ByteBuffer read_;     // of the pending read
   grpc::ByteBuffer written_;  // of the pending write
-  proto_frame::Frame<Down> inbox_;
   std::weak_ptr<Connection> self_;
   std::atomic<Clock::rep> heard_{0};
-  std::atomic<std::int64_t> renewed_{0};
-  std::atomic<int> open_conditions_{2};
-  bool is_up_ = false;  // for the reading thread
   detail::Mutex mutex_;
   bool closed_ PENSTOCK_GUARDED_BY(mutex_) = false;  // start no more writes
 };

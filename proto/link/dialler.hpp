@@ -1,5 +1,5 @@
-// Decides when a client or a worker connects to its scheduler, sends heartbeats, closes a silent connection, reconnects,
-// and gives up. Pure: no I/O, no clock, no threads.
+// Decides when a client or a worker connects to its scheduler, sends heartbeats, closes a silent connection, resumes its
+// session or begins a new one, and gives up. Pure: no I/O, no clock, no threads.
 #pragma once
 
 #include <algorithm>
@@ -20,6 +20,8 @@ struct Policy {
   Duration first_pause = std::chrono::milliseconds(50);  // between two connections; doubles, and half of it is random
   Duration longest_pause = std::chrono::seconds(1);
   Duration welcome_timeout = std::chrono::seconds(5);  // from the start of a connection to the scheduler's answer
+  Duration farewell_timeout =
+      std::chrono::seconds(1);  // how long the scheduler may take to confirm the end of a session
   // How long it tries again while the name is taken, perhaps by the previous connection.
   Duration name_timeout = std::chrono::seconds(10);
   // How long it tries to reach a scheduler; 0: unlimited.
@@ -28,7 +30,8 @@ struct Policy {
 };
 
 enum class Ending : std::uint8_t {
-  kLost,       // the connection broke, or the scheduler was silent or stops: reconnect
+  kLost,       // the connection broke, or the scheduler was silent: reconnect, and resume the session if possible
+  kClosed,     // the scheduler has ended the session, or does not know it: begin a new one
   kNameTaken,  // try again for a while
   kRefused,    // do not reconnect
   kAbandoned,  // there was no scheduler for too long
@@ -41,6 +44,7 @@ struct Start {};
 struct Welcomed {  // the scheduler has accepted this process
   Duration heartbeat;
   Duration silence;
+  Duration session_timeout{0};  // how long the session lasts without a connection; 0: it is not resumable
 };
 struct Heard {  // the time of the last message
   TimePoint at;
@@ -50,22 +54,24 @@ struct Ended {  // the connection has ended completely
   std::string why;
   double random;  // from 0 to 1
 };
-struct HangUp {  // the owner ends the connection
+struct HangUp {  // the owner ends the session
   std::string why;
   bool for_good = false;  // there should be no other one
 };
-struct Leave {};  // do not reconnect after this connection
-struct Stop {};   // do not reconnect, and end the connection now
+struct Leave {};  // do not begin another session
+struct Stop {};   // do not reconnect, and end the session now
 struct Tick {};
 
 using Event = std::variant<Start, Welcomed, Heard, Ended, HangUp, Leave, Stop, Tick>;
 
 // ---- actions ----
 
-struct Dial {};   // start a connection; Welcomed or Ended follows
-struct Close {};  // end the connection; Ended follows
-struct Beat {};   // a heartbeat is due
-struct Lost {     // once until the next Welcomed, even if several attempts fail
+struct Dial {};        // start a connection, which resumes the session if there is one; Welcomed or Ended follows
+struct SayGoodbye {};  // tell the scheduler that the session is over; Ended follows, perhaps after a Close
+struct EndSession {};  // once for each session, while there is no connection
+struct Close {};       // end the connection; Ended follows
+struct Beat {};        // a heartbeat is due
+struct Lost {          // once until the next Welcomed, even if several attempts fail
   std::string why;
   bool was_up;
 };
@@ -74,7 +80,7 @@ struct Over {  // the last action
   std::string why;
 };
 
-using Action = std::variant<Dial, Close, Beat, Lost, Over>;
+using Action = std::variant<Dial, SayGoodbye, EndSession, Close, Beat, Lost, Over>;
 
 class Dialler {
  public:
@@ -94,13 +100,15 @@ class Dialler {
         return heard_ + policy_.welcome_timeout;
       case State::kUp:
         return std::min(heard_ + terms_.silence, beat_at_);
+      case State::kParting:
+        return close_at_;
       default:
         return std::nullopt;
     }
   }
 
  private:
-  enum class State : std::uint8_t { kIdle, kDialling, kUp, kClosing, kPausing, kOver };
+  enum class State : std::uint8_t { kIdle, kDialling, kUp, kParting, kClosing, kPausing, kOver };
 
   void on(const Start&, std::vector<Action>& out) {
     alone_since_ = now_;
@@ -116,7 +124,7 @@ class Dialler {
     }
     terms_ = terms;
     heard_ = beat_at_ = up_since_ = now_;
-    was_up_ = true;
+    has_session_ = was_up_ = true;
     told_ = false;
     name_taken_since_.reset();
   }
@@ -124,20 +132,23 @@ class Dialler {
   void on(const Heard& event, std::vector<Action>&) { heard_ = std::max(heard_, event.at); }
 
   void on(const Ended& end, std::vector<Action>& out) {
-    if (state_ != State::kDialling && state_ != State::kUp && state_ != State::kClosing) return;
+    if (state_ == State::kIdle || state_ == State::kPausing || state_ == State::kOver) return;
     const bool was_up = std::exchange(is_up_or_closing_, false) || state_ == State::kUp;
     if (was_up) alone_since_ = now_;
+    const bool was_forgotten = has_session_ && !was_up && end.how == Ending::kClosed;
+    if (std::exchange(is_hung_up_, false) || end.how != Ending::kLost || is_session_overdue()) end_session(out);
     const std::string why = reason_.empty() ? end.why : std::exchange(reason_, "");
     if (end.how != Ending::kNameTaken) {
       name_taken_since_.reset();
     } else if (!name_taken_since_) {
       name_taken_since_ = now_;
     }
-    if (stopping_) return finish(Ending::kStopped, why, out);
+    if (stopping_ && !has_session_) return finish(Ending::kStopped, why, out);
     if (refused_ || end.how == Ending::kRefused) return finish(Ending::kRefused, why, out);
     if (name_taken_since_ && now_ - *name_taken_since_ >= policy_.name_timeout) {
       return finish(Ending::kRefused, why, out);
     }
+    if (was_forgotten) return dial(out);
     if (now_ >= gives_up_at()) return finish(Ending::kAbandoned, why, out);
     if (!std::exchange(told_, true)) out.emplace_back(Lost{why, was_up});
     state_ = State::kPausing;
@@ -149,22 +160,25 @@ class Dialler {
 
   void on(const HangUp& event, std::vector<Action>& out) {
     refused_ = refused_ || event.for_good;
-    close(event.why, out);
+    hang_up(event.why, out);
   }
 
   void on(const Leave&, std::vector<Action>& out) {
-    if (state_ != State::kUp) return on(Stop{}, out);
+    if (!has_session_) return on(Stop{}, out);
     stopping_ = true;
   }
 
   void on(const Stop&, std::vector<Action>& out) {
     stopping_ = true;
-    close("this process is stopping", out);
-    if (state_ == State::kIdle || state_ == State::kPausing) finish(Ending::kStopped, "", out);
+    hang_up("this process is stopping", out);
   }
 
   void on(const Tick&, std::vector<Action>& out) {
     if (state_ == State::kPausing && dial_at_ <= now_) return dial(out);
+    if (state_ == State::kParting && close_at_ <= now_) {
+      state_ = State::kClosing;
+      out.emplace_back(Close{});
+    }
     if (state_ == State::kDialling && heard_ + policy_.welcome_timeout <= now_) {
       return close("the scheduler does not answer", out);
     }
@@ -194,7 +208,27 @@ class Dialler {
     out.emplace_back(Close{});
   }
 
+  void hang_up(std::string why, std::vector<Action>& out) {
+    if (state_ == State::kIdle || state_ == State::kPausing) {
+      return stopping_ ? finish(Ending::kStopped, "", out) : end_session(out);
+    }
+    is_hung_up_ = true;
+    if (state_ != State::kUp || terms_.session_timeout == Duration{0}) return close(std::move(why), out);
+    is_up_or_closing_ = true;
+    state_ = State::kParting;
+    close_at_ = now_ + policy_.farewell_timeout;
+    reason_ = std::move(why);
+    out.emplace_back(SayGoodbye{});
+  }
+
+  bool is_session_overdue() const { return now_ - alone_since_ >= terms_.session_timeout; }
+
+  void end_session(std::vector<Action>& out) {
+    if (std::exchange(has_session_, false)) out.emplace_back(EndSession{});
+  }
+
   void finish(Ending how, std::string why, std::vector<Action>& out) {
+    end_session(out);
     state_ = State::kOver;
     out.emplace_back(Over{how, std::move(why)});
   }
@@ -212,6 +246,7 @@ class Dialler {
   TimePoint heard_{};
   TimePoint beat_at_{};
   TimePoint dial_at_{};
+  TimePoint close_at_{};
   Welcomed terms_{};
   Duration next_pause_;
   std::optional<TimePoint> name_taken_since_;
@@ -219,6 +254,8 @@ class Dialler {
   bool was_up_ = false;            // at any time
   bool is_up_or_closing_ = false;  // the connection that is being closed was up
   bool told_ = false;              // that the connection was lost
+  bool has_session_ = false;
+  bool is_hung_up_ = false;  // the session ends with the connection that is being closed
   bool stopping_ = false;
   bool refused_ = false;  // this side does not accept the scheduler
 };

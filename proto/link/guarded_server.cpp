@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/link/channel.hpp"
+#include "proto/link/refusals.hpp"
 #include "proto/link/renewal.hpp"
 #include "proto/link/token.hpp"
 
@@ -111,6 +112,7 @@ void GuardedServer::accepted(bool ok) {
   AcceptedPtr call = std::move(next_);
   if (!ok) return;  // the server stops
   accept();
+  call->context.AddTrailingMetadata(proto_link::kOwnAnswer, "1");
   absl::StatusOr<proto_access::Caller> identified = gate_.identify(call->context);
   if (!identified.ok()) return refuse(std::move(call), identified.status());
   const auto caller = std::make_shared<const proto_access::Caller>(*std::move(identified));
@@ -206,6 +208,7 @@ void GuardedServer::cancel_distrusted() {
       const absl::Status& why = found->second.status();
       lines.push_back(absl::IsPermissionDenied(why) ? drop_line(*call, admitted.caller->holder, "it was revoked")
                                                     : drop_line(*call, {}, std::string(why.message())));
+      call->is_distrusted = true;
       call->context.TryCancel();
       admitted_.erase(each);
     }

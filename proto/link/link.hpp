@@ -1,4 +1,5 @@
 // Keeps a client or a worker connected to its scheduler: connects, sends heartbeats, notices silence and reconnects.
+// Up and Down are the batches of the two directions.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
@@ -15,6 +16,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/access/certificate.hpp"
+#include "proto/features.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/access_watch.hpp"
 #include "proto/link/callback_thread.hpp"
@@ -22,6 +24,8 @@
 #include "proto/link/connection.hpp"
 #include "proto/link/dialler.hpp"
 #include "proto/link/in_process_channel.hpp"
+#include "proto/link/refusals.hpp"
+#include "proto/link/session.hpp"
 
 namespace penstock::proto_link {
 
@@ -35,27 +39,11 @@ struct LinkOptions {
   Policy policy = {};
 };
 
-// Interprets the end of a call.
-inline Ended ended_of(const grpc::Status& status, const LinkOptions& options, double random) {
-  if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
-    return {
-        Ending::kRefused,
-        "the server at " + options.address +
-            " is not a Penstock scheduler: check host and port; clients and workers connect to port 8786 by default",
-        random};
-  }
-  if (status.ok()) return {Ending::kLost, "the scheduler closed the connection", random};
-  const std::string why = options.credentials.explain(status);
-  if (status.error_code() == grpc::StatusCode::ALREADY_EXISTS) return {Ending::kNameTaken, why, random};
-  if (proto_channel::is_final(status.error_code())) return {Ending::kRefused, options.refused + why, random};
-  return {Ending::kLost, why, random};
-}
-
 // One thread does everything that has to do with time. Thread-safe.
 template <class Up, class Down>
-class Link final : private Connection<Up, Down>::Owner {
+class Link final : private Connection::Owner {
  public:
-  using Connection = proto_link::Connection<Up, Down>;
+  using Session = proto_link::Session<Up>;
   using Outgoing = proto_frame::Frame<Up>;
   using Inbox = proto_frame::Frame<Down>;
 
@@ -65,16 +53,18 @@ class Link final : private Connection<Up, Down>::Owner {
 
     // ---- on the threads of the poller ----
 
-    // A session begins. The owner can send one message over this connection, and the next one after written().
-    virtual void up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) = 0;
+    // A session begins. The owner can send one batch, and the next one after written().
+    virtual void up(const std::shared_ptr<Session>& session, const v1::Welcome& welcome) = 0;
+    virtual void resumed(const v1::Welcome& welcome) = 0;  // after lost(), if the session goes on
     virtual void received(Inbox& inbox) = 0;
+    virtual void cancelled(const std::vector<std::uint64_t>& /*tasks*/) {}  // as in Packet
     virtual void written() = 0;
 
     // ---- on the link's thread ----
 
     // The first call. If it returns a text, there will be no connection, for this reason.
     virtual std::string begin() { return ""; }
-    virtual void hello(Outgoing& message) = 0;  // fills in the first message of a connection
+    virtual void hello(Outgoing& message) = 0;  // fills in the first message of a session
     // Called after hello(). Returns threads that this process has anyway, or null.
     virtual std::shared_ptr<Poller> poller() = 0;
     virtual void beat() = 0;                  // a heartbeat is due: send something, unless a message is being written
@@ -99,9 +89,9 @@ class Link final : private Connection<Up, Down>::Owner {
     const detail::MutexLock lock(join_mutex_);
     thread_ = std::thread([this] { run(); });
   }
-  // Does not reconnect after the end of this connection.
+  // Begins no session after this one.
   void leave() { post(Leave{}); }
-  // Ends the connection, and does not reconnect.
+  // Ends the session, and does not reconnect.
   void request_stop() { post(Stop{}); }
   // The same, and waits until over() has returned, except on the link's own thread.
   void stop() {
@@ -110,7 +100,7 @@ class Link final : private Connection<Up, Down>::Owner {
     const detail::MutexLock lock(join_mutex_);
     if (thread_.joinable()) thread_.join();
   }
-  // Ends the connection. Starts another one, unless `for_good`.
+  // Ends the session. Begins another one, unless `for_good`.
   void hang_up(std::string why, bool for_good = false) { post(HangUp{std::move(why), for_good}); }
   // Calls the owner's tick() at this time, or earlier.
   void wake(TimePoint at) {
@@ -118,6 +108,13 @@ class Link final : private Connection<Up, Down>::Owner {
     const detail::MutexLock lock(mutex_);
     woken_ = true;
     changed_.notify_one();
+  }
+  // Returns whether there is a session, but this process may be cut off from the network: its connection has broken, or a
+  // heartbeat is overdue.
+  bool may_be_cut_off() const {
+    const detail::MutexLock lock(mutex_);
+    return session_ && session_->is_resumable() &&
+           (!is_up_ || Connection::Clock::now() - welcomed_.lock()->heard() > heartbeat_ * 3 / 2);
   }
 
  private:
@@ -151,7 +148,7 @@ class Link final : private Connection<Up, Down>::Owner {
   void look_at_access() {
     const absl::Status status = watch_.look(Connection::Clock::now(), connection_->server_chain());
     if (!status.ok()) return handle(HangUp{std::string(status.message())});
-    connection_->note_renewal(options_.credentials.access()->holder.expires);
+    session_->note_renewal(options_.credentials.access()->holder.expires);
   }
 
   bool is_in_date() const {
@@ -173,7 +170,11 @@ class Link final : private Connection<Up, Down>::Owner {
 
   void handle(const Event& event) {
     if (std::holds_alternative<Ended>(event)) {
-      if (is_up_.exchange(false)) owner_.down();
+      {
+        const detail::MutexLock lock(mutex_);
+        is_up_ = false;
+      }
+      if (session_) session_->detach();
       connection_.reset();
       watch_.end_session();
     }
@@ -193,8 +194,13 @@ class Link final : private Connection<Up, Down>::Owner {
     // Before hello(), which needs the address that has answered.
     const auto remote = options_.channel ? nullptr : options_.credentials.connect(options_.address);
     Outgoing hello;
-    owner_.hello(hello);
-    std::shared_ptr<Poller> poller = owner_.poller();
+    if (session_) {
+      *hello.batch.mutable_resume() = session_->next_resume();
+    } else {
+      owner_.hello(hello);
+      if (remote) hello.batch.mutable_resume();  // a connection within the process cannot break
+    }
+    std::shared_ptr<Poller> poller = session_ ? session_->shared_poller() : owner_.poller();
     if (!poller) {
       poller = std::make_shared<Poller>();
       poller->start();
@@ -203,8 +209,8 @@ class Link final : private Connection<Up, Down>::Owner {
       connection_ = Connection::create(std::move(channel), poller, *this);
       connection_->start(
           options_.method,
-          options_.channel ? proto_access::Credentials(options_.credentials.token()) : options_.credentials, hello,
-          key);
+          options_.channel ? proto_access::Credentials(options_.credentials.token()) : options_.credentials,
+          proto_frame::encode(hello), key);
     };
     if (remote) return start(remote);
     if (!options_.channel->start_call(start)) {
@@ -215,7 +221,19 @@ class Link final : private Connection<Up, Down>::Owner {
   void carry_out(const Close&) {
     if (connection_) connection_->cancel();
   }
-  void carry_out(const Beat&) { owner_.beat(); }
+  void carry_out(const SayGoodbye&) { session_->say_goodbye(); }
+  void carry_out(const EndSession&) {
+    owner_.down();
+    std::shared_ptr<Session> ended;  // destroyed after the lock
+    const detail::MutexLock lock(mutex_);
+    ended.swap(session_);
+  }
+  void carry_out(const Beat&) {
+    const detail::MutexLock lock(beat_mutex_);
+    session_->beat();
+    owner_.beat();
+    session_->flush();
+  }
   void carry_out(const Lost& action) { owner_.lost(action); }
   void carry_out(const Over& action) {
     over_ = true;
@@ -230,32 +248,91 @@ class Link final : private Connection<Up, Down>::Owner {
 
   // ---- on the threads of the poller
 
-  void up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) override {
+  bool received(const std::shared_ptr<Connection>& connection, const grpc::ByteBuffer& message) override {
+    if (!is_up_) {
+      if (!proto_frame::decode(message, inbox_)) return false;
+      if (inbox_.batch.has_welcome()) welcome(connection, inbox_.batch.welcome());
+      return true;
+    }
+    std::optional<Arrival> arrival = session_->take(message);
+    if (!arrival || (arrival->batch && !proto_frame::decode(*std::move(arrival->batch), inbox_))) {
+      is_garbled_ = true;
+      return false;
+    }
+    if (!arrival->cancels.empty()) owner_.cancelled(arrival->cancels);
+    if (arrival->batch) pass_inbox();
+    session_->flush();
+    return true;
+  }
+
+  void welcome(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) {
     if (welcome.protocol() < proto_limits::kProtocolVersion) {
       return hang_up("the scheduler speaks protocol " + std::to_string(welcome.protocol()) +
                          ", but this process needs at least " + std::to_string(proto_limits::kProtocolVersion) +
                          ". Upgrade penstock-scheduler",
                      true);
     }
+    const bool resumes = session_ != nullptr;
+    if (resumes && !session_->attach(connection, welcome.received()))
+      return hang_up("the scheduler has continued the session at a wrong position");
+    const auto time_of = [](std::uint32_t ms) { return std::chrono::milliseconds(std::max(ms, 1U)); };
+    {
+      const detail::MutexLock lock(mutex_);
+      if (!resumes) session_.reset(new Session(connection, welcome.session_key()), CallbackThread::dispose<Session>);
+      welcomed_ = connection;
+      heartbeat_ = time_of(welcome.heartbeat_ms());
+      is_up_ = true;
+    }
     was_up_ = true;
-    is_up_ = true;
     next_distrust_warning_ = {};
-    owner_.up(connection, welcome);
-    post(Welcomed{std::chrono::milliseconds(std::max(welcome.heartbeat_ms(), 1U)),
-                  std::chrono::milliseconds(std::max(welcome.silence_ms(), 1U))});
+    refusals_.accepted(proto_features::has(welcome, proto_features::kOwnAnswers));
+    const Welcomed terms{heartbeat_, time_of(welcome.silence_ms()),
+                         session_->is_resumable() ? time_of(welcome.session_timeout_ms()) : Duration{0}};
+    {
+      const detail::MutexLock lock(beat_mutex_);
+      post(terms);  // first, because the owner may end the session at once
+      resumes ? owner_.resumed(welcome) : owner_.up(session_, welcome);
+    }
+    pass_inbox();
   }
-  void received(Inbox& inbox) override {
-    if (inbox.batch.has_revoked()) {
-      const auto& names = inbox.batch.revoked().names();
+
+  void pass_inbox() {
+    if (inbox_.batch.has_revoked()) {
+      const auto& names = inbox_.batch.revoked().names();
       options_.credentials.set_revoked({names.begin(), names.end()});
     }
-    if (is_up_) owner_.received(inbox);
+    owner_.received(inbox_);
   }
-  void written() override { owner_.written(); }
-  void ended(const grpc::Status& status) override {
+
+  void written() override {
+    if (session_->was_written()) owner_.written();
+    session_->flush();
+  }
+
+  void ended(const grpc::Status& status, bool is_marked) override {
     const double random = std::uniform_real_distribution<>(0, 1)(random_);
-    const std::string distrust = options_.credentials.distrust_in(status);
-    post(distrust.empty() ? ended_of(status, options_, random) : distrusted(distrust, random));
+    const std::string distrust = refusals_.counts(status, is_marked) ? options_.credentials.distrust_in(status) : "";
+    Ended end = distrust.empty() ? ended_of(status, is_marked, random) : distrusted(distrust, random);
+    // A scheduler that has never heard of resumable sessions misses the hello.
+    const bool is_unknown = !is_up_ && status.error_code() == grpc::StatusCode::INVALID_ARGUMENT;
+    if ((std::exchange(is_garbled_, false) || is_marked || is_unknown) && end.how == Ending::kLost)
+      end.how = Ending::kClosed;
+    post(std::move(end));
+  }
+
+  Ended ended_of(const grpc::Status& status, bool is_marked, double random) const {
+    if (status.ok()) return {Ending::kLost, "the scheduler closed the connection", random};
+    const std::string why = options_.credentials.explain(status);
+    if (status.error_code() == grpc::StatusCode::ALREADY_EXISTS && refusals_.counts(status, is_marked))
+      return {Ending::kNameTaken, why, random};
+    if (!refusals_.is_final(status, is_marked)) return {Ending::kLost, why, random};
+    if (status.error_code() != grpc::StatusCode::UNIMPLEMENTED)
+      return {Ending::kRefused, options_.refused + why, random};
+    return {
+        Ending::kRefused,
+        "the server at " + options_.address +
+            " is not a Penstock scheduler: check host and port; clients and workers connect to port 8786 by default",
+        random};
   }
 
   const LinkOptions options_;
@@ -264,18 +341,26 @@ class Link final : private Connection<Up, Down>::Owner {
   AccessWatch watch_;                       // of the thread
   std::shared_ptr<Connection> connection_;  // of the thread
   bool over_ = false;                       // of the thread
-  std::atomic<bool> is_up_{false};          // the owner knows of the session
-  // The thread uses these two only while there is no connection.
+  std::atomic<bool> is_up_{false};          // the connection was welcomed; changes with the lock
+  // A welcome sets these with the lock, and the thread resets the session while there is no connection.
+  std::shared_ptr<Session> session_;
+  std::weak_ptr<Connection> welcomed_;
+  Duration heartbeat_{};
+  // These belong to the threads of the poller. The link's thread uses them only while there is no connection.
+  Inbox inbox_;
+  Refusals refusals_;
+  bool is_garbled_ = false;  // a batch was unreadable, so the session cannot go on
   bool was_up_ = false;
   TimePoint next_distrust_warning_{};
   std::minstd_rand random_{std::random_device{}()};
   std::atomic<TimePoint::rep> sleeps_until_{0};
   std::atomic<std::thread::id> thread_id_{};  // for stop(), because a join on another thread changes thread_
 
-  detail::Mutex mutex_;
+  mutable detail::Mutex mutex_;
   std::condition_variable changed_;
   std::vector<Event> events_ PENSTOCK_GUARDED_BY(mutex_);
   bool woken_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  detail::Mutex beat_mutex_;  // the first heartbeat waits until the owner has the session
   detail::Mutex join_mutex_;
   std::thread thread_ PENSTOCK_GUARDED_BY(join_mutex_);
 };

@@ -26,6 +26,7 @@ struct Accepted {
   proto_access::Holder holder;  // when the call began
   // The end of the certificate in the peer's file, as the peer tells it. It is only for warnings.
   std::atomic<proto_access::WallTime> expires{};
+  std::atomic<bool> is_distrusted{false};  // the server has cancelled it, because its certificate is no longer valid
   // The server cancels calls whose peer is too slow. Sessions have heartbeats instead, after their first message.
   std::atomic<Clock::time_point> silent_since{Clock::now()};  // until the first message
   std::atomic<Clock::time_point> unread_since{kNever};        // while a part of an answer waits for the peer
@@ -42,6 +43,7 @@ class Call {
   virtual ~Call() = default;
 
   const proto_access::Holder& holder() const { return accepted_->holder; }
+  bool is_distrusted() const { return accepted_->is_distrusted; }
   void note_renewal(proto_access::WallTime expires) { accepted_->expires = expires; }
 
  protected:

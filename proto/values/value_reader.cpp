@@ -12,6 +12,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "proto/limits.hpp"
+#include "proto/link/refusals.hpp"
 
 namespace penstock::proto_values {
 namespace {
@@ -23,7 +25,12 @@ constexpr std::chrono::seconds kConnectTimeout{2};
 constexpr std::chrono::seconds kUnreachable{2};  // after a failure, reads from that worker fail at once for this time
 constexpr std::chrono::milliseconds kLook{200};  // how often a waiting read checks for cancel()
 
-// The time limit for reading from a worker: 10 s, and enough for a slow network.
+// A read ends if its worker sends no piece of any value for this long. The next attempt asks for small pieces, which even a very
+// slow link delivers in time. So do all reads from that worker for a while.
+constexpr std::chrono::seconds kPieceTimeout{5};
+constexpr std::chrono::minutes kStaysSlow{1};
+
+// The time limit for reading from an older worker, which cannot continue a read: 10 s, and enough for a slow network.
 std::chrono::seconds time_for(std::size_t bytes) {
   constexpr std::size_t kLeastBytesPerSecond = 1 << 20;
   return std::chrono::seconds(10 + std::min<std::size_t>(bytes / kLeastBytesPerSecond, 24 * 3600));
@@ -67,7 +74,8 @@ absl::StatusOr<Bytes> read_here(const v1::KeptValue& value) {
 class ValueReader::Reading final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
  public:
   // `to` has room for `size` bytes.
-  Reading(ValueReader& reader, char* to, std::size_t size) : reader_(reader), to_(to), left_(size) {
+  Reading(ValueReader& reader, Line& line, char* to, std::size_t size)
+      : reader_(reader), line_(line), to_(to), left_(size) {
     const detail::MutexLock lock(reader_.mutex_);
     reader_.reading_.insert(&context);
     if (reader_.cancelled_) context.TryCancel();
@@ -77,19 +85,28 @@ class ValueReader::Reading final : public grpc::ClientBidiReactor<grpc::ByteBuff
     reader_.reading_.erase(&context);
   }
 
-  // Blocks until the call has ended.
-  grpc::Status run(const std::shared_ptr<grpc::Channel>& channel, const v1::ReadValue& request) {
+  // Blocks until the call has ended. It ends with DEADLINE_EXCEEDED if the line is silent for longer than `patience`.
+  grpc::Status run(const v1::ReadValue& request, Clock::duration patience) {
     const grpc::Slice slice(request.SerializeAsString());
     request_ = grpc::ByteBuffer(&slice, 1);
-    grpc::GenericStub stub(channel);
+    grpc::GenericStub stub(line_.channel);
     stub.PrepareBidiStreamingCall(&context, "/penstock.v1.Values/Read", {}, this);
     StartWriteLast(&request_, {});
     StartRead(&piece_);
     StartCall();
     detail::UniqueLock lock(mutex_);
-    ended_.wait(lock.native(), [this]() PENSTOCK_REQUIRES(mutex_) { return status_.has_value(); });
-    return *status_;
+    const auto has_ended = [this]() PENSTOCK_REQUIRES(mutex_) { return status_.has_value(); };
+    for (Clock::time_point heard = Clock::now(); Clock::now() < heard + patience;
+         heard = std::max(heard, line_.heard.load())) {
+      if (ended_.wait_until(lock.native(), heard + patience, has_ended)) return *status_;
+    }
+    lock.unlock();
+    context.TryCancel();
+    lock.lock();
+    ended_.wait(lock.native(), has_ended);
+    return status_->ok() ? *status_ : grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "it has stopped sending");
   }
+  std::size_t left() const { return left_; }
   // Whether all bytes have arrived, and no others.
   bool complete() const { return left_ == 0 && !too_many_; }
   bool too_many() const { return too_many_; }
@@ -99,7 +116,9 @@ class ValueReader::Reading final : public grpc::ClientBidiReactor<grpc::ByteBuff
  private:
   void OnReadDone(bool ok) override {
     if (!ok) return;
+    const std::size_t before = left_;
     too_many_ = !take();
+    if (left_ < before) line_.heard = Clock::now();
     if (too_many_) return context.TryCancel();
     StartRead(&piece_);
   }
@@ -136,6 +155,7 @@ class ValueReader::Reading final : public grpc::ClientBidiReactor<grpc::ByteBuff
   }
 
   ValueReader& reader_;
+  Line& line_;
   char* to_;
   std::size_t left_;
   bool too_many_ = false;
@@ -178,49 +198,61 @@ absl::StatusOr<Bytes> ValueReader::read(const v1::KeptValue& value) {
 absl::StatusOr<Bytes> ValueReader::read_from_worker(const v1::KeptValue& value) {
   if (value.address().empty())
     return absl::UnavailableError("the worker that stores the value does not serve it to other machines");
-  const auto channel = channel_to(value.address());
-  if (!channel || !connects(*channel)) {
+  Bytes bytes;
+  for (std::size_t offset = 0, fruitless = 0;;) {
+    const std::shared_ptr<Line> line = line_to(value.address());
+    if (!line || !connects(*line->channel)) {
+      if (is_cancelled()) return absl::CancelledError("the reader is closed");
+      if (line) drop_line(value.address(), *line, Trouble::kUnreachable);
+      return absl::UnavailableError(absl::StrCat("worker ", value.worker(), " cannot be reached at ", value.address()));
+    }
+    if (!bytes.owner) bytes = room_for(value.size());
+    if (!bytes.owner)
+      return absl::ResourceExhaustedError(absl::StrCat("no memory for a value of ", value.size(), " bytes"));
+    Reading reading(*this, *line, const_cast<char*>(bytes.view.data()) + offset, bytes.view.size() - offset);
+    credentials_.show(reading.context);
+    v1::ReadValue request;
+    request.set_task(value.task());
+    request.set_attempt(value.attempt());
+    request.set_name(value.name());
+    request.set_offset(offset);
+    if (Clock::now() < line->slow_until) request.set_piece_bytes(proto_limits::kSmallPieceBytes);
+    const grpc::Status status = reading.run(request, value.is_resumable() ? kPieceTimeout : time_for(value.size()));
     if (is_cancelled()) return absl::CancelledError("the reader is closed");
-    if (channel) note_unreachable(value.address());
-    return absl::UnavailableError(absl::StrCat("worker ", value.worker(), " cannot be reached at ", value.address()));
+    if (status.ok() || reading.too_many()) {
+      if (reading.complete()) return bytes;
+      return absl::DataLossError(
+          absl::StrCat("a value of worker ", value.worker(), " does not have the announced size"));
+    }
+    const std::size_t before = std::exchange(offset, bytes.view.size() - reading.left());
+    fruitless = offset > before ? 0 : fruitless + 1;
+    if (!value.is_resumable() || proto_link::is_own_answer(reading.context) || fruitless > 1)
+      return status_of(status, value);
+    drop_line(value.address(), *line, Trouble::kSlow);
   }
-  const Bytes bytes = room_for(value.size());
-  if (!bytes.owner)
-    return absl::ResourceExhaustedError(absl::StrCat("no memory for a value of ", value.size(), " bytes"));
-  Reading reading(*this, const_cast<char*>(bytes.view.data()), bytes.view.size());
-  reading.context.set_deadline(std::chrono::system_clock::now() + time_for(value.size()));
-  credentials_.show(reading.context);
-  v1::ReadValue request;
-  request.set_task(value.task());
-  request.set_attempt(value.attempt());
-  request.set_name(value.name());
-  const grpc::Status status = reading.run(channel, request);
-  if (is_cancelled()) return absl::CancelledError("the reader is closed");
-  if (!status.ok() && !reading.too_many()) return status_of(status, value);
-  if (!reading.complete()) {
-    return absl::DataLossError(absl::StrCat("a value of worker ", value.worker(), " does not have the announced size"));
-  }
-  return bytes;
 }
 
-std::shared_ptr<grpc::Channel> ValueReader::channel_to(const std::string& address) {
+std::shared_ptr<ValueReader::Line> ValueReader::line_to(const std::string& address) {
   std::map<std::string, Peer> old;  // destroyed after the lock is released
-  std::shared_ptr<grpc::Channel> outdated;
+  std::shared_ptr<Line> outdated;
   const auto access = credentials_.uses_tls() ? credentials_.access() : nullptr;
   const detail::MutexLock lock(mutex_);
-  if (channels_.size() >= kMaxChannels) old = std::exchange(channels_, {});
-  Peer& peer = channels_[address];
-  if (std::chrono::steady_clock::now() < peer.unreachable_until) return nullptr;
-  if (std::exchange(peer.access, access) != access) outdated.swap(peer.channel);
-  if (!peer.channel) peer.channel = credentials_.connect(address, proto_access::Role::kWorker);
-  return peer.channel;
+  if (peers_.size() >= kMaxChannels) old = std::exchange(peers_, {});
+  Peer& peer = peers_[address];
+  if (Clock::now() < peer.unreachable_until) return nullptr;
+  if (std::exchange(peer.access, access) != access) outdated.swap(peer.line);
+  if (!peer.line)
+    peer.line = std::make_shared<Line>(credentials_.connect(address, proto_access::Role::kWorker), peer.slow_until);
+  return peer.line;
 }
 
-// Uses a new channel for the next attempt, because gRPC would delay a reconnect on the old one.
-void ValueReader::note_unreachable(const std::string& address) {
-  Peer old;  // destroyed after the lock is released
+// The next attempt uses a new channel. gRPC would delay a reconnect on the old one, and its buffers may be full of large pieces.
+void ValueReader::drop_line(const std::string& address, const Line& line, Trouble trouble) {
   const detail::MutexLock lock(mutex_);
-  old = std::exchange(channels_[address], {nullptr, std::chrono::steady_clock::now() + kUnreachable});
+  Peer& peer = peers_[address];
+  if (peer.line.get() == &line) peer.line.reset();  // the caller still has it
+  if (trouble == Trouble::kUnreachable) peer.unreachable_until = Clock::now() + kUnreachable;
+  if (trouble == Trouble::kSlow) peer.slow_until = Clock::now() + kStaysSlow;
 }
 
 }  // namespace penstock::proto_values

@@ -3,7 +3,9 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <set>
@@ -28,7 +30,7 @@ class ValueReader {
  public:
   explicit ValueReader(proto_access::Credentials credentials = {}) : credentials_(std::move(credentials)) {}
 
-  // Blocks until the value has been read. Errors: NOT_FOUND if the worker no longer has it, UNAVAILABLE if the worker
+  // Blocks until the value has been read, however slow the link is, and continues after a broken connection. Errors: NOT_FOUND if the worker no longer has it, UNAVAILABLE if the worker
   // cannot be reached, and DATA_LOSS if the value does not have the announced size.
   absl::StatusOr<Bytes> read(const v1::KeptValue& value);
   // Ends all current and later reads with CANCELLED.
@@ -36,22 +38,34 @@ class ValueReader {
 
  private:
   class Reading;
+  using Clock = std::chrono::steady_clock;
+
+  // One connection to a worker, which several reads may share.
+  struct Line {
+    Line(std::shared_ptr<grpc::Channel> made, Clock::time_point slow) : channel(std::move(made)), slow_until(slow) {}
+
+    const std::shared_ptr<grpc::Channel> channel;
+    const Clock::time_point slow_until;      // reads ask for small pieces
+    std::atomic<Clock::time_point> heard{};  // when the last piece of any of them arrived
+  };
   struct Peer {
-    std::shared_ptr<grpc::Channel> channel;
-    std::chrono::steady_clock::time_point unreachable_until;
+    std::shared_ptr<Line> line;
+    Clock::time_point unreachable_until;
+    Clock::time_point slow_until;
     std::shared_ptr<const proto_access::Access> access = {};  // that the channel shows
   };
+  enum class Trouble : std::uint8_t { kUnreachable, kSlow };
 
   absl::StatusOr<Bytes> read_from_worker(const v1::KeptValue& value);
   // Returns null if the address could not be reached a moment ago.
-  std::shared_ptr<grpc::Channel> channel_to(const std::string& address);
-  void note_unreachable(const std::string& address);
+  std::shared_ptr<Line> line_to(const std::string& address);
+  void drop_line(const std::string& address, const Line& line, Trouble trouble);
   bool connects(grpc::Channel& channel);
   bool is_cancelled();
 
   const proto_access::Credentials credentials_;
   detail::Mutex mutex_;
-  std::map<std::string, Peer> channels_ PENSTOCK_GUARDED_BY(mutex_);  // at most kMaxChannels
+  std::map<std::string, Peer> peers_ PENSTOCK_GUARDED_BY(mutex_);  // at most kMaxChannels
   std::set<grpc::ClientContext*> reading_ PENSTOCK_GUARDED_BY(mutex_);
   bool cancelled_ PENSTOCK_GUARDED_BY(mutex_) = false;
 };

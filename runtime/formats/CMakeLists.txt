@@ -49,6 +49,7 @@ penstock_public_library(penstock_formats
   json/keys.cpp
   json/mending.cpp
   json/private_simdjson.cpp
+  json/invalid_texts.cpp
   json/reader.cpp
   json/writer.cpp
   rolled/dataset.cpp

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "penstock/detail/formats/record_file.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
@@ -14,6 +15,7 @@
 #include "penstock/log.hpp"
 #include "runtime/elements/element_json.hpp"
 #include "runtime/elements/error_origins.hpp"
+#include "runtime/formats/json/invalid_texts.hpp"
 #include "runtime/formats/json/json_start.hpp"
 #include "runtime/state/state_work.hpp"
 
@@ -40,6 +42,17 @@ void write_origin(const ElementOrigin& origin, std::string& line) {
   if (origin.topic.empty()) return;
   line += ",\"topic\":" + json_string(origin.topic) + ",\"partition\":" + std::to_string(origin.partition) +
           ",\"offset\":" + std::to_string(origin.offset);
+}
+
+// JSON replaces invalid UTF-8, but an element with binary data must be repairable from its letter.
+void write_with_bytes(const Shape& shape, const void* element, std::string& line) {
+  write_json(shape, element, line);
+  std::string texts;
+  find_invalid_texts(shape, element, "element", [&texts](const std::string& path, std::string_view bytes) {
+    texts +=
+        (texts.empty() ? "" : ",") + json_string(path) + ":\"" + absl::Base64Escape({bytes.data(), bytes.size()}) + '"';
+  });
+  if (!texts.empty()) line += ",\"base64\":{" + texts + "}";
 }
 
 struct DeadLetter {
@@ -128,11 +141,11 @@ bool KnownElement::write_start(const ElementView& element, std::string& out) {
 void KnownElement::write(const std::any& element, std::string& out) {
   if (!element.has_value()) return static_cast<void>(out += "null");
   if (const auto* const text = std::any_cast<std::string>(&element))
-    return static_cast<void>(out += penstock::to_json(*text));
+    return write_with_bytes(shape_of<std::string, ShapeUse::kDescribe>(), text, out);
   KnownElements& known = known_elements();
   UniqueLock lock(known.mutex);
   for (const KnownElement* each : known.all) {
-    if (each->type_ == element.type()) return write_json(each->shape_(), each->open_(element), out);
+    if (each->type_ == element.type()) return write_with_bytes(each->shape_(), each->open_(element), out);
   }
   const bool warns = !std::exchange(known.has_warned, true);
   lock.unlock();

@@ -65,7 +65,13 @@ bool StateFile::Claim::take(const std::string& path) {
   struct flock first_byte {};
   first_byte.l_type = F_WRLCK;
   first_byte.l_len = 1;
-  return file_ < 0 || ::fcntl(file_, F_OFD_SETLK, &first_byte) == 0 || (errno != EAGAIN && errno != EACCES);
+  if (file_ < 0 || ::fcntl(file_, F_OFD_SETLK, &first_byte) == 0) return true;
+  // SQLite would report this as the lock of another program.
+  if (errno == ENOLCK) {
+    throw DatabaseError(DatabaseError::Kind::kSystem,
+                        "its file system has no locks, as NFS without a lock manager. Put the file on a local disk");
+  }
+  return errno != EAGAIN && errno != EACCES;
 }
 
 StateFile::StateFile(const std::string& path, const std::string& shown)

@@ -1,6 +1,7 @@
 # The logic of the scheduler, without network and clock.
 penstock_library(penstock_scheduler_core
   abandoned.cpp
+  absences.cpp
   builds.cpp
   clients.cpp
   core.cpp
@@ -29,6 +30,7 @@ penstock_library(penstock_scheduler_core
   snapshot.cpp
   source_lags.cpp
   statistics.cpp
+  strays.cpp
   stream_flow.cpp
   stream_losses.cpp
   stream_rows.cpp

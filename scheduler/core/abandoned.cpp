@@ -19,15 +19,18 @@ constexpr std::size_t kLongestAbandonedName = 1024;
 }  // namespace
 
 void Core::State::call_back(Task& task, ClientId gone_client) {
-  if (auto* const assigned = std::get_if<Assigned>(&task.state)) {
-    Worker& worker = *assigned->worker;
-    emit(SendCancel{worker.id, task.id(), std::nullopt, gone_client});
-    ++worker.cancels;
-    if (assigned->resources != nullptr && worker.lists_abandoned) {
-      worker.unconfirmed.push_back({worker.cancels, std::exchange(assigned->resources, nullptr)});
-    }
-  }
+  if (auto* const assigned = std::get_if<Assigned>(&task.state)) cancel_run(task.id(), *assigned, gone_client);
   forget(task);
+}
+
+// The task must never be sent to a worker again, because a cancellation names no attempt.
+void Core::State::cancel_run(TaskId task, Assigned& run, ClientId gone_client) {
+  Worker& worker = *run.worker;
+  emit(SendCancel{worker.id, task, std::nullopt, gone_client});
+  ++worker.cancels;
+  if (run.resources != nullptr && worker.lists_abandoned) {
+    worker.unconfirmed.push_back({worker.cancels, std::exchange(run.resources, nullptr)});
+  }
 }
 
 void Core::State::cancel_tasks_caused_by(const Client& gone) {

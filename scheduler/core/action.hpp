@@ -182,12 +182,13 @@ struct SendHeartbeats {};
 
 // How a peer should react to the end of its connection.
 enum class CloseKind : std::uint8_t {
-  kRefused,    // do not reconnect
-  kNameTaken,  // a worker with the same name is connected: try again for a while
-  kLost,       // the peer was silent or has a newer connection: reconnect
+  kRefused,      // do not reconnect
+  kNameTaken,    // a worker with the same name is connected: try again for a while
+  kLost,         // the peer was silent or has a newer connection: reconnect
+  kInterrupted,  // the peer was silent, but may resume its session
 };
 
-// Closes the connection. The core has already removed the peer.
+// Closes the connection. The core has already removed the peer, unless the kind is kInterrupted.
 struct CloseClient {
   ClientId client;
   std::string reason;

@@ -19,6 +19,7 @@ void Core::State::on(BuildChanged& event) {
   Kit kit = worker->pool != nullptr ? worker->pool->kit : Kit();
   const Versions before = std::exchange(kit.libraries, std::move(event.build.libraries));
   if (before == kit.libraries) return;
+  for (auto& [task, run] : worker->strays) run.is_usable = false;
   if (worker->pool != nullptr) {
     const std::vector<ModuleInfo> modules = worker->pool->infos;
     pools.withdraw(*worker);

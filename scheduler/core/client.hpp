@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "proto/peer_clock.hpp"
+#include "scheduler/core/absence.hpp"
 #include "scheduler/core/event.hpp"
 #include "scheduler/core/lane.hpp"
 #include "scheduler/core/plan_table.hpp"
@@ -35,6 +36,8 @@ struct Client {
   std::optional<TimePoint> warned_of_full_store;
   TimePoint joined;
   TimePoint heard;
+  bool is_resumable = false;  // as in ClientJoined
+  std::optional<Absence> absence;
   proto_clock::PeerClock clock;
   std::optional<std::uint64_t> last_id;
   TaskIndex tasks;
@@ -54,6 +57,9 @@ struct Client {
   bool keeps_values = false;   // workers store, or stored, values of this client
   Program* program = nullptr;  // the program that it offers
   std::string no_program;      // why the program that it offers was refused
+
+  // Whether none of its tasks may start. A client that is away may have been killed.
+  bool is_paused() const { return is_behind || absence; }
 
   // Returns null for an unknown number. Caches the last plan, because consecutive tasks mostly have the same one.
   ClientPlan* find_plan(std::uint32_t number) {

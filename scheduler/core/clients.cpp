@@ -13,6 +13,9 @@ void Core::State::on(ClientJoined& event) {
     refusal = event.rights.certificate + " may submit tasks only from inside a task. Use the access file of a client";
   }
   if (refusal.empty() && clients.size() >= options.max_clients) {
+    if (Client* const away = clients.find_if([](const Client& any) { return any.absence.has_value(); })) give_up(*away);
+  }
+  if (refusal.empty() && clients.size() >= options.max_clients) {
     refusal = "the scheduler has " + counted(clients.size(), "client") + ", its limit";
   }
   if (!refusal.empty()) {
@@ -27,6 +30,7 @@ void Core::State::on(ClientJoined& event) {
   client->account = {event.client, event.weight, event.shows_output};
   client->rights = std::move(event.rights);
   client->is_of_tasks = !client->rights.task_key.empty();
+  client->is_resumable = event.is_resumable;
   client->joined = client->heard = now;
   client->clock.observe(event.clock, now);
   Client& joined = clients.add(std::move(client));
@@ -36,11 +40,20 @@ void Core::State::on(ClientJoined& event) {
 }
 
 void Core::State::on(ClientLeft& event) {
-  if (Client* client = hear(event.client)) lose_client(*client, /*was_silent=*/false);
+  Client* const client = clients.find(event.client);
+  if (client == nullptr) {
+    ++statistics.counters.dropped_other;
+    return;
+  }
+  lose_client(*client, /*was_silent=*/false);
 }
 
 void Core::State::on(ClientHeard& event) {
-  if (Client* client = hear(event.client)) client->clock.observe(event.clock, now);
+  Client* const client = hear(event.client);
+  if (client == nullptr) return;
+  client->clock.observe(event.clock, now);
+  Program* const program = event.may_be_uploading ? client->program : nullptr;
+  if (program != nullptr && program->coming && program->coming->from == client->id) program->progressed = now;
 }
 
 // A client that is behind has not yet submitted the tasks that would use these results, and so would free their memory.
@@ -55,6 +68,7 @@ Client* Core::State::hear(ClientId id) {
   Client* const client = clients.find(id);
   if (client != nullptr) {
     client->heard = now;
+    if (client->absence) end_absence(*client);
   } else {
     ++statistics.counters.dropped_other;
   }
@@ -62,7 +76,10 @@ Client* Core::State::hear(ClientId id) {
 }
 
 void Core::State::lose_client(Client& client, bool was_silent) {
-  const std::string why = was_silent ? "was silent for too long" : "left";
+  const std::string why = was_silent       ? "was silent for too long"
+                          : client.absence ? "has not reconnected, and left"
+                                           : "left";
+  if (client.absence && deadlines.contains(client.absence->deadline)) deadlines.cancel(client.absence->deadline);
   const std::size_t unfinished = client.tasks.size();
   if (unfinished > 0) ++statistics.counters.clients_lost;
   log(unfinished > 0 ? Log::Level::kWarning : Log::Level::kInfo,
@@ -81,13 +98,16 @@ void Core::State::lose_client(Client& client, bool was_silent) {
     workers.for_each([&](const Worker& worker) { emit(SendGoneClient{worker.id, client.id}); });
   }
   withdraw_offer(client);
-  if (const std::vector<std::string> lost = streams.leave(client.id, now, was_silent); !lost.empty()) {
-    log(Log::Level::kWarning, "stream " + in_quotes(lost.front()) + " of client " + in_quotes(client.name) +
-                                  " is lost" +
-                                  (lost.size() > 1 ? ", and " + counted(lost.size() - 1, "other stream") : ""));
-  }
+  lose_streams(client, was_silent);
   clients.erase(client);
   dispatch_all();
+}
+
+void Core::State::lose_streams(const Client& client, bool was_silent) {
+  const std::vector<std::string> lost = streams.leave(client.id, now, was_silent);
+  if (lost.empty()) return;
+  log(Log::Level::kWarning, "stream " + in_quotes(lost.front()) + " of client " + in_quotes(client.name) + " is lost" +
+                                (lost.size() > 1 ? ", and " + counted(lost.size() - 1, "other stream") : ""));
 }
 
 void Core::State::tell_cluster_state(const Client& client) {

@@ -58,7 +58,7 @@ void measure(Worker& worker, const Plan& plan, Duration run, Duration since_disp
 }
 
 Credit credit_of(const CoreOptions& options, const Worker& worker) {
-  const std::size_t assigned = worker.assigned.size() - worker.waiting + worker.abandoned;
+  const std::size_t assigned = worker.active_tasks();
   if (worker.alone > 0) return Credit::kNone;
   if (assigned < worker.threads) return Credit::kIdle;
   if (worker.stalled || worker.has_just_failed) return Credit::kNone;

@@ -13,8 +13,10 @@
 namespace penstock::scheduler {
 
 struct Lane;
+struct Client;
 struct LostWorker;
 struct Program;
+struct Worker;
 
 struct HeartbeatDue {};
 struct LoadSampleDue {};
@@ -27,6 +29,12 @@ struct LaneWaitUntold {  // the tasks of this lane have waited for a second: tel
 struct ExitReportOverdue {  // the supervisor has not reported why its worker died
   LostWorker* lost;
 };
+struct ClientOverdue {  // it is away, and the next stage of its absence begins
+  Client* client;
+};
+struct WorkerOverdue {  // the same
+  Worker* worker;
+};
 struct ProgramOverdue {  // the client has not sent its program in time
   Program* program;
 };
@@ -34,7 +42,7 @@ struct ProgramIdle {  // no client with this program has returned
   Program* program;
 };
 using Deadline = std::variant<HeartbeatDue, LoadSampleDue, LaneWaitOver, LaneWaitUntold, ExitReportOverdue,
-                              ProgramOverdue, ProgramIdle>;
+                              ClientOverdue, WorkerOverdue, ProgramOverdue, ProgramIdle>;
 
 class Deadlines {
  public:

@@ -9,22 +9,6 @@
 namespace penstock::scheduler {
 namespace {
 
-// Guesses which tasks were running if no supervisor reports it. A worker starts its tasks in the order of dispatch, so
-// these are the oldest ones, without those that wait for other tasks.
-class PresumedRunning {
- public:
-  explicit PresumedRunning(const Worker& worker) : left_(worker.threads) {}
-  // Call it for each assigned task, in order.
-  bool operator()(const Task& task) {
-    if (left_ == 0 || task.assigned()->waits) return false;
-    --left_;
-    return true;
-  }
-
- private:
-  std::size_t left_;
-};
-
 // How long the tasks of a worker that has crashed wait for its stack.
 constexpr std::chrono::seconds kStackTimeout{10};
 constexpr std::size_t kLongestStack = 4096;
@@ -38,10 +22,6 @@ bool names(const WorkerExited& report, TaskId id) {
 
 // A death in a setup has a known cause, however many tasks have waited for it.
 bool names_several(const WorkerExited& report) { return report.running.size() > 1 && report.setup.empty(); }
-
-bool runs_several(const Worker& worker) {
-  return worker.threads > 1 && worker.assigned.size() - worker.waiting + worker.abandoned > 1;
-}
 
 // Returns false if somebody may simply have killed the process, or its connection may have broken.
 bool is_own_fault(const WorkerExited* report) {
@@ -60,57 +40,84 @@ void Core::State::on(WorkerExited& event) {
   event.last_lines = last_part(event.last_lines);
   for (auto& [task, lines] : event.outputs) lines = last_part(lines);
   event.stack = shortened(event.stack, kLongestStack);
+  const auto living = workers_by_name.find(event.name);
+  Worker* const away = living != workers_by_name.end() && living->second->absence ? living->second : nullptr;
   // The worker has left in good order, but not because a user wanted that.
-  if (event.asked_to_leave && !event.reason.empty()) return note_exit(event.name, now, &event);
+  if (event.asked_to_leave && !event.reason.empty()) {
+    if (away != nullptr) give_up(*away);
+    return note_exit(event.name, now, &event);
+  }
   if (LostWorker* lost = find_lost(event.name)) {
     if (event.stack_follows) return wait_for_stack(*lost, std::move(event));
     settle(*lost, &event);
     dispatch_all();
     return;
   }
-  const auto living = workers_by_name.find(event.name);
   if (living == workers_by_name.end()) {
     ++statistics.counters.dropped_other;
     return;
   }
-  // The report arrived before the end of the connection. lose_worker() will use it.
+  // The report may have arrived before the end of the connection. lose_worker() will use it.
   living->second->exit_report = std::move(event);
   living->second->exit_reported = now;
+  if (away != nullptr) give_up(*away);
 }
 
 void Core::State::lose_worker(Worker& worker, std::string_view why) {
-  const bool clean = worker.leaving && worker.assigned.empty();
-  if (!clean) ++statistics.counters.workers_lost;
+  const bool clean = worker.leaving && worker.assigned.empty() && worker.strays.empty();
+  const std::optional<TimePoint> presumed_dead = worker.absence ? worker.absence->presumed_dead : std::nullopt;
+  if (!clean && !worker.is_alive) ++statistics.counters.workers_lost;
   if (clean) {
     log(Log::Level::kInfo, "worker " + in_quotes(worker.name) + " left");
-  } else {
-    log(Log::Level::kWarning, "worker " + in_quotes(worker.name) + " is lost (" + std::string(why) + ") with " +
-                                  counted(worker.assigned.size(), "task"));
+    last_end = in_quotes(worker.name) + " left";
+  } else if (!presumed_dead) {
+    note_loss(worker, why);
   }
-  last_end = in_quotes(worker.name) + (clean ? " left" : " was lost: " + std::string(why));
   if (worker.retired && !(worker.answered && clean)) remember_retired(worker.name);
   const bool took_work = worker.pool != nullptr;
   withdraw(worker);
-  const bool fresh_report = worker.exit_report && now - worker.exit_reported <= options.silence + options.heartbeat;
-  if (worker.leaving) {
-    settle_leaving(worker);
+  const bool fresh_report = has_fresh_report(worker);
+  if (presumed_dead && fresh_report) history.retract_exit(worker.name, *presumed_dead);
+  if (worker.leaving || worker.is_alive) {
+    settle_without_blame(worker);
   } else if (fresh_report && worker.exit_report->stack_follows) {
     LostWorker& lost = suspect(worker, &*worker.exit_report);
     wait_for_stack(lost, *std::move(worker.exit_report));
   } else if (fresh_report) {
     settle_with_report(worker, *worker.exit_report);
-  } else if (worker.supervised) {
+  } else if (worker.supervised && !presumed_dead) {
     suspect(worker, nullptr);
   } else {
+    if (!presumed_dead) note_exit(worker.name, now, nullptr);
     settle_without_report(worker);
   }
+  const std::string task_key = worker.is_alive ? "" : worker.task_key;
   forget_worker(worker);
+  const auto served_it = [&](const Client& any) {
+    return any.absence && any.is_of_tasks && any.rights.task_key == task_key;
+  };
+  while (Client* const of_tasks = clients.find_if(served_it)) give_up(*of_tasks);
   if (took_work) tell_cluster_state();
   dispatch_all();
 }
 
+bool Core::State::has_fresh_report(const Worker& worker) const {
+  return worker.exit_report && now - worker.exit_reported <= options.silence + options.heartbeat;
+}
+
+void Core::State::note_loss(const Worker& worker, std::string_view why) {
+  log(Log::Level::kWarning, "worker " + in_quotes(worker.name) + " is lost (" + std::string(why) + ") with " +
+                                counted(worker.assigned.size(), "task"));
+  last_end = in_quotes(worker.name) + " was lost: " + std::string(why);
+}
+
 void Core::State::forget_worker(Worker& worker) {
   PENSTOCK_CHECK(worker.assigned.empty());
+  if (worker.absence && deadlines.contains(worker.absence->deadline)) deadlines.cancel(worker.absence->deadline);
+  for (auto stray = worker.strays.begin(); stray != worker.strays.end(); stray = drop_stray(worker, stray)) {
+    Task* const task = stray->second.is_blamed ? tasks.find(stray->first) : nullptr;
+    if (task != nullptr) task->presumed -= std::min(task->presumed, stray->second.blame);  // the death is certain now
+  }
   for (std::size_t slot = 0; slot < worker.has_plan.size(); ++slot) {
     if (worker.has_plan[slot]) plans.at_slot(slot).holders.erase(worker.id);
   }
@@ -122,8 +129,8 @@ void Core::State::forget_worker(Worker& worker) {
   workers.erase(worker);
 }
 
-// The worker was asked to exit or to make room for another process, so its tasks did not cause its end.
-void Core::State::settle_leaving(Worker& worker) {
+// The worker still lives, or was asked to exit or to make room for another process. So its tasks did not cause its end.
+void Core::State::settle_without_blame(Worker& worker) {
   while (Task* task = worker.assigned.front()) {
     if (task->is_pinned()) {
       fail(*task, FailureKind::kWorkerLost, only_worker_left_text(worker.name), worker.name);
@@ -144,9 +151,8 @@ void Core::State::settle_with_report(Worker& worker, const WorkerExited& report)
 }
 
 void Core::State::settle_without_report(Worker& worker) {
-  note_exit(worker.name, now, nullptr);
   PresumedRunning was_running(worker);
-  const bool with_others = runs_several(worker);
+  const bool with_others = worker.runs_several();
   while (Task* task = worker.assigned.front()) {
     settle(*task, {was_running(*task), with_others, task->assigned()->is_trial}, worker.name, nullptr);
   }
@@ -166,7 +172,7 @@ LostWorker& Core::State::suspect(Worker& worker, const WorkerExited* report) {
   lost.name = worker.name;
   lost.number = losses;
   lost.at = now;
-  lost.ran_several = runs_several(worker);
+  lost.ran_several = worker.runs_several();
   lost.deadline = deadlines.add(now + options.exit_report_timeout, ExitReportOverdue{&lost});
   PresumedRunning was_running(worker);
   // Such a task must not kill one worker after the other while its stack is being looked up.
@@ -249,7 +255,9 @@ Placement Core::State::blame(Task& task, Involvement how, const std::string& wor
   }
   // A trial on a worker that the task avoids does count. Otherwise the task could kill it again and again.
   const bool is_excused = how.is_trial && !placement.avoids(worker);
-  if (!is_excused) ++task.blamed;
+  // A certain death takes the place of a presumed one, so that only certain ones fail the task.
+  const bool replaces = !how.is_presumed && task.presumed > 0 && task.blamed + 1 >= options.max_lost_workers;
+  if (!is_excused) replaces ? --task.presumed : ++task.blamed;
   task.has_failed_trial = task.has_failed_trial || is_excused;
   if (is_own_fault(report) || is_excused) note_failure_on(worker, task, "it died: " + cause_of_death(report));
   if (is_own_fault(report) || is_excused || is_repeated) placement.avoided.push_back(worker);

@@ -21,6 +21,10 @@ void Core::State::on(NamePublished& event) {
   Client* const client = hear(event.client);
   if (client == nullptr) return;
   std::string refusal = refusal_of_name(event.name, event.signature);
+  // A program that was killed and restarted need not wait for the end of its earlier session.
+  if (const auto taken = published.find(event.name); taken != published.end()) {
+    if (Client* const owner = clients.find(taken->second.owner); owner->absence) give_up(*owner);
+  }
   const auto found = published.find(event.name);
   if (refusal.empty() && found != published.end() && found->second.owner != client->id) {
     const Client* const owner = clients.find(found->second.owner);

@@ -32,6 +32,14 @@ class PeerTable {
     return found != by_id_.end() ? found->second : nullptr;
   }
 
+  template <typename Predicate>
+  Peer* find_if(Predicate&& matches) const {  // null if there is none
+    for (const auto& [id, peer] : peers_) {
+      if (matches(*peer)) return peer.get();
+    }
+    return nullptr;
+  }
+
   std::size_t size() const { return by_id_.size(); }
 
   template <typename Visitor>

@@ -38,8 +38,7 @@ Standing standing_of(const Worker& worker, const Preferences& wanted) {
 
 // A cancelled task may still run, unless the worker has said otherwise.
 bool is_without_tasks(const Worker& worker) {
-  return worker.assigned.size() - worker.waiting + worker.abandoned == 0 &&
-         (!worker.lists_abandoned || worker.confirmed_cancels >= worker.cancels);
+  return worker.active_tasks() == 0 && (!worker.lists_abandoned || worker.confirmed_cancels >= worker.cancels);
 }
 
 bool has_room_for_trial(const Worker& worker) {
@@ -133,7 +132,7 @@ void Core::State::place(Task& task, Placement placement) {
 // ---- room and reservations ----------------------------------------------------------------------
 
 bool Core::State::may_take(const Lane& lane, const Worker& worker) const {
-  return !lane.client->is_behind && has_what_it_needs(lane, worker) && !is_held_back(lane, worker) &&
+  return !lane.client->is_paused() && has_what_it_needs(lane, worker) && !is_held_back(lane, worker) &&
          suitability(lane, worker) != Suitability::kUnsuitable;
 }
 
@@ -141,7 +140,9 @@ bool Core::State::may_take(const Lane& lane, const Worker& worker) const {
 void Core::State::note_overtaking(const Lane& chosen, Worker& worker) {
   for (const Requirement* requirement : worker.pool->requirements) {
     for (Lane* lane = requirement->lanes.front(); lane != nullptr; lane = LaneList::next(*lane)) {
-      if (lane == &chosen || has_what_it_needs(*lane, worker) || !is_ahead(*lane, chosen, *worker.pool)) continue;
+      if (lane == &chosen || lane->client->absence || has_what_it_needs(*lane, worker) ||
+          !is_ahead(*lane, chosen, *worker.pool))
+        continue;
       const bool loses = lane->placement.alone || competes(chosen, *lane, *worker.stock);
       if (loses && suitability(*lane, worker) == Suitability::kSuitable) overtake(*lane, worker);
     }

@@ -27,7 +27,8 @@ struct Program {
     ClientId from;
     Deadlines::Key overdue;
   };
-  std::optional<Coming> coming;  // the upload from a client to the scheduler, while it lasts
+  std::optional<Coming> coming;             // the upload from a client to the scheduler, while it lasts
+  TimePoint progressed = TimePoint::min();  // when the scheduler or a host last got a part of the file
 
   std::string failure;  // why the upload failed
   TimePoint failed_at;
@@ -51,6 +52,7 @@ struct Hosted {
   } state = State::kOrdered;
   std::string failure;
   TimePoint failed_at;
+  std::uint64_t bytes_read = 0;  // as in HostedProgram
 };
 
 struct Host {

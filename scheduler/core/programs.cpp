@@ -1,6 +1,7 @@
 // Clients' programs: when the scheduler requests their files, which hosts run them, and when they end. A host reports
 // all programs that it has, and each answer lists all that it should have. So a lost message does no harm.
 #include <algorithm>
+#include <array>
 #include <limits>
 
 #include "scheduler/core/state.hpp"
@@ -26,6 +27,17 @@ bool is_there(const Pools& pools, const Program& program, const Requirement& req
   return found;
 }
 
+// Returns the part of the SHA-256 that the names of the program's workers have.
+std::string digits_of(const ProgramOffer& offer) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string digits;
+  for (const char byte : offer.sha256.substr(0, 4)) {
+    const auto value = static_cast<unsigned char>(byte);
+    digits += {kDigits[value / 16], kDigits[value % 16]};
+  }
+  return digits;
+}
+
 std::size_t orders(const Host& host) {
   return static_cast<std::size_t>(std::count_if(host.programs.begin(), host.programs.end(), [](const auto& hosted) {
     return hosted.second.state != Hosted::State::kFailed;
@@ -46,19 +58,23 @@ void Core::State::take_offer(Client& client, ProgramOffer&& offer) {
   if (program.idle) deadlines.cancel(*std::exchange(program.idle, std::nullopt));
   ++program.clients;
   client.program = &program;
+  // The sender may have been killed, and this client may be its next run.
+  if (program.coming && clients.find(program.coming->from)->absence) ask_another_client(program);
 }
 
 void Core::State::withdraw_offer(Client& client) {
   if (client.program == nullptr) return;
   Program& program = *std::exchange(client.program, nullptr);
   --program.clients;
-  if (program.coming && program.coming->from == client.id) {
-    stop_coming(program);
-    emit(DropProgram{program.offer.sha256});
-    bring(program);  // from another client
-    consider_all_waits();
-  }
+  if (program.coming && program.coming->from == client.id) ask_another_client(program);
   consider_idle(program);
+}
+
+void Core::State::ask_another_client(Program& program) {
+  stop_coming(program);
+  emit(DropProgram{program.offer.sha256});
+  bring(program);
+  consider_all_waits();
 }
 
 Program& Core::State::program_of(const ProgramOffer& offer) {
@@ -114,13 +130,22 @@ bool Core::State::is_uploading(const Lane& lane) const {
   if (program->coming) return true;
   return std::any_of(hosts.begin(), hosts.end(), [&](const auto& each) {
     const Hosted* const hosted = each.second.find(*program);
-    return hosted != nullptr && hosted->state != Hosted::State::kFailed;
+    return hosted != nullptr && hosted->state != Hosted::State::kFailed && !has_worker_of(each.second, *program);
+  });
+}
+
+// If such a worker cannot run the tasks, waiting does not help. It may have loaded another version of a library.
+bool Core::State::has_worker_of(const Host& host, const Program& program) const {
+  const std::string name = host.name + "/" + digits_of(program.offer);
+  return std::ranges::any_of(std::array{name, name + "-1"}, [this](const std::string& each) {
+    const auto found = workers_by_name.find(each);
+    return found != workers_by_name.end() && found->second->pool != nullptr;
   });
 }
 
 bool Core::State::has_hosts(const Lane& lane) const {
   const Program* const program = lane.client->program;
-  return !hosts.empty() && program != nullptr && needs(*lane.requirement, *program);
+  return !hosts.empty() && (program != nullptr ? needs(*lane.requirement, *program) : !lane.client->no_program.empty());
 }
 
 // Starts the program on all hosts that can run it. If its file is missing, requests that first.
@@ -171,7 +196,7 @@ void Core::State::ask_for(Program& program) {
   if (!program.failure.empty() && now - program.failed_at < options.code_timeout) return;
   Client* from = nullptr;
   clients.for_each([&](Client& client) {
-    if (client.program == &program && from == nullptr) from = &client;
+    if (client.program == &program && (from == nullptr || from->absence)) from = &client;
   });
   if (from == nullptr) return;
   if (!make_room_here()) {
@@ -246,6 +271,10 @@ void Core::State::on(ProgramFailed& event) {
 }
 
 void Core::State::on_due(ProgramOverdue due) {
+  if (const TimePoint end = due.program->progressed + options.upload_timeout / 2; end > now) {
+    due.program->coming->overdue = deadlines.add(end, due);
+    return;
+  }
   due.program->coming.reset();
   emit(DropProgram{due.program->offer.sha256});
   does_not_come(*due.program, "the client did not send the whole program in time");
@@ -318,6 +347,8 @@ bool Core::State::take_report(Host& host, std::vector<HostedProgram>&& reported,
                                     ": " + found->second.failure);
     } else if (each.running) {
       found->second.state = Hosted::State::kRunning;
+    } else if (std::exchange(found->second.bytes_read, each.bytes_read) < each.bytes_read) {
+      programs.at(each.program.sha256)->progressed = now;
     }
   }
   for (const auto& [sha256, hosted] : missing) {

@@ -13,8 +13,8 @@ std::string Core::State::refusal_outside_task(Client& client) {
   if (const auto found = workers_by_name.find(rights.worker); found != workers_by_name.end()) {
     const Worker& worker = *found->second;
     // The outcome of a task travels on another connection, so it can overtake what the task has submitted.
-    const bool has_task =
-        !worker.assigned.empty() || (worker.task_ended && now - *worker.task_ended <= options.silence);
+    const bool has_task = !worker.assigned.empty() || !worker.strays.empty() ||
+                          (worker.task_ended && now - *worker.task_ended <= options.silence);
     if (has_task && worker.task_key == rights.task_key) return "";
   }
   return logged_refusal(client, rights.certificate + " may submit tasks only from inside a task");

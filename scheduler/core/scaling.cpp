@@ -105,7 +105,7 @@ std::uint64_t Core::State::workers_wanted() const {
 // ---- fewer workers ------------------------------------------------------------------------------
 
 bool Core::State::is_idle_for(const Worker& worker, Duration time) const {
-  return !worker.leaving && worker.assigned.empty() && now - worker.needed >= time;
+  return worker.pool != nullptr && worker.assigned.empty() && now - worker.needed >= time;
 }
 
 void Core::State::retire_if_idle(Worker& worker) {

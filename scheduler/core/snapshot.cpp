@@ -61,7 +61,7 @@ std::vector<RunningSnapshot> running_on(const Worker& worker, const TaskTable& t
   for (const WorkerReported::Task& reported : worker.running) {
     const Task* const task = tasks.find(reported.task);
     const Assigned* const assigned = task != nullptr ? task->assigned() : nullptr;
-    if (assigned == nullptr || assigned->worker != &worker || task->attempt != reported.attempt) continue;
+    if (assigned == nullptr || assigned->worker != &worker || assigned->attempt != reported.attempt) continue;
     const Client& client = *task->lane->client;
     RunningSnapshot shown{*task->plan->label, client.name, client.id};
     if (const StreamSnapshot* stream = streams.find(client.id, task->plan->owner.nodes)) {
@@ -122,6 +122,10 @@ Snapshot Core::snapshot(TimePoint now) const {
   state_->streams.fill(result);
   const StreamIndex streams(result.streams);
   state_->workers.for_each([&](const Worker& worker) {
+    if (worker.absence) {
+      result.waiting += worker.assigned.size();
+      return;
+    }
     result.workers.push_back(show(worker, now));
     result.workers.back().running = running_on(worker, state_->tasks, streams);
     add_abandoned(worker, state_->clients, result.workers.back().running);

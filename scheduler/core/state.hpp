@@ -51,6 +51,7 @@ struct Involvement {
   bool was_running = false;
   bool with_others = false;  // one of them may be the cause
   bool is_trial = false;     // as in Assigned
+  bool is_presumed = false;  // the worker may still return
 };
 
 struct Core::State {
@@ -67,10 +68,40 @@ struct Core::State {
   void on(ClientLeft& event);
   void on(ClientHeard& event);
   void on(ClientBacklog& event);
-  Client* hear(ClientId id);  // restarts its silence clock; null and counted when unknown
+  Client* hear(ClientId id);  // restarts its silence clock and ends its absence; null and counted when unknown
   void lose_client(Client& client, bool was_silent);
+  void lose_streams(const Client& client, bool was_silent);
   void tell_cluster_state(const Client& client);
   void tell_cluster_state();
+
+  // ---- absences.cpp
+  void on(ClientInterrupted& event);
+  void on(WorkerInterrupted& event);
+  void on_due(ClientOverdue due);
+  void on_due(WorkerOverdue due);
+  void begin_absence(Client& client, bool was_silent);
+  void begin_absence(Worker& worker, bool was_silent);
+  void end_absence(Client& client);
+  void end_absence(Worker& worker);
+  // These end the session of a peer that is away.
+  void give_up(Client& client);
+  void give_up(Worker& worker);
+  bool has_its_worker(const Client& of_tasks) const;
+
+  // ---- strays.cpp
+  void release_tasks(Worker& worker);  // it is presumed dead
+  void take_back_tasks(Worker& worker);
+  void excuse(Worker& worker);  // its presumed death no longer counts against any task
+  void excuse(Task& task, StrayRun& run, const Worker& worker);
+  // Each returns whether the event was about a stray run.
+  bool stray_waits(Worker& worker, const TaskWaits& event);
+  bool stray_returned(Worker& worker, TaskId task);
+  // Assigns the task to the worker if the event has the first result of it.
+  void stray_finished(Worker& worker, const TaskFinished& event);
+  void cancel_needless_strays(Worker& worker);
+  using Stray = std::multimap<TaskId, StrayRun>::iterator;
+  Stray drop_stray(Worker& worker, Stray stray);
+  void adopt(Task& task, Worker& worker, Stray stray);
 
   // ---- plans.cpp
   void on(PlanDefined& event);
@@ -115,6 +146,7 @@ struct Core::State {
   // ---- abandoned.cpp
   void on(TasksAbandoned& event);
   void call_back(Task& task, ClientId gone_client = {});  // forget(), and its worker need not start it
+  void cancel_run(TaskId task, Assigned& run, ClientId gone_client = {});
   void cancel_tasks_caused_by(const Client& gone);
   void take_abandoned(Worker& worker, TasksAbandoned&& report);
 
@@ -148,7 +180,7 @@ struct Core::State {
   void forget_retired();  // those that did not come back
   Worker* hear(WorkerId id);
   std::string refusal_for(const WorkerJoined& event) const;
-  void replace_if_silent(const std::string& name);
+  void replace_predecessor(const WorkerJoined& event);
   std::shared_ptr<Stock> stock_of(const Worker& worker);
   void admit(Worker& worker, const Kit& kit, const std::vector<ModuleInfo>& modules);
   void withdraw(Worker& worker);  // it takes no more tasks
@@ -163,8 +195,10 @@ struct Core::State {
   void on(WorkerExited& event);
   // The connection has ended, or is to be closed by the caller.
   void lose_worker(Worker& worker, std::string_view why);
+  bool has_fresh_report(const Worker& worker) const;
+  void note_loss(const Worker& worker, std::string_view why);
   void forget_worker(Worker& worker);
-  void settle_leaving(Worker& worker);
+  void settle_without_blame(Worker& worker);
   void settle_with_report(Worker& worker, const WorkerExited& report);
   void settle_without_report(Worker& worker);
   LostWorker& suspect(Worker& worker, const WorkerExited* report);
@@ -189,8 +223,9 @@ struct Core::State {
   static bool is_ahead(const Lane& lane, const Lane& other, const Pool& pool);
   bool is_trial(const Task& task, const Worker& worker) const;
   void assign(Task& task, Worker& worker);
-  static void pay(Task& task, Duration run);  // an assigned task has run for this time
-  void assign_pinned(Task& task);             // or fails it
+  void attach(Task& task, Assigned assigned);  // the reverse of detach()
+  static void pay(Task& task, Duration run);   // an assigned task has run for this time
+  void assign_pinned(Task& task);              // or fails it
   // The worker that has most of the task's input, if it has room as well; or `other`.
   Worker& nearest(const Task& task, Worker& other) const;
   void send_plan_once(Worker& worker, Plan& plan);
@@ -233,8 +268,10 @@ struct Core::State {
   void on(HostReported& event);
   void take_offer(Client& client, ProgramOffer&& offer);
   void withdraw_offer(Client& client);
+  void ask_another_client(Program& program);
   void want_program(const Lane& lane);  // its tasks wait for code
   bool is_uploading(const Lane& lane) const;
+  bool has_worker_of(const Host& host, const Program& program) const;
   bool has_hosts(const Lane& lane) const;           // that may run its client's program
   std::string upload_text(const Lane& lane) const;  // "The upload failed: ...", or nothing
   Program& program_of(const ProgramOffer& offer);

@@ -46,7 +46,7 @@ void add_work_of(const Worker& worker, TimePoint now, WorkOfPlans& work) {
     ++one.running;
     if (task->is_pinned()) one.pinned_to = worker.name;
     const auto listed = std::find_if(worker.running.begin(), worker.running.end(), [&](const auto& each) {
-      return each.task == task->id() && each.attempt == task->attempt;
+      return each.task == task->id() && each.attempt == task->assigned()->attempt;
     });
     one.unmeasured += listed != worker.running.end()
                           ? now - worker.reported + std::min<Duration>(listed->run, now - task->submitted)

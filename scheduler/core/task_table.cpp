@@ -18,6 +18,7 @@ void TaskTable::release(Task& task) {
   task.plan = nullptr;
   task.state = Waiting{};
   task.attempt = 0;
+  task.presumed = 0;
   task.blamed = 0;
   if (++task.generation == 0) task.generation = 1;
   // The slot that was used last is reused first, because it is still in the caches.

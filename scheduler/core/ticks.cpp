@@ -35,6 +35,7 @@ void Core::State::on_due(HeartbeatDue) {
   forget_retired();
   review_quarantines();
   review_lanes();
+  workers.for_each([this](Worker& worker) { cancel_needless_strays(worker); });
   renew_output_limits();
   pools.for_each_pool(
       [this](Pool& pool) { pool.shares.forget([this](ClientId client) { return clients.find(client) == nullptr; }); });
@@ -49,25 +50,26 @@ void Core::State::on_due(ExitReportOverdue due) {
 void Core::State::close_silent_peers() {
   std::vector<Worker*> silent_workers;
   workers.for_each([&](Worker& worker) {
-    if (now - worker.heard > options.silence) silent_workers.push_back(&worker);
+    if (!worker.absence && now - worker.heard > options.silence) silent_workers.push_back(&worker);
   });
   std::vector<Client*> silent_clients;
   clients.for_each([&](Client& client) {
-    if (now - client.heard > options.silence) silent_clients.push_back(&client);
+    if (!client.absence && now - client.heard > options.silence) silent_clients.push_back(&client);
   });
   const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(options.silence).count();
   const std::string reason = "nothing was heard for " + std::to_string(ms) + " ms";
   for (Client* client : silent_clients) {
-    emit(CloseClient{client->id, reason, CloseKind::kLost});
-    lose_client(*client, /*was_silent=*/true);
+    emit(CloseClient{client->id, reason, client->is_resumable ? CloseKind::kInterrupted : CloseKind::kLost});
+    client->is_resumable ? begin_absence(*client, /*was_silent=*/true) : lose_client(*client, /*was_silent=*/true);
   }
   // Removes all of them from their pools first. Otherwise the tasks of one would go to the next, and be blamed for its
   // loss.
   for (Worker* worker : silent_workers) withdraw(*worker);
   if (!silent_workers.empty()) tell_cluster_state();
   for (Worker* worker : silent_workers) {
-    emit(CloseWorker{worker->id, reason, CloseKind::kLost});
-    lose_worker(*worker, "silent for too long");
+    const bool may_return = worker->is_resumable && !has_fresh_report(*worker);
+    emit(CloseWorker{worker->id, reason, may_return ? CloseKind::kInterrupted : CloseKind::kLost});
+    may_return ? begin_absence(*worker, /*was_silent=*/true) : lose_worker(*worker, "silent for too long");
   }
 }
 

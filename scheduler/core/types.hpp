@@ -18,7 +18,7 @@ namespace penstock::scheduler {
 using TimePoint = std::chrono::time_point<std::chrono::steady_clock, std::chrono::nanoseconds>;
 using Duration = std::chrono::nanoseconds;
 
-// The driver assigns these ids, one for each connection. They are never reused.
+// The driver assigns these ids, one for each session. They are never reused.
 enum class ClientId : std::uint64_t {};
 enum class WorkerId : std::uint64_t {};
 
@@ -61,8 +61,9 @@ struct Advice {
 };
 
 struct CoreOptions {
-  Duration heartbeat = std::chrono::seconds{1};  // clients and workers send something at least this often
-  Duration silence = std::chrono::seconds{5};    // a peer that is silent for longer is lost
+  Duration heartbeat = std::chrono::seconds{1};         // clients and workers send something at least this often
+  Duration silence = std::chrono::seconds{5};           // a peer that is silent for longer is disconnected
+  Duration session_timeout = std::chrono::seconds{30};  // how long a resumable session lasts without a connection
   Duration code_timeout =
       std::chrono::seconds{10};   // how long tasks wait if there are workers, but none that can run them
   Duration no_worker_timeout{0};  // how long tasks wait without any worker; 0: unlimited
@@ -85,7 +86,7 @@ struct CoreOptions {
   std::size_t max_launchers = 10'000;   // processes that start workers through an engine
   std::size_t max_programs = 4;         // maximum number of programs whose files the scheduler stores
   std::uint64_t max_program_bytes = std::uint64_t{256} << 20;  // of each program
-  Duration upload_timeout = std::chrono::seconds{120};  // from the first waiting task to a worker that runs its program
+  Duration upload_timeout = std::chrono::seconds{120};  // how long tasks wait for an upload that makes no progress
   Duration program_idle = std::chrono::minutes{5};  // how long a program keeps running after its last client has left
 };
 

@@ -69,6 +69,10 @@ WhyNobody Core::State::why_waits(bool any_worker, const Plan& plan, const std::s
 void Core::State::on_due(LaneWaitOver due) {
   Lane& lane = *due.lane;
   lane.wait->end.reset();
+  if (lane.wait->uploading && lane.client->program->progressed + options.upload_timeout > now) {
+    lane.wait->end = deadlines.add(lane.client->program->progressed + options.upload_timeout, due);
+    return;
+  }
   const bool any_worker = lane.wait->any_worker;
   stop_wait(lane);
   ++lane.references;  // the tasks may hold the only references

@@ -1,6 +1,7 @@
 // The core's record of one connected worker.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -9,9 +10,11 @@
 #include <string>
 #include <vector>
 
+#include "scheduler/core/absence.hpp"
 #include "scheduler/core/deadlines.hpp"
 #include "scheduler/core/event.hpp"
 #include "scheduler/core/health.hpp"
+#include "scheduler/core/lane.hpp"
 #include "scheduler/core/plan_table.hpp"
 #include "scheduler/core/resources.hpp"
 #include "scheduler/core/task.hpp"
@@ -36,6 +39,18 @@ struct UnconfirmedCancel {
   AllocationPtr resources;
 };
 
+// A run of a task that was put back into its queue while this worker was away. The run goes on, and keeps its thread and its
+// resources. If it succeeds before any other run of the task, its result counts.
+struct StrayRun {
+  Assigned assigned;
+  Placement placement;    // before the task was put back
+  bool was_divisible;     // the same
+  bool is_usable = true;  // false: it has another input than the task, or a wrong library
+  // Whether the worker's presumed death counts against the task, and by how much it has raised Task::blamed.
+  bool is_blamed = false;
+  std::uint32_t blame = 0;
+};
+
 struct Worker {
   WorkerId id{};
   std::string name;
@@ -52,6 +67,12 @@ struct Worker {
   bool answered = false;  // and has confirmed that
   TimePoint joined;
   TimePoint heard;
+  bool is_resumable = false;  // as in WorkerJoined
+  std::optional<Absence> absence;
+  bool is_alive = false;  // its session ends because the same process has begun another one
+  // These bring it back into its pool after an absence.
+  Kit kit;
+  std::vector<ModuleInfo> modules;
   TimePoint needed;             // when it last had a task or a stored value
   Duration leave_when_idle{0};  // 0: never
   std::string launcher;         // empty: none
@@ -71,11 +92,12 @@ struct Worker {
   std::vector<AbandonedTask> abandoned_tasks;  // as of `abandoned_reported`
   TimePoint abandoned_reported;
 
-  Pool* pool = nullptr;  // null while it is leaving
+  Pool* pool = nullptr;  // null while it is leaving or away
   Hook<Worker> hook;     // in the pool's list for its credit
   Credit credit = Credit::kNone;
 
-  TaskList assigned;                      // in the order of dispatch
+  TaskList assigned;  // in the order of dispatch
+  std::multimap<TaskId, StrayRun> strays;
   std::size_t waiting = 0;                // assigned tasks that wait for other tasks
   std::size_t abandoned = 0;              // as in TasksAbandoned
   std::size_t alone = 0;                  // assigned tasks that run alone, and do not wait
@@ -100,7 +122,30 @@ struct Worker {
   std::optional<WorkerExited> exit_report;
   TimePoint exit_reported;
 
+  // The tasks that have a thread or wait for one.
+  std::size_t active_tasks() const {
+    const auto busy_strays =
+        std::ranges::count_if(strays, [](const auto& each) { return !each.second.assigned.waits; });
+    return assigned.size() - waiting + abandoned + static_cast<std::size_t>(busy_strays);
+  }
+  bool runs_several() const { return threads > 1 && active_tasks() > 1; }
   bool is_temporary() const { return leave_when_idle > Duration{0}; }
+};
+
+// Guesses which tasks were running if no supervisor reports it. A worker starts its tasks in the order of dispatch, so
+// these are the oldest ones, without those that wait for other tasks.
+class PresumedRunning {
+ public:
+  explicit PresumedRunning(const Worker& worker) : left_(worker.threads) {}
+  // Call it for each assigned task, in order.
+  bool operator()(const Task& task) {
+    if (left_ == 0 || task.assigned()->waits) return false;
+    --left_;
+    return true;
+  }
+
+ private:
+  std::size_t left_;
 };
 
 using WorkerList = IntrusiveList<Worker, &Worker::hook>;

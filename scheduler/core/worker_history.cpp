@@ -31,6 +31,10 @@ void WorkerHistory::exited(WorkerExitSnapshot exit) {
   if (exits_.size() > kMostExits) exits_.pop_back();
 }
 
+void WorkerHistory::retract_exit(const std::string& worker, TimePoint at) {
+  std::erase_if(exits_, [&](const WorkerExitSnapshot& exit) { return exit.worker == worker && exit.at == at; });
+}
+
 void WorkerHistory::joined(const std::string& worker, TimePoint now) {
   for (WorkerExitSnapshot& exit : exits_) {
     if (exit.worker == worker && !exit.back) exit.back = now - exit.at;

@@ -30,6 +30,8 @@ class WorkerHistory {
   // Adds the end of a worker process.
   void exited(WorkerExitSnapshot exit);
   // A worker with this name has joined.
+  // Removes an exit that was only presumed.
+  void retract_exit(const std::string& worker, TimePoint at);
   void joined(const std::string& worker, TimePoint now);
   // The newest first.
   const std::deque<WorkerExitSnapshot>& exits() const { return exits_; }

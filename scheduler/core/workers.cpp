@@ -9,7 +9,7 @@ namespace {
 constexpr std::chrono::minutes kRemembersRetired{1};
 
 WorkerInfo info_of(const Worker& worker) {
-  const std::uint64_t active = worker.assigned.size() - worker.waiting + worker.abandoned;
+  const std::uint64_t active = worker.active_tasks();
   const std::uint64_t running = std::min<std::uint64_t>(active, worker.threads);
   return {worker.name,      worker.threads, worker.memory, worker.memory_limit, worker.cpu,     running,
           active - running, worker.done,    worker.failed, worker.leaving,      worker.waiting, worker.resources};
@@ -25,7 +25,7 @@ void Core::State::on(WorkerJoined& event) {
   std::string refusal = refusal_of(event);
   CloseKind kind = CloseKind::kRefused;
   if (refusal.empty()) {
-    replace_if_silent(event.name);
+    replace_predecessor(event);
     if (workers_by_name.contains(event.name)) kind = CloseKind::kNameTaken;
     refusal = refusal_for(event);
   }
@@ -41,6 +41,7 @@ void Core::State::on(WorkerJoined& event) {
   worker->name = std::move(event.name);
   worker->threads = event.threads;
   worker->memory_limit = event.memory_limit;
+  worker->is_resumable = event.is_resumable;
   worker->supervised = event.supervised;
   worker->resources = std::move(event.resources);
   worker->resource_group = std::move(event.resource_group);
@@ -61,7 +62,12 @@ void Core::State::on(WorkerJoined& event) {
 }
 
 void Core::State::on(WorkerLeft& event) {
-  if (Worker* worker = hear(event.worker)) lose_worker(*worker, "connection ended");
+  Worker* const worker = workers.find(event.worker);
+  if (worker == nullptr) {
+    ++statistics.counters.dropped_other;
+    return;
+  }
+  lose_worker(*worker, "connection ended");
 }
 
 void Core::State::on(WorkerLeaving& event) {
@@ -83,7 +89,9 @@ void Core::State::leave(Worker& worker) {
 void Core::State::on(WorkersAsked& event) {
   if (hear(event.client) == nullptr) return;
   SendWorkers answer{event.client, event.request, {}};
-  workers.for_each([&](const Worker& worker) { answer.workers.push_back(info_of(worker)); });
+  workers.for_each([&](const Worker& worker) {
+    if (!worker.absence) answer.workers.push_back(info_of(worker));
+  });
   emit(std::move(answer));
 }
 
@@ -147,21 +155,29 @@ Worker* Core::State::hear(WorkerId id) {
   Worker* const worker = workers.find(id);
   if (worker != nullptr) {
     worker->heard = now;
+    if (worker->absence) end_absence(*worker);
   } else {
     ++statistics.counters.dropped_other;
   }
   return worker;
 }
 
-void Core::State::replace_if_silent(const std::string& name) {
-  // A worker that reconnects after a network failure need not wait until its old connection times out.
-  const auto found = workers_by_name.find(name);
-  if (found == workers_by_name.end()) return;
+// A worker that reconnects after a network failure, or replaces one that has died, need not wait until the old session times out.
+void Core::State::replace_predecessor(const WorkerJoined& event) {
+  const auto found = workers_by_name.find(event.name);
+  if (found == workers_by_name.end()) {
+    if (workers.size() < options.max_workers) return;
+    if (Worker* const away = workers.find_if([](const Worker& any) { return any.absence.has_value(); })) give_up(*away);
+    return;
+  }
   Worker& old = *found->second;
-  if (now - old.heard <= 2 * options.heartbeat) return;
+  const bool is_same_process = !old.task_key.empty() && old.task_key == event.task_key;
+  if (!old.absence && !is_same_process && now - old.heard <= 2 * options.heartbeat) return;
   emit(CloseWorker{old.id, "a worker with this name connected again while this connection was silent",
                    CloseKind::kLost});
-  lose_worker(old, "silent, then connected again");
+  old.is_alive = is_same_process;
+  if (is_same_process) excuse(old);
+  lose_worker(old, old.absence && !old.absence->was_silent ? "connection ended" : "silent, then connected again");
 }
 
 std::string Core::State::refusal_for(const WorkerJoined& event) const {
@@ -197,7 +213,7 @@ void Core::State::admit(Worker& worker, const Kit& kit, const std::vector<Module
                              " and " + counted(modules.size(), "module") +
                              (worker.resources.empty() ? "" : "; its resources: " + in_words(worker.resources)) +
                              with_certificate(worker.certificate));
-  if (pools.admit(worker, kit, modules)) consider_all_waits();
+  if (pools.admit(worker, kit, modules) || kit.exact_build) consider_all_waits();  // it may end the wait for an upload
   refresh_credit(worker);
   for (Requirement* requirement : worker.pool->requirements) requirement->backlog_since.reset();
   tell_cluster_state();
@@ -210,6 +226,10 @@ void Core::State::admit(Worker& worker, const Kit& kit, const std::vector<Module
 
 void Core::State::withdraw(Worker& worker) {
   if (worker.pool == nullptr) return;
+  if (worker.is_resumable) {
+    worker.kit = worker.pool->kit;
+    worker.modules = worker.pool->infos;
+  }
   threads -= worker.threads;
   end_reservation(worker);
   if (pools.withdraw(worker)) consider_all_waits();

@@ -15,12 +15,13 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 from cluster_test import Cluster, alive, free_port  # noqa: E402
+from relay import Relay  # noqa: E402
 from restarts import BLOCKS, NODES, Restarts  # noqa: E402
 
 SILENCE = 2  # seconds; the scheduler's --silence
 WORKERS = int(os.environ.get("PENSTOCK_CHAOS_WORKERS", 3))
 OWN_NAMESPACES = "PENSTOCK_OWN_NAMESPACES" in os.environ  # of the network and of mounts
-ALL_FAULTS = ["worker", "scheduler", "descriptors", "freeze", "tasks"] + ["partition", "disk"] * OWN_NAMESPACES
+ALL_FAULTS = ["worker", "scheduler", "descriptors", "freeze", "tasks", "relay"] + ["partition", "disk"] * OWN_NAMESPACES
 PROGRAM_FAULTS = ["program", "power"]
 PERSISTED = "tests/chaos/chaos_persisted"
 
@@ -89,11 +90,14 @@ class Faults:
             self.misbehaved.mkdir()
             self.environment["PENSTOCK_CHAOS_TASKS"] = str(self.misbehaved)
         self.counts = {"workers killed": 0, "schedulers killed": 0, "processes frozen": 0,
-                       "processes without descriptors": 0, "network partitions": 0, "full disks": 0}
+                       "processes without descriptors": 0, "network partitions": 0, "full disks": 0, "cuts of a slow relay": 0}
         self.repairs = []  # (when, function, arguments...)
         self.network = Network(cluster) if "partition" in kinds else None
         self.scheduler = self.start_scheduler()
-        self.workers = [cluster.worker(f"worker-{n}", "--memory-limit", "400MiB", env=self.environment)
+        # The client and the first worker connect through it.
+        self.relay = Relay(cluster.address) if "relay" in kinds else None
+        self.workers = [cluster.worker(f"worker-{n}", "--memory-limit", "400MiB", env=self.environment,
+                                       address=self.relay.address if self.relay and n == 1 else None)
                         for n in range(1, WORKERS + 1)]
         cluster.wait_for_workers(WORKERS)
 
@@ -143,6 +147,16 @@ class Faults:
         self.repair_after(2 * SILENCE, self.network.heal)
         self.counts["network partitions"] += 1
 
+    def disturb_relay(self):
+        """The relay is slow for a while, and ends its connections in the middle of that."""
+        self.set_rate(self.random.choice([100_000, 2_000_000]))
+        self.repair_after(SILENCE / 2, self.relay.cut)
+        self.repair_after(SILENCE, self.set_rate, 0)
+        self.counts["cuts of a slow relay"] += 1
+
+    def set_rate(self, bytes_per_second):
+        self.relay.up = self.relay.down = bytes_per_second
+
     def fill_disk(self):
         """Nobody can write a log or a temporary file."""
         with open(self.folder / "filler", "wb", buffering=0) as filler, contextlib.suppress(OSError):
@@ -175,11 +189,12 @@ def disturb_streams(build, seconds, kinds):
     with Cluster(build) as cluster, small_disk(cluster.folder.name):
         cluster.demo_bin = cluster.build / "tests/chaos/chaos_pipelines"
         faults = Faults(cluster, free_port(), kinds)
-        client = cluster.start("client", [cluster.demo_bin, cluster.address, seconds])
+        client = cluster.start("client", [cluster.demo_bin, faults.relay.address if faults.relay else cluster.address, seconds])
         start = time.monotonic()
         plan = {"worker": [0.4, faults.kill_worker, start + 1], "scheduler": [4, faults.kill_scheduler, start + 3],
                 "freeze": [7, faults.freeze, start + 5], "descriptors": [5, faults.take_descriptors, start + 2],
-                "disk": [6, faults.fill_disk, start + 4], "partition": [15, faults.cut_network, start + 8]}
+                "disk": [6, faults.fill_disk, start + 4], "partition": [15, faults.cut_network, start + 8],
+                "relay": [5, faults.disturb_relay, start + 0.5]}
         plan = [plan[kind] for kind in kinds if kind in plan]
         while time.monotonic() < start + seconds and client.process.poll() is None:
             for fault in plan:

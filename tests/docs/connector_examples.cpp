@@ -32,6 +32,14 @@ void from_kafka() {
   orders.start();
 }
 
+std::string read_token();
+
+void kafka_token() {
+  using namespace std::chrono_literals;
+  const auto token = [] { return penstock::KafkaToken{read_token(), std::chrono::system_clock::now() + 1h}; };
+  penstock::from_kafka({"orders"}, {.oauth_token = token});
+}
+
 void from_tcp() {
   auto readings = penstock::from_tcp(9000);  // echo 21.5 | nc 127.0.0.1 9000
   readings.map(parse).sink(store);

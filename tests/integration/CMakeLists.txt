@@ -30,6 +30,11 @@ if(TARGET penstock_kafka AND TARGET penstock_parquet)
   target_compile_definitions(products PRIVATE WITH_COMPONENTS)
 endif()
 
+penstock_test_program(products_with_rpath ${PROJECT_SOURCE_DIR}/tests/deploy/project/products.cpp)
+target_link_libraries(products_with_rpath PRIVATE factor penstock::penstock)
+target_link_options(products_with_rpath PRIVATE LINKER:--disable-new-dtags,-rpath,lib)
+set_target_properties(products_with_rpath PROPERTIES SKIP_BUILD_RPATH ON)
+
 # A pipeline in a shared library, and a program that loads it.
 add_library(pipeline_plugin MODULE pipeline_plugin.cpp)
 target_link_libraries(pipeline_plugin PRIVATE $<BUILD_INTERFACE:penstock_warnings> penstock::plugin)
@@ -61,6 +66,10 @@ add_dependencies(ordinary_code farewell_plugin)
 # Has the tasks of programs that share a cluster.
 penstock_test_program(shared_cluster shared_cluster.cpp)
 target_link_libraries(shared_cluster PRIVATE penstock::penstock)
+
+# Has the tasks of the tests for slow links, broken connections and proxies.
+penstock_test_program(networks networks.cpp)
+target_link_libraries(networks PRIVATE penstock::penstock)
 
 # With debug information, and so without the precompiled header.
 penstock_program(crashes crashes.cpp)
@@ -117,15 +126,17 @@ endforeach()
 foreach(case
     runs_a_program_that_only_its_client_has
     runs_an_uploaded_program_through_every_death
-    says_why_it_does_not_run_a_clients_program)
+    says_why_it_does_not_run_a_clients_program
+    fails_the_tasks_of_a_program_that_is_too_large)
   penstock_cluster_test(${case} integration upload_test.py)
 endforeach()
 foreach(case
     is_local_only_if_the_environment_names_no_cluster
     uploads_each_build_of_a_library
+    gives_an_uploaded_library_to_its_program_despite_an_rpath_and_to_no_tool
     names_a_library_of_the_system_that_is_too_old)
   penstock_cluster_test(${case} integration own_libraries_test.py)
-  penstock_extended(TESTS cluster.${case} TARGETS products factor)  # the program links Kafka and Arrow
+  penstock_extended(TESTS cluster.${case} TARGETS products products_with_rpath factor)  # the program links Kafka and Arrow
 endforeach()
 if(TARGET example_sales)
   foreach(case
@@ -226,6 +237,26 @@ foreach(case
     ends_the_error_of_a_task_with_its_last_lines)
   penstock_cluster_test(${case} integration shared_cluster_test.py)
   set_tests_properties(cluster.${case} PROPERTIES SKIP_RETURN_CODE 77)
+endforeach()
+foreach(case
+    carries_values_that_take_longer_than_a_silence_in_each_direction
+    carries_a_value_that_takes_longer_than_each_connection_lasts
+    lets_a_cancellation_overtake_a_large_value
+    keeps_the_tasks_and_values_of_a_client_through_cuts_and_a_pause
+    keeps_the_tasks_and_values_of_a_worker_through_cuts_and_an_outage
+    keeps_all_sessions_through_a_pause_of_the_scheduler
+    lets_a_leaving_worker_finish_its_task_through_a_cut
+    frees_the_workers_of_a_program_at_its_end_and_of_a_killed_one_after_the_timeout
+    takes_each_answer_of_a_proxy_for_an_outage)
+  penstock_cluster_test(${case} integration networks_test.py)
+endforeach()
+foreach(case
+    works_behind_haproxy_with_the_settings_of_the_manual
+    uploads_a_program_on_slow_links_that_break
+    reads_a_stored_value_on_a_link_that_needs_long_for_one_piece)
+  penstock_cluster_test(${case} integration networks_test.py)
+  set_tests_properties(cluster.${case} PROPERTIES SKIP_RETURN_CODE 77)
+  penstock_extended(TESTS cluster.${case})
 endforeach()
 penstock_cluster_test(shows_a_broken_worker_and_an_abandoned_task_in_a_browser browser shared_cluster_test.py)
 # ThreadSanitizer delays signals until the stack has changed.

@@ -142,8 +142,8 @@ class Cluster:
         self.dashboard = process.wait_for_log(r"dashboard: (https?://[^/\s]+)").group(1)
         return process
 
-    def worker(self, name, *options, app=None, env=None):
-        return self.start(name, [self.worker_bin, "--scheduler", self.address, "--name", name,
+    def worker(self, name, *options, app=None, env=None, address=None):
+        return self.start(name, [self.worker_bin, "--scheduler", address or self.address, "--name", name,
                                  "--threads", 1, *options, "--app", app or self.demo_bin], env)
 
     def workers(self, count=2):

@@ -169,7 +169,7 @@ build_images() {
   quietly 900 docker build --force-rm -f "$scratch/sources/deploy/Dockerfile" --target sdk \
     --build-arg "BASE=$PENSTOCK_BASE" --build-arg "PRESET=$PENSTOCK_PRESET" -t penstock-sdk:test "$scratch/sources"
   quietly 300 "${compose[@]}" build --force-rm
-  quietly 300 "${compose[@]}" -f "$root/deploy/compose.standby.yaml" build --force-rm billing postgres
+  quietly 300 "${compose[@]}" -f "$root/deploy/compose.standby.yaml" build --force-rm worker postgres
 }
 # Removes images of earlier sources, which have lost their tags.
 remove_old_images() {

@@ -146,6 +146,27 @@ def uploads_each_build_of_a_library(cluster):
     assert worker.wait() == 0 and not list(folder.glob("penstock-*"))
 
 
+def gives_an_uploaded_library_to_its_program_despite_an_rpath_and_to_no_tool(cluster):
+    # The program's DT_RPATH and its library's both lead to a folder in which the worker has other versions.
+    folder = pathlib.Path(cluster.folder.name)
+    (folder / "outer.cpp").write_text('extern "C" int inner(); extern "C" int factor() { return 10 + inner(); }')
+    (folder / "tool.cpp").write_text('extern "C" int factor(); int main() { return factor(); }')
+    for machine, factor in ("client", 2), ("worker", 1):
+        libraries = folder / machine / "lib"
+        libraries.parent.mkdir()
+        build_library(libraries / "libinner.so", factor, "-Dfactor=inner")
+        subprocess.run(["c++", "-shared", "-fPIC", folder / "outer.cpp", "-o", libraries / "libfactor.so",
+                        f"-L{libraries}", "-linner", "-Wl,--disable-new-dtags,-rpath,lib"], check=True)
+    subprocess.run(["c++", folder / "tool.cpp", "-o", folder / "tool", "-Llib", "-lfactor", "-Wl,--enable-new-dtags,-rpath,lib"],
+                   check=True, cwd=folder / "worker")
+    cluster.scheduler()
+    cluster.start("host", ["env", "-C", folder / "worker", cluster.worker_bin, "--scheduler", cluster.address, "--accept-uploads"])
+    for command, output in (folder / "tool", "12 11\n"), ("$PROGRAM factor", "12 12\n"):
+        program = cluster.start("products", ["env", "-C", folder / "client", cluster.build / "tests/integration/products_with_rpath", "shell", command],
+                                {"PENSTOCK_SCHEDULER": cluster.address})
+        assert program.wait(120) == 0 and program.out() == output, program.out() + program.log()
+
+
 def names_a_library_of_the_system_that_is_too_old(cluster):
     folder = pathlib.Path(cluster.folder.name)
     (folder / "versions").write_text("OLD { *; };")

@@ -24,7 +24,7 @@ class Shared:
         self.cluster = cluster
         self.folder = pathlib.Path(cluster.folder.name)
         self.program = cluster.build / "tests/integration/shared_cluster"
-        self.scheduler = cluster.scheduler()
+        self.scheduler = cluster.scheduler("--session-timeout", 2)
         os.environ.update(NOTES=str(self.folder), PENSTOCK_SCHEDULER=cluster.address)
         options = ["--threads", threads, *options, "--app", self.program]
         self.workers = [cluster.start(name, [cluster.worker_bin, "--name", name, *options]) for name in names]

@@ -38,7 +38,7 @@ def runs_a_program_that_only_its_client_has(cluster):
         place, count = program.out().splitlines()
         worker, file, build = place.split(" ", 2)[0], place.split(" ", 1)[1].rsplit(" ", 1)[0], place.rsplit(" ", 1)[1]
         assert re.fullmatch(r"worker-2/[0-9a-f]{8}", worker), place
-        assert file == "/memfd:uploader (deleted)", place
+        assert file == "/memfd:penstock/uploader (deleted)", place
         assert build == build_id(cluster.build / "tests/integration/uploader"), place
         assert count == "20", program.out()
     assert scheduler.log().count("requesting program") == 1, scheduler.log()
@@ -91,6 +91,15 @@ def says_why_it_does_not_run_a_clients_program(cluster):
     log = failure(uploader(cluster, 1))
     assert re.search(r"The client offers its program, but it has \d+ bytes, and the scheduler takes at most 1000 "
                      r"\(--max-program-bytes\)\.", log), log
+
+
+def fails_the_tasks_of_a_program_that_is_too_large(cluster):
+    scheduler = cluster.scheduler("--max-program-bytes", "1MiB", "--code-timeout", "1")
+    cluster.start("host", [cluster.worker_bin, "--scheduler", cluster.address, "--accept-uploads"])
+    scheduler.wait_for_log("accepts programs")
+    program = cluster.start("program", [cluster.build / "tests/integration/networks", "upload"],
+                            {"PENSTOCK_SCHEDULER": cluster.address, "NOTES": cluster.folder.name})
+    assert program.wait() == 1 and "--max-program-bytes" in program.log().splitlines()[-1], program.log()
 
 
 if __name__ == "__main__":

@@ -33,6 +33,8 @@ class DiallerTest : public testing::Test {
   static std::string name_of(const Action& action) {
     if (std::holds_alternative<Dial>(action)) return "dial";
     if (std::holds_alternative<Close>(action)) return "close";
+    if (std::holds_alternative<SayGoodbye>(action)) return "goodbye";
+    if (std::holds_alternative<EndSession>(action)) return "end";
     if (std::holds_alternative<Beat>(action)) return "beat";
     if (const auto* lost = std::get_if<Lost>(&action)) return "lost: " + lost->why;
     const Over& over = std::get<Over>(action);
@@ -59,7 +61,7 @@ TEST_F(DiallerTest, BeatsWhileItIsConnected) {
 
 TEST_F(DiallerTest, ReconnectsAfterPausesThatDouble) {
   connect();
-  EXPECT_EQ(handle(lost()), "lost: broken");
+  EXPECT_EQ(handle(lost()), "end, lost: broken");
   Duration before{};
   for (int i = 0; i < 8; ++i) {
     const TimePoint start = now_;
@@ -99,7 +101,7 @@ TEST_F(DiallerTest, ClosesASilentConnection) {
   }
   EXPECT_EQ(action, "close");
   EXPECT_EQ(now_, TimePoint(1h) + 5s);
-  EXPECT_EQ(handle({Ended{Ending::kLost, "CANCELLED", 0}}), "lost: the scheduler has sent nothing for 5000 ms");
+  EXPECT_EQ(handle({Ended{Ending::kLost, "CANCELLED", 0}}), "end, lost: the scheduler has sent nothing for 5000 ms");
 }
 
 TEST_F(DiallerTest, ClosesAConnectionWithoutAnAnswer) {
@@ -157,7 +159,7 @@ TEST_F(DiallerTest, DialsAgainUntilTheFirstTimeout) {
 TEST_F(DiallerTest, LeavesWhenItsConnectionEnds) {
   connect();
   EXPECT_EQ(handle(Leave{}), "");
-  EXPECT_EQ(handle(lost()), over(Ending::kStopped, "broken"));
+  EXPECT_EQ(handle(lost()), "end, " + over(Ending::kStopped, "broken"));
 }
 
 TEST_F(DiallerTest, LeavesAtOnceWithoutAConnection) {
@@ -172,7 +174,54 @@ TEST_F(DiallerTest, StopsInEachState) {
   connect();
   EXPECT_EQ(handle(Stop{}), "close");
   EXPECT_EQ(handle(Stop{}), "");
-  EXPECT_EQ(handle(lost()), over(Ending::kStopped, "this process is stopping"));
+  EXPECT_EQ(handle(lost()), "end, " + over(Ending::kStopped, "this process is stopping"));
+}
+
+class ResumingDialler : public DiallerTest {
+ protected:
+  ResumingDialler() {
+    handle(Start{});
+    handle(Welcomed{1s, 5s, 30s});
+  }
+};
+
+TEST_F(ResumingDialler, KeepsItsSessionUntilItsTimeout) {
+  const TimePoint start = now_;
+  EXPECT_EQ(handle(lost()), "lost: broken");
+  std::string action;
+  while (wait() == "dial" && (action = handle(lost())).empty()) {
+  }
+  EXPECT_EQ(action, "end");
+  EXPECT_GE(now_ - start, 30s);
+  EXPECT_LE(now_ - start, 31s);
+  EXPECT_EQ(wait(), "dial");
+}
+
+TEST_F(ResumingDialler, BeginsANewSessionAtOnceIfTheSchedulerHasForgottenIt) {
+  handle(lost());
+  EXPECT_EQ(wait(), "dial");
+  EXPECT_EQ(handle(Ended{Ending::kClosed, "unknown", 1}), "end, dial");
+  EXPECT_EQ(handle(Ended{Ending::kClosed, "it stops", 1}), "") << "it pauses before further attempts";
+}
+
+TEST_F(ResumingDialler, SaysGoodbyeAndWaitsASecondForTheAnswer) {
+  const TimePoint start = now_;
+  EXPECT_EQ(handle(Stop{}), "goodbye");
+  EXPECT_EQ(wait(), "close");
+  EXPECT_EQ(now_ - start, 1s);
+  EXPECT_EQ(handle(lost()), "end, " + over(Ending::kStopped, "this process is stopping"));
+}
+
+TEST_F(ResumingDialler, ResumesWhileItLeavesButBeginsNoFurtherSession) {
+  handle(Leave{});
+  EXPECT_EQ(handle(lost()), "lost: broken");
+  EXPECT_EQ(wait(), "dial");
+  EXPECT_EQ(handle(Ended{Ending::kClosed, "unknown", 1}), "end, " + over(Ending::kStopped, "unknown"));
+}
+
+TEST_F(ResumingDialler, StopsAtOnceWithoutAConnection) {
+  handle(lost());
+  EXPECT_EQ(handle(Stop{}), "end, " + over(Ending::kStopped, ""));
 }
 
 }  // namespace

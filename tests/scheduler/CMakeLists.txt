@@ -2,7 +2,7 @@ find_package(nlohmann_json REQUIRED)
 penstock_test(scheduler_test LABEL unit BUSY
   SOURCES
     clients_test.cpp credit_test.cpp dashboard_json_test.cpp elements_json_test.cpp dashboard_metrics_test.cpp dashboard_server_test.cpp diagnosis_test.cpp
-    dispatch_test.cpp histogram_test.cpp hold_test.cpp loss_test.cpp names_test.cpp options_test.cpp plans_test.cpp profiles_test.cpp
+    absences_test.cpp dispatch_test.cpp histogram_test.cpp hold_test.cpp loss_test.cpp names_test.cpp options_test.cpp plans_test.cpp profiles_test.cpp
     random_events_test.cpp resources_test.cpp scaling_test.cpp scenario_test.cpp snapshot_test.cpp streams_test.cpp
     copies_test.cpp ended_streams_test.cpp stream_losses_test.cpp stream_progress_test.cpp stream_rows_test.cpp stream_tasks_test.cpp
     quarantine_test.cpp shared_cluster_test.cpp
@@ -14,7 +14,7 @@ target_compile_definitions(scheduler_test PRIVATE
   PENSTOCK_SCENARIO_DIR="${PROJECT_SOURCE_DIR}/tests/scenarios/scheduler")
 
 penstock_test(scheduler_server_test LABEL integration
-  SOURCES access_test.cpp driver_test.cpp local_dashboard_test.cpp program_store_test.cpp roles_test.cpp
+  SOURCES access_test.cpp driver_test.cpp local_dashboard_test.cpp program_store_test.cpp resume_test.cpp roles_test.cpp
           server_test.cpp strangers_test.cpp withdrawal_test.cpp
           ${PROJECT_SOURCE_DIR}/scheduler/cli/report.cpp
   LIBRARIES penstock_scheduler penstock_transport penstock_worker penstock::dashboard penstock::penstock OpenSSL::Crypto)

@@ -116,6 +116,10 @@ TEST_F(ClusterSimulation, DeliversEveryElementOnceAndInOrderDespiteAllFaults) {
   EXPECT_GT(interventions_.broken_runs, seeds);
   EXPECT_GT(interventions_.shared_deaths, seeds / 10);
   EXPECT_GT(interventions_.used_gpus, seeds);
+  EXPECT_GT(interventions_.resumed_sessions, seeds * 2);
+  EXPECT_GT(interventions_.late_returns, seeds / 4);
+  EXPECT_GT(interventions_.hurried_cancels, seeds / 10);
+  EXPECT_GT(interventions_.slow_batches, seeds / 10);
   EXPECT_GT(values_.kept, seeds * 10);
   EXPECT_GT(values_.read, seeds * 10);
   EXPECT_GT(values_.freed, seeds * 10);

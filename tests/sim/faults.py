@@ -96,7 +96,7 @@ FAULTS = [
     ("the results of a block overtake the open run", "gate.cpp",
      "    end_run(out);\n    ++tickets_;\n    return true;", "    ++tickets_;\n    return true;"),
     ("a mark overtakes a run that another thread passes", "gate.cpp",
-     "if (passes_ != Passes::kNothing || !waiting_.empty()) {", "if (!waiting_.empty()) {"),
+     "|| passes_ != Passes::kNothing || !waiting_.empty()) {", "|| !waiting_.empty()) {"),
     ("a watermark overtakes the open run", "gate.cpp",
      "has_watermark_ && open_.elements == 0 &&", "has_watermark_ &&"),
     ("the open run has no time limit", "gate.cpp", "  if (is_reminded_) out.push_back(Step::kRemind);\n", ""),

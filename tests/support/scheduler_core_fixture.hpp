@@ -42,6 +42,8 @@ struct WorkerSpec {
   std::string resource_group = {};
   Duration leave_when_idle{0};
   std::string launcher = {};
+  bool is_resumable = false;
+  std::string task_key = {};
 };
 
 struct PlanSpec {
@@ -115,6 +117,8 @@ class SchedulerCoreTest : public ::testing::Test {
     event.resource_group = std::move(spec.resource_group);
     event.leave_when_idle = spec.leave_when_idle;
     event.launcher = std::move(spec.launcher);
+    event.is_resumable = spec.is_resumable;
+    event.task_key = std::move(spec.task_key);
     for (const std::string& module : spec.modules) event.modules.push_back({module, module, 3});
     handle(std::move(event));
     workers_.push_back(id);

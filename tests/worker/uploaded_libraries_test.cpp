@@ -43,10 +43,10 @@ TEST(UploadedLibraries, AreInAPrivateFolderWhileTheyExist) {
     UploadedLibraries libraries;
     ASSERT_TRUE(libraries.take_from(file).ok());
     const std::string search_path = libraries.variables().at(0).second;
-    folder = search_path.substr(0, search_path.find(':'));
+    folder = search_path.substr(0, search_path.find("/$ORIGIN"));
     EXPECT_EQ(uploaded_bytes(file.path()), "program");
-    EXPECT_EQ(uploaded_bytes(folder + "/liba.so"), "one");
-    EXPECT_EQ(uploaded_bytes(folder + "/lib b.so.1"), "other");
+    EXPECT_EQ(uploaded_bytes(folder + file.origin() + "/liba.so"), "one");
+    EXPECT_EQ(uploaded_bytes(folder + file.origin() + "/lib b.so.1"), "other");
     EXPECT_EQ(std::filesystem::status(folder).permissions(), std::filesystem::perms::owner_all);
   }
   EXPECT_FALSE(std::filesystem::exists(folder));
@@ -57,7 +57,7 @@ TEST(UploadedLibraries, GiveWayOnlyToAnEqualInstalledFile) {
     ProgramFile file = uploaded_file("program" + bytes + label_of("true", bytes.size(), "/bin/"));
     UploadedLibraries libraries(std::vector<std::string>{installed});
     EXPECT_TRUE(libraries.take_from(file).ok());
-    return libraries.variables().at(0).second.starts_with("/bin/");
+    return libraries.variables().at(0).second.find("/.root/bin/") != std::string::npos;
   };
   std::string bytes = uploaded_bytes("/bin/true");
   EXPECT_TRUE(uses_installed(bytes, "/bin/"));

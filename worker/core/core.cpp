@@ -108,7 +108,7 @@ bool Core::refuse_if_late(const Queued& task, Actions& out) {
 
 void Core::on(TasksCancelled&& event, Actions& out) {
   const std::unordered_set<TaskId> unwanted(event.tasks.begin(), event.tasks.end());
-  if (connected_) cancels_ += event.tasks.size();
+  if (connected_ && !event.are_copies) cancels_ += event.tasks.size();
   const std::size_t before = queue_.size();
   std::vector<PlanId> plans;
   std::erase_if(queue_, [&](const Queued& queued) {

@@ -46,6 +46,7 @@ struct TaskArrived {
 // These tasks need not run. One event covers all cancels of a message, because each event searches the whole queue.
 struct TasksCancelled {
   std::vector<TaskId> tasks;
+  bool are_copies = false;  // they have overtaken their batch, so they come again and count only then
 };
 
 // One input of a batch need not run.

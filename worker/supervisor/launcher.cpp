@@ -114,9 +114,10 @@ class Launcher::Thread {
     worker_.credentials.show(context);
     v1::LauncherOrders orders;
     if (const grpc::Status status = stub_->LaunchWorkers(&context, message, &orders); !status.ok()) {
-      unanswered(status);
+      unanswered(context, status);
       return fleet::Unanswered{};
     }
+    stub_.note_success(context);
     alone_since_.reset();
     warn_of_late_workers(orders);
     if (addresses_.empty()) find_addresses();
@@ -139,12 +140,12 @@ class Launcher::Thread {
     }
   }
 
-  void unanswered(const grpc::Status& status) {
+  void unanswered(const grpc::ClientContext& call, const grpc::Status& status) {
     if (stub_.disconnect()) return;
     const std::string why = worker_.credentials.explain(status);
     const bool is_distrusted = !worker_.credentials.distrust_in(status).empty();
     const std::chrono::duration<double> timeout = options_.reconnect_timeout;
-    if (is_refusal(worker_, status) || (is_distrusted && addresses_.empty())) {
+    if (stub_.is_refusal(call, status) || (is_distrusted && addresses_.empty())) {
       stop_because(is_distrusted
                        ? fmt::format("{}{}: {}", proto_channel::kCannotJoin, worker_.settings.scheduler, why)
                        : fmt::format("the scheduler at {} refused the workers: {}", worker_.settings.scheduler, why));

@@ -6,8 +6,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -42,7 +45,9 @@ int on_disk() {
 }  // namespace
 
 absl::StatusOr<ProgramFile> ProgramFile::create(const std::string& name) {
-  const int fd = in_memory(name.substr(0, 200));
+  std::string shown = name.substr(0, 200);
+  std::ranges::replace(shown, '/', '_');
+  const int fd = in_memory("penstock/" + shown);  // the slash gives it an origin() that no other file has
   if (fd < 0) return create_on_disk();
   return ProgramFile(fd);
 }
@@ -105,6 +110,11 @@ absl::Status ProgramFile::seal() {
 }
 
 std::string ProgramFile::path() const { return path_of(fd_); }
+
+std::string ProgramFile::origin() const {
+  std::error_code ignored;
+  return std::filesystem::read_symlink(path(), ignored).parent_path();
+}
 
 std::string ProgramFile::path_for_others() const { return absl::StrCat("/proc/", getpid(), "/fd/", fd_); }
 

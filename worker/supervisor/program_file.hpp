@@ -34,6 +34,8 @@ class ProgramFile {
   // Returns the path of the file, for this process and for children while they are being started.
   std::string path() const;
   std::string path_for_others() const;
+  // Returns what the dynamic linker puts in the place of $ORIGIN while this file is the program.
+  std::string origin() const;
 
  private:
   explicit ProgramFile(int fd) : fd_(fd) {}

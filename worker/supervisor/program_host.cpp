@@ -31,7 +31,7 @@ constexpr Milliseconds kUnneededGrace{1'700};
 constexpr Milliseconds kBetweenReads{500};
 // Long enough, because the scheduler answers a report with its next heartbeat at the latest.
 constexpr Milliseconds kReportTimeout{10'000};
-// One more second is added for each megabyte.
+// How long the next piece of a program may take.
 constexpr Milliseconds kReadTimeout{10'000};
 
 // Returns whether the scheduler may send the program later. Then it is requested again.
@@ -60,7 +60,10 @@ struct ProgramHost::Program {
   // Protected by the lock:
   bool running = false;
   std::string failure;
+  std::uint64_t bytes_read = 0;
   // Used only by the thread that starts and stops programs:
+  proto_sha256::Sha256 sum;
+  bool needs_small_pieces = false;  // a read has failed, perhaps because the link is slow
   std::optional<ProgramFile> file;
   std::optional<UploadedLibraries> libraries;
   std::vector<std::unique_ptr<Supervisor>> supervisors;
@@ -117,6 +120,8 @@ void ProgramHost::report() {
   auto answered = std::chrono::steady_clock::now();
   detail::UniqueLock lock(mutex_);
   while (!stopping_) {
+    // A scheduler on a failed machine does not answer.
+    if (reading_ != nullptr && std::chrono::steady_clock::now() - piece_read_ > kReadTimeout) reading_->TryCancel();
     v1::HostReport report;
     fill(report);
     v1::HostOrders orders;
@@ -133,6 +138,7 @@ void ProgramHost::report() {
     if (status.ok()) {
       if (std::exchange(complained, false))
         log().info("{} reports to the scheduler again", options_.worker.settings.name);
+      stub.note_success(context);
       next_pause = kFirstPause;
       answered = std::chrono::steady_clock::now();
       was_connected_ = true;
@@ -150,7 +156,7 @@ void ProgramHost::report() {
       break;
     }
     // gRPC also returns UNIMPLEMENTED for an answer that it cannot read.
-    if (is_refusal(options_.worker, status) && status.error_code() != grpc::StatusCode::UNIMPLEMENTED) {
+    if (stub.is_refusal(context, status) && status.error_code() != grpc::StatusCode::UNIMPLEMENTED) {
       refusal_ = status.error_message();
       log().error("the scheduler at {} refused to send programs to this worker: {}", options_.worker.settings.scheduler,
                   refusal_);
@@ -178,6 +184,7 @@ void ProgramHost::fill(v1::HostReport& report) {
     *hosted.mutable_program() = program->offer;
     hosted.set_running(program->running);
     hosted.set_failure(program->failure);
+    hosted.set_bytes_read(program->bytes_read);
   }
 }
 
@@ -257,9 +264,11 @@ bool ProgramHost::do_next(detail::UniqueLock& lock) {
 }
 
 absl::Status ProgramHost::bring(Program& program) {
-  auto file = ProgramFile::create(program.offer.name());
-  if (!file.ok()) return file.status();
-  program.file.emplace(*std::move(file));
+  if (!program.file) {
+    auto file = ProgramFile::create(program.offer.name());
+    if (!file.ok()) return file.status();
+    program.file.emplace(*std::move(file));
+  }
   if (absl::Status status = read(program); !status.ok()) return status;
   if (absl::Status status = program.libraries.emplace().take_from(*program.file); !status.ok()) return status;
   if (absl::Status status = program.file->seal(); !status.ok()) return status;
@@ -267,31 +276,38 @@ absl::Status ProgramHost::bring(Program& program) {
   return absl::OkStatus();
 }
 
+// Continues where the previous attempt has ended.
 absl::Status ProgramHost::read(Program& program) {
   const auto stub = v1::Cluster::NewStub(connect_anew(options_.worker));
   grpc::ClientContext context;
-  // The deadline is necessary because a scheduler on a failed machine does not answer.
-  context.set_deadline(std::chrono::system_clock::now() + kReadTimeout +
-                       std::chrono::microseconds(program.offer.size()));
   options_.worker.credentials.show(context);
   {
     const detail::MutexLock lock(mutex_);
     const auto wanted = programs_.find(program.offer.sha256());
     if (stopping_ || wanted == programs_.end() || wanted->second.get() != &program) return absl::CancelledError("");
     reading_ = &context;
+    piece_read_ = std::chrono::steady_clock::now();
   }
   v1::ProgramName name;
   name.set_sha256(program.offer.sha256());
+  std::uint64_t size = program.file->size();
+  name.set_offset(size);
+  if (std::exchange(program.needs_small_pieces, true)) name.set_piece_bytes(proto_limits::kSmallPieceBytes);
   const auto reader = stub->ReadProgram(&context, name);
   v1::ProgramPiece piece;
-  proto_sha256::Sha256 sum;
-  std::uint64_t size = 0;
   absl::Status kept;
   while (kept.ok() && reader->Read(&piece)) {
-    size += piece.bytes().size();
+    // An older scheduler always begins with the first byte.
+    std::string_view bytes = piece.bytes();
+    if (piece.offset() < name.offset())
+      bytes.remove_prefix(std::min<std::uint64_t>(name.offset() - piece.offset(), bytes.size()));
+    size += bytes.size();
     if (size > program.offer.size()) break;
-    sum.add(piece.bytes());
-    kept = program.file->append(piece.bytes());
+    program.sum.add(bytes);
+    kept = program.file->append(bytes);
+    const detail::MutexLock lock(mutex_);
+    program.bytes_read = size;
+    piece_read_ = std::chrono::steady_clock::now();
   }
   const bool is_other = kept.ok() && size > program.offer.size();
   if (!kept.ok() || is_other) context.TryCancel();
@@ -302,10 +318,12 @@ absl::Status ProgramHost::read(Program& program) {
   }
   if (!kept.ok()) return kept;
   if (!status.ok() && !is_other) {
+    // The reports show whether the scheduler refuses this host. A proxy may answer anything.
+    if (!proto_link::is_own_answer(context)) return absl::UnavailableError(status.error_message());
     return {static_cast<absl::StatusCode>(status.error_code()), status.error_message()};
   }
   // Checks the SHA-256, so that only the program that the client named can run.
-  if (is_other || size != program.offer.size() || sum.finish() != program.offer.sha256()) {
+  if (is_other || size != program.offer.size() || program.sum.finish() != program.offer.sha256()) {
     return absl::DataLossError("the received program does not have the announced SHA-256");
   }
   return absl::OkStatus();

@@ -94,7 +94,8 @@ class ProgramHost {
   std::string refusal_ PENSTOCK_GUARDED_BY(mutex_);
   grpc::ClientContext* reporting_ PENSTOCK_GUARDED_BY(mutex_) = nullptr;  // so that request_stop() can cancel the call
   grpc::ClientContext* reading_ PENSTOCK_GUARDED_BY(mutex_) = nullptr;
-  ProgramPtr read_ PENSTOCK_GUARDED_BY(mutex_);  // the program that is being read
+  std::chrono::steady_clock::time_point piece_read_ PENSTOCK_GUARDED_BY(mutex_);  // or when that call began
+  ProgramPtr read_ PENSTOCK_GUARDED_BY(mutex_);                                   // the program that is being read
 
   std::thread reporter_;
   std::thread performer_;

@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "cluster.grpc.pb.h"
-#include "proto/link/channel.hpp"
+#include "proto/link/refusals.hpp"
 #include "worker/supervisor/supervisor.hpp"
 
 namespace penstock::worker {
@@ -45,6 +45,14 @@ class SchedulerStub {
     return current_access() != used_;
   }
 
+  // Call one of these two after each call. The second returns whether trying again does not help. It does if somebody can
+  // renew a certificate or correct a clock.
+  void note_success(const grpc::ClientContext& call) { refusals_.accepted(proto_link::is_own_answer(call)); }
+  bool is_refusal(const grpc::ClientContext& call, const grpc::Status& status) const {
+    return refusals_.is_final(status, proto_link::is_own_answer(call)) &&
+           worker_.credentials.distrust_in(status).empty();
+  }
+
  private:
   using Clock = std::chrono::steady_clock;
 
@@ -56,13 +64,9 @@ class SchedulerStub {
   const SupervisorOptions& worker_;
   std::unique_ptr<v1::Cluster::Stub> stub_;
   std::shared_ptr<const proto_access::Access> used_;
+  proto_link::Refusals refusals_;
   Clock::time_point connected_;
   Clock::time_point looked_;  // at the access file
 };
-
-// Returns whether trying again does not help. It does if somebody can renew a certificate or correct a clock.
-inline bool is_refusal(const SupervisorOptions& worker, const grpc::Status& status) {
-  return proto_channel::is_final(status.error_code()) && worker.credentials.distrust_in(status).empty();
-}
 
 }  // namespace penstock::worker

@@ -15,10 +15,18 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "proto/appended_library.hpp"
+#include "worker/supervisor/search_paths.hpp"
 #include "worker/supervisor/surroundings.hpp"
 
 namespace penstock::worker {
+namespace {
+
+// A link to the root folder, through which only the program reaches other folders.
+constexpr const char* kRoot = "/.root";
+
+}  // namespace
 
 UploadedLibraries::~UploadedLibraries() {
   std::error_code ignored;
@@ -35,6 +43,7 @@ absl::Status UploadedLibraries::take_from(ProgramFile& program) {
         files_.size() + used_folders_.size() >= proto_upload::kMaxLibraries) {
       return absl::InvalidArgumentError("the list of the program's libraries is damaged or too long");
     }
+    if (absl::Status status = folder_.empty() ? make_folder(program) : absl::OkStatus(); !status.ok()) return status;
     auto file = ProgramFile::create(name);
     if (!file.ok()) return file.status();
     absl::Status status = program.cut_off(sizeof label);
@@ -43,10 +52,15 @@ absl::Status UploadedLibraries::take_from(ProgramFile& program) {
       used_folders_.push_back(folder);
       continue;
     }
+    if (status.ok()) demote_rpath(*file);
     if (status.ok()) status = file->seal();
     if (status.ok()) status = add(name, *std::move(file));
     if (!status.ok()) return status;
   }
+  if (folder_.empty()) return absl::OkStatus();
+  // Unlike a DT_RUNPATH, a program's DT_RPATH also serves its libraries, such as one that loads a plugin.
+  for (const absl::string_view folder : absl::StrSplit(demote_rpath(program), ':', absl::SkipEmpty()))
+    used_folders_.push_back(absl::StrCat(absl::StartsWith(folder, "/") ? "" : "/proc/self/cwd/", folder));
   return absl::OkStatus();
 }
 
@@ -68,8 +82,7 @@ bool UploadedLibraries::is_installed(const std::string& path, const ProgramFile&
 }
 
 absl::Status UploadedLibraries::add(const std::string& name, ProgramFile file) {
-  if (absl::Status status = folder_.empty() ? make_folder() : absl::OkStatus(); !status.ok()) return status;
-  if (symlink(file.path_for_others().c_str(), absl::StrCat(folder_, "/", name).c_str()) != 0) {
+  if (symlink(file.path_for_others().c_str(), absl::StrCat(links_, "/", name).c_str()) != 0) {
     return absl::FailedPreconditionError(
         absl::StrCat("cannot add the library ", name, " to ", folder_, ": ", std::generic_category().message(errno)));
   }
@@ -78,23 +91,28 @@ absl::Status UploadedLibraries::add(const std::string& name, ProgramFile file) {
 }
 
 // Even a read-only container can write to /dev/shm.
-absl::Status UploadedLibraries::make_folder() {
+absl::Status UploadedLibraries::make_folder(const ProgramFile& program) {
   const std::string chosen(Surroundings().value_of("TMPDIR"));
   for (const char* parent : {chosen.c_str(), "/dev/shm", "/tmp"}) {
     std::string folder = absl::StrCat(parent, "/penstock-XXXXXX");
     const bool fits_search_path = *parent == '/' && folder.find_first_of(":;$") == std::string::npos;
     if (!fits_search_path || mkdtemp(folder.data()) == nullptr) continue;
     folder_ = std::move(folder);
-    return absl::OkStatus();
+    links_ = folder_ + program.origin();
+    std::error_code error;
+    std::filesystem::create_directories(links_, error);
+    if (!error) std::filesystem::create_directory_symlink("/", links_ + kRoot, error);
+    if (!error) return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat("cannot create ", links_, ": ", error.message()));
   }
   return absl::FailedPreconditionError(
       "cannot create a folder for the program's libraries in /dev/shm or /tmp. Set TMPDIR to a writable folder");
 }
 
 Variables UploadedLibraries::variables() const {
-  if (folder_.empty() && used_folders_.empty()) return {};
-  std::vector<std::string> folders = used_folders_;
-  folders.insert(folders.begin(), folder_);
+  if (folder_.empty()) return {};
+  std::vector<std::string> folders{folder_ + "/$ORIGIN"};
+  for (const std::string& used : used_folders_) folders.push_back(absl::StrCat(folder_, "/$ORIGIN", kRoot, used));
   folders.emplace_back(Surroundings().value_of("LD_LIBRARY_PATH"));
   std::erase(folders, "");
   return {{"LD_LIBRARY_PATH", absl::StrJoin(folders, ":")}};

@@ -1,6 +1,9 @@
 // The libraries that came with an uploaded program. They stay in memory, like the program. The dynamic linker finds them
 // through a private folder of links. That also works on a file system with noexec, and keeps the order of the libraries, which
 // LD_PRELOAD would change.
+//
+// The tools that a task starts inherit LD_LIBRARY_PATH, but must not get these libraries. So its entries have the form
+// FOLDER/$ORIGIN, and only the origin of the uploaded program exists in that folder.
 #pragma once
 
 #include <string>
@@ -31,12 +34,13 @@ class UploadedLibraries {
  private:
   bool is_installed(const std::string& path, const ProgramFile& file) const;
   absl::Status add(const std::string& name, ProgramFile file);
-  absl::Status make_folder();
+  absl::Status make_folder(const ProgramFile& program);
 
   const std::vector<std::string> installed_;
-  std::vector<std::string> used_folders_;  // of installed libraries
+  std::vector<std::string> used_folders_;  // of installed libraries, and then those of the program's DT_RPATH
   std::vector<ProgramFile> files_;
   std::string folder_;  // empty without libraries
+  std::string links_;   // the folder below it that has the links
 };
 
 }  // namespace penstock::worker

@@ -63,6 +63,8 @@ class ReadCall final : public proto_service::RequestCall<v1::ReadValue> {
       return finish({grpc::StatusCode::NOT_FOUND, "this worker no longer has the value"});
     }
     left_ = value->bytes();
+    left_.view.remove_prefix(std::min<std::uint64_t>(wanted.offset(), left_.view.size()));
+    piece_bytes_ = proto_limits::piece_size(wanted.piece_bytes(), proto_limits::kValuePieceBytes);
     write_piece();
   }
 
@@ -70,7 +72,7 @@ class ReadCall final : public proto_service::RequestCall<v1::ReadValue> {
 
   void write_piece() {
     if (left_.view.empty()) return finish(grpc::Status::OK);
-    const std::size_t size = std::min(left_.view.size(), proto_limits::kValuePieceBytes);
+    const std::size_t size = std::min(left_.view.size(), piece_bytes_);
     piece_ = piece_of({left_.view.substr(0, size), left_.owner});
     left_.view.remove_prefix(size);
     write_part(piece_);
@@ -78,6 +80,7 @@ class ReadCall final : public proto_service::RequestCall<v1::ReadValue> {
 
   const ValueStore& values_;
   Bytes left_;
+  std::size_t piece_bytes_ = 0;
   grpc::ByteBuffer piece_;  // used by the pending write
 };
 

@@ -26,6 +26,8 @@ penstock_connector(kafka
   inspection/lookups.cpp
   partitions/membership.cpp
   inspection/message_comparer.cpp
+  message.cpp
+  oauth.cpp
   offsets/offset_resets.cpp
   offset_tracker.cpp
   partitions/partition_finder.cpp

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "penstock/error.hpp"
+#include "runtime/connectors/kafka/oauth.hpp"
 #include "runtime/connectors/kafka/teardown.hpp"
 #include "runtime/connectors/secrets.hpp"
 
@@ -57,7 +58,7 @@ Conf Connection::configure(const Settings& fixed, const Settings& preset, const 
   detail::check_reconnect(call, reconnect);
   Settings all_fixed = fixed;
   all_fixed["bootstrap.servers"] = brokers;
-  Conf conf(rd_kafka_conf_new());
+  Conf conf{decltype(Conf::settings)(rd_kafka_conf_new()), oauth_token};
   // No log: Brokers sends notices about lost connections, and permanent problems are reported as errors.
   if (!wants_log(users)) rd_kafka_conf_set_log_cb(conf.get(), nullptr);
   set(call, conf.get(), "reconnect.backoff.ms", in_milliseconds(reconnect.first_pause));
@@ -71,6 +72,7 @@ Conf Connection::configure(const Settings& fixed, const Settings& preset, const 
     }
     set(call, conf.get(), key, value);
   }
+  check_token_source(call, conf.get(), oauth_token);
   return conf;
 }
 
@@ -80,9 +82,11 @@ namespace {
 rd_kafka_t* new_client(const char* call, rd_kafka_type_t type, Conf conf, bool is_watched) {
   char text[kTextSize];
   if (is_watched) watch_coordinator(conf.get());
+  if (conf.oauth_token) ask_for_tokens(conf.get());
   rd_kafka_t* client = rd_kafka_new(type, conf.get(), text, sizeof text);
-  if (client != nullptr || is_watched) static_cast<void>(conf.release());
+  if (client != nullptr || is_watched || conf.oauth_token) static_cast<void>(conf.settings.release());
   if (client == nullptr) throw Error(std::string(call) + ": " + text);
+  if (conf.oauth_token) serve_tokens(call, client, std::move(conf.oauth_token));
   return client;
 }
 
@@ -93,6 +97,7 @@ rd_kafka_t* make_client(const char* call, rd_kafka_type_t type, Conf conf) {
 }
 
 void try_client(const char* call, rd_kafka_type_t type, Conf conf) {
+  conf.oauth_token = nullptr;  // this client never logs in
   rd_kafka_destroy_flags(new_client(call, type, std::move(conf), false), RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
 }
 

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "penstock/connectors/kafka_token.hpp"
 #include "penstock/reconnect.hpp"
 
 namespace penstock::kafka {
@@ -15,12 +16,20 @@ template <auto kDestroy>
 struct Destroy {
   void operator()(auto* object) const { kDestroy(object); }
 };
-using Conf = std::unique_ptr<rd_kafka_conf_t, Destroy<rd_kafka_conf_destroy>>;
 using Queue = std::unique_ptr<rd_kafka_queue_t, Destroy<rd_kafka_queue_destroy>>;
 using Event = std::unique_ptr<rd_kafka_event_t, Destroy<rd_kafka_event_destroy>>;
 using Message = std::unique_ptr<rd_kafka_message_t, Destroy<rd_kafka_message_destroy>>;
 using OwnedError = std::unique_ptr<rd_kafka_error_t, Destroy<rd_kafka_error_destroy>>;
 using PartitionList = std::unique_ptr<rd_kafka_topic_partition_list_t, Destroy<rd_kafka_topic_partition_list_destroy>>;
+
+// Everything that a client is created from.
+struct Conf {
+  rd_kafka_conf_t* get() const { return settings.get(); }
+  Conf copy() const { return {decltype(settings)(rd_kafka_conf_dup(get())), oauth_token}; }
+
+  std::unique_ptr<rd_kafka_conf_t, Destroy<rd_kafka_conf_destroy>> settings;
+  KafkaTokenSource oauth_token;
+};
 
 using Settings = std::map<std::string, std::string>;
 
@@ -36,6 +45,7 @@ struct Connection {
   const char* call;
   std::string brokers;
   ReconnectOptions reconnect;
+  KafkaTokenSource oauth_token;
 
   // Combines the settings of this connection with `fixed`, `preset` and the user's own. The user can change settings in
   // `preset`, but not those in `fixed`. Throws Error, with the name of the setting, if one is invalid.

@@ -27,7 +27,7 @@ void ConsumerSetup::check() const {
 }
 
 Conf ConsumerSetup::configure() const {
-  const Connection connection{call, options.brokers, options.reconnect};
+  const Connection connection{call, options.brokers, options.reconnect, options.oauth_token};
   const Settings fixed = {{"group.id", options.group},
                           {"auto.offset.reset", options.auto_offset_reset},
                           {"enable.auto.commit", "false"},

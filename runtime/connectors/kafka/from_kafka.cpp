@@ -181,8 +181,9 @@ asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup, Memory memory, Tab
 template <class T>
 Source<T> source_of(const char* kind, SetupPtr setup) {
   const LoopRef loop = setup->options.loop;
-  const Memory memory{std::make_shared<Positions>(setup), std::make_shared<Share>(setup->options.shard),
-                      make_reach(setup->call, setup->options.brokers, setup->options.config)};
+  const Memory memory{
+      std::make_shared<Positions>(setup), std::make_shared<Share>(setup->options.shard),
+      make_reach(setup->call, setup->options.brokers, setup->options.config, setup->options.oauth_token)};
   return detail::make_coroutine_source<T>(kind,
                                           [setup = std::move(setup), memory](Emitter<T> out) {
                                             return consume(out, setup, memory, begin_table(out.node(), *setup, memory));

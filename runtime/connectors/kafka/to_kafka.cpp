@@ -36,7 +36,7 @@ void KafkaSinkSetup::check() const {
 namespace {
 
 kafka::Conf configure_producer(const KafkaSinkOptions& options, kafka::Settings fixed, const kafka::Settings& preset) {
-  const kafka::Connection connection{"to_kafka()", options.brokers, options.reconnect};
+  const kafka::Connection connection{"to_kafka()", options.brokers, options.reconnect, options.oauth_token};
   fixed["queue.buffering.max.messages"] = std::to_string(options.max_in_flight);
   kafka::Conf conf = connection.configure(fixed, preset, options.config);
   rd_kafka_conf_set_events(conf.get(), RD_KAFKA_EVENT_DR | RD_KAFKA_EVENT_ERROR);

@@ -37,6 +37,7 @@ penstock_connector(postgres
   state/mail.cpp
   state/namesakes.cpp
   state/pages.cpp
+  state/read_letters.cpp
   state/session.cpp
   state/store.cpp
   state/tables.cpp

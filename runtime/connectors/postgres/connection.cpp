@@ -21,6 +21,11 @@ constexpr std::chrono::seconds kLongWait{5};
 constexpr std::chrono::seconds kLongestInquiry{4};  // less than kLongWait, so an inquiry starts no further one
 constexpr std::chrono::seconds kBetweenInquiries{60};
 
+constexpr const char* kPoolAdvice =
+    "If the address leads to a pooler such as PgBouncer, its pool is probably full. Raise its size: a copy needs one "
+    "connection for "
+    "its state, one for its exchanges, one for each source or sink in PostgreSQL, and one more at its start";
+
 // Behind a pooler, only the statement identifies the process. The statements of others may have secrets, so they stay out.
 constexpr const char* kWaitQuery = R"(
   SELECT own.wait_event, (
@@ -250,15 +255,20 @@ void Connection::wait_for_server(short events) {
 // Asks on a second connection, but only until the first one can continue. Returns an empty text if there is nothing to report.
 std::string Connection::cause_of_wait(short events) {
   const bool is_very_long = Clock::now() - started_ >= kBetweenInquiries;
-  Connection second(address_, [this, events, deadline = Clock::now() + kLongestInquiry] {
+  const auto is_over = [this, events] {
     pollfd first{socket(), events, 0};
-    return is_cancelled_() || Clock::now() > deadline || ::poll(&first, 1, 0) > 0;
-  });
+    return is_cancelled_() || ::poll(&first, 1, 0) > 0;
+  };
+  const auto deadline = Clock::now() + kLongestInquiry;
+  Connection second(address_, [&] { return Clock::now() > deadline || is_over(); });
+  bool is_connected = false;
   try {
     second.connect({current_host(link_.get())});
+    is_connected = true;
     const Result found = second.ask(
         kWaitQuery, std::array<const char*, 2>{std::to_string(announced_process()).c_str(), first_words_.c_str()});
-    if (PQntuples(found.get()) == 0) return is_very_long ? "the server, which does not run its statement" : "";
+    if (PQntuples(found.get()) == 0)
+      return is_over() ? "" : std::string("the server, which has not begun its statement. ") + kPoolAdvice;
     const std::string event(cell_of(found, 0, 0));
     const std::string holders(cell_of(found, 0, 1));
     const std::string table(cell_of(found, 0, 2));
@@ -267,6 +277,10 @@ std::string Connection::cause_of_wait(short events) {
     if (!holders.empty()) return "a lock" + (table.empty() ? "" : " on " + table) + ". It is blocked by " + holders;
     return is_very_long ? "a statement that the server still runs" : "";
   } catch (const Error&) {
+    if (Clock::now() > deadline && !is_over()) {
+      return is_connected ? std::string("the server, and a second connection waits too. ") + kPoolAdvice
+                          : "the server, which does not accept a second connection either";
+    }
     return is_very_long ? "the server, and a second connection could not find the cause" : "";
   }
 }

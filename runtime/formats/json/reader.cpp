@@ -295,8 +295,22 @@ class ValueReader {
   const bool has_nan_;
 };
 
+// Returns nothing unless the message begins as the serialisers of a schema registry write it.
+std::optional<std::uint32_t> schema_id_of(std::string_view message) {
+  constexpr std::size_t kFraming = 5;
+  // UTF-16 also begins with a zero byte, but no registry has millions of schemas.
+  if (message.size() < kFraming || message[0] != 0 || message[1] != 0) return std::nullopt;
+  std::uint32_t id = 0;
+  for (const char byte : message.substr(1, kFraming - 1)) id = id << 8U | static_cast<unsigned char>(byte);
+  return id;
+}
+
 std::string why_invalid(simdjson::error_code error, const JsonReader::Text& text) {
   const bool is_line = text.line > 0;
+  if (const auto schema = is_line ? std::nullopt : schema_id_of(text.json)) {
+    return "it has the framing of a schema registry: a zero byte, and the id of the schema " + std::to_string(*schema) +
+           ". If JSON follows, skip these five bytes with substr(5). Avro and Protobuf need a decoder of their own";
+  }
   if (error == simdjson::UTF8_ERROR)
     return is_line ? "it is not UTF-8. Set the option encoding, such as \"latin1\"" : "it is not UTF-8";
   if (error == simdjson::DEPTH_ERROR) return "it has more than 1024 levels";

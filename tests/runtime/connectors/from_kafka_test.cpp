@@ -6,6 +6,7 @@
 #include <numeric>
 
 #include "tests/runtime/connectors/mock_kafka.hpp"
+#include "tests/support/logged_problems.hpp"
 
 namespace penstock {
 namespace {
@@ -36,6 +37,58 @@ TEST_F(FromKafka, EmitsEachPartitionInOrder) {
   }
   source.stop();
   source.drain();
+}
+
+TEST_F(FromKafka, GivesATimestampOutOfRangeTheYear1970AndWarns) {
+  NEEDS_MOCK_KAFKA();
+  const LoggedProblems log;
+  kafka.create("t", 1);
+  for (const std::int64_t timestamp : {1'700'000'000'000'000, -1L, INT64_MIN / 2, 1'700'000'000'000})
+    kafka.fill("t", 0, 1, 0, timestamp);
+  const auto source = from_kafka({"t"}, options());
+  Inbox<std::int64_t> times;
+  source.sink([&](const KafkaMessage& message) { times.add(message.timestamp.time_since_epoch() / 1ms); });
+  source.start();
+  ASSERT_TRUE(eventually([&] { return times.size() == 4; }));
+  EXPECT_EQ(times.values(), (std::vector<std::int64_t>{0, 0, 0, 1'700'000'000'000}));
+  source.stop();
+  source.drain();
+  EXPECT_THAT(log.text, HasSubstr("offset 0 of partition 0 of t has the timestamp 1700000000000000"));
+}
+
+TEST_F(FromKafka, AsksTheProgramForATokenAndReportsItsFailure) {
+  NEEDS_MOCK_KAFKA();  // which refuses every login
+  KafkaSourceOptions oauth = options();
+  oauth.config = {{"security.protocol", "SASL_PLAINTEXT"}, {"sasl.mechanism", "OAUTHBEARER"}};
+  const auto refusal_of = [](const KafkaSourceOptions& wrong) {
+    try {
+      from_kafka({"t"}, wrong);
+    } catch (const Error& error) {
+      return std::string(error.what());
+    }
+    return std::string();
+  };
+  EXPECT_THAT(refusal_of(oauth), HasSubstr("Set .oauth_token"));
+  const std::vector<std::pair<KafkaTokenSource, std::string>> cases{
+      {[] {
+         return KafkaToken{"abc", std::chrono::system_clock::now() + 1h};
+       },
+       "SASL"},
+      {[] { return KafkaToken{"abc"}; }, "unexpired"},
+      {[]() -> KafkaToken { throw Error("the issuer is down"); }, "oauth_token has failed: the issuer is down"}};
+  for (const auto& [token, text] : cases) {
+    oauth.oauth_token = token;
+    const auto source = from_kafka({"t"}, oauth);
+    const auto errors = std::make_shared<Inbox<std::string>>();
+    source.set_error_handler([errors](const std::exception_ptr& error) { errors->add(Failure{error, ""}.text()); });
+    source.sink([](const KafkaMessage&) {});
+    source.start();
+    ASSERT_TRUE(eventually([&] { return errors->size() > 0; }));
+    EXPECT_THAT(errors->values().front(), HasSubstr(text));
+    source.destroy();
+  }
+  oauth.config.clear();
+  EXPECT_THAT(refusal_of(oauth), HasSubstr(".oauth_token needs"));
 }
 
 TEST_F(FromKafka, NamesTheTopicThePartitionAndTheOffsetOfAFailedMessage) {

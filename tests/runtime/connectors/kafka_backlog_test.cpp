@@ -383,7 +383,7 @@ TEST_F(KafkaBacklog, ATopicThatIsUnknownForAMomentIsNoError) {
 
 TEST_F(KafkaBacklog, TheProbeOfAStandbyFailsWithoutABroker) {
   NEEDS_MOCK_KAFKA();
-  const auto reach = kafka::make_reach("test", kafka.addresses(), {});
+  const auto reach = kafka::make_reach("test", kafka.addresses(), {}, {});
   EXPECT_NO_THROW(reach->probe());
   kafka.down();
   EXPECT_THROW(reach->probe(), Unavailable);

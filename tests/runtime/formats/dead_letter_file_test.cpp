@@ -55,6 +55,28 @@ TEST_F(DeadLetterFile, WritesElementsOfAnyType) {
                                      start + R"("<penstock::testing::WithBits>"})"));
 }
 
+TEST_F(DeadLetterFile, KeepsTheBytesOfTextsThatAreNotUtf8) {
+  struct Message {
+    std::optional<std::string> key;
+    std::string value;
+    std::vector<std::pair<std::string, std::string>> headers;
+  };
+  const std::string avro("\0\0\0\0\x2a\xff", 6);
+  fail(Message{"\xfe", avro, {{"a", "b"}, {"c", "\x80"}}}, dead_letter_file(folder / "bad"));
+  const Stream<std::string> values;
+  values.map([](const std::string& value) { return parse_json<std::vector<int>>(value); })
+      .on_error(dead_letter_file(folder / "bad"));
+  values.emit(avro);
+  const Cells lines = letters();
+  ASSERT_EQ(lines.size(), 2U);
+  EXPECT_TRUE(lines[0].ends_with(
+      R"("base64":{"element.key":"/g==","element.value":"AAAAACr/","element.headers[1][1]":"gA=="}})"))
+      << lines[0];
+  EXPECT_TRUE(lines[1].ends_with(R"("base64":{"element":"AAAAACr/"}})")) << lines[1];
+  EXPECT_NE(lines[1].find("framing of a schema registry: a zero byte, and the id of the schema 42"), std::string::npos)
+      << lines[1];
+}
+
 TEST_F(DeadLetterFile, WritesWhereABadRecordIs) {
   folder.write("bad", "old\n");
   folder.write("file", "id,item,unit_price\nx,tea,1\n");

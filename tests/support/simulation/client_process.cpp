@@ -223,7 +223,7 @@ FromClient ClientProcess::hello() {
 }
 
 void ClientProcess::ended() {
-  environment_.report.note("client lost its connection", number_);
+  environment_.report.note("client lost its session", number_);
   threads_ = 0;
   garbled_divisions_.clear();
   handle(client::Disconnected{});
@@ -333,8 +333,9 @@ void ClientProcess::send(std::vector<client::Action>& actions) {
     }
   }
   batch.clock = proto_clock::number_of(now());
-  connection_->up->send(std::move(batch));
-  after(environment_.writing_time(), [this] { handle(client::Written{}); });
+  const std::vector<std::uint64_t> cancels = batch.cancels;
+  Dialler::send(std::move(batch));
+  for (const std::uint64_t task : cancels) hurry_cancel(task);
 }
 
 void ClientProcess::add(FromClient& batch, const client::SendPlan& action) {
@@ -364,6 +365,8 @@ void ClientProcess::add(FromClient& batch, client::SendTask& action) {
 void ClientProcess::carry_out(client::Action& action) {
   if (auto* const end = std::get_if<client::Settle>(&action)) settle(*end);
   if (const auto* const value = std::get_if<client::ReadValue>(&action)) read(*value);
+  if (const auto* const cancel = std::get_if<client::HurryCancel>(&action))
+    hurry_cancel(id_of(cancel->send, cancel->is_batch));
 }
 
 void ClientProcess::settle(client::Settle& end) {

@@ -91,6 +91,7 @@ class ClientProcess final : public Dialler<FromClient, ToClient>, private client
   client::Result result_of(scheduler::Failure&& failure);
   bool fill(FromClient&) override { return false; }  // the core says when to send
   void heartbeat() override { handle(client::BeatDue{}); }
+  void written() override { handle(client::Written{}); }
   void ended() override;
   void over(Ending ending) override;
 

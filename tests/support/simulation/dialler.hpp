@@ -16,7 +16,10 @@ template <class Up, class Down>
 class Dialler {
  public:
   Dialler(Environment& environment, Network& network)
-      : environment_(environment), network_(network), life_(std::make_shared<Life>()) {}
+      : environment_(environment),
+        network_(network),
+        life_(std::make_shared<Life>()),
+        is_released_(environment.released_percent > 0 && environment.random.chance(environment.released_percent)) {}
   virtual ~Dialler() { life_->alive = false; }
   Dialler(const Dialler&) = delete;
   Dialler& operator=(const Dialler&) = delete;
@@ -55,6 +58,8 @@ class Dialler {
   virtual void welcomed() = 0;
   virtual void received(Down&& batch) = 0;
   virtual bool fill(Up& batch) = 0;  // false: there is nothing to send
+  virtual void written() { write(); }
+  virtual void cancels_arrived(const std::vector<std::uint64_t>& /*tasks*/) {}
   virtual void heartbeat() = 0;
   virtual void ended() = 0;
   virtual void over(Ending ending) = 0;  // there will be no other connection
@@ -63,38 +68,58 @@ class Dialler {
   void stop_reconnecting() { handle(proto_link::Leave{}); }
 
   void write(bool empty_too = false) {
-    if (!connection_ || !welcomed_ || writing_) return;
+    if (!session_ || session_->owner_waits) return;
     Up batch;
-    if (!fill(batch) && !empty_too) return;
-    connection_->up->send(std::move(batch));
-    writing_ = true;
-    after(environment_.writing_time(), [this] {
-      writing_ = false;
-      write();
-    });
+    if (fill(batch) || empty_too) send(std::move(batch));
   }
 
-  void close(Ending ending) {
-    connection_->up->break_off(Ending::kLost, environment_.latency());
-    lost(ending);
+  // written() follows.
+  void send(Up batch) {
+    session_->owner_waits = true;
+    if (!session_->is_resumable) return put({std::move(batch)});
+    session_->end.add(std::move(batch), environment_);
+    flush();
   }
 
-  // Ignores events of this connection after its end.
+  void hurry_cancel(std::uint64_t task) {
+    if (!session_ || !session_->is_resumable) return;
+    session_->end.hurry_cancel(task);
+    flush();
+  }
+
+  // No more batches follow.
+  void finish() {
+    session_->is_finished = true;
+    session_->end.beat();
+    session_->is_resumable ? flush() : connection_->up->end(Ending::kLost);
+  }
+
+  void hang_up() { handle(proto_link::HangUp{""}); }
+
+  // Ignores events of this session after its end.
   template <class Callback>
   void after(Duration delay, Callback callback) {
-    environment_.queue.after(delay, life_, [this, callback, session = session_] {
-      if (session == session_) callback();
+    environment_.queue.after(delay, life_, [this, callback, session = sessions_] {
+      if (session == sessions_) callback();
     });
   }
 
-  bool is_connected() const { return connection_ != nullptr && welcomed_; }
+  bool is_connected() const { return session_.has_value(); }
 
   Environment& environment_;
   Network& network_;
   const LifePtr life_;
-  std::shared_ptr<Connection> connection_;
 
  private:
+  struct Session {
+    std::uint64_t number = 0;
+    bool is_resumable = false;
+    std::uint64_t attempts = 0;
+    SessionEnd<Up> end = {};
+    bool owner_waits = false;
+    bool is_finished = false;
+  };
+
   void handle(const proto_link::Event& event) {
     std::vector<proto_link::Action> actions;
     dialler_.handle(event, now(), actions);
@@ -110,42 +135,99 @@ class Dialler {
   }
 
   void perform(proto_link::Dial) { dial(); }
-  void perform(proto_link::Close) { close(Ending::kLost); }
-  void perform(proto_link::Beat) { heartbeat(); }
+  void perform(proto_link::SayGoodbye) { finish(); }
+  void perform(proto_link::EndSession) {
+    if (environment_.keeps_sessions && !session_->is_finished)
+      environment_.report.fail("a session has ended, although nothing has died");
+    ++sessions_;
+    session_.reset();
+    ended();
+  }
+  void perform(proto_link::Close) {
+    connection_->up->break_off(Ending::kLost, environment_.latency());
+    lost(Ending::kLost);
+  }
+  void perform(proto_link::Beat) {
+    session_->end.beat();
+    heartbeat();
+    flush();
+  }
   void perform(const proto_link::Lost&) {}
   void perform(const proto_link::Over& end) { over(end.how); }
 
   void dial() {
-    ++session_;
-    welcomed_ = false;
-    writing_ = false;
     connection_ = std::make_shared<Connection>(environment_);
     connection_->down->attach(
-        life_, [this](Down&& batch) { read(std::move(batch)); }, [this](Ending ending) { lost(ending); });
+        life_, [this](Packet<Down>&& packet) { read(std::move(packet)); }, [this](Ending ending) { lost(ending); });
     network_.dial(connection_);
-    connection_->up->send(hello());
+    if (!session_) return connection_->up->send({.batch = hello(), .is_resumable = !is_released_});
+    connection_->up->send(
+        {.acknowledgement = {session_->end.received()}, .session = session_->number, .attempt = ++session_->attempts});
   }
 
-  void read(Down&& batch) {
+  void flush() {
+    if (!session_ || !session_->is_resumable || !welcomed_ || writing_) return;
+    std::optional<Packet<Up>> packet = session_->end.next(now());
+    if (!packet) return;
+    packet->is_last_connection = session_->is_finished;
+    put(*std::move(packet));
+    if (session_->is_finished) connection_->up->end(Ending::kLost);
+  }
+
+  void put(Packet<Up> packet) {
+    connection_->up->send(std::move(packet));
+    writing_ = true;
+    after_in_process(environment_.writing_time(), [this, connection = connections_] {
+      if (connection != connections_) return;
+      writing_ = false;
+      if (!session_->end.has_unsent() && std::exchange(session_->owner_waits, false)) written();
+      flush();
+    });
+  }
+
+  void read(Packet<Down>&& packet) {
     heard_ = now();
-    if (batch.welcome && !welcomed_) {
-      welcomed_ = true;
-      handle(proto_link::Welcomed{environment_.terms.heartbeat, environment_.terms.silence});
-      welcomed();
-      write();
+    if (!welcomed_) {
+      welcome(packet);
+    } else if (session_->is_resumable) {
+      session_->end.take(packet, now(), environment_);
     }
-    received(std::move(batch));
+    if (!packet.cancels.empty()) cancels_arrived(packet.cancels);
+    if (packet.batch && is_alive()) received(*std::move(packet.batch));
+    if (is_alive()) flush();
+  }
+
+  void welcome(const Packet<Down>& first) {
+    welcomed_ = true;
+    const bool resumes = session_.has_value();
+    if (resumes) {
+      ++environment_.interventions.resumed_sessions;
+      session_->end.resume(first.acknowledgement.received, environment_);
+    } else {
+      session_.emplace(Session{first.session, first.is_resumable});
+    }
+    const scheduler::CoreOptions& terms = environment_.terms;
+    handle(proto_link::Welcomed{terms.heartbeat, terms.silence,
+                                session_->is_resumable ? terms.session_timeout : Duration{0}});
+    if (!resumes) welcomed();
+    write();
   }
 
   void lost(Ending ending) {
-    ++session_;
+    if (environment_.is_calm && !(session_ && session_->is_finished))
+      environment_.report.fail("a connection has ended without a fault");
+    ++connections_;
+    welcomed_ = writing_ = false;
     connection_->down->detach();
     connection_.reset();
-    ended();
     handle(proto_link::Ended{ending, "", static_cast<double>(environment_.random.below(101)) / 100});
   }
 
-  std::uint64_t session_ = 0;
+  const bool is_released_;  // it knows no resumable sessions
+  std::shared_ptr<Connection> connection_;
+  std::optional<Session> session_;
+  std::uint64_t sessions_ = 0;     // that have ended
+  std::uint64_t connections_ = 0;  // the same
   bool welcomed_ = false;
   bool writing_ = false;
   TimePoint heard_{};

@@ -25,6 +25,10 @@ struct Interventions {
   std::uint64_t broken_runs = 0;    // of functions on a broken worker
   std::uint64_t shared_deaths = 0;  // of workers, that only several tasks together have caused
   std::uint64_t used_gpus = 0;      // tasks that began while a GPU of their worker was in use
+  std::uint64_t resumed_sessions = 0;
+  std::uint64_t late_returns = 0;  // of workers that were presumed dead
+  std::uint64_t hurried_cancels = 0;
+  std::uint64_t slow_batches = 0;  // that travel for longer than a peer may be silent
 
   void operator+=(const Interventions& other) {
     divided_batches += other.divided_batches;
@@ -34,6 +38,10 @@ struct Interventions {
     broken_runs += other.broken_runs;
     shared_deaths += other.shared_deaths;
     used_gpus += other.used_gpus;
+    resumed_sessions += other.resumed_sessions;
+    late_returns += other.late_returns;
+    hurried_cancels += other.hurried_cancels;
+    slow_batches += other.slow_batches;
   }
 };
 
@@ -49,6 +57,20 @@ struct Environment {
   // The time until a batch has been written.
   Duration writing_time() { return random.between(Duration(1'000), typical_latency); }
 
+  // The made-up size of a batch in a resumable session. A few need up to three times as long as a peer may be silent.
+  std::size_t batch_bytes() {
+    if (bandwidth == 0 || large_batches == 0 || !random.chance(3)) return random.below(100);
+    --large_batches;
+    const Duration time = random.between(Duration{0}, 3 * terms.silence);
+    if (time > terms.silence) ++interventions.slow_batches;
+    return bandwidth * static_cast<std::size_t>(time / std::chrono::milliseconds(1)) / 1000;
+  }
+  Duration travel_time(std::size_t bytes) const {
+    return bandwidth == 0 ? Duration{0}
+                          : Duration(std::chrono::seconds(1)) * static_cast<std::int64_t>(bytes) /
+                                static_cast<std::int64_t>(bandwidth);
+  }
+
   // Checking all invariants is slow. Thorough runs do it after every event, and others sometimes.
   bool is_checked_now() { return thorough || ++unchecked_ % 64 == 0; }
 
@@ -58,6 +80,11 @@ struct Environment {
   Report report;
   scheduler::CoreOptions terms;
   Duration typical_latency = std::chrono::microseconds(300);
+  std::size_t bandwidth = 0;      // as in Scenario
+  unsigned large_batches = 6;     // that may still come
+  unsigned released_percent = 0;  // as in Scenario
+  bool keeps_sessions = false;    // the same
+  std::uint64_t last_session = 0;
   std::size_t batch_limit = 1000;  // items of each kind in one batch
   unsigned garbled_percent = 0;    // of the results that clients get
   ValueCounts values;

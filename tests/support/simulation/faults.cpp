@@ -25,6 +25,12 @@ void Faults::commit(Fault fault) {
     case Fault::kSwallow:
     case Fault::kGarble:
       return break_cable(fault);
+    case Fault::kCutAll:
+      for (const auto& cable : world_.network_.cables())
+        cable->cut(world_.environment_.latency(), world_.environment_.latency());
+      if (random_.chance(30)) return;
+      return world_.environment_.queue.after(random_.between(milliseconds(10), seconds(2)), nullptr,
+                                             [&world = world_, fault] { Faults(world).commit(fault); });
     case Fault::kKillScheduler:
     case Fault::kStopScheduler:
     case Fault::kFreezeScheduler:

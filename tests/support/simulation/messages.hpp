@@ -29,7 +29,6 @@ struct FromClient {
 };
 
 struct ToClient {
-  bool welcome = false;
   std::vector<scheduler::SendOutcome> outcomes;
   std::optional<scheduler::SendClusterState> cluster;
 };
@@ -57,10 +56,10 @@ struct ToWorker {
     worker::PlanId id;
     std::string definition;
   };
-  bool welcome = false;
   std::vector<Plan> plans;
   std::vector<worker::TaskArrived> runs;
   std::vector<worker::TaskId> cancels;
+  bool are_copies = false;  // as in TasksCancelled
   std::vector<worker::PlanId> forgotten;
   std::vector<worker::ValueName> freed;
   std::vector<worker::ClientId> gone_clients;

@@ -14,6 +14,7 @@
 #include "proto/link/dialler.hpp"
 #include "tests/support/simulation/environment.hpp"
 #include "tests/support/simulation/messages.hpp"
+#include "tests/support/simulation/packets.hpp"
 
 namespace penstock::simulation {
 
@@ -23,9 +24,11 @@ using proto_link::Ending;
 template <class Batch>
 class Pipe : public std::enable_shared_from_this<Pipe<Batch>> {
  public:
+  using Message = Packet<Batch>;
+
   explicit Pipe(Environment& environment) : environment_(environment) {}
 
-  void attach(LifePtr reader, std::function<void(Batch&&)> on_batch, std::function<void(Ending)> on_end) {
+  void attach(LifePtr reader, std::function<void(Message&&)> on_batch, std::function<void(Ending)> on_end) {
     reader_ = std::move(reader);
     on_batch_ = std::move(on_batch);
     on_end_ = std::move(on_end);
@@ -36,7 +39,11 @@ class Pipe : public std::enable_shared_from_this<Pipe<Batch>> {
     on_end_ = nullptr;
   }
 
-  void send(Batch batch) { push(std::move(batch)); }
+  // The buffers take any number of bytes, so only the sender's window keeps the queue short.
+  void send(Message message) {
+    free_at_ = std::max(free_at_, environment_.queue.now()) + environment_.travel_time(message.piece.bytes);
+    push(std::move(message));
+  }
   void end(Ending ending) { push(ending); }  // after the messages in flight
 
   // The reader cannot parse the next message, and ends the connection.
@@ -62,11 +69,11 @@ class Pipe : public std::enable_shared_from_this<Pipe<Batch>> {
   }
 
  private:
-  using Item = std::variant<Batch, Ending>;
+  using Item = std::variant<Message, Ending>;
 
   void push(Item item) {
     if (lost_ || !reader_) return;
-    last_due_ = std::max(last_due_, environment_.queue.now() + environment_.latency());
+    last_due_ = std::max(last_due_, std::max(free_at_, environment_.queue.now()) + environment_.latency());
     items_.push_back(std::move(item));
     // Each event takes the first item, so that a reader that was frozen receives them in order.
     environment_.queue.after(last_due_ - environment_.queue.now(), reader_,
@@ -81,8 +88,8 @@ class Pipe : public std::enable_shared_from_this<Pipe<Batch>> {
       lose();
       item = Ending::kLost;
     }
-    if (auto* batch = std::get_if<Batch>(&item)) {
-      if (on_batch_) on_batch_(std::move(*batch));
+    if (auto* batch = std::get_if<Message>(&item)) {
+      if (const auto on_batch = on_batch_) on_batch(std::move(*batch));  // it may attach another reader
     } else if (on_end_) {
       std::exchange(on_end_, nullptr)(std::get<Ending>(item));
     }
@@ -90,10 +97,11 @@ class Pipe : public std::enable_shared_from_this<Pipe<Batch>> {
 
   Environment& environment_;
   LifePtr reader_;
-  std::function<void(Batch&&)> on_batch_;
+  std::function<void(Message&&)> on_batch_;
   std::function<void(Ending)> on_end_;
   std::deque<Item> items_;
   TimePoint last_due_{};
+  TimePoint free_at_{};  // when the link has carried all bytes so far
   bool lost_ = false;
   bool garbled_ = false;
 };

@@ -114,7 +114,7 @@ std::vector<Fault> draw_faults(Random& random, bool honest) {
     // Each seed has only a few kinds of faults, so that they occur together often.
     const std::size_t some = random.between(1, 5);
     for (std::size_t i = 0; i < some; ++i) {
-      kinds.push_back(static_cast<Fault>(random.below(static_cast<unsigned>(Fault::kClockJump) + 1)));
+      kinds.push_back(static_cast<Fault>(random.below(static_cast<unsigned>(Fault::kCutAll) + 1)));
     }
   }
   std::vector<Fault> faults;
@@ -154,6 +154,28 @@ void draw_imperfections(Random& random, Scenario& scenario) {
   }
 }
 
+void draw_network(Random& random, Scenario& scenario) {
+  if (random.chance(25)) scenario.bandwidth = random.chance(50) ? 50'000 : 2'000'000;
+  if (scenario.calm) return;
+  if (!scenario.honest && random.chance(85)) {
+    scenario.terms.session_timeout = scenario.terms.silence * static_cast<int>(random.between(1, 6)) / 2;
+    if (random.chance(30)) scenario.released_percent = 50;
+    return;
+  }
+  // The session of a killed process still ends before the world is judged.
+  scenario.terms.session_timeout = 3 * scenario.terms.silence + seconds(15);
+  if (scenario.honest && random.chance(50)) return;
+  if (!scenario.honest) {
+    calm_down(scenario);
+    scenario.calm = false;
+    scenario.keeps_sessions = true;
+    scenario.terms.max_lost_workers = static_cast<std::uint32_t>(random.between(1, 3));
+  }
+  const std::vector kinds{Fault::kCut,    Fault::kHalfOpen,     Fault::kSwallow,
+                          Fault::kCutAll, Fault::kFreezeWorker, Fault::kFreezeClient};
+  for (std::size_t left = random.below(20); left > 0; --left) scenario.faults.push_back(random.pick(kinds));
+}
+
 }  // namespace
 
 Scenario draw_scenario(Random& random) {
@@ -186,6 +208,7 @@ Scenario draw_scenario(Random& random) {
   }
   scenario.faults = draw_faults(random, scenario.honest);
   draw_imperfections(random, scenario);
+  draw_network(random, scenario);
   return scenario;
 }
 

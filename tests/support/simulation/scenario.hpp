@@ -29,6 +29,7 @@ enum class Fault : std::uint8_t {
   kKillClient,     // it does not come back
   kGarble,         // a message cannot be parsed
   kClockJump,      // in one process
+  kCutAll,         // a proxy ends every connection, and does so again and again
 };
 
 struct LauncherSpec {
@@ -45,7 +46,7 @@ struct Scenario {
   std::vector<WorkerSpec> workers;
   LauncherSpec launcher;
   std::vector<std::vector<StreamSpec>> clients;
-  // Supervisors send correct reports in time, and workers are lost only if they die. So it is known which task killed a
+  // Supervisors send correct reports in time, and sessions of workers end only if they die. So it is known which task killed a
   // worker, and some tasks do.
   bool honest = false;
   bool calm = false;                // no process dies, lags or changes its libraries, and no connection breaks
@@ -53,7 +54,10 @@ struct Scenario {
   unsigned garbled_percent = 0;     // results that the client cannot read
   std::vector<Fault> faults;        // one after the other, within `fault_time`
   Duration fault_time{};
-  Duration limit{};  // everything must be finished this long after the last fault
+  std::size_t bandwidth = 0;      // of each direction of each connection, in bytes per second; 0: unlimited
+  unsigned released_percent = 0;  // of the clients and workers, which know no resumable sessions
+  bool keeps_sessions = false;    // connections break and processes pause, but none dies or stays away for long
+  Duration limit{};               // everything must be finished this long after the last fault
 };
 
 Scenario draw_scenario(Random& random);

@@ -18,6 +18,8 @@ Ending ending_of(scheduler::CloseKind kind) {
     case scheduler::CloseKind::kNameTaken:
       return Ending::kNameTaken;
     case scheduler::CloseKind::kLost:
+      return Ending::kClosed;
+    case scheduler::CloseKind::kInterrupted:
       return Ending::kLost;
   }
   return Ending::kRefused;
@@ -37,67 +39,150 @@ SchedulerProcess::~SchedulerProcess() { life_->alive = false; }
 void SchedulerProcess::accept(std::shared_ptr<ClientConnection> connection) {
   auto peer = std::make_shared<ClientPeer>();
   peer->wire = std::move(connection);
-  admit<ClientPeer, FromClient>(clients_, std::move(peer));
+  admit(std::move(peer));
 }
 
 void SchedulerProcess::accept(std::shared_ptr<WorkerConnection> connection) {
   auto peer = std::make_shared<WorkerPeer>();
   peer->wire = std::move(connection);
-  admit<WorkerPeer, FromWorker>(workers_, std::move(peer));
+  admit(std::move(peer));
 }
 
-template <class PeerType, class In>
-void SchedulerProcess::admit(Peers<PeerType>& peers, std::shared_ptr<PeerType> peer) {
-  using Id = std::conditional_t<std::is_same_v<PeerType, ClientPeer>, scheduler::ClientId, scheduler::WorkerId>;
+template <class PeerType>
+void SchedulerProcess::admit(std::shared_ptr<PeerType> peer) {
   peer->id = ++last_id_;
-  peers.emplace(peer->id, peer);
+  peers_of(*peer).emplace(peer->id, peer);
+  listen(peer);
+}
+
+template <class PeerType>
+void SchedulerProcess::listen(const std::shared_ptr<PeerType>& peer) {
   const std::weak_ptr<PeerType> weak = peer;
   peer->wire->up->attach(
       life_,
-      [this, weak](In&& batch) {
-        if (const auto known = weak.lock()) received<Id>(*known, std::move(batch));
+      [this, weak](auto&& packet) {
+        if (const auto known = weak.lock()) received(known, std::move(packet));
       },
       [this, weak](Ending) {
-        if (const auto known = weak.lock()) close(known, Ending::kLost);
+        const auto known = weak.lock();
+        if (!known) return;
+        known->is_resumable && !known->is_last_connection ? interrupt(known) : close(known, Ending::kClosed);
       });
 }
 
-template <class Id, class PeerType, class In>
-void SchedulerProcess::received(PeerType& peer, In&& batch) {
-  if (peer.greeted) {
-    batch.hello.reset();  // only the first one counts
-  } else {
-    peer.greeted = true;
-    append(peer).welcome = true;
+template <class PeerType, class In>
+void SchedulerProcess::received(const std::shared_ptr<PeerType>& peer, Packet<In>&& packet) {
+  constexpr bool kIsClient = std::is_same_v<PeerType, ClientPeer>;
+  const std::conditional_t<kIsClient, scheduler::ClientId, scheduler::WorkerId> id{peer->id};
+  if (peer->closed) return;
+  if (packet.session != 0) return resume(peer, packet);
+  if (peer->is_resumable) peer->end.take(packet, now(), environment_);
+  peer->is_last_connection = packet.is_last_connection;
+  if (!std::exchange(peer->greeted, true)) {
+    peer->is_resumable = packet.is_resumable;
+    peer->session = ++environment_.last_session;
+    append(*peer);
   }
-  environment_.report.note("scheduler reads from peer", peer.id);
-  for (auto& event : events_of(Id{peer.id}, std::move(batch))) handle(std::move(event));
+  environment_.report.note("scheduler reads from peer (bytes)", peer->id, packet.piece.bytes);
+  if constexpr (kIsClient) {
+    for (const std::uint64_t task : packet.cancels) handle(scheduler::TaskCancelled{id, task});
+  }
+  for (auto& event : events_of(id, std::move(packet.batch).value_or(In{}))) {
+    std::visit(
+        [&](auto& specific) {
+          if constexpr (requires { specific.is_resumable; }) specific.is_resumable = peer->is_resumable;
+        },
+        event);
+    handle(std::move(event));
+  }
+  flush_all();
+}
+
+template <class PeerType, class In>
+void SchedulerProcess::resume(const std::shared_ptr<PeerType>& caller, const Packet<In>& first) {
+  Peers<PeerType>& peers = peers_of(*caller);
+  const auto found =
+      std::ranges::find_if(peers, [&](const auto& each) { return each.second->session == first.session; });
+  if (found == peers.end() || found->second->closed || first.attempt <= found->second->attempt)
+    return close(caller, Ending::kClosed);
+  const std::shared_ptr<PeerType> peer = found->second;
+  environment_.report.note("peer resumes", peer->id);
+  if (peer->wire) {
+    peer->wire->up->detach();
+    peer->wire->down->break_off(Ending::kLost, environment_.latency());
+  }
+  peer->wire = std::move(caller->wire);
+  peer->attempt = first.attempt;
+  peer->end.resume(first.acknowledgement.received, environment_);
+  peers.erase(caller->id);
+  put(peer, Packet<typename decltype(peer->outbox)::value_type>{.acknowledgement = {peer->end.received()}});
+  if constexpr (std::is_same_v<PeerType, ClientPeer>) {
+    handle(scheduler::ClientHeard{scheduler::ClientId{peer->id}});
+  } else {
+    handle(scheduler::WorkerHeard{scheduler::WorkerId{peer->id}});
+  }
+  flush_all();
+  listen(peer);
+}
+
+template <class PeerType>
+void SchedulerProcess::interrupt(const std::shared_ptr<PeerType>& peer) {
+  if (peer->closed || !peer->wire) return;
+  environment_.report.note("peer is interrupted", peer->id);
+  const auto wire = std::exchange(peer->wire, nullptr);
+  wire->up->detach();
+  wire->down->break_off(Ending::kLost, environment_.latency());
+  peer->writing = false;
+  if constexpr (std::is_same_v<PeerType, ClientPeer>) {
+    handle(scheduler::ClientInterrupted{scheduler::ClientId{peer->id}});
+  } else {
+    handle(scheduler::WorkerInterrupted{scheduler::WorkerId{peer->id}});
+  }
   flush_all();
 }
 
 template <class PeerType>
 void SchedulerProcess::flush(const std::shared_ptr<PeerType>& peer, bool empty_too) {
-  if (peer->writing || peer->closed || (peer->outbox.empty() && !empty_too)) return;
-  if (peer->outbox.empty()) append(*peer);
-  if constexpr (std::is_same_v<PeerType, WorkerPeer>) peer->outbox.front().clock = proto_clock::number_of(now());
-  peer->wire->down->send(std::move(peer->outbox.front()));
-  peer->outbox.pop_front();
+  using Out = typename decltype(peer->outbox)::value_type;
+  if (peer->writing || peer->closed || !peer->wire) return;
+  if (empty_too) peer->end.beat();
+  if (empty_too && peer->outbox.empty() && !peer->end.has_unsent()) append(*peer);
+  std::optional<Out> batch;
+  if (!peer->outbox.empty() && !peer->end.has_unsent()) {
+    batch = std::move(peer->outbox.front());
+    peer->outbox.pop_front();
+    if constexpr (std::is_same_v<PeerType, WorkerPeer>) batch->clock = proto_clock::number_of(now());
+  }
+  if (!peer->is_resumable || !peer->is_welcomed) {
+    peer->is_welcomed = peer->is_welcomed || batch;
+    if (batch)
+      put(peer, Packet<Out>{.batch = std::move(batch), .is_resumable = peer->is_resumable, .session = peer->session});
+    return;
+  }
+  if (batch) peer->end.add(*std::move(batch), environment_);
+  if (auto packet = peer->end.next(now())) put(peer, *std::move(packet));
+}
+
+template <class PeerType, class Out>
+void SchedulerProcess::put(const std::shared_ptr<PeerType>& peer, Packet<Out> packet) {
+  peer->wire->down->send(std::move(packet));
   peer->writing = true;
-  environment_.queue.after(environment_.writing_time(), life_, [this, peer] {
+  environment_.queue.after(environment_.writing_time(), life_, [this, peer, wire = std::weak_ptr(peer->wire)] {
+    if (!peer->wire || peer->wire != wire.lock()) return;
     peer->writing = false;
     flush(peer);
   });
 }
 
-// Closing a connection takes a moment. Messages that arrive until then still count.
+// Closing a connection takes a moment.
 template <class PeerType>
 void SchedulerProcess::close(const std::shared_ptr<PeerType>& peer, Ending ending) {
   if (peer->closed) return;
   peer->closed = true;
   peer->outbox.clear();
-  if (peer->writing) {
-    peer->wire->down->break_off(ending, environment_.latency());
-  } else {
+  if (peer->wire && peer->writing) {
+    peer->wire->down->break_off(ending == Ending::kClosed ? Ending::kLost : ending, environment_.latency());
+  } else if (peer->wire) {
     peer->wire->down->end(ending);
   }
   environment_.queue.after(environment_.latency(), life_, [this, id = peer->id] {
@@ -113,7 +198,7 @@ template <class Event, class Id, class PeerType>
 void SchedulerProcess::gone(Peers<PeerType>& peers, std::uint64_t id) {
   environment_.report.note("peer is gone", id);
   const auto peer = peers.extract(id).mapped();
-  peer->wire->up->detach();
+  if (peer->wire) peer->wire->up->detach();
   if (peer->greeted) handle(Event{Id{id}});
   flush_all();
 }
@@ -136,6 +221,7 @@ std::optional<scheduler::SendLaunch> SchedulerProcess::reported(scheduler::Launc
 template <class PeerType>
 void SchedulerProcess::abandon(Peers<PeerType>& peers, bool tells_them) {
   for (auto& [id, peer] : peers) {
+    if (!peer->wire) continue;
     Pipe<std::remove_cvref_t<decltype(peer->outbox.front())>>& down = *peer->wire->down;
     peer->wire->up->lose();
     peer->wire->up->detach();
@@ -184,8 +270,12 @@ void SchedulerProcess::flush_all() {
   const bool beats = std::exchange(heartbeat_due_, false);
   for (auto& [id, peer] : clients_) flush(peer, beats && peer->greeted);
   for (auto& [id, peer] : workers_) flush(peer, beats && peer->greeted);
-  for (auto& [peer, ending] : std::exchange(to_close_clients_, {})) close(peer, ending);
-  for (auto& [peer, ending] : std::exchange(to_close_workers_, {})) close(peer, ending);
+  const auto close_all = [this](const auto& peers) {
+    for (const auto& [peer, kind] : peers)
+      kind == scheduler::CloseKind::kInterrupted ? interrupt(peer) : close(peer, ending_of(kind));
+  };
+  close_all(std::exchange(to_close_clients_, {}));
+  close_all(std::exchange(to_close_workers_, {}));
 }
 
 void SchedulerProcess::arm() {
@@ -281,6 +371,7 @@ void SchedulerProcess::perform(scheduler::SendCancel& action) {
   if (auto* peer = peer_of(action.worker)) {
     if (action.input) return append(*peer).skips.push_back({worker::TaskId{number(action.task)}, *action.input});
     append(*peer).cancels.push_back(worker::TaskId{number(action.task)});
+    peer->end.hurry_cancel(number(action.task));
   }
 }
 
@@ -304,18 +395,22 @@ void SchedulerProcess::perform(scheduler::SendClusterState& action) {
   if (auto* peer = peer_of(action.client)) append(*peer).cluster = action;
 }
 
+void SchedulerProcess::perform(scheduler::Log& action) {
+  if (action.text.find("was not dead") != std::string::npos) ++environment_.interventions.late_returns;
+}
+
 void SchedulerProcess::perform(scheduler::SendHeartbeats&) { heartbeat_due_ = true; }
 
 void SchedulerProcess::perform(scheduler::CloseClient& action) {
   const auto found = clients_.find(number(action.client));
   if (found == clients_.end()) return;
-  to_close_clients_.emplace_back(found->second, ending_of(action.kind));
+  to_close_clients_.emplace_back(found->second, action.kind);
 }
 
 void SchedulerProcess::perform(scheduler::CloseWorker& action) {
   const auto found = workers_.find(number(action.worker));
   if (found == workers_.end()) return;
-  to_close_workers_.emplace_back(found->second, ending_of(action.kind));
+  to_close_workers_.emplace_back(found->second, action.kind);
 }
 
 }  // namespace penstock::simulation

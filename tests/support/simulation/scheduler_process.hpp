@@ -37,8 +37,14 @@ class SchedulerProcess final : public Listener {
   template <class Wire, class In, class Out>
   struct Peer {
     std::uint64_t id = 0;
-    bool greeted = false;  // the core knows the peer, because its hello has arrived
-    std::shared_ptr<Wire> wire;
+    bool greeted = false;        // the core knows the peer, because its hello has arrived
+    std::shared_ptr<Wire> wire;  // null between two connections
+    bool is_resumable = false;
+    bool is_welcomed = false;
+    bool is_last_connection = false;
+    std::uint64_t session = 0;  // differs from those of other schedulers
+    std::uint64_t attempt = 0;
+    SessionEnd<Out> end;
     std::deque<Out> outbox;
     std::size_t last_size = 0;  // the number of items in the last outgoing batch
     bool writing = false;
@@ -49,10 +55,20 @@ class SchedulerProcess final : public Listener {
   template <class PeerType>
   using Peers = std::map<std::uint64_t, std::shared_ptr<PeerType>>;
 
+  template <class PeerType>
+  void admit(std::shared_ptr<PeerType> peer);
+  template <class PeerType>
+  void listen(const std::shared_ptr<PeerType>& peer);
   template <class PeerType, class In>
-  void admit(Peers<PeerType>& peers, std::shared_ptr<PeerType> peer);
-  template <class Id, class PeerType, class In>
-  void received(PeerType& peer, In&& batch);
+  void received(const std::shared_ptr<PeerType>& peer, Packet<In>&& packet);
+  template <class PeerType, class In>
+  void resume(const std::shared_ptr<PeerType>& caller, const Packet<In>& first);
+  template <class PeerType, class Out>
+  void put(const std::shared_ptr<PeerType>& peer, Packet<Out> packet);
+  template <class PeerType>
+  void interrupt(const std::shared_ptr<PeerType>& peer);
+  Peers<ClientPeer>& peers_of(const ClientPeer& /*peer*/) { return clients_; }
+  Peers<WorkerPeer>& peers_of(const WorkerPeer& /*peer*/) { return workers_; }
   template <class PeerType>
   auto& append(PeerType& peer);
   template <class PeerType>
@@ -94,7 +110,7 @@ class SchedulerProcess final : public Listener {
   void perform(scheduler::DropProgram&) {}
   void perform(scheduler::SendOrders&) {}
   void perform(scheduler::RefuseReport&) {}
-  void perform(scheduler::Log&) {}
+  void perform(scheduler::Log& action);
   WorkerPeer* peer_of(scheduler::WorkerId id);
   ClientPeer* peer_of(scheduler::ClientId id);
 
@@ -105,8 +121,8 @@ class SchedulerProcess final : public Listener {
   Peers<ClientPeer> clients_;
   Peers<WorkerPeer> workers_;
   std::vector<scheduler::Action> actions_;
-  std::vector<std::pair<std::shared_ptr<ClientPeer>, Ending>> to_close_clients_;
-  std::vector<std::pair<std::shared_ptr<WorkerPeer>, Ending>> to_close_workers_;
+  std::vector<std::pair<std::shared_ptr<ClientPeer>, scheduler::CloseKind>> to_close_clients_;
+  std::vector<std::pair<std::shared_ptr<WorkerPeer>, scheduler::CloseKind>> to_close_workers_;
   scheduler::SendLaunch launch_;
   Duration ahead_{};
   bool heartbeat_due_ = false;

@@ -74,11 +74,18 @@ void WorkerProcess::received(ToWorker&& batch) {
                     std::count(batch.gone_clients.begin(), batch.gone_clients.end(), job->client) > 0;
     if (job->unwanted && job->wants_on) go_on_without_a_place(thread);
   }
-  if (!batch.cancels.empty()) handle(worker::TasksCancelled{std::move(batch.cancels)});
+  if (!batch.cancels.empty()) handle(worker::TasksCancelled{std::move(batch.cancels), batch.are_copies});
   for (const auto plan : batch.forgotten) handle(worker::PlanForgotten{plan});
   free(batch.freed);
   for (const auto client : batch.gone_clients) store_.drop(client);
   if (batch.retire) leave();
+}
+
+void WorkerProcess::cancels_arrived(const std::vector<std::uint64_t>& tasks) {
+  ToWorker copies;
+  for (const std::uint64_t task : tasks) copies.cancels.push_back(worker::TaskId{task});
+  copies.are_copies = true;
+  received(std::move(copies));
 }
 
 void WorkerProcess::free(const std::vector<worker::ValueName>& names) {
@@ -106,8 +113,8 @@ bool WorkerProcess::fill(FromWorker& batch) {
   if (outbound_.empty()) {
     if (left_ && !farewell_) {
       farewell_ = true;
-      connection_->up->end(Ending::kLost);
-      after(kFarewell, [this] { close(Ending::kLost); });
+      Dialler::finish();
+      after(kFarewell, [this] { hang_up(); });
     }
     return false;
   }

@@ -95,6 +95,7 @@ class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
   void received(ToWorker&& batch) override;
   bool fill(FromWorker& batch) override;
   void heartbeat() override { handle(worker::StatusDue{}); }
+  void cancels_arrived(const std::vector<std::uint64_t>& tasks) override;
   void ended() override;
   void over(Ending ending) override;
 

@@ -22,6 +22,9 @@ World::World(std::uint64_t seed, WorldOptions options)
   environment_.may_lack_sound_workers =
       !scenario_.calm && std::ranges::any_of(scenario_.workers, &WorkerSpec::is_broken);
   environment_.is_calm = scenario_.calm;
+  environment_.bandwidth = scenario_.bandwidth;
+  environment_.released_percent = scenario_.released_percent;
+  environment_.keeps_sessions = scenario_.keeps_sessions;
   environment_.read_value = [this](const ValuePlace& place) { return read_value(place); };
   environment_.is_needed = [this](const ValuePlace& place) { return is_needed(place); };
   environment_.some_worker = [this] {
@@ -57,7 +60,8 @@ void World::run() {
     client.process->flush();
   }
   // Silence takes longest to notice, and tasks that nothing needs may still be running.
-  const Duration quiet = 3 * (environment_.terms.silence + environment_.terms.heartbeat) + seconds(20);
+  const Duration quiet = 3 * (environment_.terms.silence + environment_.terms.heartbeat) +
+                         environment_.terms.session_timeout + seconds(20);
   if (!run_until(environment_.queue.now() + quiet, false)) return;
   // A batch of a lost session may take even longer on a slow worker: ten tasks of up to 15 s.
   const auto workers = living_workers();
@@ -192,6 +196,7 @@ bool World::is_needed(const ValuePlace& place) const {
 void World::heal() {
   environment_.report.note("the faults are over");
   healed_ = true;
+  environment_.large_batches = 0;
   WorkerSpec able;
   able.name = "able";
   able.threads = 2;

@@ -52,6 +52,7 @@ std::optional<Comparison::Result> MessageComparer::judge(Open& open, const rd_ka
   if (!is_message && !is_end && answer.err != RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET) return kFailed;
   if ((is_message || is_end) && answer.offset > wanted.offset) return kNoDifference;  // compacted
   if (is_message && checksum_of(message_of(answer)) == wanted.checksum) return kNoDifference;
+  if (is_message && checksum_of(message_with_wrapped_time(answer)) == wanted.checksum) return kNoDifference;
 
   const auto beginning = bound_of(partition, RD_KAFKA_OFFSET_BEGINNING);
   if (!beginning) return std::nullopt;

@@ -40,7 +40,7 @@ void GroupCommits::send_last(const std::vector<Commit>& offsets, Duration patien
 void GroupCommits::begin(const std::vector<Commit>& offsets) {
   if (client_ == nullptr) {
     try {
-      client_ = make_client(call_, RD_KAFKA_CONSUMER, Conf(rd_kafka_conf_dup(conf_.get())));
+      client_ = make_client(call_, RD_KAFKA_CONSUMER, conf_.copy());
     } catch (const Error&) {
       return note(RD_KAFKA_RESP_ERR__CRIT_SYS_RESOURCE);  // GCOVR_EXCL_LINE: the consumer has the same settings
     }

@@ -55,7 +55,8 @@ class ClientTransactions final : public Transactions {
   }
 
   std::string read_marker() override {
-    const Connection connection{"to_kafka()", setup_->options.brokers, setup_->options.reconnect};
+    const Connection connection{"to_kafka()", setup_->options.brokers, setup_->options.reconnect,
+                                setup_->options.oauth_token};
     Conf conf = connection.configure({}, {}, setup_->options.config);
     const Settings own = {{"group.id", name_}, {"enable.auto.commit", "false"}, {"isolation.level", "read_committed"}};
     for (const auto& [key, value] : own) rd_kafka_conf_set(conf.get(), key.c_str(), value.c_str(), nullptr, 0);

@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "penstock/log.hpp"
 #include "runtime/connectors/postgres/state/binary_rows.hpp"
 #include "runtime/state/lease.hpp"
 
@@ -15,6 +18,18 @@ namespace {
 
 // A statement must be much shorter than takeover_after.
 constexpr std::size_t kMailPerStatement = std::size_t{4} << 20;
+
+constexpr std::chrono::seconds kBetweenSizeChecks{5};
+constexpr std::uint64_t kLeastBloatedBytes = std::uint64_t{64} << 20;
+constexpr std::uint64_t kBloatFactor = 10;
+
+// For the first shard only: the size of the table, the unread mail of all streams, and the process with an old transaction.
+constexpr const char* kMailSizes = R"(
+  SELECT pg_total_relation_size('penstock_mail'),
+    (SELECT greatest(sum(out - came), 0) FROM penstock_exchanges, unnest(sent, taken) AS channel (out, came)),
+    (SELECT pid FROM pg_stat_activity WHERE xact_start < now() - interval '1 minute' AND datname = current_database()
+      AND backend_type = 'client backend' ORDER BY xact_start LIMIT 1)
+  FROM penstock_states WHERE id = $1 AND shard = 0)";
 
 // The shard with the id $1 is `own`, and all shards of its stream are `peer`.
 constexpr const char* kOwnAndPeers =
@@ -72,10 +87,12 @@ Address address_of_mailbox(const detail::StateClaim& claim) {
 
 class PostgresMailbox final : public detail::Mailbox {
  public:
-  PostgresMailbox(const detail::StateClaim& claim, std::uint64_t state, std::shared_ptr<detail::Lease> lease)
+  PostgresMailbox(const detail::StateClaim& claim, std::uint64_t state, std::shared_ptr<detail::Lease> lease,
+                  std::shared_ptr<ReadLetters> read)
       : state_(std::to_string(state)),
         shards_(claim.shards),
         lease_(std::move(lease)),
+        read_(std::move(read)),
         session_(
             address_of_mailbox(claim), [this] { return is_cancelled_.load(); }, [](Duration /*sent*/) {}) {}
 
@@ -83,19 +100,21 @@ class PostgresMailbox final : public detail::Mailbox {
     const Result rows = ask("EXECUTE look(" + state_ + ", '" + absl::BytesToHexString(node) + "')", {}, false);
     if (PQntuples(rows.get()) == 0)
       throw detail::ShardReplaced(session_.message("the state of this shard was replaced"));
+    warn_if_bloated();
     return positions_in(rows, shards_);
   }
 
   std::vector<detail::Letter> fetch(const std::string& node, const std::vector<std::uint64_t>& from,
                                     const std::vector<std::uint64_t>& to) override {
-    const Result rows = ask(
-        std::string("SELECT peer.shard, m.position, m.bytes FROM penstock_mail m, ") + kOwnAndPeers + kLettersBetween,
-        {state_, node, array_of_positions(from), array_of_positions(to)}, true);
+    const Result rows = ask(std::string("SELECT peer.shard, m.position, m.bytes, m.xmin FROM penstock_mail m, ") +
+                                kOwnAndPeers + kLettersBetween,
+                            {state_, node, array_of_positions(from), array_of_positions(to)}, true);
     std::vector<detail::Letter> letters;
     letters.reserve(static_cast<std::size_t>(PQntuples(rows.get())));
     for (int row = 0; row < PQntuples(rows.get()); ++row) {
       letters.push_back({from_big_endian(cell_of(rows, row, 0)), from_big_endian(cell_of(rows, row, 1)),
                          std::string(cell_of(rows, row, 2))});
+      read_->note(node, letters.back(), from_big_endian(cell_of(rows, row, 3)));
     }
     std::ranges::sort(letters, {}, &detail::Letter::position);
     return letters;
@@ -111,6 +130,28 @@ class PostgresMailbox final : public detail::Mailbox {
     throw Unavailable(session_.message("this copy may have lost its lock"));
   }
 
+  // A vacuum makes the room of delivered mail reusable, but does not give it back. The warning comes again when the size has doubled.
+  void warn_if_bloated() {
+    if (detail::Lease::now() < next_size_check_) return;
+    next_size_check_ = detail::Lease::now() + kBetweenSizeChecks;
+    const Result sizes = ask(kMailSizes, {state_}, false);
+    if (PQntuples(sizes.get()) == 0) return;
+    const std::uint64_t bytes = number_in_cell(sizes, 0, 0);
+    const std::uint64_t unread = number_in_cell(sizes, 0, 1);
+    if (bytes < std::max({kLeastBloatedBytes, kBloatFactor * unread, 2 * reported_bytes_})) return;
+    reported_bytes_ = bytes;
+    const std::string oldest(cell_of(sizes, 0, 2));
+    detail::log(
+        LogLevel::kWarning, "persist",
+        session_.message(absl::StrCat(
+            "the table penstock_mail takes ", bytes >> 20U, " MiB for ", unread >> 20U,
+            " MiB of unread mail. It keeps the size of its largest backlog, or of all mail between two vacuums. ",
+            oldest.empty() ? ""
+                           : "The open transaction of process " + oldest + " keeps vacuums from removing anything. ",
+            "`VACUUM FULL penstock_mail` gives the space back, and a shorter autovacuum_naptime keeps the table "
+            "smaller")));
+  }
+
   // The look is prepared, because it runs several times in each snapshot interval.
   void connect() {
     session_.open();
@@ -118,6 +159,7 @@ class PostgresMailbox final : public detail::Mailbox {
                              "taken[own.shard + 1] FROM ") +
                  kOwnAndPeers +
                  "LEFT JOIN penstock_exchanges ON state = peer.id AND node = convert_from(decode($2, 'hex'), 'UTF8')");
+    read_->check(session_);  // this may be another server
   }
 
   Result ask(const std::string& statement, const std::vector<std::string>& parameters, bool wants_binary) try {
@@ -134,6 +176,9 @@ class PostgresMailbox final : public detail::Mailbox {
   const std::string state_;
   const std::size_t shards_;
   const std::shared_ptr<detail::Lease> lease_;
+  const std::shared_ptr<ReadLetters> read_;
+  Duration next_size_check_{};
+  std::uint64_t reported_bytes_ = 0;  // the size of the table at the last warning
   std::atomic<bool> is_cancelled_{false};
   StateSession session_;
 };
@@ -159,8 +204,8 @@ void write_mail(StateSession& session, std::uint64_t state, const detail::MailCh
 }
 
 std::unique_ptr<detail::Mailbox> open_mailbox(const detail::StateClaim& claim, std::uint64_t state,
-                                              std::shared_ptr<detail::Lease> lease) {
-  return std::make_unique<PostgresMailbox>(claim, state, std::move(lease));
+                                              std::shared_ptr<detail::Lease> lease, std::shared_ptr<ReadLetters> read) {
+  return std::make_unique<PostgresMailbox>(claim, state, std::move(lease), std::move(read));
 }
 
 }  // namespace penstock::postgres

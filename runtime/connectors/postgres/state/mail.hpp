@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "runtime/connectors/postgres/state/read_letters.hpp"
 #include "runtime/connectors/postgres/state/session.hpp"
 #include "runtime/state/state_store.hpp"
 
@@ -14,6 +15,6 @@ void write_mail(StateSession& session, std::uint64_t state, const detail::MailCh
 
 // It has a connection of its own, so that reading does not delay snapshots and heartbeats.
 std::unique_ptr<detail::Mailbox> open_mailbox(const detail::StateClaim& claim, std::uint64_t state,
-                                              std::shared_ptr<detail::Lease> lease);
+                                              std::shared_ptr<detail::Lease> lease, std::shared_ptr<ReadLetters> read);
 
 }  // namespace penstock::postgres

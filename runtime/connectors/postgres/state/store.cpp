@@ -32,7 +32,7 @@ class PostgresStore final : public detail::StateStore {
   std::uint64_t size() const override { return pages_.bytes(); }
   std::shared_ptr<detail::Lease> lease() const override { return lock_.lease(); }
   std::unique_ptr<detail::Mailbox> open_mailbox() override {
-    return postgres::open_mailbox(lock_.claim(), lock_.id(), lease());
+    return postgres::open_mailbox(lock_.claim(), lock_.id(), lease(), read_letters_);
   }
 
  private:
@@ -44,6 +44,7 @@ class PostgresStore final : public detail::StateStore {
   void commit(const detail::FileHeader& header, const detail::SnapshotContent& snapshot,
               const std::vector<std::size_t>& stored) override {
     lock_.commit(number_ + 1, snapshot, readiness_, [&](StateSession& session) {
+      read_letters_->check(session);
       if (!std::exchange(knows_pages_, false)) pages_.read(session);
       pages_.write(session, number_ + 1, header, snapshot, stored);
       for (const detail::NodeChanges& node : snapshot.nodes) {
@@ -55,6 +56,7 @@ class PostgresStore final : public detail::StateStore {
 
   StateLock lock_;
   StatePages pages_;
+  const std::shared_ptr<ReadLetters> read_letters_ = std::make_shared<ReadLetters>(lock_.id(), lock_.lease());
   bool knows_pages_ = false;
 };
 

@@ -77,6 +77,7 @@
 //   topic's retention has deleted the next message, "error" stops the source. With the other two, it warns and continues
 //   with the first message that is left. Default: "earliest".
 // - options.config: further settings of librdkafka, such as {{"security.protocol", "ssl"}}.
+// - options.oauth_token: a function that returns the token, if sasl.mechanism is OAUTHBEARER. See kafka_token.hpp.
 // - options.commit_interval: the time between commits. Default: 1 s.
 // - options.max_outstanding: the number of messages that have been read but cannot be committed yet. Default: 65,536.
 // - options.close_timeout: how long stop() waits for the last commit. Default: 5 s.
@@ -109,6 +110,7 @@
 #include <vector>
 
 #include "penstock/connectors/kafka_message.hpp"
+#include "penstock/connectors/kafka_token.hpp"
 #include "penstock/reconnect.hpp"
 #include "penstock/shard.hpp"
 #include "penstock/source.hpp"
@@ -145,6 +147,8 @@ struct KafkaSourceOptions {
   LoopRef loop = {};
   // Reads only the partitions with number % count == index. Default: all, or the shard that persist() takes.
   Shard shard = {};
+  // Returns the token for SASL/OAUTHBEARER. Default: none.
+  KafkaTokenSource oauth_token = {};
 };
 
 // Returns a source that emits the messages of Kafka topics. It joins its consumer group, unless it has persist() or a

@@ -25,7 +25,8 @@ struct KafkaMessage {
   std::string topic;
   std::int32_t partition = 0;
   std::int64_t offset = 0;
-  // Set by the producer or by the broker, depending on the topic. 1970-01-01 if the message has none.
+  // Set by the producer or by the broker, depending on the topic. 1970-01-01 if the message has none, or one outside of
+  // the years 1678 to 2261. The log reports the latter.
   std::chrono::system_clock::time_point timestamp = {};
   std::optional<std::string> key = {};
   std::string value;

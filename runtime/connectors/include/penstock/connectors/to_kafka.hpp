@@ -24,6 +24,7 @@
 // - topic: the name of the topic.
 // - options.brokers: the addresses of some brokers: "host:9092,other:9092".
 // - options.config: further settings of librdkafka, such as {{"compression.type", "zstd"}, {"linger.ms", "20"}}.
+// - options.oauth_token: a function that returns the token, if sasl.mechanism is OAUTHBEARER. See kafka_token.hpp.
 // - options.max_in_flight: the in-flight limit. Default: 100,000 elements. librdkafka also limits their size to 1 GiB
 //   (queue.buffering.max.kbytes).
 // - options.reconnect: the pauses between attempts to connect (reconnect.hpp). Default: 100 ms up to 10 s.
@@ -74,6 +75,7 @@
 
 #include "penstock/connectors/detail/kafka_producer.hpp"
 #include "penstock/connectors/kafka_message.hpp"
+#include "penstock/connectors/kafka_token.hpp"
 #include "penstock/detail/nodes/sending_sink.hpp"
 #include "penstock/reconnect.hpp"
 #include "penstock/stream.hpp"
@@ -97,6 +99,8 @@ struct KafkaSinkOptions {
   bool exactly_once = false;
   // For exactly_once: a name that no other sink uses on these brokers. Default: "penstock-" and an id from the state file.
   std::string transactional_id = {};
+  // Returns the token for SASL/OAUTHBEARER. Default: none.
+  KafkaTokenSource oauth_token = {};
 };
 
 namespace detail {

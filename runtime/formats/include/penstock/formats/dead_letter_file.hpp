@@ -9,6 +9,9 @@
 // as "<cv::Mat>". The element is null if failure.hpp says that there is none. The source file that creates the node must
 // include formats.hpp.
 //
+// JSON cannot hold bytes that are not UTF-8, such as the value of a Kafka message in Avro. For such texts, the line also has their
+// bytes in Base64: "base64":{"element.value":"AAAAACr/"}.
+//
 // Several nodes and programs may share a file. Each line is written at once, and whole.
 //
 // Parameters:

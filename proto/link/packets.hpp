@@ -1,0 +1,56 @@
+// Makes and reads the packets of a resumable session: see Packet in cluster.proto. The bytes of batches are never copied.
+#pragma once
+
+#include <grpcpp/support/byte_buffer.h>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <vector>
+
+#include "proto/frame.hpp"
+#include "proto/link/transfer.hpp"
+
+namespace penstock::proto_link {
+
+// The contents of a packet that has arrived.
+struct Arrival {
+  std::optional<proto_frame::Slices> batch;  // if the packet completes one
+  std::vector<std::uint64_t> cancels;        // as in Packet
+  bool has_piece = false;
+  bool is_last_connection = false;  // as in Packet
+};
+
+// One end of a session. Not thread-safe.
+class Packets {
+ public:
+  void add(proto_frame::Slices batch);
+  bool has_unsent() const { return transfer_.has_unsent(); }
+  // A batch that is added now or later cancels this task. If that batch has to wait, the cancellation overtakes it.
+  void hurry_cancel(std::uint64_t task);
+  // The next call of next() returns a packet, even if there is nothing to say.
+  void beat() { is_due_ = true; }
+  // All further packets say that this end will not resume the session.
+  void note_last_connection() { is_due_ = is_last_connection_ = true; }
+
+  // Returns false if no packet is due.
+  bool next(grpc::ByteBuffer& packet);
+  // Returns nothing if the bytes are no packet, or do not fit the session.
+  std::optional<Arrival> take(const grpc::ByteBuffer& packet);
+
+  // These are those of Transfer.
+  std::uint64_t received() const { return transfer_.received(); }
+  [[nodiscard]] bool resume(std::uint64_t received);
+
+ private:
+  Transfer<proto_frame::Slices> transfer_;
+  std::deque<std::uint64_t> cancels_;  // some may have arrived in their batches long ago, which does no harm
+  proto_frame::Slices incomplete_;     // the pieces of the batch that is arriving
+  std::size_t incomplete_bytes_ = 0;
+  bool is_due_ = false;
+  bool is_last_connection_ = false;
+};
+
+}  // namespace penstock::proto_link

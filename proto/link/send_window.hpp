@@ -1,0 +1,63 @@
+// Limits the bytes that a session has in flight, and chooses the size of their pieces. Pure: no I/O, no clock, no threads.
+//
+// The buffers of gRPC, of the kernel and of proxies take many megabytes. On a slow link, a cancellation would wait behind them for
+// minutes. So the sender keeps only so many bytes in flight that they queue for about a quarter of a second. It learns that from
+// the one-way delay, because a round trip would also include the queue of the other direction.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+
+namespace penstock::proto_link {
+
+class SendWindow {
+ public:
+  using Duration = std::chrono::nanoseconds;
+
+  // The number of bytes that may be unacknowledged.
+  std::size_t bytes() const { return bytes_; }
+  // The largest piece that travels quickly enough to be a sign of life.
+  std::size_t piece() const { return piece_; }
+
+  // A piece has arrived. `in_flight` bytes were unacknowledged when it had been sent. `one_way` is the difference between the
+  // receiver's clock at its arrival and the sender's clock at its departure, so only its changes have a meaning.
+  void measured(std::size_t in_flight, Duration round_trip, Duration one_way) {
+    // A delay that stays when next to nothing is in flight comes from other traffic or from another route.
+    quickest_ = in_flight <= kLeastBytes ? one_way : std::min(quickest_, one_way);
+    round_trip = std::max(round_trip, Duration{1});
+    const Duration queue = std::min(one_way - quickest_, round_trip);
+    const double rate = static_cast<double>(in_flight) / Seconds(round_trip).count();
+    double wanted = rate * Seconds(round_trip - queue + kWantedQueue).count();
+    if (queue < kWantedQueue / 2) wanted = std::max(wanted, 2.0 * static_cast<double>(in_flight));
+    wanted = std::min(wanted, kFastestGrowth * static_cast<double>(in_flight));
+    // A sender that had little to send has learnt nothing about the limit.
+    if (queue <= kWantedQueue) wanted = std::max(wanted, static_cast<double>(bytes_));
+    bytes_ = within(wanted, kLeastBytes, kMostBytes);
+    piece_ =
+        within(rate * Seconds(kLongestPiece).count(), kLeastBytes / kPieces, std::min(bytes_ / kPieces, kLargestPiece));
+  }
+
+ private:
+  using Seconds = std::chrono::duration<double>;
+
+  static constexpr Duration kWantedQueue = std::chrono::milliseconds(250);
+  static constexpr Duration kLongestPiece = std::chrono::milliseconds(500);
+  static constexpr std::size_t kLeastBytes = std::size_t{4} << 10;
+  static constexpr std::size_t kFirstBytes = std::size_t{16} << 10;
+  static constexpr std::size_t kMostBytes = std::size_t{16} << 20;
+  static constexpr std::size_t kLargestPiece = std::size_t{1} << 20;
+  // The window has at least so many pieces. It grows no faster, so that no piece is larger than a flight that has arrived.
+  static constexpr std::size_t kPieces = 4;
+  static constexpr double kFastestGrowth = kPieces;
+
+  static std::size_t within(double value, std::size_t least, std::size_t most) {
+    return static_cast<std::size_t>(std::clamp(value, static_cast<double>(least), static_cast<double>(most)));
+  }
+
+  std::size_t bytes_ = kFirstBytes;
+  std::size_t piece_ = kFirstBytes / kPieces;
+  Duration quickest_ = Duration::max();
+};
+
+}  // namespace penstock::proto_link

@@ -1,0 +1,102 @@
+// One session of a client or a worker with its scheduler. A resumable session outlives its connections, and its owner notices a
+// broken one only as a write that takes long. Other sessions send each batch as one message, and end with their connection.
+#pragma once
+
+#include <grpcpp/support/byte_buffer.h>
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "penstock/detail/mutex.hpp"
+#include "proto/frame.hpp"
+#include "proto/link/connection.hpp"
+#include "proto/link/packets.hpp"
+
+namespace penstock::proto_link {
+
+// The part of a session that does not depend on the types of its batches. Thread-safe.
+class SessionBase {
+ public:
+  // `key` is that of the Welcome.
+  SessionBase(std::shared_ptr<Connection> connection, std::string key);
+
+  // ---- for the owner
+
+  // No more batches will be sent. The scheduler then ends the session. It must wait for written(), as a batch does.
+  void finish();
+  // As in Packets.
+  void hurry_cancel(std::uint64_t task);
+  Poller& poller() const { return *poller_; }
+
+  // ---- for the link
+
+  bool is_resumable() const { return !key_.empty(); }
+  // Returns the request for the next connection.
+  v1::Resume next_resume();
+  // Returns false if the scheduler's position is impossible.
+  [[nodiscard]] bool attach(std::shared_ptr<Connection> connection, std::uint64_t received);
+  void detach();
+  const std::shared_ptr<Poller>& shared_poller() const { return poller_; }
+
+  // Returns nothing if the message is unreadable. Call flush() when its contents have been handled.
+  std::optional<Arrival> take(const grpc::ByteBuffer& message);
+  // The connection has written a message. Returns whether the owner may send its next batch now. Call flush() afterwards.
+  bool was_written();
+  // The next flush() sends something, unless a batch leaves before it.
+  void beat();
+  void flush();
+  // Ends the session at once, without waiting for batches that are still here.
+  void say_goodbye();
+
+  // Makes the scheduler end the session with its connection, if this process calls exit() while the session exists.
+  static void end_at_exit(const std::shared_ptr<SessionBase>& session);
+
+ protected:
+  void send_bytes(proto_frame::Slices batch);
+
+ private:
+  void write_next() PENSTOCK_REQUIRES(mutex_);
+  void note_exit(Connection::Clock::time_point deadline);
+
+  const std::string key_;
+  const std::shared_ptr<Poller> poller_;
+  detail::Mutex mutex_;
+  std::shared_ptr<Connection> connection_ PENSTOCK_GUARDED_BY(mutex_);  // null between two connections
+  Packets packets_ PENSTOCK_GUARDED_BY(mutex_);
+  std::uint64_t attempts_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  bool is_writing_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool owner_waits_ PENSTOCK_GUARDED_BY(mutex_) = false;  // for the end of its batch
+  enum class Farewell : std::uint8_t { kNone, kDue, kSent } farewell_ PENSTOCK_GUARDED_BY(mutex_) = Farewell::kNone;
+  bool is_finished_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  std::condition_variable farewell_left_;
+};
+
+// `Up` is the type of the batches that go to the scheduler.
+template <class Up>
+class Session final : public SessionBase {
+ public:
+  using SessionBase::SessionBase;
+
+  // Sends the batch and clears it. Wait for written() before the next call. Sends nothing if the session has ended.
+  void send(proto_frame::Frame<Up>& frame) {
+    if (renewed_.load(std::memory_order_relaxed) != 0) frame.batch.set_certificate_expires(renewed_.exchange(0));
+    proto_frame::Slices bytes = proto_frame::encode_slices(frame);
+    frame.clear();  // inputs are not kept until the next batch
+    send_bytes(std::move(bytes));
+  }
+  // The next batch tells the scheduler of a renewed certificate.
+  void note_renewal(proto_access::WallTime expires) { renewed_ = expires.time_since_epoch().count(); }
+
+  // For the owner, which has one outgoing batch at a time.
+  proto_frame::Frame<Up> outgoing;
+
+ private:
+  std::atomic<std::int64_t> renewed_{0};
+};
+
+}  // namespace penstock::proto_link

@@ -1,0 +1,123 @@
+// Handles clients and workers whose connection has broken. They may still resume their session.
+//
+// Nothing tells a broken connection from a killed process. So a peer is first only away: no task starts for it or on it, and
+// everything else stays. If it does not return at once, it is presumed dead. The dashboard then shows the streams of a client as
+// lost, and the tasks of a worker run elsewhere (strays.cpp). Until the session times out, a return undoes that.
+#include <utility>
+
+#include "scheduler/core/state.hpp"
+#include "scheduler/core/wording.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+// Nobody reports the death of a worker without a supervisor, so its tasks wait only for this share of the time.
+constexpr int kUnsupervisedShare = 4;
+
+std::string cause_of(const Absence& absence) { return absence.was_silent ? "silent for too long" : "connection ended"; }
+
+std::string back_after(const Absence& absence, TimePoint now) {
+  return " is back after " + std::to_string((now - absence.since) / std::chrono::milliseconds(1)) + " ms";
+}
+
+}  // namespace
+
+// ---- clients ------------------------------------------------------------------------------------
+
+void Core::State::on(ClientInterrupted& event) {
+  Client* const client = clients.find(event.client);
+  if (client != nullptr && !client->absence) begin_absence(*client, /*was_silent=*/false);
+}
+
+void Core::State::begin_absence(Client& client, bool was_silent) {
+  client.absence = Absence{now, was_silent};
+  if (client.is_of_tasks && !has_its_worker(client)) return give_up(client);
+  const Duration patience = was_silent ? Duration{0} : std::min(options.exit_report_timeout, options.session_timeout);
+  client.absence->deadline = deadlines.add(now + patience, ClientOverdue{&client});
+  for (auto& [key, lane] : client.lanes) end_reservations(*lane);
+}
+
+bool Core::State::has_its_worker(const Client& of_tasks) const {
+  const auto found = workers_by_name.find(of_tasks.rights.worker);
+  return found != workers_by_name.end() && found->second->task_key == of_tasks.rights.task_key;
+}
+
+void Core::State::on_due(ClientOverdue due) {
+  Client& client = *due.client;
+  Absence& absence = *client.absence;
+  if (std::exchange(absence.presumed_dead, now)) return give_up(client);
+  absence.deadline = deadlines.add(absence.since + options.session_timeout, due);
+  log(client.tasks.size() > 0 ? Log::Level::kWarning : Log::Level::kInfo,
+      "client " + in_quotes(client.name) + " is away (" + cause_of(absence) + ") with " +
+          counted(client.tasks.size(), "unfinished task") + ". Its session ends unless it reconnects within " +
+          std::to_string(options.session_timeout / std::chrono::milliseconds(1)) + " ms (--session-timeout)");
+  lose_streams(client, absence.was_silent);
+}
+
+void Core::State::end_absence(Client& client) {
+  const Absence absence = *std::exchange(client.absence, std::nullopt);
+  deadlines.cancel(absence.deadline);
+  log(Log::Level::kInfo, "client " + in_quotes(client.name) + back_after(absence, now));
+  tell_cluster_state(client);
+  needs_dispatch = true;
+}
+
+void Core::State::give_up(Client& client) {
+  emit(CloseClient{client.id, "the session has ended", CloseKind::kLost});
+  lose_client(client, client.absence->was_silent);
+}
+
+// ---- workers ------------------------------------------------------------------------------------
+
+void Core::State::on(WorkerInterrupted& event) {
+  Worker* const worker = workers.find(event.worker);
+  if (worker == nullptr || worker->absence) return;
+  const bool is_done = worker->leaving && worker->assigned.empty();
+  const bool took_work = worker->pool != nullptr;
+  withdraw(*worker);
+  if (took_work) tell_cluster_state();
+  begin_absence(*worker, /*was_silent=*/false);
+  if (is_done || has_fresh_report(*worker)) give_up(*worker);
+}
+
+// The worker must have been withdrawn.
+void Core::State::begin_absence(Worker& worker, bool was_silent) {
+  Duration patience = was_silent ? Duration{0} : std::min(options.exit_report_timeout, options.session_timeout);
+  if (!worker.supervised) patience /= kUnsupervisedShare;
+  worker.absence = Absence{now, was_silent, {}, deadlines.add(now + patience, WorkerOverdue{&worker})};
+  needs_dispatch = true;  // workers with other libraries may have to take over
+}
+
+void Core::State::on_due(WorkerOverdue due) {
+  Worker& worker = *due.worker;
+  Absence& absence = *worker.absence;
+  if (absence.presumed_dead) return give_up(worker);
+  absence.presumed_dead = now;
+  absence.deadline = deadlines.add(absence.since + options.session_timeout, due);
+  note_loss(worker, cause_of(absence));
+  if (!worker.leaving) note_exit(worker.name, now, nullptr);
+  release_tasks(worker);
+}
+
+void Core::State::end_absence(Worker& worker) {
+  excuse(worker);
+  const Absence absence = *std::exchange(worker.absence, std::nullopt);
+  deadlines.cancel(absence.deadline);
+  log(Log::Level::kInfo, "worker " + in_quotes(worker.name) + back_after(absence, now) +
+                             (absence.presumed_dead ? ", and was not dead" : ""));
+  take_back_tasks(worker);
+  needs_dispatch = true;
+  if (worker.leaving) return;
+  threads += worker.threads;
+  no_worker_logged = false;
+  if (pools.admit(worker, std::exchange(worker.kit, {}), std::exchange(worker.modules, {}))) consider_all_waits();
+  refresh_credit(worker);
+  tell_cluster_state();
+}
+
+void Core::State::give_up(Worker& worker) {
+  emit(CloseWorker{worker.id, "the session has ended", CloseKind::kLost});
+  lose_worker(worker, cause_of(*worker.absence));
+}
+
+}  // namespace penstock::scheduler

@@ -1,0 +1,146 @@
+// Follows the runs of a worker that was presumed dead: see StrayRun.
+//
+// Its tasks go back into their queues, as after a death. When the worker returns, it keeps those that still wait. The others
+// run twice, and the first result counts. The run that loses is cancelled only when its task has ended.
+#include <algorithm>
+#include <utility>
+
+#include "scheduler/core/state.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+auto find_stray(Worker& worker, TaskId task, std::uint32_t attempt) {
+  const auto [first, end] = worker.strays.equal_range(task);
+  const auto found =
+      std::find_if(first, end, [&](const auto& each) { return each.second.assigned.attempt == attempt; });
+  return found != end ? found : worker.strays.end();
+}
+
+// After a division, the task has only one of the inputs of the run.
+bool can_stand_for(const StrayRun& run, const Task& task) {
+  return run.is_usable && !run.assigned.is_void && run.was_divisible == task.divisible;
+}
+
+}  // namespace
+
+// A task that would fail stays with the worker, because the death is not certain.
+void Core::State::release_tasks(Worker& worker) {
+  PresumedRunning was_running(worker);
+  const bool with_others = worker.runs_several();
+  for (Task* next = worker.assigned.front(); next != nullptr;) {
+    Task& task = *std::exchange(next, TaskList::next(*next));
+    StrayRun run{*task.assigned(), task.lane->placement, task.divisible};
+    run.is_blamed = was_running(task) && !worker.leaving;
+    if (task.is_pinned()) continue;
+    const std::uint32_t blamed_before = task.blamed;
+    Placement placement = run.is_blamed
+                              ? blame(task, {true, with_others, run.assigned.is_trial, true}, worker.name, nullptr)
+                              : run.placement;
+    run.blame = task.blamed - blamed_before;
+    task.presumed += run.blame;
+    if (run.is_blamed && task.blamed >= options.max_lost_workers) {
+      excuse(task, run, worker);
+      continue;
+    }
+    std::get<Assigned>(task.state).resources = nullptr;  // the run keeps them
+    worker.strays.emplace(task.id(), std::move(run));
+    ++statistics.counters.redispatched;
+    requeue(task, std::move(placement));
+  }
+}
+
+void Core::State::excuse(Worker& worker) {
+  if (worker.absence && worker.absence->presumed_dead)
+    history.retract_exit(worker.name, *worker.absence->presumed_dead);
+  for (auto& [id, run] : worker.strays) {
+    if (Task* const task = tasks.find(id)) excuse(*task, run, worker);
+  }
+}
+
+void Core::State::excuse(Task& task, StrayRun& run, const Worker& worker) {
+  if (!std::exchange(run.is_blamed, false)) return;
+  const std::uint32_t undone = std::min(task.presumed, run.blame);
+  task.presumed -= undone;
+  task.blamed -= undone;
+  std::vector<ErrorSample::Death>& known = deaths[task.id()];
+  const auto last = std::ranges::find(known.rbegin(), known.rend(), worker.name, &ErrorSample::Death::worker);
+  if (last != known.rend()) known.erase(std::prev(last.base()));
+}
+
+void Core::State::take_back_tasks(Worker& worker) {
+  cancel_needless_strays(worker);
+  std::vector<Stray> waiting;
+  for (auto stray = worker.strays.begin(); stray != worker.strays.end(); ++stray) waiting.push_back(stray);
+  std::ranges::stable_sort(waiting, {}, [](Stray stray) { return stray->second.assigned.since; });
+  for (const Stray stray : waiting) {
+    Task& task = *tasks.find(stray->first);
+    if (task.waits() && can_stand_for(stray->second, task)) adopt(task, worker, stray);
+  }
+}
+
+void Core::State::adopt(Task& task, Worker& worker, Stray stray) {
+  StrayRun run = std::move(worker.strays.extract(stray).mapped());
+  detach(task);
+  place(task, std::move(run.placement));
+  attach(task, std::move(run.assigned));
+}
+
+bool Core::State::stray_waits(Worker& worker, const TaskWaits& event) {
+  const auto stray = find_stray(worker, event.task, event.attempt);
+  if (stray == worker.strays.end()) return false;
+  stray->second.assigned.waits = event.waits;
+  stray->second.assigned.wait_began = now;
+  refresh_credit(worker);
+  needs_dispatch = true;
+  return true;
+}
+
+bool Core::State::stray_returned(Worker& worker, TaskId task) {
+  const auto stray = worker.strays.find(task);
+  if (stray == worker.strays.end()) return false;
+  drop_stray(worker, stray);
+  return true;
+}
+
+// A failure may be the worker's fault, and could send the task back into its queue. So only a success ends the other run.
+void Core::State::stray_finished(Worker& worker, const TaskFinished& event) {
+  const auto stray = find_stray(worker, event.task, event.attempt);
+  if (stray == worker.strays.end()) return;
+  if (!event.running.empty()) {
+    stray->second.is_usable = false;
+    return;
+  }
+  Task* const task = tasks.find(event.task);
+  const bool has_succeeded =
+      !std::holds_alternative<Failure>(event.result) && !event.all_failed && !event.hidden_failure;
+  if (task == nullptr || !has_succeeded || !can_stand_for(stray->second, *task)) {
+    drop_stray(worker, stray);
+    return;
+  }
+  if (auto* const other = std::get_if<Assigned>(&task->state)) cancel_run(task->id(), *other);
+  adopt(*task, worker, stray);
+  needs_dispatch = true;
+}
+
+void Core::State::cancel_needless_strays(Worker& worker) {
+  for (auto stray = worker.strays.begin(); stray != worker.strays.end();) {
+    if (tasks.find(stray->first) != nullptr) {
+      ++stray;
+      continue;
+    }
+    cancel_run(stray->first, stray->second.assigned);
+    stray = drop_stray(worker, stray);
+  }
+}
+
+Core::State::Stray Core::State::drop_stray(Worker& worker, Stray stray) {
+  if (const AllocationPtr& resources = stray->second.assigned.resources) worker.stock->put_back(*resources);
+  const auto next = worker.strays.erase(stray);
+  worker.task_ended = now;
+  refresh_credit(worker);
+  needs_dispatch = true;
+  return next;
+}
+
+}  // namespace penstock::scheduler

@@ -1,0 +1,91 @@
+// One connection of a client or worker. It reads and writes bytes for its session, which may outlive it.
+#pragma once
+
+#include <grpcpp/grpcpp.h>
+
+#include <memory>
+#include <utility>
+
+#include "penstock/detail/mutex.hpp"
+#include "proto/link/server_call.hpp"
+
+namespace penstock::scheduler {
+
+// Thread-safe. It exists until gRPC has finished with it and nothing else refers to it.
+class SessionCall final : public proto_service::Call, public std::enable_shared_from_this<SessionCall> {
+ public:
+  // Called on the threads of the poller, without a lock.
+  class Session {
+   public:
+    virtual ~Session() = default;
+    virtual void was_read(SessionCall& call, const grpc::ByteBuffer& message) = 0;  // one call at a time
+    virtual void was_written(SessionCall& call) = 0;
+    virtual void was_closed(SessionCall& call) = 0;  // nothing more can be read; call end() or drop()
+    virtual void has_ended(SessionCall& call) = 0;   // the last call
+  };
+
+  explicit SessionCall(proto_service::AcceptedPtr call) : Call(std::move(call)) {}
+
+  void start(std::shared_ptr<Session> session) {
+    self_ = shared_from_this();
+    session_ = std::move(session);
+    read(read_);
+  }
+  // Call it only while the first message is being handled, and before the first send().
+  void hand_to(std::shared_ptr<Session> session) { session_ = std::move(session); }
+
+  // Takes the bytes. Wait for was_written() before the next call. Does nothing after end() or drop().
+  void send(grpc::ByteBuffer& message) {
+    const detail::MutexLock lock(mutex_);
+    if (is_closed_) return;
+    is_writing_ = true;
+    written_.Swap(&message);
+    write(written_);
+  }
+
+  // Tells the peer that its session is over. During a write the status is lost, because that write might never end.
+  void end(const grpc::Status& status) { close(status, false); }
+  // Ends the connection without a status, as a broken network does.
+  void drop() { close(grpc::Status::CANCELLED, true); }
+
+ private:
+  void close(const grpc::Status& status, bool drops) {
+    const detail::MutexLock lock(mutex_);
+    if (std::exchange(is_closed_, true)) return;
+    if (drops || is_writing_) cancel();
+    if (!is_writing_) finish(status);
+  }
+
+  void on_read(bool ok) override {
+    const std::shared_ptr<Session> session = session_;  // it may hand this call over
+    if (!ok) return session->was_closed(*this);
+    session->was_read(*this, read_);
+    read_.Clear();
+    read_soon(read_);
+  }
+
+  void on_written(bool ok) override {
+    written_.Clear();
+    {
+      const detail::MutexLock lock(mutex_);
+      is_writing_ = false;
+      if (is_closed_) return finish(grpc::Status::CANCELLED);
+    }
+    if (ok) session_->was_written(*this);
+  }
+
+  void on_done() override {
+    const std::shared_ptr<SessionCall> self = std::move(self_);
+    std::exchange(session_, nullptr)->has_ended(*this);
+  }
+
+  std::shared_ptr<SessionCall> self_;
+  std::shared_ptr<Session> session_;
+  grpc::ByteBuffer read_;     // used by the pending read
+  grpc::ByteBuffer written_;  // used by the pending write
+  detail::Mutex mutex_;
+  bool is_writing_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool is_closed_ PENSTOCK_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace penstock::scheduler

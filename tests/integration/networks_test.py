@@ -1,0 +1,278 @@
+#!/usr/bin/env python3
+"""Tests a cluster on slow links, with broken connections, and behind proxies. networks_test.py --build DIR CASE runs a case."""
+
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import time
+
+import cluster_test
+from cluster_test import SOURCE, free_port, wait_until
+from ordinary_code_test import skip
+from relay import Relay
+
+SILENCE = 2  # seconds
+HELD = ["connected", "load", "begin task"]
+
+
+class Networked:
+    """A scheduler, with one relay for its clients and one for its workers."""
+
+    def __init__(self, cluster, *options):
+        self.cluster = cluster
+        self.folder = pathlib.Path(cluster.folder.name)
+        self.program = cluster.build / "tests/integration/networks"
+        self.port = free_port()
+        self.options = ["--heartbeat", 0.4, "--silence", SILENCE, *options]
+        self.start_scheduler()
+        self.of_clients, self.of_workers = Relay(cluster.address), Relay(cluster.address)
+        os.environ["NOTES"] = str(self.folder)
+
+    def start_scheduler(self):
+        self.scheduler = self.cluster.scheduler(*self.options, port=self.port)
+
+    def worker(self, name="w", *options, address=None):
+        worker = self.cluster.start(name, [self.cluster.worker_bin, "--scheduler", address or self.of_workers.address, "--name", name,
+                                           "--threads", 2, *options, "--app", self.program])
+        worker.wait_for_log("connected to the scheduler")
+        return worker
+
+    def start(self, *arguments, address=None):
+        return self.cluster.start("program", [self.program, *arguments], {"PENSTOCK_SCHEDULER": address or self.of_clients.address})
+
+    def holding(self, *arguments, address=None):
+        program = self.start(*arguments, address=address)
+        self.wait_for_note("begin task")
+        return program
+
+    def notes(self):
+        path = self.folder / "notes"
+        return path.read_text().splitlines() if path.exists() else []
+
+    def wait_for_note(self, text, seconds=60):
+        wait_until(lambda: text in self.notes(), f"the note {text!r}", seconds)
+
+    def release(self, name):
+        (self.folder / name).touch()
+
+    def ends_with_one_run_of_each_task(self, program):
+        self.release("task")
+        succeeds(program)
+        assert self.notes() == [*HELD, "end task"], self.notes()
+        status = self.cluster.status()
+        assert status["counters"]["workers_lost"] == 0, status["counters"]
+
+
+def succeeds(program, seconds=120):
+    assert program.wait(seconds) == 0, program.log()
+    return program
+
+
+def reconnects(process, action):
+    before = process.log().count("reconnected")
+    action()
+    wait_until(lambda: process.log().count("reconnected") > before, f"{process.name} to reconnect")
+
+
+def pause(pids, seconds):
+    for pid in pids:
+        os.kill(pid, signal.SIGSTOP)
+    time.sleep(seconds)
+    for pid in pids:
+        os.kill(pid, signal.SIGCONT)
+
+
+def carries_values_that_take_longer_than_a_silence_in_each_direction(cluster):
+    net = Networked(cluster)
+    worker = net.worker("w", "--max-value-bytes", "1")
+    for relay in net.of_clients, net.of_workers:
+        relay.up = relay.down = 200_000
+    for program in [net.start("argument", 600_000), net.start("result", 600_000)]:
+        assert "lost the scheduler" not in succeeds(program).log() + worker.log(), program.log() + worker.log()
+
+
+def carries_a_value_that_takes_longer_than_each_connection_lasts(cluster):
+    net = Networked(cluster)
+    net.worker()
+    for relay in net.of_clients, net.of_workers:
+        relay.up = relay.down = 1_000_000
+        relay.cut_every(0.7)
+    assert succeeds(net.start("argument", 2_500_000)).log().count("lost the scheduler") > 1
+    succeeds(net.start("echo", 10_000, 300))
+
+
+def lets_a_cancellation_overtake_a_large_value(cluster):
+    for slow in "of_clients", "of_workers":
+        net = Networked(cluster)
+        worker = net.worker()
+        relay = getattr(net, slow)
+        relay.up = relay.down = 100_000
+        program = net.holding("cancel", 30_000_000)  # which would take five minutes
+        net.release("send")
+        time.sleep(2)
+        net.release("cancel")
+        net.wait_for_note("stop task")
+        relay.up = relay.down = 0
+        succeeds(program)
+        worker.kill(signal.SIGTERM)
+        for name in "send", "cancel", "notes":
+            (net.folder / name).unlink()
+
+
+def keeps_the_tasks_and_values_of_a_client_through_cuts_and_a_pause(cluster):
+    net = Networked(cluster)
+    net.worker()
+    program = net.holding("hold")
+    for _ in range(3):
+        reconnects(program, net.of_clients.cut)
+    reconnects(program, lambda: pause([program.pid], 2 * SILENCE))
+    net.ends_with_one_run_of_each_task(program)
+
+
+def keeps_the_tasks_and_values_of_a_worker_through_cuts_and_an_outage(cluster):
+    net = Networked(cluster)
+    worker = net.worker()
+    program = net.holding("hold")
+    for _ in range(4):
+        reconnects(worker, net.of_workers.cut)
+    net.of_workers.flows.clear()
+    net.scheduler.wait_for_log("worker 'w' is lost .silent")
+    net.release("task")
+    net.wait_for_note("end task")
+    net.of_workers.flows.set()
+    net.ends_with_one_run_of_each_task(program)
+
+
+def keeps_all_sessions_through_a_pause_of_the_scheduler(cluster):
+    net = Networked(cluster)
+    net.worker()
+    program = net.holding("hold")
+    reconnects(program, lambda: pause([net.scheduler.pid], 2 * SILENCE))
+    net.ends_with_one_run_of_each_task(program)
+
+
+def lets_a_leaving_worker_finish_its_task_through_a_cut(cluster):
+    net = Networked(cluster)
+    worker = net.worker("w", "--grace", "600")
+    program = net.holding("hold")
+    worker.kill(signal.SIGTERM)
+    net.scheduler.wait_for_log("worker 'w' is leaving")
+    reconnects(worker, net.of_workers.cut)
+    net.worker("next")
+    net.release("task")
+    succeeds(program)
+    assert succeeds(worker) and net.notes().count("begin task") == 1, net.notes()
+
+
+def frees_the_workers_of_a_program_at_its_end_and_of_a_killed_one_after_the_timeout(cluster):
+    net = Networked(cluster, "--session-timeout", 600)
+    net.worker()
+    for calls_exit in 0, 1:
+        program = net.holding("leave", calls_exit)
+        net.release("leave")
+        succeeds(program)
+        net.wait_for_note("stop task")
+        for name in "leave", "notes":
+            (net.folder / name).unlink()
+    net = Networked(cluster, "--session-timeout", 2)
+    net.worker()
+    net.holding("leave").kill()
+    net.scheduler.wait_for_log("is away .connection ended. with 1 unfinished task")
+    net.wait_for_note("stop task")
+
+
+def takes_each_answer_of_a_proxy_for_an_outage(cluster):
+    net = Networked(cluster)
+    worker = net.worker("w", "--accept-uploads")
+    net.scheduler.wait_for_log("accepts programs")
+    program = net.holding("hold")
+    relays = net.of_clients, net.of_workers
+    for status in 404, 401, 403, 400, 200, 502:
+        for relay in relays:
+            relay.http_status, relay.answered = status, 0
+            relay.cut()
+        wait_until(lambda: all(relay.answered > 0 for relay in relays), "the answers")
+        for relay in relays:
+            relay.http_status = 0
+        wait_until(lambda: len(cluster.status()["workers"]) == 1, "the worker")
+        reconnects(program, net.of_clients.cut)
+    assert worker.process.poll() is None, worker.log()
+    net.release("task")
+    succeeds(program)
+    net.of_clients.http_status = 404
+    wrong = net.start("hold")
+    assert wrong.wait() == 1 and "is not a Penstock scheduler" in wrong.log(), wrong.log()
+
+
+def works_behind_haproxy_with_the_settings_of_the_manual(cluster):
+    os.environ["PENSTOCK_TOKEN"] = "a secret for this test"
+    net = Networked(cluster)
+    settings = re.findall(r"```haproxy\n(.*?)```", (SOURCE / "docs/operate/networks.md").read_text(), re.DOTALL)
+    assert len(settings) == 2
+    for text in settings:
+        address = f"127.0.0.1:{free_port()}"
+        path = net.folder / "haproxy.cfg"
+        path.write_text(text.replace("bind :8786", f"bind {address}").replace("scheduler.internal:8786", cluster.address))
+        proxy = cluster.start("haproxy", ["/usr/sbin/haproxy", "-db", "-f", path])
+        worker = net.worker(address=address)
+        succeeds(net.start("argument", 30_000_000, address=address))
+        (net.folder / "notes").unlink()
+        program = net.holding("hold", address=address)
+        proxy.kill()
+        proxy.wait()
+        reconnects(program, lambda path=path: cluster.start("haproxy", ["/usr/sbin/haproxy", "-db", "-f", path]))
+        wait_until(lambda: len(cluster.status()["workers"]) == 1, "the worker")
+        assert net.notes() == HELD, net.notes()
+        net.scheduler.kill()
+        program.wait_for_log("(?s)reconnected.*lost the scheduler")
+        time.sleep(1)
+        net.start_scheduler()
+        net.release("task")
+        succeeds(program)
+        stranger = cluster.start("stranger", [net.program, "hold"], {"PENSTOCK_SCHEDULER": address, "PENSTOCK_TOKEN": "wrong"})
+        assert stranger.wait() == 1 and "token" in stranger.log(), stranger.log()
+        worker.kill(signal.SIGTERM)
+        worker.wait()
+        (net.folder / "task").unlink()
+
+
+def uploads_a_program_on_slow_links_that_break(cluster):
+    net = Networked(cluster)
+    for relay in net.of_clients, net.of_workers:
+        relay.up = relay.down = net.program.stat().st_size // 4
+        relay.cut_every(1.5)
+    cluster.start("host", [cluster.worker_bin, "--scheduler", net.of_workers.address, "--threads", 1, "--accept-uploads"])
+    succeeds(net.start("upload", 10))
+
+
+def slow_loopback(kilobits):
+    """Runs this test again in a network of its own, whose only link has this rate."""
+    if "OWN_NETWORK" not in os.environ:
+        command = ["unshare", "--net", "sh", "-c", 'ip link set lo up mtu 1500 && tc qdisc add dev lo root tbf rate 1gbit burst 1m limit 1m']
+        if subprocess.run(command, capture_output=True, check=False).returncode != 0:
+            skip("it needs a network namespace with tc-tbf")
+        os.execvpe("unshare", [*command[:-1], 'ip link set lo up mtu 1500 && exec "$@"', "sh", sys.executable, *sys.argv],
+                   {**os.environ, "OWN_NETWORK": "1"})
+    subprocess.run(f"tc qdisc replace dev lo root tbf rate {kilobits}kbit burst 4k latency 100ms".split(), check=True)
+
+
+def reads_a_stored_value_on_a_link_that_needs_long_for_one_piece(cluster):
+    slow_loopback(100_000)
+    cluster.scheduler()
+    os.environ.update(NOTES=cluster.folder.name, PENSTOCK_SCHEDULER=cluster.address)
+    program = cluster.build / "tests/integration/networks"
+    # Each process has its own process ids, so none can open the shared memory of another.
+    apart = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
+    for name in "a", "b":
+        cluster.start(name, [*apart, cluster.worker_bin, "--name", name, "--app", program])
+    cluster.wait_for_workers(2)
+    slow_loopback(500)
+    succeeds(cluster.start("program", [*apart, program, "between", 700_000]))
+    assert (pathlib.Path(cluster.folder.name) / "notes").read_text().count("load") == 1
+
+
+if __name__ == "__main__":
+    cluster_test.main(cluster_test.cases_of(globals()))

@@ -1,0 +1,66 @@
+#include "worker/supervisor/search_paths.hpp"
+
+#include <elf.h>
+
+#include <cstdint>
+#include <cstring>
+#include <fstream>
+#include <optional>
+#include <vector>
+
+namespace penstock::worker {
+namespace {
+
+template <class Record>
+bool read_record(std::fstream& file, std::uint64_t offset, Record& record) {
+  return file.seekg(static_cast<std::streamoff>(offset)).read(reinterpret_cast<char*>(&record), sizeof record).good();
+}
+
+std::vector<Elf64_Phdr> segments_of(std::fstream& file) {
+  Elf64_Ehdr header{};
+  if (!read_record(file, 0, header) || std::memcmp(header.e_ident, ELFMAG, SELFMAG) != 0 ||
+      header.e_ident[EI_CLASS] != ELFCLASS64)
+    return {};
+  std::vector<Elf64_Phdr> segments(header.e_phnum);
+  for (std::size_t i = 0; i < segments.size(); ++i) {
+    if (!read_record(file, header.e_phoff + i * sizeof(Elf64_Phdr), segments[i])) return {};
+  }
+  return segments;
+}
+
+std::string text_at(std::fstream& file, const std::vector<Elf64_Phdr>& segments, std::uint64_t address) {
+  std::string text;
+  for (const Elf64_Phdr& segment : segments) {
+    if (segment.p_type != PT_LOAD || address - segment.p_vaddr >= segment.p_filesz) continue;
+    std::getline(file.seekg(static_cast<std::streamoff>(address - segment.p_vaddr + segment.p_offset)), text, '\0');
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string demote_rpath(const ProgramFile& file) {
+  std::fstream elf(file.path(), std::ios::in | std::ios::out | std::ios::binary);
+  const std::vector<Elf64_Phdr> segments = segments_of(elf);
+  std::optional<std::uint64_t> rpath_at;
+  std::uint64_t rpath = 0;
+  std::uint64_t strings = 0;
+  for (const Elf64_Phdr& segment : segments) {
+    if (segment.p_type != PT_DYNAMIC) continue;
+    Elf64_Dyn entry{};
+    for (std::uint64_t at = segment.p_offset; read_record(elf, at, entry) && entry.d_tag != DT_NULL;
+         at += sizeof entry) {
+      if (entry.d_tag == DT_RUNPATH) return "";  // then the dynamic linker ignores a DT_RPATH
+      if (entry.d_tag == DT_STRTAB) strings = entry.d_un.d_ptr;
+      if (entry.d_tag != DT_RPATH) continue;
+      rpath_at = at;
+      rpath = entry.d_un.d_val;
+    }
+  }
+  if (!rpath_at) return "";
+  constexpr Elf64_Sxword kTag = DT_RUNPATH;
+  elf.seekp(static_cast<std::streamoff>(*rpath_at)).write(reinterpret_cast<const char*>(&kTag), sizeof kTag).flush();
+  return text_at(elf, segments, strings + rpath);
+}
+
+}  // namespace penstock::worker
