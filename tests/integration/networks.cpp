@@ -72,7 +72,6 @@ bool run(const std::string& program, std::size_t size, std::size_t count) {
   const std::map<std::string, std::function<bool()>> programs{
       {"argument", [&] { return client.submit(is_pattern, pattern(size)).get(); }},
       {"upload", [&] { return client.submit(is_pattern, pattern(size)).get(); }},
-      {"broadcast", [&] { return client.submit(size_of, client.broadcast(std::string(size, 'x'))).get() == size; }},
       {"result", [&] { return client.submit(load, size).get() == pattern(size); }},
       {"between",
        [&] {

@@ -41,7 +41,8 @@ class Networked:
         return worker
 
     def start(self, *arguments, address=None):
-        return self.cluster.start("program", [self.program, *arguments], {"PENSTOCK_SCHEDULER": address or self.of_clients.address})
+        return self.cluster.start("program", [self.program, *arguments],
+                                  {"PENSTOCK_SCHEDULER": address or self.of_clients.address, "PENSTOCK_LOG_LEVEL": "info"})
 
     def holding(self, *arguments, address=None):
         program = self.start(*arguments, address=address)

@@ -1,4 +1,4 @@
-// Who may resume a session.
+// Only the peer that has begun a session may resume it.
 #include <gtest/gtest.h>
 
 #include <memory>

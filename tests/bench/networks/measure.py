@@ -6,40 +6,37 @@ FOLDER has the installed versions `new` and `old`, and their programs in `new-be
 import contextlib
 import os
 import pathlib
+import secrets
 import statistics
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 
 ROUNDS = int(os.environ.get("ROUNDS", "7"))
-SCHEDULER_PORT = 8786
 LINK_BITS = 100_000_000
 WORK = pathlib.Path(sys.argv[1])
 
 
-def shell(command: str) -> None:
-    subprocess.run(command, shell=True, check=True)
+def shell(command: str) -> str:
+    return subprocess.run(command, shell=True, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
 @contextlib.contextmanager
-def cluster(version: str, worker_address: str) -> Iterator[None]:
-    commands = [[f"{version}/bin/penstock-scheduler", "--listen", f"0.0.0.0:{SCHEDULER_PORT}", "--token", "bench"],
-                [f"{version}/bin/penstock-worker", "--scheduler", f"{worker_address}:{SCHEDULER_PORT}", "--token", "bench", "--threads", "1",
-                 "--app", f"{version}-bench/networks_bench"]]
-    processes = [subprocess.Popen(command, cwd=WORK, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for command in commands]
-    try:
-        yield
-    finally:
-        for process in reversed(processes):
+def running(*command: str) -> Iterator[int]:
+    with subprocess.Popen(command, cwd=WORK, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        try:
+            yield process.pid
+        finally:
             process.terminate()
-            process.wait()
 
 
-def per_second(version: str, what: str, size: int, seconds: float, worker_address: str = "127.0.0.1") -> float:
-    with cluster(version, worker_address):
-        variables = {**os.environ, "PENSTOCK_SCHEDULER": f"127.0.0.1:{SCHEDULER_PORT}", "PENSTOCK_TOKEN": "bench"}
-        return float(subprocess.run([WORK / f"{version}-bench/networks_bench", what, str(size), str(seconds)], env=variables,
-                                    capture_output=True, check=True).stdout)
+def per_second(version: str, what: str, size: int, seconds: float, host: str = "127.0.0.1", prefix: str = "") -> float:
+    """Runs the client with this prefix, on a new cluster with one worker."""
+    program = f"{version}-bench/networks_bench"
+    with (running(f"{version}/bin/penstock-scheduler", "--address", "0.0.0.0", "--no-dashboard"),
+          running(f"{version}/bin/penstock-worker", "--scheduler", "127.0.0.1:8786", "--threads", "1", "--app", program)):
+        return float(shell(f"PENSTOCK_SCHEDULER={host}:8786 {prefix} {WORK / program} {what} {size} {seconds}"))
 
 
 def on_loopback() -> None:
@@ -54,17 +51,22 @@ def on_loopback() -> None:
 
 
 def on_a_slow_link() -> None:
-    """Only the packets from the client to the scheduler are slow, because the worker uses another address."""
-    shell(f"""ip link set lo mtu 1500 &&
-        tc qdisc add dev lo root handle 1: prio bands 2 priomap {"1 " * 16} &&
-        tc qdisc add dev lo parent 1:1 tbf rate {LINK_BITS}bit burst 32k latency 50ms &&
-        tc filter add dev lo parent 1: protocol ip u32 match ip dst 127.0.0.1 match ip dport {SCHEDULER_PORT} 0xffff flowid 1:1""")
-    print("\n| share of a link of 100 Mbit/s | median of 3 |\n|---|---:|")
-    for name, what, size in ("a broadcast of 100 MB", "broadcast", 100_000_000), ("a stream of 100 kB elements", "send", 100_000):
-        rate = statistics.median(per_second("new", what, size, 4, "127.0.0.2") for _ in range(3))
-        print(f"| {name} | {rate * size * 8 / LINK_BITS:.2f} |", flush=True)
+    """The client runs in a further namespace, behind the link."""
+    with running("unshare", "--net", "sleep", "infinity") as pid:
+        while os.readlink(f"/proc/{pid}/ns/net") == os.readlink("/proc/self/ns/net"):
+            time.sleep(0.01)
+        there = f"nsenter --net --target {pid}"
+        shell(f"ip link add name near type veth peer name far netns {pid}")
+        for prefix, device, host in ("", "near", "10.0.0.1"), (there, "far", "10.0.0.2"):
+            shell(f"{prefix} ip address add {host}/24 dev {device} && {prefix} ip link set {device} up")
+            shell(f"{prefix} tc qdisc add dev {device} root tbf rate {LINK_BITS}bit burst 32k latency 50ms")
+        print("\n| share of a link of 100 Mbit/s | median of 3 |\n|---|---:|")
+        for name, what, size in ("a broadcast of 100 MB", "broadcast", 100_000_000), ("a stream of 100 kB elements", "send", 100_000):
+            rate = statistics.median(per_second("new", what, size, 4, "10.0.0.1", there) for _ in range(3))
+            print(f"| {name} | {rate * size * 8 / LINK_BITS:.2f} |", flush=True)
 
 
+os.environ["PENSTOCK_TOKEN"] = secrets.token_hex()
 shell("ip link set lo up")
 on_loopback()
 on_a_slow_link()
