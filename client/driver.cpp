@@ -39,7 +39,6 @@ proto_link::LinkOptions link_options(const DriverOptions& options) {
 }
 
 // A read of a stored value that fails during an outage of this client is repeated after this time.
-constexpr std::chrono::milliseconds kBetweenReads{500};
 
 // How long the end of a client waits for the scheduler to receive the last reports of its streams.
 constexpr std::chrono::seconds kLastReportTimeout{2};
@@ -224,14 +223,12 @@ void Driver::read(const ReadValue& action) {
     return ValueRead{task, ValueRead::End::kRead, SharedText(holder, &holder->view)};
   };
   if (auto here = proto_values::read_here(where); here.ok()) return handle(read(std::move(here)));
-  fetcher_.read(std::move(where), [weak = weak_from_this(), read, action](absl::StatusOr<proto_values::Bytes> bytes) {
+  const auto done = [weak = weak_from_this(), read](absl::StatusOr<proto_values::Bytes> bytes) {
+    if (const auto driver = weak.lock()) driver->handle(read(std::move(bytes)));
+  };
+  fetcher_.read(std::move(where), done, [weak = weak_from_this()] {
     const auto driver = weak.lock();
-    if (!driver) return;
-    if (!absl::IsUnavailable(bytes.status()) || !driver->link_.may_be_cut_off())
-      return driver->handle(read(std::move(bytes)));
-    // The worker probably still has the value, so its task must not run again.
-    driver->remind(Clock::now() + kBetweenReads,
-                   [own = driver.get(), action](TimePoint /*now*/) { own->read(action); });
+    return driver && driver->link_.may_be_cut_off();
   });
 }
 
@@ -292,6 +289,7 @@ void Driver::up(const std::shared_ptr<Session>& session, const v1::Welcome& welc
     log().warn("{}", proto_features::needs_upgrade(options_.address, proto_features::kOutput));
   }
   if (session->is_resumable()) Session::end_at_exit(session);
+  cluster_.is_cut_off = false;
   Ready ready;
   std::size_t resent = 0;
   bool was_lost = false;
@@ -313,6 +311,8 @@ void Driver::resumed(const v1::Welcome& welcome) {
     const detail::MutexLock lock(mutex_);
     state_.lost = false;
   }
+  cluster_.is_cut_off = false;
+  changes_.notify();
   streams_.connected(options_.address, welcome);
   log().info("reconnected to the scheduler at {}, where the tasks have gone on", options_.address);
 }
@@ -364,7 +364,7 @@ void Driver::down() {
 }
 
 void Driver::lost(const proto_link::Lost& lost) {
-  cluster_.workers = cluster_.threads = 0;
+  cluster_.is_cut_off = true;
   streams_.disconnected();
   std::size_t unfinished = 0;
   {

@@ -73,7 +73,7 @@ class Driver final : public detail::TaskPort,
   detail::CellPtr submit_again(const detail::FailedTask& task, TimePoint deadline) override;
   void cancel(const detail::CellPtr& cell) override;
   void make_optional(const detail::CellPtr& cell, bool is_invitation) override;
-  unsigned threads() const override { return cluster_.threads; }
+  unsigned threads() const override { return cluster_.is_cut_off ? 0 : cluster_.threads.load(); }
   std::size_t tasks_of(const std::vector<std::uint64_t>& nodes) const override;
   const std::shared_ptr<Loop>& loop() const override { return options_.loop; }
 
@@ -104,7 +104,7 @@ class Driver final : public detail::TaskPort,
   // Passes an event to the core.
   void handle(Event event);
 
-  unsigned workers() const { return cluster_.workers; }
+  unsigned workers() const { return cluster_.is_cut_off ? 0 : cluster_.workers.load(); }
   // Returns false if the time is over first.
   bool wait_for_workers(unsigned count, Interval timeout);
   const std::string& address() const { return options_.address; }
@@ -172,7 +172,8 @@ class Driver final : public detail::TaskPort,
   struct Cluster {
     std::atomic<unsigned> workers{0};
     std::atomic<unsigned> threads{0};
-    std::atomic<bool> shares{false};  // its workers can read memory of this process
+    std::atomic<bool> is_cut_off{false};  // the numbers count again if the session is resumed
+    std::atomic<bool> shares{false};      // its workers can read memory of this process
   };
   // Tasks whose arguments are not there yet.
   struct Expected {

@@ -7,14 +7,14 @@
 
 namespace penstock::client {
 
-void Fetcher::read(v1::KeptValue value, Done done) {
+void Fetcher::read(v1::KeptValue value, Done done, proto_values::IsCutOff is_cut_off) {
   if (!proto_link::CallbackThread::here()) {  // there, `done` must not hold the last reference to the session
     if (auto here = proto_values::read_here(value); here.ok()) return done(std::move(here));
   }
   {
     const detail::MutexLock lock(shared_->mutex);
     if (!shared_->stopped) {
-      shared_->jobs.push_back({std::move(value), std::move(done)});
+      shared_->jobs.push_back({std::move(value), std::move(done), std::move(is_cut_off)});
       if (shared_->idle < shared_->jobs.size() && threads_.size() < kThreads) {
         threads_.emplace_back([shared = shared_] { run(*shared); });
       }
@@ -38,7 +38,7 @@ void Fetcher::run(Shared& shared) {
     shared.jobs.pop_front();
     const bool stopped = shared.stopped;
     lock.unlock();
-    job->done(stopped ? absl::CancelledError("the client is closed") : shared.reader.read(job->value));
+    job->done(stopped ? absl::CancelledError("the client is closed") : shared.reader.read(job->value, job->is_cut_off));
     job.reset();  // without the lock: this may destroy other objects
     lock.lock();
   }

@@ -28,7 +28,7 @@ class Fetcher {
   Fetcher& operator=(const Fetcher&) = delete;
 
   // Calls done() once, on one of the threads or on the calling thread.
-  void read(v1::KeptValue value, Done done);
+  void read(v1::KeptValue value, Done done, proto_values::IsCutOff is_cut_off = {});
   // Stops the threads and waits for them, except for the calling one.
   void stop();
 
@@ -36,6 +36,7 @@ class Fetcher {
   struct Job {
     v1::KeptValue value;
     Done done;
+    proto_values::IsCutOff is_cut_off;
   };
   struct Shared {
     explicit Shared(const proto_access::Credentials& credentials) : reader(credentials) {}

@@ -272,6 +272,11 @@ void Driver::leave(bool is_stuck) {
   round.handle(LeaveRequested{is_stuck});
 }
 
+bool Driver::has_left() const {
+  const detail::MutexLock lock(mutex_);
+  return left_;
+}
+
 void Driver::stop() {
   std::vector<std::stop_source> to_stop;
   {

@@ -175,6 +175,8 @@ class Driver {
   // reports it as failed. Moves the tasks that slow ones hold up. Returns when to call this function again, or TimePoint::max().
   using TimePoint = worker::TimePoint;
   TimePoint check_time(TimePoint now);
+  // Returns whether it was asked to leave, and has ended all tasks.
+  bool has_left() const;
   // Returns whether one thread, or every thread, still runs a task that was reported as failed.
   bool has_lost_a_thread() const;
   bool has_lost_all_threads() const;

@@ -20,6 +20,7 @@ using Clock = std::chrono::steady_clock;
 
 // How long the scheduler may take to close the connection of a worker that has left.
 constexpr std::chrono::milliseconds kFarewell{300};
+constexpr std::chrono::seconds kLastWait{1};  // by then, the scheduler has given its tasks to other workers
 
 proto_link::LinkOptions link_options(const LinkOptions& options) {
   proto_link::LinkOptions link{options.scheduler, options.channel, options.credentials, &log(),
@@ -292,8 +293,22 @@ Link::TimePoint Link::tick(TimePoint now) {
     driver_->leave();
   }
   if (driver_->has_lost_a_thread()) stuck();
+  const TimePoint next = std::min(next_check, end_if_alone(now));
   const std::shared_ptr<Session> session = this->session();
-  return session != nullptr ? std::min(next_check, session->tick(now)) : next_check;
+  return session != nullptr ? std::min(next, session->tick(now)) : next;
+}
+
+// A worker that leaves and has finished its tasks waits only briefly for its scheduler. Returns when to call this again.
+Link::TimePoint Link::end_if_alone(TimePoint now) {
+  if (!leaving_ || !driver_->has_left() || !link_.may_be_cut_off()) {
+    alone_since_.reset();
+    return TimePoint::max();
+  }
+  const TimePoint end = (alone_since_ = alone_since_.value_or(now)).value() + kLastWait;
+  if (now < end) return end;
+  alone_since_.reset();
+  link_.hang_up("this worker has left");
+  return TimePoint::max();
 }
 
 // A supervised worker is restarted. Others exit when they cannot run any task.

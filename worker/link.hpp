@@ -89,6 +89,7 @@ class Link final : private SchedulerLink::Owner {
   void serve_values();
   // Removes the requests of clients to free values of other clients.
   void drop_foreign_frees(v1::WorkerInbox& inbox);
+  TimePoint end_if_alone(TimePoint now);
   void stuck();
   bool leave_because(LinkEnd::Reason reason);
 
@@ -108,7 +109,8 @@ class Link final : private SchedulerLink::Owner {
   UsageMeter& meter_ = UsageMeter::of_process();
   bool said_no_values_ = false;
   bool said_stuck_ = false;
-  bool stuck_ = false;  // and therefore leaves
+  std::optional<TimePoint> alone_since_;  // since then it has had neither tasks nor a connection, while it leaves
+  bool stuck_ = false;                    // and therefore leaves
 
   detail::Mutex mutex_;
   std::condition_variable ended_;

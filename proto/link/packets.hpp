@@ -41,6 +41,8 @@ class Packets {
   std::optional<Arrival> take(const grpc::ByteBuffer& packet);
 
   // These are those of Transfer.
+  std::uint64_t sent() const { return transfer_.sent(); }
+  bool is_queued(std::uint64_t position) const { return transfer_.is_queued(position); }
   std::uint64_t received() const { return transfer_.received(); }
   [[nodiscard]] bool resume(std::uint64_t received);
 

@@ -60,7 +60,8 @@ void SessionBase::flush() {
 
 void SessionBase::write_next() {
   if (is_writing_ || !connection_) return;
-  if (is_finished_ && farewell_ == Farewell::kSent) return connection_->finish();
+  if (farewell_ == Farewell::kSent && (is_hung_up_ || (is_finished_ && !packets_.has_unsent())))
+    return connection_->finish();
   grpc::ByteBuffer packet;
   if (!packets_.next(packet)) return;
   if (farewell_ == Farewell::kDue) farewell_ = Farewell::kSent;
@@ -78,6 +79,7 @@ bool SessionBase::was_written() {
 std::optional<Arrival> SessionBase::take(const grpc::ByteBuffer& message) {
   if (!is_resumable()) return Arrival{proto_frame::slices_of(message), {}};
   const detail::MutexLock lock(mutex_);
+  if (farewell_ == Farewell::kSent) farewell_left_.notify_all();
   return packets_.take(message);
 }
 
@@ -112,14 +114,19 @@ void SessionBase::detach() {
 // ---- the end ------------------------------------------------------------------------------------
 
 void SessionBase::finish() {
-  if (is_resumable()) return say_goodbye();
   const detail::MutexLock lock(mutex_);
+  is_finished_ = true;
+  if (is_resumable()) return begin_farewell();
   if (connection_) connection_->finish();
 }
 
 void SessionBase::say_goodbye() {
   const detail::MutexLock lock(mutex_);
-  is_finished_ = true;
+  is_hung_up_ = true;
+  begin_farewell();
+}
+
+void SessionBase::begin_farewell() {
   if (farewell_ == Farewell::kNone) farewell_ = Farewell::kDue;
   packets_.note_last_connection();
   write_next();
@@ -128,11 +135,11 @@ void SessionBase::say_goodbye() {
 // The session stays usable, because the destructors of static objects may still need it.
 void SessionBase::note_exit(Connection::Clock::time_point deadline) {
   detail::UniqueLock lock(mutex_);
-  if (farewell_ == Farewell::kNone) farewell_ = Farewell::kDue;
-  packets_.note_last_connection();
-  write_next();
-  farewell_left_.wait_until(lock.native(), deadline, [this]() PENSTOCK_REQUIRES(mutex_) {
-    return !connection_ || (farewell_ == Farewell::kSent && !is_writing_);
+  const std::uint64_t position = packets_.sent();
+  begin_farewell();
+  // The end of the process may reset the connection, which discards a farewell that waits behind large pieces.
+  farewell_left_.wait_until(lock.native(), deadline, [&]() PENSTOCK_REQUIRES(mutex_) {
+    return !connection_ || (farewell_ == Farewell::kSent && !is_writing_ && !packets_.is_queued(position));
   });
 }
 

@@ -61,6 +61,7 @@ class SessionBase {
 
  private:
   void write_next() PENSTOCK_REQUIRES(mutex_);
+  void begin_farewell() PENSTOCK_REQUIRES(mutex_);
   void note_exit(Connection::Clock::time_point deadline);
 
   const std::string key_;
@@ -72,7 +73,8 @@ class SessionBase {
   bool is_writing_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool owner_waits_ PENSTOCK_GUARDED_BY(mutex_) = false;  // for the end of its batch
   enum class Farewell : std::uint8_t { kNone, kDue, kSent } farewell_ PENSTOCK_GUARDED_BY(mutex_) = Farewell::kNone;
-  bool is_finished_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool is_finished_ PENSTOCK_GUARDED_BY(mutex_) = false;  // the connection ends after the last batch
+  bool is_hung_up_ PENSTOCK_GUARDED_BY(mutex_) = false;   // it ends without waiting for batches
   std::condition_variable farewell_left_;
 };
 

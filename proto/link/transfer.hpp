@@ -48,6 +48,9 @@ class Transfer {
     end_ = batches_.back().end;
   }
 
+  std::uint64_t sent() const { return sent_; }
+  // Returns whether a packet that has left at this position may still wait behind large pieces.
+  bool is_queued(std::uint64_t position) const { return !probes_.empty() && acknowledged_ <= position; }
   bool has_unsent() const { return sent_ < end_; }
   // Returns whether anything is left to send after the next packet, so that a further batch would have to wait.
   bool is_congested() const { return has_unsent() && (is_window_full() || end_ - sent_ > window_.piece() + 1); }

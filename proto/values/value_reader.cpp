@@ -8,6 +8,7 @@
 #include <cstring>
 #include <new>
 #include <optional>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -189,21 +190,29 @@ bool ValueReader::connects(grpc::Channel& channel) {
   return true;
 }
 
-absl::StatusOr<Bytes> ValueReader::read(const v1::KeptValue& value) {
+absl::StatusOr<Bytes> ValueReader::read(const v1::KeptValue& value, const IsCutOff& is_cut_off) {
   auto here = read_here(value);
   // The memory may belong to another user, or the process may be ending. Then read the value from the worker.
-  return here.ok() ? std::move(here) : read_from_worker(value);
+  return here.ok() ? std::move(here)
+                   : read_from_worker(
+                         value, is_cut_off ? is_cut_off : [] { return false; });
 }
 
-absl::StatusOr<Bytes> ValueReader::read_from_worker(const v1::KeptValue& value) {
+absl::StatusOr<Bytes> ValueReader::read_from_worker(const v1::KeptValue& value, const IsCutOff& is_cut_off) {
   if (value.address().empty())
     return absl::UnavailableError("the worker that stores the value does not serve it to other machines");
   Bytes bytes;
   for (std::size_t offset = 0, fruitless = 0;;) {
+    const bool was_cut_off = is_cut_off();
     const std::shared_ptr<Line> line = line_to(value.address());
     if (!line || !connects(*line->channel)) {
       if (is_cancelled()) return absl::CancelledError("the reader is closed");
-      if (line) drop_line(value.address(), *line, Trouble::kUnreachable);
+      const bool waits = was_cut_off || is_cut_off();
+      if (line) drop_line(value.address(), *line, waits ? Trouble::kCutOff : Trouble::kUnreachable);
+      if (waits) {
+        std::this_thread::sleep_for(kLook);
+        continue;
+      }
       return absl::UnavailableError(absl::StrCat("worker ", value.worker(), " cannot be reached at ", value.address()));
     }
     if (!bytes.owner) bytes = room_for(value.size());
@@ -225,7 +234,7 @@ absl::StatusOr<Bytes> ValueReader::read_from_worker(const v1::KeptValue& value) 
           absl::StrCat("a value of worker ", value.worker(), " does not have the announced size"));
     }
     const std::size_t before = std::exchange(offset, bytes.view.size() - reading.left());
-    fruitless = offset > before ? 0 : fruitless + 1;
+    fruitless = offset > before || was_cut_off || is_cut_off() ? 0 : fruitless + 1;
     if (!value.is_resumable() || proto_link::is_own_answer(reading.context) || fruitless > 1)
       return status_of(status, value);
     drop_line(value.address(), *line, Trouble::kSlow);

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -25,14 +26,18 @@ Location location_of(const v1::SharedMemory& memory);
 // Returns the value if it is in shared memory of this machine. Does not wait for other processes.
 absl::StatusOr<Bytes> read_here(const v1::KeptValue& value);
 
+// Returns whether this process may have lost its own network. A worker that does not answer then probably still has its values.
+using IsCutOff = std::function<bool()>;
+
 // Thread-safe. Must not be destroyed on a gRPC thread.
 class ValueReader {
  public:
   explicit ValueReader(proto_access::Credentials credentials = {}) : credentials_(std::move(credentials)) {}
 
-  // Blocks until the value has been read, however slow the link is, and continues after a broken connection. Errors: NOT_FOUND if the worker no longer has it, UNAVAILABLE if the worker
-  // cannot be reached, and DATA_LOSS if the value does not have the announced size.
-  absl::StatusOr<Bytes> read(const v1::KeptValue& value);
+  // Blocks until the value has been read, however slow the link is, and continues after a broken connection.
+  // It waits while `is_cut_off` returns true. Errors: NOT_FOUND if the worker no longer has the value, UNAVAILABLE if the
+  // worker cannot be reached, and DATA_LOSS if the value does not have the announced size.
+  absl::StatusOr<Bytes> read(const v1::KeptValue& value, const IsCutOff& is_cut_off = {});
   // Ends all current and later reads with CANCELLED.
   void cancel();
 
@@ -54,9 +59,9 @@ class ValueReader {
     Clock::time_point slow_until;
     std::shared_ptr<const proto_access::Access> access = {};  // that the channel shows
   };
-  enum class Trouble : std::uint8_t { kUnreachable, kSlow };
+  enum class Trouble : std::uint8_t { kUnreachable, kSlow, kCutOff };
 
-  absl::StatusOr<Bytes> read_from_worker(const v1::KeptValue& value);
+  absl::StatusOr<Bytes> read_from_worker(const v1::KeptValue& value, const IsCutOff& is_cut_off);
   // Returns null if the address could not be reached a moment ago.
   std::shared_ptr<Line> line_to(const std::string& address);
   void drop_line(const std::string& address, const Line& line, Trouble trouble);

@@ -27,17 +27,6 @@ bool is_there(const Pools& pools, const Program& program, const Requirement& req
   return found;
 }
 
-// Returns the part of the SHA-256 that the names of the program's workers have.
-std::string digits_of(const ProgramOffer& offer) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string digits;
-  for (const char byte : offer.sha256.substr(0, 4)) {
-    const auto value = static_cast<unsigned char>(byte);
-    digits += {kDigits[value / 16], kDigits[value % 16]};
-  }
-  return digits;
-}
-
 std::size_t orders(const Host& host) {
   return static_cast<std::size_t>(std::count_if(host.programs.begin(), host.programs.end(), [](const auto& hosted) {
     return hosted.second.state != Hosted::State::kFailed;
@@ -135,8 +124,9 @@ bool Core::State::is_uploading(const Lane& lane) const {
 }
 
 // If such a worker cannot run the tasks, waiting does not help. It may have loaded another version of a library.
+// ProgramHost gives its workers these names.
 bool Core::State::has_worker_of(const Host& host, const Program& program) const {
-  const std::string name = host.name + "/" + digits_of(program.offer);
+  const std::string name = host.name + "/" + short_build(program.offer.sha256).substr(0, 8);
   return std::ranges::any_of(std::array{name, name + "-1"}, [this](const std::string& each) {
     const auto found = workers_by_name.find(each);
     return found != workers_by_name.end() && found->second->pool != nullptr;

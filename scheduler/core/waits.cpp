@@ -73,6 +73,13 @@ void Core::State::on_due(LaneWaitOver due) {
     lane.wait->end = deadlines.add(lane.client->program->progressed + options.upload_timeout, due);
     return;
   }
+  // A worker that can run the tasks may still return, perhaps with their results.
+  workers.for_each([&](const Worker& worker) {
+    if (!lane.wait->end && worker.absence && !worker.leaving && meets(worker.kit, lane.requirement->kit) &&
+        worker.absence->since + options.session_timeout > now)
+      lane.wait->end = deadlines.add(worker.absence->since + options.session_timeout, due);
+  });
+  if (lane.wait->end) return;
   const bool any_worker = lane.wait->any_worker;
   stop_wait(lane);
   ++lane.references;  // the tasks may hold the only references

@@ -19,7 +19,7 @@ CONNECTORS = ROOT / "runtime/connectors/include/penstock/connectors"
 PAGE_OF = {"by": "totals", "total": "totals",
            "merge": "union_with", "scatter": "distributed_stream", "scatter_by": "scatter_options",
            "gather": "distributed_stream", "tumbling": "windows", "hopping": "windows", "session": "windows"}
-NO_NODES = {"kafka_message"}  # headers with types only
+NO_NODES = {"kafka_message", "kafka_token"}  # headers with types only
 ON_STREAM = {"Element", "Stream", "emit", "async_emit", "close", "async_close", "connect", "disconnect",
              "on_error", "named", "pipe"}
 problems = []

@@ -245,6 +245,8 @@ foreach(case
     keeps_the_tasks_and_values_of_a_client_through_cuts_and_a_pause
     keeps_the_tasks_and_values_of_a_worker_through_cuts_and_an_outage
     keeps_all_sessions_through_a_pause_of_the_scheduler
+    resumes_sessions_whose_cut_the_scheduler_has_not_noticed
+    lets_an_idle_worker_leave_without_its_scheduler
     lets_a_leaving_worker_finish_its_task_through_a_cut
     frees_the_workers_of_a_program_at_its_end_and_of_a_killed_one_after_the_timeout
     takes_each_answer_of_a_proxy_for_an_outage)
@@ -253,6 +255,7 @@ endforeach()
 foreach(case
     works_behind_haproxy_with_the_settings_of_the_manual
     uploads_a_program_on_slow_links_that_break
+    reads_a_stored_value_through_an_outage_of_the_network
     reads_a_stored_value_on_a_link_that_needs_long_for_one_piece)
   penstock_cluster_test(${case} integration networks_test.py)
   set_tests_properties(cluster.${case} PROPERTIES SKIP_RETURN_CODE 77)

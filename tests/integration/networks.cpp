@@ -83,7 +83,8 @@ bool run(const std::string& program, std::size_t size, std::size_t count) {
        [&] {
          const Future<std::string> stored = client.submit(load, std::size_t{1} << 20U);
          stored.wait();
-         return client.submit(hold, std::string("task")).get() == 1 && client.submit(is_pattern, stored).get();
+         return client.submit(hold, std::string("task")).get() == 1 && client.submit(is_pattern, stored).get() &&
+                client.workers() > 0;
        }},
       {"cancel",
        [&] {
@@ -96,6 +97,8 @@ bool run(const std::string& program, std::size_t size, std::size_t count) {
        }},
       {"leave", [&] {
          const Future<int> held = client.submit(hold, std::string("task"));
+         await("send");
+         const Future<bool> large = client.submit(is_pattern, pattern(count));
          await("leave");
          if (size > 0) std::exit(0);  // NOLINT(concurrency-mt-unsafe): that is the subject of the test
          return true;

@@ -133,6 +133,25 @@ def keeps_the_tasks_and_values_of_a_client_through_cuts_and_a_pause(cluster):
     net.ends_with_one_run_of_each_task(program)
 
 
+def resumes_sessions_whose_cut_the_scheduler_has_not_noticed(cluster):
+    net = Networked(cluster)
+    net.of_clients.passes_ends = net.of_workers.passes_ends = False
+    worker = net.worker()
+    program = net.holding("hold")
+    reconnects(worker, net.of_workers.cut)
+    reconnects(program, net.of_clients.cut)
+    net.ends_with_one_run_of_each_task(program)
+
+
+def lets_an_idle_worker_leave_without_its_scheduler(cluster):
+    net = Networked(cluster, "--session-timeout", 600)
+    worker = net.worker("w", "--grace", "600")
+    net.scheduler.kill()
+    worker.wait_for_log("lost the scheduler")
+    worker.kill(signal.SIGTERM)
+    succeeds(worker, 60)
+
+
 def keeps_the_tasks_and_values_of_a_worker_through_cuts_and_an_outage(cluster):
     net = Networked(cluster)
     worker = net.worker()
@@ -171,13 +190,17 @@ def lets_a_leaving_worker_finish_its_task_through_a_cut(cluster):
 def frees_the_workers_of_a_program_at_its_end_and_of_a_killed_one_after_the_timeout(cluster):
     net = Networked(cluster, "--session-timeout", 600)
     net.worker()
-    for calls_exit in 0, 1:
-        program = net.holding("leave", calls_exit)
+    net.of_clients.up = 1_000_000
+    net.release("send")
+    for calls_exit, bytes_on_their_way in (0, 0), (1, 0), (0, 30_000_000), (1, 30_000_000):
+        program = net.holding("leave", calls_exit, bytes_on_their_way)
+        time.sleep(1 if bytes_on_their_way else 0)
         net.release("leave")
         succeeds(program)
         net.wait_for_note("stop task")
         for name in "leave", "notes":
             (net.folder / name).unlink()
+    (net.folder / "send").unlink()
     net = Networked(cluster, "--session-timeout", 2)
     net.worker()
     net.holding("leave").kill()
@@ -260,7 +283,8 @@ def slow_loopback(kilobits):
     subprocess.run(f"tc qdisc replace dev lo root tbf rate {kilobits}kbit burst 4k latency 100ms".split(), check=True)
 
 
-def reads_a_stored_value_on_a_link_that_needs_long_for_one_piece(cluster):
+def start_apart(cluster, kilobits, *arguments):
+    """Starts a program with two workers on a slow link."""
     slow_loopback(100_000)
     cluster.scheduler()
     os.environ.update(NOTES=cluster.folder.name, PENSTOCK_SCHEDULER=cluster.address)
@@ -270,9 +294,27 @@ def reads_a_stored_value_on_a_link_that_needs_long_for_one_piece(cluster):
     for name in "a", "b":
         cluster.start(name, [*apart, cluster.worker_bin, "--name", name, "--app", program])
     cluster.wait_for_workers(2)
-    slow_loopback(500)
-    succeeds(cluster.start("program", [*apart, program, "between", 700_000]))
-    assert (pathlib.Path(cluster.folder.name) / "notes").read_text().count("load") == 1
+    slow_loopback(kilobits)
+    return cluster.start("program", [*apart, program, *arguments])
+
+
+def loads(cluster):
+    notes = pathlib.Path(cluster.folder.name) / "notes"
+    return notes.read_text().count("load") if notes.exists() else 0
+
+
+def reads_a_stored_value_on_a_link_that_needs_long_for_one_piece(cluster):
+    succeeds(start_apart(cluster, 500, "between", 700_000))
+    assert loads(cluster) == 1
+
+
+def reads_a_stored_value_through_an_outage_of_the_network(cluster):
+    program = start_apart(cluster, 8_000, "result", 4_000_000)
+    wait_until(lambda: loads(cluster) > 0, "the task")
+    time.sleep(2)
+    subprocess.run("ip link set lo down && sleep 13 && ip link set lo up", shell=True, check=True)
+    succeeds(program)
+    assert loads(cluster) == 1, program.log()
 
 
 if __name__ == "__main__":

@@ -141,7 +141,7 @@ def uploads_each_build_of_a_library(cluster):
     cluster.scheduler(port=port)
     expect_product(program, 49)
     folder = pathlib.Path(cluster.folder.name)
-    assert list(folder.glob("penstock-*/libfactor.so"))
+    assert list(folder.glob("penstock-*/*/libfactor.so"))
     worker.kill(signal.SIGTERM)
     assert worker.wait() == 0 and not list(folder.glob("penstock-*"))
 

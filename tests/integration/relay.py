@@ -18,6 +18,7 @@ class Relay:
         self.target, self.up, self.down = (host, int(port)), up, down
         self.http_status = 0  # if set, each request gets this answer
         self.answered = 0
+        self.passes_ends = True  # otherwise the target does not learn that a connection has ended
         self.flows = threading.Event()  # clear it, and no byte passes
         self.flows.set()
         self.sockets = set()
@@ -49,12 +50,15 @@ class Relay:
             with socket.create_connection(self.target) as far:
                 for each in near, far:
                     each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                self.sockets |= {near, far}
-                in_thread(self.copy, far, near, lambda: self.down)
-                self.copy(near, far, lambda: self.up)
+                ends = [near, far] if self.passes_ends else [near]
+                self.sockets.update(ends)
+                in_thread(self.copy, far, near, lambda: self.down, ends)
+                self.copy(near, far, lambda: self.up, ends)
                 self.sockets -= {near, far}
+                if far not in ends:
+                    time.sleep(60)
 
-    def copy(self, source, target, rate):
+    def copy(self, source, target, rate, ends):
         free_at = 0
         with contextlib.suppress(OSError):
             while data := source.recv(max(rate() // 50, 1024) if rate() else 1 << 18):
@@ -63,7 +67,7 @@ class Relay:
                     free_at = max(free_at, time.monotonic() - 0.02) + len(data) / rate()
                     time.sleep(max(free_at - time.monotonic(), 0))
                 target.sendall(data)
-        for each in source, target:
+        for each in ends:
             with contextlib.suppress(OSError):
                 each.shutdown(socket.SHUT_RDWR)
 

@@ -116,7 +116,8 @@ TEST_F(TransferOnALink, FillsBothDirectionsIfOneBeginsLater) {
   ends_[0].transfer.add(1, 125'000'000);
   run(1, 20s);
   ends_[1].transfer.add(2, 25'000'000);
-  EXPECT_LT(run(1), 20s / 0.7);  // As in TCP, acknowledgements that queue behind data cost each direction a part of its rate.
+  EXPECT_LT(run(1),
+            20s / 0.7);  // As in TCP, acknowledgements that queue behind data cost each direction a part of its rate.
   EXPECT_EQ(ends_[0].batches, std::vector{2});
   EXPECT_LT(run(2), 65s);
 }

@@ -176,6 +176,23 @@ TEST_F(Absences, OfAWorkerKeepTheResourcesThatItSharesTaken) {
   EXPECT_THAT(after(1s), ElementsAre(HasSubstr("close w1"), "run w2 t0 a2 p1 'a'"));
 }
 
+TEST_F(Absences, OfTheOnlyWorkerWithAResourceFailNoTaskBeforeItsSessionEnds) {
+  have_running_task({.resources = {{"gpu", 1000}}}, {.resources = {{"gpu", 1000}}});
+  add_worker(2);
+  actions();
+  cut_worker(1);
+  EXPECT_THAT(after(29s), IsEmpty());
+  worker_returns(1);
+  EXPECT_THAT(actions(), IsEmpty());
+  finish(1, task_id(0));
+  EXPECT_THAT(actions(), ElementsAre(HasSubstr("'done'")));
+  submit(1, 2, "b");
+  actions();
+  cut_worker(1);
+  EXPECT_THAT(after(29s), IsEmpty());
+  EXPECT_THAT(after(2s), ::testing::Contains(HasSubstr("gpu")));
+}
+
 TEST_F(Absences, OfAWorkerAreNoDeathIfTheSameProcessBeginsAnotherSession) {
   restart({.max_lost_workers = 1});
   have_running_task({.task_key = "same"});

@@ -341,7 +341,7 @@ void ProgramHost::start(Program& program) {
     worker.title = program.offer.name();
     // The first worker of each program shares its resources with the first worker of --app, and so on.
     worker.settings.resource_group = worker.settings.name;
-    worker.settings.name += "/" + digits.substr(0, 8);
+    worker.settings.name += "/" + digits.substr(0, 8);  // The scheduler finds the worker by this name.
     if (options_.workers > 1) {
       worker.settings.name += "-" + std::to_string(number);
       worker.settings.resource_group += "-" + std::to_string(number);

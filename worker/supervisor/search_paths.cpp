@@ -37,6 +37,20 @@ std::string text_at(std::fstream& file, const std::vector<Elf64_Phdr>& segments,
   return text;
 }
 
+bool has_build_id(std::fstream& file, const std::vector<Elf64_Phdr>& segments) {
+  for (const Elf64_Phdr& segment : segments) {
+    if (segment.p_type != PT_NOTE) continue;
+    const std::uint64_t unit = segment.p_align == 8 ? 8 : 4;
+    const auto aligned = [unit](std::uint64_t size) { return (size + unit - 1) / unit * unit; };
+    Elf64_Nhdr note{};
+    for (std::uint64_t at = 0; at < segment.p_filesz && read_record(file, segment.p_offset + at, note);
+         at += aligned(sizeof note + note.n_namesz) + aligned(note.n_descsz)) {
+      if (note.n_type == NT_GNU_BUILD_ID && note.n_namesz == sizeof ELF_NOTE_GNU) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 std::string demote_rpath(const ProgramFile& file) {
@@ -57,7 +71,7 @@ std::string demote_rpath(const ProgramFile& file) {
       rpath = entry.d_un.d_val;
     }
   }
-  if (!rpath_at) return "";
+  if (!rpath_at || !has_build_id(elf, segments)) return "";
   constexpr Elf64_Sxword kTag = DT_RUNPATH;
   elf.seekp(static_cast<std::streamoff>(*rpath_at)).write(reinterpret_cast<const char*>(&kTag), sizeof kTag).flush();
   return text_at(elf, segments, strings + rpath);

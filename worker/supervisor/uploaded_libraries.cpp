@@ -58,7 +58,7 @@ absl::Status UploadedLibraries::take_from(ProgramFile& program) {
     if (!status.ok()) return status;
   }
   if (folder_.empty()) return absl::OkStatus();
-  // Unlike a DT_RUNPATH, a program's DT_RPATH also serves its libraries, such as one that loads a plugin.
+  // The program's libraries could load plugins from its DT_RPATH. A DT_RUNPATH does not serve them, so these folders join the search path.
   for (const absl::string_view folder : absl::StrSplit(demote_rpath(program), ':', absl::SkipEmpty()))
     used_folders_.push_back(absl::StrCat(absl::StartsWith(folder, "/") ? "" : "/proc/self/cwd/", folder));
   return absl::OkStatus();

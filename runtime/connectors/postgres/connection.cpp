@@ -22,9 +22,9 @@ constexpr std::chrono::seconds kLongestInquiry{4};  // less than kLongWait, so a
 constexpr std::chrono::seconds kBetweenInquiries{60};
 
 constexpr const char* kPoolAdvice =
-    "If the address leads to a pooler such as PgBouncer, its pool is probably full. Raise its size: a copy needs one "
-    "connection for "
-    "its state, one for its exchanges, one for each source or sink in PostgreSQL, and one more at its start";
+    "If the address leads to a pooler such as PgBouncer, its pool is probably full. Raise its size: a copy needs "
+    "one connection for its state, one for its exchanges, one for each source or sink in PostgreSQL, and "
+    "one more at its start";
 
 // Behind a pooler, only the statement identifies the process. The statements of others may have secrets, so they stay out.
 constexpr const char* kWaitQuery = R"(

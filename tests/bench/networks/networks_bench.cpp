@@ -51,7 +51,8 @@ int main(int argc, char** argv) try {
   const Seconds duration(std::stod(words.at(2)));
   const auto client = penstock::Client::connect("", {.shared_memory = false});
   client.wait_for_workers(1);
-  std::cout << (words[0] == "broadcast" ? broadcast(client, value) : stream(words[0] == "echo", value, duration)) << '\n';
+  std::cout << (words[0] == "broadcast" ? broadcast(client, value) : stream(words[0] == "echo", value, duration))
+            << '\n';
 } catch (const std::exception& error) {
   std::cerr << error.what() << '\n';
   return 1;
