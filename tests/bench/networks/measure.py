@@ -13,7 +13,7 @@ import sys
 import time
 from collections.abc import Iterator
 
-ROUNDS = int(os.environ.get("ROUNDS", "7"))
+ROUNDS = int(os.environ.get("ROUNDS", "15"))
 LINK_BITS = 100_000_000
 WORK = pathlib.Path(sys.argv[1])
 
