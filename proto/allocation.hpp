@@ -2,6 +2,7 @@
 // protobuf.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -9,6 +10,8 @@
 #include <utility>
 
 namespace penstock::proto_resources {
+
+inline constexpr std::size_t kMostUnits = 1024;  // of one resource
 
 // One whole resource or unit, in thousandths.
 inline constexpr std::int64_t kWhole = 1000;

@@ -34,6 +34,9 @@ inline constexpr std::size_t kValuePieceBytes = std::size_t{1} << 20;
 // The size of the pieces in which a program is sent.
 inline constexpr std::size_t kProgramPieceBytes = std::size_t{1} << 20;
 
+// A retry avoids only the last of the workers on which its task has failed.
+inline constexpr std::size_t kMostAvoided = 16;
+
 // The size of the pieces of a value or a program if a larger one has not arrived in time.
 inline constexpr std::uint32_t kSmallPieceBytes = 8 << 10;
 

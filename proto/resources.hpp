@@ -23,8 +23,6 @@
 
 namespace penstock::proto_resources {
 
-inline constexpr std::size_t kMostUnits = 1024;  // of one resource
-
 // Parses a positive number with an optional unit, and returns it in thousandths. Returns 0 for an invalid text.
 inline std::int64_t amount_of(absl::string_view text) {
   constexpr std::array<std::pair<absl::string_view, std::int64_t>, 8> kUnits{{{"KiB", std::int64_t{1} << 10},

@@ -18,9 +18,6 @@ constexpr std::chrono::milliseconds kLookForWorker{200};
 constexpr std::chrono::milliseconds kWhileFull{50};
 constexpr unsigned kMostFull = 200;
 
-// A task remembers only the last workers on which it has failed.
-constexpr std::size_t kMostFailedOn = 16;
-
 // The pause doubles with each failure, up to a year.
 Duration pause_after(Duration first, unsigned failed) {
   constexpr Duration kLongest = std::chrono::hours{24 * 365};
@@ -184,7 +181,7 @@ bool Core::note_failed_on(Task& task, const std::string& worker) {
   if (worker.empty() || task.pinned) return false;
   auto names = task.failed_on != nullptr ? *task.failed_on : std::vector<std::string>();
   if (std::ranges::count(names, worker) > 0) return false;
-  if (names.size() == kMostFailedOn) names.erase(names.begin());
+  if (names.size() == proto_limits::kMostAvoided) names.erase(names.begin());
   names.push_back(worker);
   task.failed_on = std::make_shared<const std::vector<std::string>>(std::move(names));
   return true;
@@ -194,7 +191,7 @@ bool Core::note_failed_on(Task& task, const std::string& worker) {
 // scheduler sends it to the same one again only if there is no other. It has also tried others already if workers have died.
 bool Core::tries_other_worker(Task& task, const Failure& failure) const {
   if (!failure.in_setup || failure.kind == FailureKind::kWorkerLost || task.input.is_run) return false;
-  if (!note_failed_on(task, failure.worker) || task.failed_on->size() == kMostFailedOn) return false;
+  if (!note_failed_on(task, failure.worker) || task.failed_on->size() == proto_limits::kMostAvoided) return false;
   return task.plan->setup_failures.add_worker(failure.worker) < connection_.workers;
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "proto/limits.hpp"
 #include "scheduler/core/state.hpp"
 
 namespace penstock::scheduler {
@@ -20,8 +21,7 @@ constexpr Duration kPatienceWhenOvertaken = std::chrono::seconds(1);
 // The other workers may stay busy for hours. So after this time, a worker on which a task has failed gets it as a trial.
 constexpr Duration kWaitForOtherWorker = std::chrono::seconds(10);
 
-// A task avoids only the last of its workers, and only the very last one if its client has more lanes.
-constexpr std::size_t kMostAvoided = 16;
+// If its client has more lanes, a task avoids only the very last of its workers.
 constexpr std::size_t kManyLanes = 1000;
 
 // If more workers have just failed, the function is the likelier cause, and looking at all of them would take long.
@@ -121,7 +121,7 @@ Suitability Core::State::suitability(const Lane& lane, const Worker& worker) con
 void Core::State::place(Task& task, Placement placement) {
   Lane& old = *task.lane;
   std::vector<std::string>& avoided = placement.avoided;
-  const std::size_t most = old.client->lanes.size() < kManyLanes ? kMostAvoided : 1;
+  const std::size_t most = old.client->lanes.size() < kManyLanes ? proto_limits::kMostAvoided : 1;
   if (avoided.size() > most) avoided.erase(avoided.begin(), avoided.end() - static_cast<std::ptrdiff_t>(most));
   std::ranges::sort(avoided);
   avoided.erase(std::unique(avoided.begin(), avoided.end()), avoided.end());

@@ -18,7 +18,6 @@ constexpr std::size_t kMostNamedTasks = 10'000;
 constexpr std::size_t kMostThreads = 1024;
 constexpr std::uint32_t kMostWeight = 1000;
 constexpr std::size_t kMostModulesNamed = 20;
-constexpr std::size_t kMostUnits = 1024;
 constexpr std::size_t kMostResources = 100;
 constexpr std::int64_t kMostOfResource = 1'000'000'000'000'000'000;  // in thousandths
 
@@ -332,7 +331,8 @@ std::string refusal_of(const WorkerJoined& joined) {
       return is_bad_name(unit.first) || unit.second != proto_resources::kWhole;
     };
     const auto amount = joined.resources.find(resource);
-    if (units.size() > kMostUnits || std::ranges::any_of(units, is_bad) || amount == joined.resources.end() ||
+    if (units.size() > proto_resources::kMostUnits || std::ranges::any_of(units, is_bad) ||
+        amount == joined.resources.end() ||
         amount->second != static_cast<std::int64_t>(units.size()) * proto_resources::kWhole) {
       return "the resource " + in_quotes(resource) +
              " must have at most 1024 whole units, with names of 1 to 256 bytes";
