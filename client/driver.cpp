@@ -314,7 +314,7 @@ void Driver::resumed(const v1::Welcome& welcome) {
   cluster_.is_cut_off = false;
   changes_.notify();
   streams_.connected(options_.address, welcome);
-  log().info("reconnected to the scheduler at {}, where the tasks have gone on", options_.address);
+  log().info("reconnected to the scheduler at {}; the tasks have continued", options_.address);
 }
 
 void Driver::received(ClientLink::Inbox& inbox) {

@@ -51,6 +51,9 @@ inline grpc::ChannelArguments client_arguments() {
   each_argument([&](const char* name, int value) { arguments.SetInt(name, value); });
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // do not remember earlier failures
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);          // http_proxy and similar variables are meant for the web
+  // Despite its name, this is the time limit for connecting. gRPC keeps the socket of an attempt that long, even if its channel
+  // is gone. So it is just above the Dialler's limit, or abandoned attempts would take the slots of a full proxy.
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 5500);
   return arguments;
 }
 

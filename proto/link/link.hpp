@@ -118,6 +118,8 @@ class Link final : private Connection::Owner {
   }
 
  private:
+  static constexpr std::chrono::seconds kLongOutage{4};
+
   void run() {
     thread_id_ = std::this_thread::get_id();
     const CallbackThread scope;
@@ -168,8 +170,19 @@ class Link final : private Connection::Owner {
     return {Ending::kLost, why, random};
   }
 
+  // The owner reports the first failure. This tells why the later attempts fail, such as the answer of a proxy.
+  void report_outage(const Ended& end) {
+    const auto now = Connection::Clock::now();
+    if (is_up_) next_outage_warning_ = now + kLongOutage;
+    if (end.how != Ending::kLost || now < next_outage_warning_) return;
+    options_.log->warn("still cannot reach the scheduler at {}: {}", options_.address,
+                       has_timed_out_ ? "it does not answer" : end.why);
+    next_outage_warning_ = now + std::chrono::minutes(1);
+  }
+
   void handle(const Event& event) {
-    if (std::holds_alternative<Ended>(event)) {
+    if (const auto* const end = std::get_if<Ended>(&event)) {
+      report_outage(*end);
       {
         const detail::MutexLock lock(mutex_);
         is_up_ = false;
@@ -186,6 +199,7 @@ class Link final : private Connection::Owner {
   }
 
   void carry_out(const Dial&) {
+    has_timed_out_ = false;
     // If the file is only missing or damaged, the last certificate still works.
     if (const absl::Status file = options_.credentials.refresh(); !file.ok() && !is_in_date()) {
       return post(distrusted(std::string(file.message()), 1));
@@ -219,6 +233,7 @@ class Link final : private Connection::Owner {
     }
   }
   void carry_out(const Close&) {
+    has_timed_out_ = true;
     if (connection_) connection_->cancel();
   }
   void carry_out(const SayGoodbye&) { session_->say_goodbye(); }
@@ -337,11 +352,13 @@ class Link final : private Connection::Owner {
 
   const LinkOptions options_;
   Owner& owner_;
-  Dialler dialler_;                         // of the thread
-  AccessWatch watch_;                       // of the thread
-  std::shared_ptr<Connection> connection_;  // of the thread
-  bool over_ = false;                       // of the thread
-  std::atomic<bool> is_up_{false};          // the connection was welcomed; changes with the lock
+  Dialler dialler_;                                   // of the thread
+  AccessWatch watch_;                                 // of the thread
+  std::shared_ptr<Connection> connection_;            // of the thread
+  TimePoint next_outage_warning_ = TimePoint::max();  // of the thread
+  bool has_timed_out_ = false;                        // of the thread; it has closed the connection itself
+  bool over_ = false;                                 // of the thread
+  std::atomic<bool> is_up_{false};                    // the connection was welcomed; changes with the lock
   // A welcome sets these with the lock, and the thread resets the session while there is no connection.
   std::shared_ptr<Session> session_;
   std::weak_ptr<Connection> welcomed_;

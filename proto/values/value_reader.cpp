@@ -23,7 +23,9 @@ namespace {
 constexpr std::size_t kMaxChannels = 1024;
 
 constexpr std::chrono::seconds kConnectTimeout{2};
-constexpr std::chrono::seconds kUnreachable{2};  // after a failure, reads from that worker fail at once for this time
+// After a failure, reads from that worker only glance at the connection for this time. A worker that was paused may complete it.
+constexpr std::chrono::seconds kUnreachable{2};
+constexpr std::chrono::milliseconds kGlance{10};
 constexpr std::chrono::milliseconds kLook{200};  // how often a waiting read checks for cancel()
 
 // A read ends if its worker sends no piece of any value for this long. The next attempt asks for small pieces, which even a very
@@ -179,14 +181,17 @@ bool ValueReader::is_cancelled() {
 }
 
 // Returns false if nothing accepts the connection in time.
-bool ValueReader::connects(grpc::Channel& channel) {
-  const auto give_up = std::chrono::system_clock::now() + kConnectTimeout;
+bool ValueReader::connects(Line& line) {
+  grpc::Channel& channel = *line.channel;
+  const bool has_failed = line.failed.load() != Clock::time_point::max();
+  const auto give_up = std::chrono::system_clock::now() + (has_failed ? kGlance : kConnectTimeout);
   for (auto state = channel.GetState(true); state != GRPC_CHANNEL_READY; state = channel.GetState(true)) {
     const auto now = std::chrono::system_clock::now();
     if (state == GRPC_CHANNEL_TRANSIENT_FAILURE || now >= give_up) return false;
-    channel.WaitForStateChange(state, now + kLook);
+    channel.WaitForStateChange(state, std::min(now + kLook, give_up));
     if (is_cancelled()) return false;
   }
+  line.failed = Clock::time_point::max();
   return true;
 }
 
@@ -205,14 +210,14 @@ absl::StatusOr<Bytes> ValueReader::read_from_worker(const v1::KeptValue& value, 
   for (std::size_t offset = 0, fruitless = 0;;) {
     const bool was_cut_off = is_cut_off();
     const std::shared_ptr<Line> line = line_to(value.address());
-    if (!line || !connects(*line->channel)) {
+    if (!connects(*line)) {
       if (is_cancelled()) return absl::CancelledError("the reader is closed");
-      const bool waits = was_cut_off || is_cut_off();
-      if (line) drop_line(value.address(), *line, waits ? Trouble::kCutOff : Trouble::kUnreachable);
-      if (waits) {
+      if (was_cut_off || is_cut_off()) {
+        drop_line(value.address(), *line, /*is_slow=*/false);
         std::this_thread::sleep_for(kLook);
         continue;
       }
+      line->failed = std::min(line->failed.load(), Clock::now());
       return absl::UnavailableError(absl::StrCat("worker ", value.worker(), " cannot be reached at ", value.address()));
     }
     if (!bytes.owner) bytes = room_for(value.size());
@@ -237,31 +242,36 @@ absl::StatusOr<Bytes> ValueReader::read_from_worker(const v1::KeptValue& value, 
     fruitless = offset > before || was_cut_off || is_cut_off() ? 0 : fruitless + 1;
     if (!value.is_resumable() || proto_link::is_own_answer(reading.context) || fruitless > 1)
       return status_of(status, value);
-    drop_line(value.address(), *line, Trouble::kSlow);
+    drop_line(value.address(), *line, /*is_slow=*/true);
   }
 }
 
 std::shared_ptr<ValueReader::Line> ValueReader::line_to(const std::string& address) {
   std::map<std::string, Peer> old;  // destroyed after the lock is released
-  std::shared_ptr<Line> outdated;
+  std::vector<std::shared_ptr<Line>> outdated;
   const auto access = credentials_.uses_tls() ? credentials_.access() : nullptr;
   const detail::MutexLock lock(mutex_);
   if (peers_.size() >= kMaxChannels) old = std::exchange(peers_, {});
   Peer& peer = peers_[address];
-  if (Clock::now() < peer.unreachable_until) return nullptr;
-  if (std::exchange(peer.access, access) != access) outdated.swap(peer.line);
-  if (!peer.line)
-    peer.line = std::make_shared<Line>(credentials_.connect(address, proto_access::Role::kWorker), peer.slow_until);
+  const auto is_given_up = [](const Peer& each) {
+    return each.line && each.line->failed.load() < Clock::now() - kUnreachable;
+  };
+  if (std::exchange(peer.access, access) != access || is_given_up(peer)) outdated.push_back(std::move(peer.line));
+  if (peer.line) return peer.line;
+  // gRPC would go on trying to reach the workers that are gone.
+  for (auto& [other_address, other] : peers_) {
+    if (is_given_up(other)) outdated.push_back(std::move(other.line));
+  }
+  peer.line = std::make_shared<Line>(credentials_.connect(address, proto_access::Role::kWorker), peer.slow_until);
   return peer.line;
 }
 
 // The next attempt uses a new channel. gRPC would delay a reconnect on the old one, and its buffers may be full of large pieces.
-void ValueReader::drop_line(const std::string& address, const Line& line, Trouble trouble) {
+void ValueReader::drop_line(const std::string& address, const Line& line, bool is_slow) {
   const detail::MutexLock lock(mutex_);
   Peer& peer = peers_[address];
   if (peer.line.get() == &line) peer.line.reset();  // the caller still has it
-  if (trouble == Trouble::kUnreachable) peer.unreachable_until = Clock::now() + kUnreachable;
-  if (trouble == Trouble::kSlow) peer.slow_until = Clock::now() + kStaysSlow;
+  if (is_slow) peer.slow_until = Clock::now() + kStaysSlow;
 }
 
 }  // namespace penstock::proto_values

@@ -5,7 +5,6 @@
 
 #include <atomic>
 #include <chrono>
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -50,22 +49,20 @@ class ValueReader {
     Line(std::shared_ptr<grpc::Channel> made, Clock::time_point slow) : channel(std::move(made)), slow_until(slow) {}
 
     const std::shared_ptr<grpc::Channel> channel;
-    const Clock::time_point slow_until;      // reads ask for small pieces
-    std::atomic<Clock::time_point> heard{};  // when the last piece of any of them arrived
+    const Clock::time_point slow_until;                               // reads ask for small pieces
+    std::atomic<Clock::time_point> heard{};                           // when the last piece of any of them arrived
+    std::atomic<Clock::time_point> failed{Clock::time_point::max()};  // when a read first gave up connecting
   };
   struct Peer {
     std::shared_ptr<Line> line;
-    Clock::time_point unreachable_until;
     Clock::time_point slow_until;
     std::shared_ptr<const proto_access::Access> access = {};  // that the channel shows
   };
-  enum class Trouble : std::uint8_t { kUnreachable, kSlow, kCutOff };
 
   absl::StatusOr<Bytes> read_from_worker(const v1::KeptValue& value, const IsCutOff& is_cut_off);
-  // Returns null if the address could not be reached a moment ago.
   std::shared_ptr<Line> line_to(const std::string& address);
-  void drop_line(const std::string& address, const Line& line, Trouble trouble);
-  bool connects(grpc::Channel& channel);
+  void drop_line(const std::string& address, const Line& line, bool is_slow);
+  bool connects(Line& line);
   bool is_cancelled();
 
   const proto_access::Credentials credentials_;

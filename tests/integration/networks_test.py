@@ -223,6 +223,10 @@ def takes_each_answer_of_a_proxy_for_an_outage(cluster):
             relay.http_status = 0
         wait_until(lambda: len(cluster.status()["workers"]) == 1, "the worker")
         reconnects(program, net.of_clients.cut)
+    net.of_clients.http_status = 404
+    net.of_clients.cut()
+    program.wait_for_log("still cannot reach the scheduler .*404")
+    net.of_clients.http_status = 0
     assert worker.process.poll() is None, worker.log()
     net.release("task")
     succeeds(program)
