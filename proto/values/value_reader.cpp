@@ -258,7 +258,7 @@ std::shared_ptr<ValueReader::Line> ValueReader::line_to(const std::string& addre
   };
   if (std::exchange(peer.access, access) != access || is_given_up(peer)) outdated.push_back(std::move(peer.line));
   if (peer.line) return peer.line;
-  // gRPC would go on trying to reach the workers that are gone.
+  // gRPC would keep trying to reach the workers that are gone.
   for (auto& [other_address, other] : peers_) {
     if (is_given_up(other)) outdated.push_back(std::move(other.line));
   }
