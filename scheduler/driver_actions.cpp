@@ -29,7 +29,7 @@ grpc::Status status_of(CloseKind kind, const std::string& reason) {
 
 // `action` is a CloseClient or a CloseWorker.
 template <class PeerType, class Close>
-std::function<void()> closing(std::shared_ptr<PeerType> peer, const Close& action) {
+std::function<void()> closing(const std::shared_ptr<PeerType>& peer, const Close& action) {
   if (action.kind == CloseKind::kInterrupted) return [peer] { peer->interrupt(); };
   return [peer, status = status_of(action.kind, action.reason)] { peer->close(status); };
 }

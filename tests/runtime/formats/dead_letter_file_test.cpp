@@ -61,7 +61,7 @@ TEST_F(DeadLetterFile, KeepsTheBytesOfTextsThatAreNotUtf8) {
     std::string value;
     std::vector<std::pair<std::string, std::string>> headers;
   };
-  const std::string avro("\0\0\0\0\x2a\xff", 6);
+  const std::string avro = std::string(4, '\0') + "\x2a\xff";
   fail(Message{"\xfe", avro, {{"a", "b"}, {"c", "\x80"}}}, dead_letter_file(folder / "bad"));
   const Stream<std::string> values;
   values.map([](const std::string& value) { return parse_json<std::vector<int>>(value); })

@@ -61,7 +61,7 @@ void SchedulerProcess::listen(const std::shared_ptr<PeerType>& peer) {
   peer->wire->up->attach(
       life_,
       [this, weak](auto&& packet) {
-        if (const auto known = weak.lock()) received(known, std::move(packet));
+        if (const auto known = weak.lock()) this->received(known, std::move(packet));
       },
       [this, weak](Ending) {
         const auto known = weak.lock();
