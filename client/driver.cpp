@@ -38,8 +38,6 @@ proto_link::LinkOptions link_options(const DriverOptions& options) {
   return link;
 }
 
-// A read of a stored value that fails during an outage of this client is repeated after this time.
-
 // How long the end of a client waits for the scheduler to receive the last reports of its streams.
 constexpr std::chrono::seconds kLastReportTimeout{2};
 
