@@ -13,11 +13,14 @@ target_link_libraries(penstock_asio PUBLIC penstock_asio_headers)
 penstock_public_library(penstock_runtime
   child_process.cpp
   fork.cpp
+  group_guard.cpp
   log.cpp
   reconnect.cpp
   size.cpp
   stack.cpp
   utf8.cpp
+  calls/batch_result.cpp
+  calls/lambda_location.cpp
   codec/copied_text.cpp
   codec/decoder.cpp
   codec/payload.cpp
@@ -29,77 +32,93 @@ penstock_public_library(penstock_runtime
   exchange/quiet_clock.cpp
   exchange/receiving.cpp
   exchange/sending.cpp
-  elements/element_json.cpp
-  elements/element_samples.cpp
-  elements/error_origins.cpp
-  elements/frequent_keys.cpp
-  elements/origins.cpp
-  graph/async_call.cpp
-  graph/attempts.cpp
+  files/change_watch.cpp
+  files/disk_file.cpp
+  files/file_identity.cpp
+  files/file_lister.cpp
+  files/file_pattern.cpp
+  files/file_version.cpp
+  files/followed_file.cpp
+  files/readable.cpp
+  files/truncation.cpp
   graph/backlog.cpp
   graph/cycle_end.cpp
-  graph/cycles.cpp
   graph/decoupled.cpp
   graph/delivery.cpp
   graph/description.cpp
   graph/downstreams.cpp
   graph/early_end.cpp
-  graph/error_log.cpp
+  graph/errors/attempts.cpp
+  graph/errors/error_log.cpp
+  graph/errors/error_origins.cpp
+  graph/errors/origins.cpp
+  graph/errors/retries.cpp
+  graph/errors/shortage.cpp
   graph/graph.cpp
-  graph/graph_report.cpp
   graph/graph_sources.cpp
-  graph/inner_nodes.cpp
   graph/input_end.cpp
   graph/node.cpp
   graph/node_files.cpp
   graph/node_life.cpp
   graph/node_meter.cpp
-  graph/picture.cpp
+  graph/partitions.cpp
   graph/probe.cpp
-  graph/progress.cpp
-  graph/retries.cpp
-  graph/row_counts.cpp
+  graph/sequence/branch_order.cpp
+  graph/sequence/sequence_plan.cpp
+  graph/sequence/sequence_tracker.cpp
+  graph/sequence/sequencer.cpp
   graph/shape.cpp
-  graph/shortage.cpp
   graph/slow_path.cpp
-  graph/stream.cpp
-  graph/table_paths.cpp
-  graph/timing.cpp
+  graph/source_pace.cpp
   graph/token.cpp
+  graph/topology/cycles.cpp
+  graph/topology/edges.cpp
+  graph/topology/table_paths.cpp
+  graph/topology/timing.cpp
+  graph/topology/topology.cpp
+  graph/topology/viewed_input.cpp
+  graph/topology/walk.cpp
   graph/unflushed.cpp
   graph/waiter.cpp
-  graph/walk.cpp
   graph/watermarks.cpp
+  graph/write_burst.cpp
   loop/blocking_threads.cpp
   loop/coroutine.cpp
+  loop/interrupts.cpp
   loop/interval.cpp
   loop/loop.cpp
   loop/loop_domain.cpp
   loop/timers.cpp
   loop/virtual_loop.cpp
+  monitor/element_json.cpp
+  monitor/element_samples.cpp
+  monitor/frequent_keys.cpp
+  monitor/inner_nodes.cpp
+  monitor/progress/job_figures.cpp
+  monitor/progress/job_progress.cpp
+  monitor/progress/progress.cpp
+  monitor/progress/progress_text.cpp
+  monitor/row_counts.cpp
+  monitor/state_reader.cpp
+  monitor/watch.cpp
   nodes/batch_tokens.cpp
   nodes/batcher.cpp
   nodes/cut_confirmations.cpp
   nodes/encoding_sink.cpp
   nodes/exact_sum.cpp
-  nodes/join.cpp
-  nodes/join_pause.cpp
-  nodes/join_wait.cpp
-  nodes/lambda_location.cpp
-  nodes/sliding_aggregate.cpp
-  nodes/sorted_window.cpp
+  nodes/joins/join.cpp
+  nodes/joins/join_pause.cpp
+  nodes/joins/join_wait.cpp
+  nodes/joins/unused_values.cpp
   nodes/key_expiry.cpp
   nodes/row_choice.cpp
+  nodes/sliding_aggregate.cpp
+  nodes/sorted_window.cpp
   nodes/state_access.cpp
-  nodes/state_reader.cpp
   nodes/table_load.cpp
   nodes/table_sweep.cpp
   nodes/text_file.cpp
-  nodes/truncation.cpp
-  nodes/unused_values.cpp
-  nodes/viewed_input.cpp
   nodes/window_tokens.cpp
-  nodes/write_burst.cpp
   outbox/commit_driver.cpp
   outbox/commit_phase.cpp
   outbox/marker.cpp
@@ -107,63 +126,45 @@ penstock_public_library(penstock_runtime
   outbox/outbox_room.cpp
   outbox/precedence.cpp
   outbox/sender.cpp
-  progress/job_figures.cpp
-  progress/job_progress.cpp
-  progress/progress_text.cpp
-  sequence/branch_order.cpp
-  sequence/sequence_plan.cpp
-  sequence/sequence_tracker.cpp
-  sequence/sequencer.cpp
+  run/run.cpp
   sources/blocks/block.cpp
-  sources/inputs/byte_stream.cpp
-  sources/change_watch.cpp
+  sources/blocks/read_ahead.cpp
+  sources/blocks/text_blocks.cpp
   sources/content_digest.cpp
   sources/coroutine_source.cpp
   sources/emit_lines.cpp
-  sources/names/emitted_files.cpp
-  sources/text/file_content.cpp
-  sources/text/file_parser.cpp
   sources/file_source.cpp
   sources/filenames.cpp
   sources/folder/arrivals.cpp
   sources/folder/bad_records.cpp
   sources/folder/file_ledger.cpp
-  sources/folder/file_lister.cpp
-  sources/folder/file_pattern.cpp
   sources/folder/file_queue.cpp
   sources/folder/file_reader.cpp
-  sources/folder/file_version.cpp
   sources/folder/folder_input.cpp
   sources/folder/settling_files.cpp
   sources/folder/skipped_files.cpp
-  sources/followed_file.cpp
+  sources/folder/unsaved_files.cpp
   sources/from_iterable.cpp
   sources/from_process.cpp
   sources/from_textfile.cpp
-  sources/group_guard.cpp
+  sources/inputs/byte_stream.cpp
   sources/inputs/pipe_input.cpp
+  sources/inputs/saved_files.cpp
   sources/inputs/tail_input.cpp
+  sources/inputs/unread_bytes.cpp
   sources/inputs/whole_file_input.cpp
-  sources/interrupts.cpp
-  sources/text/line_reader.cpp
   sources/line_splitter.cpp
+  sources/names/emitted_files.cpp
   sources/names/name_finder.cpp
-  sources/blocks/read_ahead.cpp
-  sources/blocks/text_blocks.cpp
-  sources/readable.cpp
   sources/refreshing_source.cpp
+  sources/table_refresh.cpp
   sources/tail/rotated_files.cpp
   sources/tail/rotations.cpp
-  sources/run.cpp
-  sources/inputs/saved_files.cpp
-  sources/source_pace.cpp
-  sources/table_refresh.cpp
   sources/tail/tail.cpp
+  sources/text/file_content.cpp
+  sources/text/file_parser.cpp
+  sources/text/line_reader.cpp
   sources/text/text_decoder.cpp
-  sources/inputs/unread_bytes.cpp
-  sources/folder/unsaved_files.cpp
-  state/disk_file.cpp
-  state/file_identity.cpp
   state/key_samples.cpp
   state/lease.cpp
   state/node_changes.cpp
@@ -176,6 +177,9 @@ penstock_public_library(penstock_runtime
   state/shard.cpp
   state/stable_hash.cpp
   state/state_store.cpp
+  stream/async_call.cpp
+  stream/picture.cpp
+  stream/stream.cpp
   tables/flat_index.cpp
   tables/key_order.cpp
   tables/numbered_list.cpp
@@ -201,7 +205,6 @@ penstock_public_library(penstock_runtime
   time/late_elements.cpp
   time/nanos.cpp
   time/partition_times.cpp
-  time/partitions.cpp
   time/silence.cpp
   time/source_clocks.cpp
   time/timed_node.cpp

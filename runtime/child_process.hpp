@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "penstock/interval.hpp"
-#include "runtime/sources/group_guard.hpp"
+#include "runtime/group_guard.hpp"
 
 namespace penstock::detail {
 

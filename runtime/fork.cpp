@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "penstock/error.hpp"
+#include "runtime/group_guard.hpp"
 #include "runtime/process_locks.hpp"
-#include "runtime/sources/group_guard.hpp"
 
 namespace penstock::detail {
 namespace {

@@ -13,7 +13,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/utf8.hpp"
 #include "runtime/process_locks.hpp"
-#include "runtime/progress/status_line.hpp"
+#include "runtime/status_line.hpp"
 
 namespace penstock {
 namespace {

@@ -2,7 +2,6 @@
 // so that they are free in the child.
 #pragma once
 
-#include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/mutex.hpp"
 
 namespace penstock::detail {

@@ -11,10 +11,10 @@
 #include "client/streams/remote_nodes.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/detail/nodes/encoding_sink.hpp"
-#include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
-#include "runtime/elements/origins.hpp"
+#include "runtime/graph/errors/origins.hpp"
 #include "runtime/graph/slow_path.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 
@@ -148,7 +148,7 @@ void Parcel::note_slow_paths() const {
 
 // The source drops its blocks when the graph changes, but it cannot take back a parcel.
 void Parcel::warn_of_new_branches(std::size_t index, NodeBase& node) const {
-  if (const std::uint64_t shape = shape_version(); std::exchange(step(index).checked_shape, shape) == shape) return;
+  if (!step(index).checked_shape.take_change()) return;
   for (const NodePtr& branch : downstreams_of(node)) {
     if (has_branch(index, *branch)) continue;
     log(LogLevel::kWarning, "stream",

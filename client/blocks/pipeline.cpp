@@ -14,10 +14,10 @@
 #include "penstock/detail/nodes/state_access.hpp"
 #include "penstock/detail/time/timed_node.hpp"
 #include "proto/values/shared_bytes.hpp"
-#include "runtime/elements/element_samples.hpp"
-#include "runtime/graph/walk.hpp"
-#include "runtime/sequence/node_sequence.hpp"
-#include "runtime/sequence/sequence_plan.hpp"
+#include "runtime/graph/sequence/node_sequence.hpp"
+#include "runtime/graph/sequence/sequence_plan.hpp"
+#include "runtime/graph/topology/topology.hpp"
+#include "runtime/monitor/element_samples.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -50,15 +50,12 @@ EpochRules rules_of(const FoldingClock& clock, FoldingWindows& windows, bool is_
 
 // Blocks pass on only the watermarks at which the first windows are due. A later node in event time would emit at other moments.
 bool joins_by_later_watermarks(NodeBase& windows) {
+  std::vector<NodePtr> timed = nodes_after(windows, kOnlyStreams);
+  std::erase_if(timed, [&](const NodePtr& node) { return node.get() == &windows || !node->facts().uses_event_time; });
+  const std::vector<NodePtr> later = nodes_after(timed, kOnlyStreams);
   const MutexLock lock(shape_mutex());
-  std::vector<NodeBase*> timed;
-  for (NodeBase* const node : walk_along({&windows}, Direction::kDown, carries_elements)) {
-    NodeReport report{};
-    node->report(report);
-    if (report.time && node != &windows) timed.push_back(node);
-  }
-  const auto is_join = [](NodeBase* node) PENSTOCK_REQUIRES(shape_mutex()) { return edges_into(*node).size() > 1; };
-  return std::ranges::any_of(walk_along(timed, Direction::kDown, carries_elements), is_join);
+  return std::ranges::any_of(
+      later, [](const NodePtr& node) PENSTOCK_REQUIRES(shape_mutex()) { return edges_into(*node).size() > 1; });
 }
 
 // Each function that returns false has noted the obstacle.
@@ -247,7 +244,7 @@ class PipelineFinder {
   // Without a function or a fold, nothing shows that the workers have the code of this program.
   bool is_useful(Scatter& scatter) {
     if (!found_.stages.empty() || std::ranges::any_of(found_.steps, is_fold)) return true;
-    for (const NodePtr& node : walk_and_pin({&scatter}, Direction::kDown, carries_elements)) {
+    for (const NodePtr& node : nodes_after(scatter, kOnlyStreams)) {
       auto* const map = dynamic_cast<RemoteMapNode*>(node.get());
       if (map != nullptr && !may_run(*map)) return false;
     }
@@ -277,7 +274,7 @@ bool BlockPipeline::can_grow() const {
 }
 
 bool feeds_only(NodeBase& node, NodeBase& next) {
-  return dynamic_cast<OutletBase&>(node).downstreams().count() == 1 && is_only_input(node, next);
+  return node.as_outlet()->downstreams().count() == 1 && is_only_input(node, next);
 }
 
 bool SentTable::describe(TaskPort& port, std::string& out) {

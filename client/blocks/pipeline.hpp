@@ -16,6 +16,7 @@
 #include "client/blocks/block_plan.hpp"
 #include "penstock/detail/block_function.hpp"
 #include "penstock/detail/folding.hpp"
+#include "penstock/detail/graph/shape_cache.hpp"
 #include "penstock/detail/remote_stream.hpp"
 
 namespace penstock::detail {
@@ -36,8 +37,8 @@ struct BlockPipeline {
     // The window that is slow if many elements come here, and the text for note_slow_path().
     Shared<NodeLife> slow_node = {};
     std::string slow_path = {};
-    mutable std::size_t slow_elements = 0;    // two threads count them, through std::atomic_ref
-    mutable std::uint64_t checked_shape = 0;  // on the thread that passes its parcels on
+    mutable std::size_t slow_elements = 0;  // two threads count them, through std::atomic_ref
+    mutable ShapeWatch checked_shape = {};  // on the thread that passes its parcels on
   };
 
   // `module` is that of the block's task. Returns no steps if blocks are of no use.

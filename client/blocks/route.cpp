@@ -14,7 +14,7 @@
 #include "penstock/detail/sources/file_source.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/task_error.hpp"
-#include "runtime/elements/element_samples.hpp"
+#include "runtime/monitor/element_samples.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 
 namespace penstock::detail {
@@ -53,7 +53,7 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
   const BlockPipeline& pipeline() const { return *work_.pipeline; }
   // Whether the nodes still need the same work.
   bool is_current(const NodeBase& source) {
-    shape_ = shape_version();
+    shape_.take_change();
     return &source == &source_ && find_work().identity == work_.identity;
   }
 
@@ -201,7 +201,7 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
   // The earlier tasks stay valid, unless the graph has changed too. Then the source asks for another route.
   void grow() {
     try {
-      if (Work more = find_work(); shape_ == shape_version() && !more.pipeline->steps.empty()) work_ = std::move(more);
+      if (Work more = find_work(); !shape_.has_changed() && !more.pipeline->steps.empty()) work_ = std::move(more);
     } catch (const std::runtime_error&) {  // the client keeps looking the rows up
       return;
     }
@@ -212,7 +212,7 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
   const FileSetup& setup_;
   Scatter& scatter_;
   const Stage block_;
-  std::uint64_t shape_ = shape_version();
+  ShapeWatch shape_ = ShapeWatch::from_now();
   Work work_;
   bool lacks_workers_ = false;  // until an invitation succeeds
   CellPtr invitation_;

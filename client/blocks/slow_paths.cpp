@@ -8,7 +8,7 @@
 #include "penstock/detail/nodes/state_access.hpp"
 #include "penstock/detail/sources/file_source.hpp"
 #include "runtime/graph/slow_path.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -35,7 +35,7 @@ std::string why_no_blocks(NodeBase& source, Scatter& scatter, const std::string&
 
 std::string shown_name(NodeBase& node) {
   const std::vector<NodePtr> next = downstreams_of(node);
-  const bool is_hidden = node.facts().role == Role::kRemote && dynamic_cast<Scatter*>(&node) == nullptr;
+  const bool is_hidden = node.facts().role == Role::kRemote && !node.facts().is_scatter;
   return is_hidden && next.size() == 1 ? shown_name(*next.front()) : "'" + node.name() + "'";
 }
 
@@ -50,14 +50,12 @@ std::string cannot_be_sent(NodeBase& node) {
 }
 
 NodePtr first_window_after(NodeBase& node) {
-  const auto keeps_single = [](const GraphEdge& edge) {
-    const std::vector<Upstreams*> inlets = edge.inlet.node().inlets();
-    const bool has_one_input =
-        inlets.size() == 1 || (edge.inlet.node().facts().has_table && inlets.front() == &edge.inlet);
-    return carries_elements(edge) && has_one_input && edge.from.facts().elements != ElementUse::kStores &&
-           !edge.from.has_final_flush();
+  const auto stores = [](NodeBase& each) {
+    return each.facts().elements == ElementUse::kStores || each.has_final_flush();
   };
-  for (NodePtr& each : walk_and_pin({&node}, Direction::kDown, keeps_single)) {
+  const Without skipped{.dead_letters = true, .side_inputs = true, .joins = true};
+  for (NodePtr& each : stores(node) ? std::vector{node.life()->pin()} : nodes_after(node, skipped, stores)) {
+    if (!each) continue;
     const bool has_own_states = dynamic_cast<StateAccess*>(each.get()) != nullptr;  // keyed_process()
     if (each->has_final_flush() && each->facts().role == Role::kWindow && !has_own_states) return std::move(each);
   }
@@ -71,11 +69,8 @@ std::string why_no_fold(NodeBase& window, const std::string& obstacle) {
 }
 
 void warn_if_without_blocks(Scatter& scatter, const std::string& obstacle) {
-  const auto is_local = [](const GraphEdge& edge) {
-    return carries_elements(edge) && edge.from.facts().role != Role::kRemote &&
-           edge.inlet.node().inlets().front() == &edge.inlet;
-  };
-  for (const NodePtr& node : walk_and_pin({&scatter}, Direction::kUp, is_local)) {
+  const auto is_remote = [](NodeBase& node) { return node.facts().role == Role::kRemote; };
+  for (const NodePtr& node : nodes_before(scatter, {.dead_letters = true, .side_inputs = true}, is_remote)) {
     const auto* const source = dynamic_cast<FileSource*>(node.get());
     if (source == nullptr || !source->is_finite()) continue;
     if (const std::string why = why_no_blocks(*node, scatter, obstacle); !why.empty())

@@ -13,8 +13,8 @@
 #include "penstock/detail/codec/pointer_free.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/tasks/keyed_batch.hpp"
-#include "runtime/nodes/write_burst.hpp"
-#include "runtime/sequence/sequence_tracker.hpp"
+#include "runtime/graph/sequence/sequence_tracker.hpp"
+#include "runtime/graph/write_burst.hpp"
 
 namespace penstock::detail {
 namespace {

@@ -7,11 +7,11 @@
 
 #include "penstock/dashboard.hpp"
 #include "penstock/detail/fork.hpp"
-#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 #include "proto/profile/recordings.hpp"
-#include "runtime/elements/element_samples.hpp"
+#include "runtime/monitor/element_samples.hpp"
+#include "runtime/monitor/watch.hpp"
 #include "scheduler/core/streams.hpp"
 #include "scheduler/dashboard/profiles.hpp"
 #include "scheduler/dashboard/server.hpp"

@@ -14,8 +14,8 @@
 #include "client/streams/unneeded.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/remote_stream.hpp"
-#include "runtime/graph/walk.hpp"
-#include "runtime/nodes/write_burst.hpp"
+#include "runtime/graph/topology/topology.hpp"
+#include "runtime/graph/write_burst.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -25,11 +25,9 @@ constexpr int kTurn = 256;
 
 // All of them exist already, because distributed streams are built from their source on.
 void each_scatter_before(NodeBase& last, absl::FunctionRef<void(Scatter&)> visit) {
-  const auto is_distributed = [](const GraphEdge& edge) {
-    return carries_elements(edge) && dynamic_cast<Scatter*>(&edge.inlet.node()) == nullptr;
-  };
-  for (const NodePtr& node : walk_and_pin({&last}, Direction::kUp, is_distributed)) {
-    if (auto* const scatter = dynamic_cast<Scatter*>(node.get())) visit(*scatter);
+  const auto is_scatter = [](NodeBase& node) { return node.facts().is_scatter; };
+  for (const NodePtr& node : nodes_before(last, kOnlyStreams, is_scatter)) {
+    if (is_scatter(*node)) visit(static_cast<Scatter&>(*node));
   }
 }
 
@@ -40,9 +38,9 @@ std::string destination_of_errors(const NodeBase& node) {
   const MutexLock lock(shape_mutex());
   Inlet<Failure>* const letters = node.dead_letter();
   if (letters == nullptr) return "the graph";
-  for (const NodeBase* const next : neighbours_of(letters->node(), Direction::kDown)) {
+  for (Upstreams* const next : inlets_after(letters->node())) {
     NodeReport report{};
-    next->report(report);
+    next->node().report(report);
     if (!report.dead_letter_file.empty()) return "the file " + report.dead_letter_file;
   }
   return "the node " + std::to_string(letters->node().life()->id());
@@ -221,10 +219,9 @@ Gather::~Gather() {
 // The stream of late elements has its own gather(), whose policy must not replace that of the results.
 std::vector<NodePtr> local_nodes_before(NodeBase& node) {
   std::vector<NodePtr> nodes;
-  for (std::vector<NodePtr> next = upstreams_of(node); !next.empty(); next = upstreams_of(*nodes.back())) {
-    if (next.size() > 1 && (nodes.empty() || !nodes.back()->facts().has_table)) break;
-    if (next.front()->facts().emits_late) break;
-    if (dynamic_cast<Gather*>(nodes.emplace_back(next.front()).get()) != nullptr) break;
+  for (NodePtr& before : chain_before(node)) {
+    if (before->facts().emits_late) break;
+    if (dynamic_cast<Gather*>(nodes.emplace_back(std::move(before)).get()) != nullptr) break;
   }
   return nodes;
 }
@@ -262,10 +259,9 @@ void Gather::report(NodeReport& report) const {
   InOrder::report(report);
   if (is_inner()) report.part = NodePart::kOfPrevious;
   shape_mutex().assume_held();
-  for (Upstreams* const next : dynamic_cast<const OutletBase&>(*this).downstreams().inlets()) {
-    for (const NodeBase* const node : neighbours_of(next->node(), Direction::kDown)) {
-      if (node->life()->names_upstream() && dynamic_cast<const Scatter*>(node) != nullptr)
-        report.part = NodePart::kOfPrevious;
+  for (Upstreams* const window : inlets_after(*this)) {
+    for (Upstreams* const next : inlets_after(window->node())) {
+      if (next->node().life()->names_upstream() && next->node().facts().is_scatter) report.part = NodePart::kOfPrevious;
     }
   }
 }

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "client/streams/remote_outcome.hpp"
-#include "runtime/elements/error_origins.hpp"
+#include "runtime/graph/errors/error_origins.hpp"
 #include "runtime/graph/node_files.hpp"
 
 namespace penstock::detail {

@@ -20,7 +20,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_element.hpp"
 #include "penstock/scatter_options.hpp"
-#include "runtime/sequence/sequence_tracker.hpp"
+#include "runtime/graph/sequence/sequence_tracker.hpp"
 
 namespace penstock::detail {
 

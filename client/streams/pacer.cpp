@@ -5,8 +5,8 @@
 
 #include "client/streams/remote_keyed_accumulate.hpp"
 #include "client/streams/remote_nodes.hpp"
-#include "penstock/detail/state/saving.hpp"
-#include "runtime/graph/walk.hpp"
+#include "penstock/detail/graph/saving.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -20,11 +20,9 @@ constexpr std::chrono::milliseconds kBetweenPaceLooks{10};
 std::shared_ptr<const PacedGraph> paced_graph_of(NodeBase& node) {
   std::set<std::uint64_t> all;
   std::set<std::uint64_t> serial;
-  for (const NodePtr& each : walk_and_pin({&node}, Direction::kBoth, carries_elements)) {
+  for (const NodePtr& each : connected_nodes(node)) {
     all.insert(each->life()->id());
-    if (dynamic_cast<RemoteAccumulateNode*>(each.get()) != nullptr ||
-        dynamic_cast<RemoteKeyedAccumulateNode*>(each.get()) != nullptr)
-      serial.insert(each->life()->id());
+    if (each->facts().is_serial) serial.insert(each->life()->id());
   }
   return std::make_shared<const PacedGraph>(
       PacedGraph{node.saving()->graph().period(), {all.begin(), all.end()}, {serial.begin(), serial.end()}});

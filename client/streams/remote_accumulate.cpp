@@ -42,7 +42,7 @@ void RemoteAccumulateNode::report(NodeReport& report) const {
 
 RemoteAccumulateNode::RemoteAccumulateNode(NodeContext context, PortPtr port, Stage stage, const TaskOptions& options,
                                            std::optional<std::string> start, std::string (*state_signature)())
-    : Operator(std::move(context), "accumulate", kConsumingNode),
+    : Operator(std::move(context), "accumulate", kSerialRemoteNode),
       port_(std::move(port)),
       state_signature_(state_signature),
       plan_(accumulate_plan(port_, std::move(stage), options, *this)),

@@ -16,7 +16,7 @@ constexpr int kBatchedInARow = 1024;
 
 RemoteBatchNode::RemoteBatchNode(const NodeContext& context, PortPtr port, std::shared_ptr<ScatterGate> gate,
                                  Stage stage, TaskOptions task_options, const BatchOptions& options)
-    : Operator(context, Stateless{"map_batches"}, kConsumingNode),
+    : Operator(context, Stateless{"map_batches"}, keeping_runs(kConsumingNode)),
       port_(std::move(port)),
       gate_(std::move(gate)),
       options_(options),

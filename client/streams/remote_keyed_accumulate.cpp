@@ -12,7 +12,7 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/error.hpp"
-#include "runtime/elements/element_samples.hpp"
+#include "runtime/monitor/element_samples.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -43,7 +43,7 @@ RemoteKeyedAccumulateNode::RemoteKeyedAccumulateNode(const NodeContext& context,
                                                      std::shared_ptr<ScatterGate> gate, Stage stage,
                                                      const TaskOptions& options, std::string start,
                                                      std::size_t max_keys, Signatures signatures)
-    : Operator(context, "keyed_accumulate", kConsumingNode),
+    : Operator(context, "keyed_accumulate", kSerialRemoteNode),
       StateAccess(static_cast<EncodedStates*>(this), typeid(EncodedStates*)),
       port_(std::move(port)),
       gate_(std::move(gate)),
@@ -175,7 +175,7 @@ bool RemoteKeyedAccumulateNode::take(OrderedQueue::Item& item) {
     return true;
   }
   const std::string_view single = outcome.bytes();
-  ElementSamples* const samples = samples_of(*this);
+  ElementObserver* const samples = samples_of(*this);
   std::size_t bytes = 0;  // of the results in values_, as far as the states show it
   for (const std::string_view keyed : item.is_run() ? item.values() : RunValues(&single, 1)) {
     std::string_view key;
@@ -192,7 +192,7 @@ bool RemoteKeyedAccumulateNode::take(OrderedQueue::Item& item) {
       pass_run(item);
       return false;
     }
-    if (samples != nullptr && row != nullptr) samples->count_key(key, signatures_.key);
+    if (samples != nullptr && row != nullptr) samples->count_encoded_key(key, signatures_.key, 1);
     const bool is_slow = row != nullptr && batching_.is_slow((*row)->pace);
     if (is_slow) pass_run(item);
     bytes = (values_.empty() ? 0 : bytes) + (row != nullptr ? (*row)->state.size() : 0);

@@ -7,10 +7,10 @@
 #include "client/streams/remote_outcome.hpp"
 #include "client/streams/unneeded.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
-#include "penstock/detail/state/saving.hpp"
-#include "runtime/elements/element_samples.hpp"
-#include "runtime/elements/error_origins.hpp"
-#include "runtime/sequence/sequence_plan.hpp"
+#include "penstock/detail/graph/saving.hpp"
+#include "runtime/graph/errors/error_origins.hpp"
+#include "runtime/graph/sequence/sequence_plan.hpp"
+#include "runtime/monitor/element_samples.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -301,7 +301,8 @@ void RemoteKeyNode::emit_settled(const Ticket& ticket, const CellPtr& cell, Deli
   if (auto error = read(cell->outcome(), "key", output)) {
     return push_around(ticket, failed_cell(std::move(error)), delivery);
   }
-  if (ElementSamples* const samples = samples_of(*this)) samples->count_key(output.key, form().key_signature);
+  if (ElementObserver* const samples = samples_of(*this))
+    samples->count_encoded_key(output.key, form().key_signature, 1);
   auto value = std::make_shared<Cell>(Outcome{std::move(output.value), nullptr, {}});
   push_down(KeyedElement{std::move(output.key), {held(ticket), {}, std::move(value), nullptr}}, delivery);
 }

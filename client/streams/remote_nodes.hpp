@@ -31,7 +31,7 @@ namespace penstock::detail {
 class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElement> {
  public:
   RemoteMapNode(NodeContext context, const char* kind, NodeFacts facts, PortPtr port, Stage stage, TaskOptions options)
-      : Operator(std::move(context), Stateless{kind}, facts),
+      : Operator(std::move(context), Stateless{kind}, keeping_runs(facts)),
         port_(std::move(port)),
         function_(stage.function),
         stage_(std::move(stage)),
@@ -180,7 +180,7 @@ class RemoteSettledNode : public BeforeLocal, public RemoteOutlet {
 class RemoteFlattenNode : public InOrder, public RemoteOutlet {
  public:
   RemoteFlattenNode(NodeContext context, PortPtr port, std::shared_ptr<ScatterGate> gate, BlockFunction::Make make)
-      : InOrder(std::move(context), "flatten", {}, std::move(port)),
+      : InOrder(std::move(context), "flatten", {.keeps_runs = true}, std::move(port)),
         room_(Room::create(std::move(gate))),
         items_(make) {}
   BlockFunction::Make items() const { return items_; }

@@ -4,13 +4,14 @@
 
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
+#include "runtime/graph/topology/edges.hpp"
 
 namespace penstock::detail {
 namespace {
 
 std::optional<std::int64_t> rows_after(const NodeBase& node, std::int64_t entered) PENSTOCK_REQUIRES(shape_mutex()) {
   std::optional<std::int64_t> most;
-  for (Upstreams* const inlet : dynamic_cast<const OutletBase&>(node).downstreams().inlets()) {
+  for (Upstreams* const inlet : inlets_after(node)) {
     std::optional<std::int64_t> own;
     if (auto* const map = dynamic_cast<RemoteMapNode*>(&inlet->node())) {
       own = rows_after(*map, entered - map->filtered_in_blocks().count());

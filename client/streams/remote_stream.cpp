@@ -10,8 +10,8 @@
 #include "penstock/client.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/error.hpp"
-#include "runtime/graph/walk.hpp"
-#include "runtime/sequence/sequence_plan.hpp"
+#include "runtime/graph/sequence/sequence_plan.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -324,8 +324,7 @@ RemoteStream RemoteStream::add_rate_limit(Interval interval, const TimeOptions& 
 RemoteStream RemoteStream::add_union(std::initializer_list<const RemoteStream*> others) const {
   // After a union with such an input, no element has a known origin. So the errors of all inputs must get theirs before it.
   const auto loses_origins = [](const RemoteStream* input) {
-    const auto borrows = [](const NodePtr& node) { return node->facts().borrows_origin; };
-    return std::ranges::any_of(walk_and_pin({&input->node()}, Direction::kUp, carries_elements), borrows);
+    return input_of(input->node(), kOnlyStreams).borrows_origins;
   };
   const bool waits = loses_origins(this) || std::ranges::any_of(others, loses_origins);
   const auto elements_of = [waits](RemoteStream input) {

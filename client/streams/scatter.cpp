@@ -9,11 +9,13 @@
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/client.hpp"
 #include "penstock/detail/fork.hpp"
-#include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/graph/shape_cache.hpp"
 #include "penstock/detail/remote_stream.hpp"
-#include "runtime/sequence/node_sequence.hpp"
+#include "runtime/files/checksum.hpp"
+#include "runtime/graph/sequence/node_sequence.hpp"
+#include "runtime/monitor/element_samples.hpp"
+#include "runtime/monitor/watch.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
-#include "runtime/state/checksum.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -34,7 +36,7 @@ NodeContext Scatter::context_for(const Client& client, const Shared<Graph>& grap
 }
 
 Scatter::Scatter(const NodeContext& context, const Client& client, const ScatterOptions& options)
-    : NodeBase(context, Stateless{"scatter"}, kTransparentNode),
+    : NodeBase(context, Stateless{"scatter"}, kScatterNode),
       port_(client.port()),
       first_options_(options),
       gate_(ScatterGate::create(
@@ -48,12 +50,13 @@ Scatter::Scatter(const NodeContext& context, const Client& client, const Scatter
             push_down(std::move(element), delivery);
           },
           [this](Mark mark, Delivery& delivery) { pass_down(mark, delivery); },
-          [this, watch = CycleWatch()]() mutable { return watch.is_in_cycle(*this); }, track_sequence(*this))) {
+          [this, known = ShapeCache<bool>()]() mutable { return known.get([this] { return is_in_cycle(*this); }); },
+          track_sequence(*this))) {
   check_stream_options(client.options());
   cannot_be_destroyed();
   if (!client.options().worker.empty()) gate_->fit_one_worker();
   client.port()->watch(graph());
-  if (graph()->shows_elements()) keep_elements();
+  if (shows_elements(*graph())) keep_elements();
 }
 
 Scatter::~Scatter() = default;

@@ -23,7 +23,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_element.hpp"
 #include "runtime/graph/outcome_delivery.hpp"
-#include "runtime/sequence/sequence_tracker.hpp"
+#include "runtime/graph/sequence/sequence_tracker.hpp"
 
 namespace penstock::detail {
 

@@ -14,7 +14,7 @@
 #include "proto/features.hpp"
 #include "proto/link/callback_thread.hpp"
 #include "proto/text.hpp"
-#include "runtime/elements/element_samples.hpp"
+#include "runtime/monitor/element_samples.hpp"
 
 namespace penstock::client {
 namespace {

@@ -10,10 +10,10 @@
 
 #include "cluster.pb.h"
 #include "penstock/detail/graph/graph.hpp"
-#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "proto/profile/recordings.hpp"
 #include "proto/random.hpp"
+#include "runtime/monitor/watch.hpp"
 
 namespace penstock::client {
 

@@ -45,7 +45,7 @@ void drop_queued(NodeBase& node, const PortPtr& port, OrderedQueue& queue) {
   for (std::vector<OrderedQueue::Item> items = queue.take_elements(); !items.empty(); items.pop_back()) {
     OrderedQueue::Item& item = items.back();
     if (has_own_tasks) cancel_unfinished(*port, item.cell, false);
-    drop_unneeded(dynamic_cast<Cancellable&>(node), port, std::move(item.ticket), std::move(item.cell));
+    drop_unneeded(*node.as_cancellable(), port, std::move(item.ticket), std::move(item.cell));
   }
 }
 
@@ -62,7 +62,7 @@ bool are_results_unneeded(NodeBase& node) {
   const std::vector<NodePtr> next = downstreams_of(node);
   return !next.empty() && std::ranges::all_of(next, [](const NodePtr& each) {
     if (dynamic_cast<RemoteMapNode*>(each.get()) != nullptr) return are_results_unneeded(*each);
-    const auto* const waits = dynamic_cast<Cancellable*>(each.get());
+    const auto* const waits = each->as_cancellable();
     return waits != nullptr && waits->is_unneeded() && dynamic_cast<RemoteHopNode*>(each.get()) == nullptr;
   });
 }

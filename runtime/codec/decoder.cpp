@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "penstock/detail/codec/coder.hpp"
+#include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/codec/signature.hpp"
-#include "penstock/task.hpp"
 
 namespace penstock {
 namespace {

@@ -10,43 +10,18 @@
 #include "penstock/detail/graph/input_end.hpp"
 #include "penstock/detail/graph/waiter.hpp"
 #include "penstock/log.hpp"
+#include "runtime/files/checksum.hpp"
 #include "runtime/graph/graph_sources.hpp"
-#include "runtime/graph/walk.hpp"
-#include "runtime/state/checksum.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
 
-namespace {
-
-bool carries_no_table(const GraphEdge& edge) { return !edge.from.facts().replaces_rows; }
-
-bool waits_for_watermarks(const NodePtr& node) {
-  NodeReport report;
-  const MutexLock lock(shape_mutex());
-  node->report(report);
-  return report.time.has_value();
-}
-
-}  // namespace
-
-bool has_finite_elements(NodeBase& node) {
-  return std::ranges::all_of(walk_and_pin({&node}, Direction::kUp, carries_no_table), [](const NodePtr& each) {
-    const auto* const source = dynamic_cast<SourceControl*>(each.get());
-    return source != nullptr ? source->is_finite() : !upstreams_of(*each).empty();
-  });
-}
+ExchangeNode* as_exchange(const NodeBase& node) { return dynamic_cast<ExchangeNode*>(const_cast<NodeBase*>(&node)); }
 
 Exchange* exchange_of(const NodeBase& node) {
-  const auto* const found = dynamic_cast<const ExchangeNode*>(&node);
+  const ExchangeNode* const found = as_exchange(node);
   return found != nullptr ? found->exchange() : nullptr;
-}
-
-bool awaits_other_shards(Graph& graph) {
-  return std::ranges::any_of(graph.nodes(), [](const NodePtr& node) {
-    const Exchange* const exchange = exchange_of(*node);
-    return exchange != nullptr && !exchange->has_ended();
-  });
 }
 
 Exchange::Exchange(ExchangeNode& node, std::size_t shards)
@@ -74,32 +49,29 @@ void Exchange::open(std::shared_ptr<MailReader> reader, std::size_t shard, Durat
 
 void Exchange::survey_graph() {
   const auto pace_of_root = [](NodeBase& root) {
-    const auto* const source = dynamic_cast<SourceControl*>(&root);
+    const auto* const source = root.as_source();
     return source != nullptr ? source->pace() : nullptr;
   };
-  const auto is_local = [&](const GraphEdge& edge) {
-    return carries_no_table(edge) && (&edge.inlet.node() == &node_ || exchange_of(edge.inlet.node()) == nullptr);
-  };
+  const auto is_exchange = [](NodeBase& node) { return exchange_of(node) != nullptr; };
   for (const NodePtr& each : node_.graph()->nodes()) {
     if (Exchange* const other = exchange_of(*each)) all_.push_back(other);
   }
-  for (const NodePtr& each : walk_and_pin({&node_}, Direction::kUp, carries_no_table)) {
+  for (const NodePtr& each : nodes_before(node_, {.tables = true})) {
     if (upstreams_of(*each).empty()) roots_.push_back(each.get());
     if (auto pace = pace_of_root(*each)) paces_.push_back(std::move(pace));
   }
   std::ranges::sort(roots_, {}, [](const NodeBase* root) { return root->life()->id(); });
-  for (const NodePtr& each : walk_and_pin({&node_}, Direction::kUp, is_local)) {
+  for (const NodePtr& each : nodes_before(node_, {.tables = true}, is_exchange)) {
     if (auto pace = pace_of_root(*each)) own_paces_.push_back(std::move(pace));
     if (Exchange* const other = exchange_of(*each); other != nullptr && other != this)
       feeders_.emplace_back(other)->feeds_exchange_ = true;
-    auto* const clock = dynamic_cast<WatermarkMaker*>(each.get());
+    auto* const clock = each->facts().assigns_times ? static_cast<WatermarkMaker*>(each.get()) : nullptr;
     if (clock != nullptr && clock->loop() == node_.loop() && !has_finite_input(*clock)) clocks_.emplace_back(*clock);
   }
-  takes_emits_ = is_fed_by_emit(node_);
-  if (has_finite_elements(node_)) incoming_.note_finite_input();
+  takes_emits_ = input_of(node_).takes_emits;
+  if (input_of(node_, {.tables = true}).is_finite) incoming_.note_finite_input();
   // An earlier exchange has aligned the shards already, and a second wait could close a circle.
-  aligns_senders_ = feeders_.empty() && std::ranges::any_of(walk_and_pin({&node_}, Direction::kDown, carries_elements),
-                                                            waits_for_watermarks);
+  aligns_senders_ = feeders_.empty() && output_of(node_, kOnlyStreams).uses_event_time;
 }
 
 GraphSaving& Exchange::snapshots() const { return node_.saving()->graph(); }

@@ -21,8 +21,8 @@
 
 #include "penstock/blocking_threads.hpp"
 #include "penstock/detail/exchange/exchange_node.hpp"
-#include "penstock/detail/sources/source_pace.hpp"
-#include "penstock/detail/state/saving.hpp"
+#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/source_pace.hpp"
 #include "runtime/exchange/incoming_mail.hpp"
 #include "runtime/exchange/outgoing_mail.hpp"
 #include "runtime/exchange/quiet_clock.hpp"
@@ -163,11 +163,9 @@ class Exchange {
   std::shared_ptr<MailReader> reader_;
 };
 
+// Returns null unless the node is an exchange().
+ExchangeNode* as_exchange(const NodeBase& node);
 // Null unless the node is an exchange between several shards.
 Exchange* exchange_of(const NodeBase& node);
-// Whether only finite sources feed the node. The tables of look_up() do not count.
-bool has_finite_elements(NodeBase& node);
-// Whether the graph has such an exchange that has not ended.
-bool awaits_other_shards(Graph& graph);
 
 }  // namespace penstock::detail

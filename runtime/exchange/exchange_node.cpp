@@ -21,7 +21,7 @@ void PartialResults::count(const NodeBase& exchange, const Span& span) const {
 }
 
 bool PartialResults::drops_as_late(const Span& span, Duration lateness) const {
-  const EventNanos watermark = dynamic_cast<Upstreams&>(window_).input_watermark();
+  const EventNanos watermark = window_.as_inlet()->input_watermark();
   if (time_plus(span.oldest, lateness.count()) >= watermark) return false;
   late_.count_input(span.elements);
   late_.drop(span.elements, span.oldest, watermark);

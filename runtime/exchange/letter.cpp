@@ -2,7 +2,7 @@
 
 #include <cstring>
 
-#include "runtime/state/checksum.hpp"
+#include "runtime/files/checksum.hpp"
 
 namespace penstock::detail {
 namespace {

@@ -5,18 +5,13 @@
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/input_end.hpp"
-#include "penstock/detail/time/partitions.hpp"
-#include "runtime/graph/walk.hpp"
+#include "penstock/detail/graph/partitions.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
 
-QuietClock::QuietClock(WatermarkMaker& clock) : clock_(clock), start_(clock.loop()->now()) {
-  const auto is_no_table = [](const GraphEdge& edge) { return !edge.from.facts().replaces_rows; };
-  const MutexLock lock(shape_mutex());
-  for (NodeBase* const node : walk_along({&clock}, Direction::kUp, is_no_table)) {
-    if (neighbours_of(*node, Direction::kUp).empty()) roots_.push_back(node->life());
-  }
-}
+QuietClock::QuietClock(WatermarkMaker& clock)
+    : clock_(clock), roots_(input_of(clock, {.tables = true}).roots), start_(clock.loop()->now()) {}
 
 void QuietClock::offer(EventNanos highest) {
   if (is_probing_) return;
@@ -38,7 +33,7 @@ void QuietClock::offer(EventNanos highest) {
 bool QuietClock::has_nothing(NodeBase& root) {
   if (has_passed_end(root)) return input_end_of(root) == InputEnd::kComplete;
   const bool is_idle = root.loop() == clock_.loop() && clock_.is_silent(start_);
-  auto* const source = dynamic_cast<SourceControl*>(&root);
+  auto* const source = root.as_source();
   if (source == nullptr) return is_idle;
   if (source->is_finite() || !source->is_running()) return false;
 

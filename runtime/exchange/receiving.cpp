@@ -7,8 +7,8 @@
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/exchange/exchange.hpp"
+#include "runtime/graph/errors/shortage.hpp"
 #include "runtime/graph/graph_sources.hpp"
-#include "runtime/graph/shortage.hpp"
 #include "runtime/state/lease.hpp"
 
 namespace penstock::detail {

@@ -13,10 +13,10 @@
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/formats/json.hpp"
 #include "penstock/log.hpp"
-#include "runtime/elements/element_json.hpp"
-#include "runtime/elements/error_origins.hpp"
 #include "runtime/formats/json/invalid_texts.hpp"
 #include "runtime/formats/json/json_start.hpp"
+#include "runtime/graph/errors/error_origins.hpp"
+#include "runtime/monitor/element_json.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock {

@@ -4,8 +4,8 @@
 #include <string_view>
 
 #include "penstock/error.hpp"
+#include "runtime/files/followed_file.hpp"
 #include "runtime/formats/names.hpp"
-#include "runtime/sources/followed_file.hpp"
 #include "runtime/state/afresh.hpp"
 #include "runtime/state/state_work.hpp"
 

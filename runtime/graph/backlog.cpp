@@ -7,7 +7,6 @@
 
 #include "penstock/detail/graph/node.hpp"
 #include "runtime/graph/passage.hpp"
-#include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
 
@@ -72,19 +71,18 @@ void Backlog::pass_or_overtake(NodeBase& node, Mark mark, Delivery& delivery) {
   mark.is_cut() ? node.pass_down(mark, delivery) : pass(node, mark, delivery);
 }
 
-void Backlog::saves(SavedState& saved, std::size_t stored) {
-  std::vector<std::pair<std::uint64_t, EventNanos>> watermarks;  // each with the number of stored elements before it
-  if (marks_) {
-    const std::uint64_t gone = marks_->left + size_ - stored;
-    for (const Marks::Waiting& each : marks_->waiting) {
-      if (each.mark.is_watermark() && each.mark.time != kEndOfTime)
-        watermarks.emplace_back(std::max(each.turn, gone) - gone, each.mark.time);
-    }
+Backlog::Watermarks Backlog::watermarks_among(std::size_t stored) const {
+  Watermarks watermarks;
+  if (!marks_) return watermarks;
+  const std::uint64_t gone = marks_->left + size_ - stored;
+  for (const Marks::Waiting& each : marks_->waiting) {
+    if (each.mark.is_watermark() && each.mark.time != kEndOfTime)
+      watermarks.emplace_back(std::max(each.turn, gone) - gone, each.mark.time);
   }
-  watermarks.resize(saved.count(watermarks.size()));
-  for (auto& [before, time] : watermarks) saved.numbers(before, time);
-  if (!saved.is_loading()) return;
-  NodeBase& node = saved.work().node;
+  return watermarks;
+}
+
+void Backlog::restore(NodeBase& node, std::size_t stored, const Watermarks& watermarks) {
   Delivery none;
   entered(node.graph());
   std::size_t count = 0;

@@ -9,12 +9,12 @@
 #include <utility>
 
 #include "penstock/detail/graph/decoupled.hpp"
-#include "penstock/detail/state/saving.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/error.hpp"
 #include "runtime/graph/passage.hpp"
 #include "runtime/graph/probe.hpp"
-#include "runtime/graph/walk.hpp"
-#include "runtime/sequence/node_sequence.hpp"
+#include "runtime/graph/sequence/node_sequence.hpp"
+#include "runtime/graph/topology/walk.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -91,7 +91,7 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
   };
 
   static bool is_ended_sink(NodeBase& node) {
-    return dynamic_cast<OutletBase*>(&node) == nullptr && std::ranges::all_of(node.inlets(), &Upstreams::is_over);
+    return node.as_outlet() == nullptr && std::ranges::all_of(node.inlets(), &Upstreams::is_over);
   }
 
   std::uint64_t returns() const {

@@ -1,8 +1,8 @@
 #include "penstock/detail/graph/decoupled.hpp"
 
 #include "runtime/graph/outcome_delivery.hpp"
-#include "runtime/sequence/node_sequence.hpp"
-#include "runtime/sequence/sequence_plan.hpp"
+#include "runtime/graph/sequence/node_sequence.hpp"
+#include "runtime/graph/sequence/sequence_plan.hpp"
 
 namespace penstock::detail {
 

@@ -40,7 +40,7 @@ constexpr Look look(Role role) {
 
 Role role_of(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
   if (node.facts().role != Role::kMap) return node.facts().role;
-  if (dynamic_cast<OutletBase*>(&node) == nullptr) return Role::kSink;
+  if (node.as_outlet() == nullptr) return Role::kSink;
   const auto inlets = node.inlets();
   if (inlets.size() > 1) return Role::kJoin;
   if (inlets.empty()) return Role::kSource;
@@ -101,7 +101,7 @@ class Collector {
  private:
   void add_edges(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
     std::size_t order = 0;
-    if (auto* outlet = dynamic_cast<OutletBase*>(&node)) {
+    if (auto* outlet = node.as_outlet()) {
       for (Upstreams* inlet : outlet->downstreams().inlets()) add_edge(node, *inlet, order++, false);
     }
     if (Upstreams* errors = node.dead_letter()) add_edge(node, *errors, order, true);

@@ -11,17 +11,17 @@
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
+#include "penstock/detail/graph/observers.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/detail/mutex.hpp"
-#include "penstock/detail/state/saving.hpp"
-#include "runtime/elements/element_samples.hpp"
 #include "runtime/graph/cycle_end.hpp"
 #include "runtime/graph/edge.hpp"
 #include "runtime/graph/passage.hpp"
 #include "runtime/graph/peers.hpp"
+#include "runtime/graph/sequence/node_sequence.hpp"
+#include "runtime/graph/sequence/sequence_plan.hpp"
+#include "runtime/graph/topology/walk.hpp"
 #include "runtime/graph/unflushed.hpp"
-#include "runtime/graph/walk.hpp"
-#include "runtime/sequence/node_sequence.hpp"
-#include "runtime/sequence/sequence_plan.hpp"
 
 namespace penstock::detail {
 
@@ -270,7 +270,7 @@ void Downstreams::pass(Mark mark, Delivery& delivery, OutletBase& outlet) {
   node.pass_to_dead_letter(mark, waiting);
   if (apart) report_when_over(node, *std::move(apart));
   if (mark.is_end() && !is_early_end) tell_sources(outlet);
-  if (auto* const work = mark.is_cut() ? dynamic_cast<Cancellable*>(&node) : nullptr) work->cancel_if_unneeded();
+  if (auto* const work = mark.is_cut() ? node.as_cancellable() : nullptr) work->cancel_if_unneeded();
 }
 
 void Downstreams::Several::add(Upstreams* inlet, bool counted) {
@@ -350,8 +350,8 @@ void OutletBase::push_to_all(void* value, bool may_move, const ElementCalls& cal
 void OutletBase::push_inspected(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) {
   NodeBase& from = node();
   const bool watched = downstreams_.watched();
-  ElementSamples* const samples = watched ? from.meter()->samples.load() : nullptr;
-  if (samples != nullptr) samples->add(ElementSamples::Fate::kGood, {calls.type, value}, delivery.origin());
+  ElementObserver* const samples = watched ? from.meter()->samples.load() : nullptr;
+  if (samples != nullptr) samples->emitted(*calls.type, value, delivery);
   BranchVisit visit(from, true);
   visit.hold_if_paused(delivery);
   downstreams_.each([&](Upstreams& inlet, bool last, bool closes_cycle) {

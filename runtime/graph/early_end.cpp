@@ -4,24 +4,24 @@
 #include <functional>
 #include <utility>
 
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/detail/graph/source_control.hpp"
-#include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/walk.hpp"
 
 namespace penstock::detail {
 namespace {
 
 bool has_no_listener(NodeBase& node) {
-  const auto* const outlet = dynamic_cast<OutletBase*>(&node);
+  const auto* const outlet = node.as_outlet();
   return outlet != nullptr && !outlet->downstreams().anybody_listens();
 }
 
 // A source that has emitted all of its elements has nothing to stop, but it may still wait for their tokens.
 bool is_only_branch_of_source(const std::vector<NodeBase*>& unheard, const NodeBase& ended) {
-  const auto is_source = [](NodeBase* node) { return dynamic_cast<SourceControl*>(node) != nullptr; };
+  const auto is_source = [](NodeBase* node) { return node->as_source() != nullptr; };
   const auto branches = [&ended](NodeBase* node) {
-    return node != &ended && dynamic_cast<OutletBase&>(*node).downstreams().count() > 1;
+    return node != &ended && node->as_outlet()->downstreams().count() > 1;
   };
   return std::ranges::any_of(unheard, is_source) && std::ranges::none_of(unheard, branches);
 }
@@ -48,12 +48,12 @@ std::vector<NodePtr> Cancellable::mark_before(NodeBase& ended, bool stops_source
   const auto is_in_vain = [](NodeBase& node) { return has_no_listener(node) && node.facts().role != Role::kJoin; };
   if (!stops_source) unheard = walk({&ended}, Direction::kUp, is_in_vain);
   for (NodeBase* const node : unheard) {
-    auto* const work = dynamic_cast<Cancellable*>(node);
+    auto* const work = node->as_cancellable();
     NodePtr pinned = work != nullptr ? node->life()->pin() : nullptr;
     if (work == nullptr || !pinned) continue;
     work->has_stopped_source_ = stops_source;
     if (work->outlet_ == nullptr) work->last_needed_cut_ = last_cut_before_end(*node);
-    work->outlet_ = dynamic_cast<OutletBase*>(node);
+    work->outlet_ = node->as_outlet();
     marked.push_back(std::move(pinned));
   }
   std::ranges::sort(marked, std::greater(), [](const NodePtr& node) { return node->life()->id(); });

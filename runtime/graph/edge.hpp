@@ -3,8 +3,8 @@
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
-#include "penstock/detail/state/saving.hpp"
-#include "runtime/elements/element_samples.hpp"
+#include "penstock/detail/graph/observers.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "runtime/graph/cycle_end.hpp"
 
 namespace penstock::detail {
@@ -29,8 +29,9 @@ inline void enter_element(const NodeBase& from, Upstreams& inlet, const ElementO
   NodeMeter* const meter = element.use.is_measured ? to.meter() : nullptr;
   if (meter == nullptr) return element.calls.push(inlet, element.value, element.may_move, delivery);
   const NodeRun run(*meter);
-  element.use.is_sampled ? push_and_sample(inlet, element.value, element.may_move, element.calls, delivery)
-                         : element.calls.push(inlet, element.value, element.may_move, delivery);
+  ElementObserver* const samples = element.use.is_sampled ? meter->samples.load(std::memory_order_acquire) : nullptr;
+  samples != nullptr ? samples->push(inlet, element.value, element.may_move, element.calls, delivery)
+                     : element.calls.push(inlet, element.value, element.may_move, delivery);
 }
 
 // A dead-letter stream does not end with the nodes whose errors it gets.

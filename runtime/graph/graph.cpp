@@ -8,16 +8,15 @@
 
 #include "absl/container/btree_set.h"
 #include "penstock/detail/fork.hpp"
-#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/graph/observers.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
-#include "runtime/elements/element_samples.hpp"
-#include "runtime/elements/error_origins.hpp"
-#include "runtime/graph/error_log.hpp"
+#include "runtime/graph/errors/error_log.hpp"
+#include "runtime/graph/errors/error_origins.hpp"
+#include "runtime/graph/errors/shard_replaced.hpp"
 #include "runtime/graph/unflushed.hpp"
-#include "runtime/state/lease.hpp"
 
 namespace penstock::detail {
 
@@ -57,20 +56,16 @@ void wake_all(const std::vector<std::weak_ptr<GraphWatcher>>& watchers) {
 
 }  // namespace
 
-// Nodes that join a watched graph are measured from their first element on.
 struct Graph::Nodes : absl::btree_set<NodePtr, ById> {
-  bool have_sequence_trackers = false;
+  void add_observer(const GraphObserver& observer) PENSTOCK_REQUIRES(shape_mutex()) {
+    if (std::ranges::count(observers, &observer) > 0) return;
+    observers.push_back(&observer);
+    std::size_t left = kMostNodes;
+    for (auto node = begin(); node != end() && left > 0; ++node, --left) observer.observe(**node);
+  }
 
-  bool are_watched() const { return !empty() && (*begin())->meter() != nullptr; }
-  bool show_their_elements() const { return !empty() && samples_of(**begin()) != nullptr; }
-  void show_first_ones() const PENSTOCK_REQUIRES(shape_mutex()) {
-    std::size_t left = kMostNodes;
-    for (auto node = begin(); node != end() && left > 0; ++node, --left) show_elements(**node);
-  }
-  void watch_first_ones() const PENSTOCK_REQUIRES(shape_mutex()) {
-    std::size_t left = kMostNodes;
-    for (auto node = begin(); node != end() && left > 0; ++node, --left) watch(**node);
-  }
+  bool have_sequence_trackers = false;
+  std::vector<const GraphObserver*> observers;  // in the order of adding
 };
 
 struct Graph::Errors {
@@ -104,14 +99,16 @@ Graph::Errors& Graph::errors() {
 void Graph::add_node(const NodePtr& node) {
   const MutexLock lock(shape_mutex());
   Nodes& nodes = *root().nodes_;
-  if (nodes.are_watched() && nodes.size() < kMostNodes) watch(*node);
-  if (nodes.show_their_elements() && nodes.size() < kMostNodes) show_elements(*node);
+  for (const GraphObserver* const observer : nodes.observers) {
+    if (nodes.size() < kMostNodes) observer->observe(*node);
+  }
   nodes.insert(node);
 }
 
-bool Graph::shows_elements() {
-  const MutexLock lock(shape_mutex());
-  return root().nodes_->show_their_elements();
+void Graph::add_observer(const GraphObserver& observer) { root().nodes_->add_observer(observer); }
+
+bool Graph::has_observer(const GraphObserver& observer) {
+  return std::ranges::count(root().nodes_->observers, &observer) > 0;
 }
 
 bool Graph::has_sequence_trackers() { return root().nodes_->have_sequence_trackers; }
@@ -151,9 +148,8 @@ void Graph::join(Graph& other) {
   errors = std::move(from.errors_);
   from.forward_ = Shared(&to);
   to.weight_ += from.weight_;
-  if (nodes->are_watched() != to.nodes_->are_watched()) (nodes->are_watched() ? to.nodes_ : nodes)->watch_first_ones();
-  if (nodes->show_their_elements() != to.nodes_->show_their_elements())
-    (nodes->show_their_elements() ? to.nodes_ : nodes)->show_first_ones();
+  for (const GraphObserver* const observer : to.nodes_->observers) nodes->add_observer(*observer);
+  for (const GraphObserver* const observer : nodes->observers) to.nodes_->add_observer(*observer);
   to.nodes_->merge(*nodes);
   to.nodes_->have_sequence_trackers |= nodes->have_sequence_trackers;
   if (from.holds_.any()) to.holds_.add();
@@ -201,7 +197,7 @@ void Graph::release() {
     const MutexLock lock(shape_mutex());
     if (!take_up(&Graph::holds_)) return;
     Graph& whole = root();
-    if (whole.nodes_->are_watched()) report_end(whole);
+    for (const GraphObserver* const observer : std::exchange(whole.nodes_->observers, {})) observer->graph_ends(whole);
     freed.assign(whole.nodes_->begin(), whole.nodes_->end());
     whole.nodes_->clear();
     if (Errors* const errors = whole.errors_.get()) {

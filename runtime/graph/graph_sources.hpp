@@ -9,8 +9,6 @@
 namespace penstock::detail {
 
 bool any_source_runs(Graph& graph);
-// Whether a stream without a source is upstream of the sink.
-bool is_fed_by_emit(NodeBase& sink);
 
 // The sources that an error has stopped. It may come between the starts of two sources, so they continue together.
 class StoppedSources {

@@ -3,24 +3,23 @@
 #include <algorithm>
 #include <optional>
 
+#include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
+#include "penstock/detail/graph/observers.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/graph/source_pace.hpp"
 #include "penstock/detail/mutex.hpp"
-#include "penstock/detail/state/saving.hpp"
 #include "penstock/error.hpp"
-#include "runtime/elements/element_samples.hpp"
-#include "runtime/elements/error_origins.hpp"
-#include "runtime/elements/origins.hpp"
 #include "runtime/graph/cycle_end.hpp"
 #include "runtime/graph/edge.hpp"
+#include "runtime/graph/errors/error_origins.hpp"
+#include "runtime/graph/errors/origins.hpp"
+#include "runtime/graph/errors/shortage.hpp"
 #include "runtime/graph/node_files.hpp"
 #include "runtime/graph/passage.hpp"
-#include "runtime/graph/row_counts.hpp"
-#include "runtime/graph/shortage.hpp"
-#include "runtime/nodes/truncation.hpp"
-#include "runtime/sequence/node_sequence.hpp"
-#include "runtime/sequence/sequence_plan.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/graph/sequence/node_sequence.hpp"
+#include "runtime/graph/sequence/sequence_plan.hpp"
 
 namespace penstock {
 
@@ -46,6 +45,22 @@ bool is_outage(const std::exception_ptr& error) {
 }
 
 namespace detail {
+namespace {
+
+// Whether the node is a source that has emitted elements. Nothing records the calls of emit().
+bool has_read_rows(const NodeBase& node) {
+  const SourceControl* const source = node.as_source();
+  const auto pace = source != nullptr ? source->pace() : nullptr;
+  return pace && pace->elements() > 0;
+}
+
+// Whether the node is a source, and the error is about its whole input instead of one row.
+bool is_error_of_input(const NodeBase& node, const std::exception_ptr& error) {
+  const SourceControl* const source = node.as_source();
+  return source != nullptr && (source->has_failed() || is_outage(error));
+}
+
+}  // namespace
 
 NodeBase::NodeBase(NodeContext context, const char* kind, NodeFacts facts)
     : life_(new NodeLife(this, std::move(context), kind, facts)) {}
@@ -54,7 +69,9 @@ NodeBase::NodeBase(NodeContext context, Stateless kind, NodeFacts facts)
   life_->set_stateless();
 }
 
-void NodeBase::saves(SavedState& saved) { saved.work().form.is_declared = life_->is_stateless(); }
+void NodeBase::saves(SavedState&) {
+  if (!life_->is_stateless()) throw UndeclaredState();
+}
 
 NodeBase::~NodeBase() {
   forget_error_origins(*this);
@@ -87,15 +104,23 @@ bool NodeBase::has_final_flush() const { return false; }
 void NodeBase::hold_until_emitted(Delivery&) {}
 void NodeBase::change_timing(Timing&) const {}
 void NodeBase::report(NodeReport&) const {}
-void NodeBase::show_key(const Upstreams&, const void*, ElementSamples&) const {}
+void NodeBase::show_key(const Upstreams&, const void*, ElementObserver&) const {}
 void NodeBase::on_restored(Delivery&) {}
 void NodeBase::before_exit(Delivery&) {}
 void NodeBase::set_name(std::string name) { life_->set_name(std::move(name)); }
 
 std::vector<Upstreams*> NodeBase::inlets() {
-  if (auto* inlet = dynamic_cast<Upstreams*>(this)) return {inlet};
+  if (Upstreams* const inlet = as_inlet()) return {inlet};
   return {};
 }
+
+// Stored pointers would make each node larger, and virtual functions would be compiled for each type of node.
+OutletBase* NodeBase::as_outlet() const { return dynamic_cast<OutletBase*>(const_cast<NodeBase*>(this)); }
+Upstreams* NodeBase::as_inlet() const { return dynamic_cast<Upstreams*>(const_cast<NodeBase*>(this)); }
+SourceControl* NodeBase::as_source() const { return dynamic_cast<SourceControl*>(const_cast<NodeBase*>(this)); }
+Cancellable* NodeBase::as_cancellable() const { return dynamic_cast<Cancellable*>(const_cast<NodeBase*>(this)); }
+
+bool takes_failures(Upstreams& inlet) { return dynamic_cast<Inlet<Failure>*>(&inlet) != nullptr; }
 
 Loop& NodeBase::need_loop(const LoopRef& option) {
   life_->set_passes_later();
@@ -156,6 +181,15 @@ void pass_in_next_round(Upstreams& inlet, NodeBase& from, Mark cut, Delivery& de
   in_next_round(inlet.node(), enter, delivery);
 }
 
+void check_not_persisted(const NodeBase& node) {
+  if (node.saving() == nullptr) return;
+  throw Error("the graph of '" + node.name() + "' is persisted, so it cannot change: build all of it before persist()");
+}
+
+bool awaits_other_shards(const NodeBase& member) {
+  return member.saving() != nullptr && member.saving()->graph().awaits_other_shards();
+}
+
 void OutletBase::check_can_connect() const {
   check_not_persisted(const_cast<OutletBase*>(this)->node());
   if (can_copy() || downstreams_.count() == 0) return;
@@ -207,14 +241,14 @@ Inlet<Failure>* NodeBase::dead_letter() const {
 void NodeBase::pass_down(Mark mark, Delivery& delivery) {
   if (mark.is_probe()) return;
   if (mark.is_cut()) saving()->cut_leaves(mark);
-  auto* const outlet = dynamic_cast<OutletBase*>(this);
+  auto* const outlet = as_outlet();
   outlet != nullptr ? outlet->downstreams().pass(mark, delivery, *outlet) : pass_to_dead_letter(mark, delivery);
 }
 
 void NodeBase::pass_to_dead_letter(Mark mark, Delivery& delivery) {
   Inlet<Failure>* const errors = dead_letter();
   if (errors == nullptr) return;
-  if (mark.is_end()) Truncation::apply_to_dead_letters(*this, errors->node());
+  if (mark.is_end()) truncate_dead_letter_files(*this, errors->node());
   if (dead_letter_closes_cycle()) {
     if (mark.is_cut()) pass_in_next_round(*errors, *this, mark, delivery);
   } else if (!mark.is_probe()) {
@@ -243,13 +277,13 @@ void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& del
   const bool needs_origin = cause != Cause::kOutage && cause != Cause::kNoMemory && (!is_skipped || meter() != nullptr);
   const ElementOrigin origin = needs_origin ? origin_of_failure(*this, error, delivery) : ElementOrigin();
   if (!is_skipped) note_error_origin(*this, error, origin);
-  sample_failure(*this, error, element, delivery);
+  if (ElementObserver* const samples = samples_of(*this)) samples->failed(*this, error, element, delivery);
   if (meter() != nullptr && !element.has_value() && is_error_of_input(*this, error)) note_rowless_error(*this);
   if (meter() != nullptr) meter()->failed(error, origin.text());
   if (ends_as_outage(*this, cause, error)) {
     delivery.token().mark_not_done();
     // A source that has failed continues at its next start().
-    const auto* const source = dynamic_cast<SourceControl*>(this);
+    const auto* const source = as_source();
     if (source == nullptr || !source->has_failed()) life_->set(NodeLife::kHasLostElements);
     if (saving() != nullptr) saving()->element_is_lost(error);
     return delivery.fail(std::move(error));

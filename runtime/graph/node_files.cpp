@@ -7,11 +7,13 @@
 #include <system_error>
 #include <utility>
 
+#include "penstock/detail/graph/input_end.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
-#include "runtime/graph/walk.hpp"
-#include "runtime/sequence/sequence_plan.hpp"
-#include "runtime/state/file_identity.hpp"
+#include "runtime/files/file_identity.hpp"
+#include "runtime/files/truncation.hpp"
+#include "runtime/graph/sequence/sequence_plan.hpp"
+#include "runtime/graph/topology/walk.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -120,6 +122,18 @@ std::optional<std::string> refusal_of_link(NodeBase& source, const std::string& 
     break;
   }
   return std::nullopt;
+}
+
+void truncate_dead_letter_files(NodeBase& ended, NodeBase& letters) {
+  if (ended.saving() != nullptr || input_end_of(ended) != InputEnd::kComplete) return;
+  std::vector<std::string> paths;
+  {
+    const MutexLock lock(shape_mutex());
+    for (NodeBase* const node : walk({&letters}, Direction::kDown)) {
+      if (node->files() && !node->files()->output.empty()) paths.push_back(node->files()->output);
+    }
+  }
+  for (const std::string& path : paths) Truncation::apply_if_unwritten(path);
 }
 
 void check_further_output(NodeBase& sink, const std::string& path) {

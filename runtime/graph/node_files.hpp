@@ -51,6 +51,10 @@ std::optional<std::string> refusal_of_link(NodeBase& source, const std::string& 
 // For an error that no policy handles. After scatter(), the emit() of the source has returned long ago, so only this tells it.
 void keep_file_of_failure(NodeBase& node, const ElementOrigin& origin);
 
+// Call it when a node with a dead-letter stream has ended. That stream has no end, so a file with the option truncate that
+// it has not written would keep the lines of an earlier run.
+void truncate_dead_letter_files(NodeBase& ended, NodeBase& letters);
+
 // For a sink whose paths depend on its rows: throws Error if a source would read this further file.
 void check_further_output(NodeBase& sink, const std::string& path);
 

@@ -4,8 +4,10 @@
 #include <bit>
 #include <utility>
 
+#include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/graph/observers.hpp"
 #include "penstock/detail/tasks/registration.hpp"
-#include "runtime/elements/element_samples.hpp"
 
 namespace penstock::detail {
 
@@ -80,6 +82,37 @@ NodeMeter::Figures NodeMeter::figures() const {
   const MutexLock lock(mutex_);
   figures.errors = errors_;
   return figures;
+}
+
+ElementObserver* samples_of(const NodeBase& node) {
+  const NodeMeter* const meter = node.meter();
+  return meter != nullptr ? meter->samples.load(std::memory_order_acquire) : nullptr;
+}
+
+void note_unwritten(const NodeBase& sink, std::size_t elements) {
+  if (NodeMeter* const meter = sink.meter()) meter->set_unwritten(elements);
+}
+
+void note_dropped(const NodeBase& node, std::size_t elements) noexcept {
+  if (NodeMeter* const meter = node.meter()) meter->add_dropped(elements);
+}
+
+void note_rowless_error(const NodeBase& node) {
+  if (NodeMeter* const meter = node.meter()) meter->add_rowless();
+}
+
+// Workers measure the functions after a scatter().
+const NodeMeter& start_meter(NodeBase& node) {
+  const NodeMeter& meter = node.need_meter();
+  if (OutletBase* const outlet = node.facts().is_scatter ? nullptr : node.as_outlet()) outlet->downstreams().watch();
+  return meter;
+}
+
+void watch(NodeBase& node) {
+  if (node.meter() != nullptr) return;
+  NodeReport report{};
+  node.report(report);
+  if (!report.on_workers) start_meter(node);
 }
 
 }  // namespace penstock::detail

@@ -8,7 +8,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "penstock/detail/graph/node.hpp"
-#include "runtime/graph/attempts.hpp"
+#include "penstock/detail/graph/shape_cache.hpp"
+#include "runtime/graph/errors/attempts.hpp"
 
 namespace penstock::detail {
 
@@ -39,7 +40,7 @@ struct InputTimes {
  private:
   void refresh(Upstreams& inlet);
 
-  std::optional<std::uint64_t> shape_;
+  ShapeWatch shape_;
   std::vector<Feeder> feeders_;     // that have times
   std::vector<Upstreams*> inputs_;  // of the node, that have times
   OutletBase* outlet_ = nullptr;

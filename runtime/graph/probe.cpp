@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "penstock/detail/graph/decoupled.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/walk.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -38,19 +38,18 @@ void probe_from(std::size_t next, NodeBase& origin, Probe probe) {
 
 }  // namespace
 
-NodeLives lives_of(const std::vector<NodeBase*>& nodes) {
-  NodeLives lives;
-  lives.reserve(nodes.size());
-  for (const NodeBase* const node : nodes) lives.push_back(node->life());
-  return lives;
-}
-
 Probe probe_to(NodeBase& node) {
   const auto wait_for_batch = [](NodeBase& each, Delivery& delivery) {
     if (each.loop() != nullptr && each.unflushed_elements() > 0) each.hold_until_emitted(delivery);
   };
   const MutexLock lock(shape_mutex());
   return {.nodes = lives_of(feeders_first(walk({&node}, Direction::kUp))), .visit = wait_for_batch};
+}
+
+Probe probe_to(Upstreams& inlet) {
+  const MutexLock lock(shape_mutex());
+  return {.nodes = lives_of(feeders_first(walk(feeders_of(inlet, kOnlyStreams), Direction::kUp))),
+          .visit = [](NodeBase& /*node*/, Delivery& /*delivery*/) {}};
 }
 
 void send_probe(NodeBase& origin, Probe probe) { probe_from(0, origin, std::move(probe)); }

@@ -5,12 +5,9 @@
 
 #include "absl/functional/any_invocable.h"
 #include "penstock/detail/graph/node.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
-
-// Nodes that may be destroyed meanwhile.
-using NodeLives = std::vector<Shared<NodeLife>>;
-NodeLives lives_of(const std::vector<NodeBase*>& nodes);
 
 // The probe visits one node after the other, so feeders must come first. It waits in each behind the queued elements.
 struct Probe {
@@ -24,6 +21,8 @@ struct Probe {
 
 // Returns a probe that follows all elements from the sources to this node, also those in incomplete batches.
 Probe probe_to(NodeBase& node);
+// Returns a probe that follows the elements which are in flight to this inlet. It does not wait for incomplete batches.
+Probe probe_to(Upstreams& inlet);
 
 // `origin` must have a loop. Call it there. drain() does not wait for the probe.
 void send_probe(NodeBase& origin, Probe probe);

@@ -3,9 +3,9 @@
 
 #include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/mutex.hpp"
-#include "penstock/detail/state/saving.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock::detail {
@@ -31,14 +31,14 @@ Nodes unheard_sources(std::vector<OutletBase*> changed) PENSTOCK_REQUIRES(shape_
         changed.push_back(from);
       }
     }
-    const bool stops = !listens && !outlet.downstreams().ended() && dynamic_cast<SourceControl*>(&node) != nullptr;
+    const bool stops = !listens && !outlet.downstreams().ended() && node.as_source() != nullptr;
     if (auto pinned = stops ? node.life()->pin() : nullptr) unheard.push_back(std::move(pinned));
   }
   return unheard;
 }
 
 void stop_all(const Nodes& sources) {
-  for (const auto& node : sources) dynamic_cast<SourceControl&>(*node).stop_unheard();
+  for (const auto& node : sources) node->as_source()->stop_unheard();
 }
 
 struct Detached {
@@ -59,7 +59,7 @@ Detached detach(NodeBase& node) {
     }
     for (NodeBase* user : inlet->dead_letters_of()) user->replace_dead_letter(nullptr);
   }
-  if (auto* outlet = dynamic_cast<OutletBase*>(&node)) {
+  if (auto* outlet = node.as_outlet()) {
     for (Upstreams* inlet : outlet->downstreams().inlets()) {
       outlet->downstreams().remove(inlet, *outlet);
       auto behind = inlet->deserted() ? inlet->node().life()->pin() : nullptr;
@@ -96,7 +96,7 @@ void destroy(NodeBase& node) {
                 "' works with the cluster and cannot be destroyed alone, only with its whole graph");
   }
   if (!node.life()->destroy()) return;
-  if (auto* source = dynamic_cast<SourceControl*>(&node)) source->stop_source();
+  if (auto* source = node.as_source()) source->stop_source();
   const Detached detached = detach(node);
   for (Upstreams* inlet : detached.deserted) inlet->tell_deserted();
   stop_all(detached.unheard);
@@ -120,7 +120,7 @@ void tell_of_end(OutletBase& outlet) {
     unneeded = Cancellable::mark_before(outlet.node(), !unheard.empty());
   }
   stop_all(unheard);
-  for (const NodePtr& node : unneeded) dynamic_cast<Cancellable&>(*node).cancel_if_unneeded();
+  for (const NodePtr& node : unneeded) node->as_cancellable()->cancel_if_unneeded();
 }
 
 Nodes upstreams_of(NodeBase& node) {
@@ -135,7 +135,7 @@ Nodes upstreams_of(NodeBase& node) {
 Nodes downstreams_of(NodeBase& node) {
   Neighbours downstreams;
   const MutexLock lock(shape_mutex());
-  if (auto* outlet = dynamic_cast<OutletBase*>(&node)) {
+  if (auto* outlet = node.as_outlet()) {
     for (Upstreams* inlet : outlet->downstreams().inlets()) downstreams.add(inlet->node());
   }
   return downstreams.take();

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "penstock/detail/nodes/viewed_input.hpp"
+#include "penstock/detail/graph/viewed_input.hpp"
 #include "runtime/graph/abandoned_tokens.hpp"
 
 namespace penstock {

@@ -4,11 +4,11 @@
 #include <string>
 #include <unordered_set>
 
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
-#include "runtime/exchange/exchange.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/walk.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -35,7 +35,7 @@ std::vector<NodePtr> beyond_the_end(const std::vector<NodePtr>& nodes, bool (*is
 bool is_any_input(NodeBase& /*input*/) { return true; }
 
 bool is_running_source(NodeBase& input) {
-  const auto* const source = dynamic_cast<SourceControl*>(&input);
+  const auto* const source = input.as_source();
   return source != nullptr && source->is_running();
 }
 
@@ -55,8 +55,8 @@ NodePtr spent_dead_letter_stream(Graph& graph) {
   const std::vector<NodePtr> nodes = beyond_the_end(graph.nodes(), is_any_input);
   const MutexLock lock(shape_mutex());
   for (const NodePtr& node : nodes) {
-    const auto* const inlet = dynamic_cast<Inlet<Failure>*>(node.get());
-    if (inlet != nullptr && inlet->from().empty() && dynamic_cast<OutletBase*>(node.get()) != nullptr &&
+    Upstreams* const inlet = node->as_inlet();
+    if (inlet != nullptr && takes_failures(*inlet) && inlet->from().empty() && node->as_outlet() != nullptr &&
         !has_passed_end(*node) && !node->life()->refuses())
       return node;
   }
@@ -72,7 +72,7 @@ std::exception_ptr find_unflushed(Graph& graph) {
 void log_unflushed(const std::vector<NodePtr>& nodes) {
   if (std::ranges::none_of(nodes, stores_elements)) return;
   const auto continues_in_next_run = [](const NodePtr& node) {
-    return node->saving() != nullptr && (node->inlets().empty() || exchange_of(*node) != nullptr) &&
+    return node->saving() != nullptr && (node->inlets().empty() || node->saving()->receives_mail()) &&
            !has_passed_end(*node);
   };
   if (std::ranges::any_of(nodes, continues_in_next_run)) return;

@@ -85,10 +85,6 @@ Mutex& links_mutex() {
 
 Patience patience;
 
-bool runs_in_calls(Loop& loop) {
-  return loop.run_until([] { return true; });
-}
-
 std::exception_ptr WakeUp::loop_has_ended() {
   return std::make_exception_ptr(
       LoopError("the event loop of this stream was destroyed: keep the loop until drain() has returned"));

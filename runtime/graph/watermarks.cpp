@@ -5,14 +5,14 @@
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/input_end.hpp"
-#include "penstock/detail/graph/timing.hpp"
-#include "penstock/detail/state/saving.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "runtime/graph/cycle_end.hpp"
 #include "runtime/graph/graph_sources.hpp"
+#include "runtime/graph/node_files.hpp"
 #include "runtime/graph/passage.hpp"
-#include "runtime/nodes/truncation.hpp"
-#include "runtime/nodes/write_burst.hpp"
-#include "runtime/sequence/node_sequence.hpp"
+#include "runtime/graph/sequence/node_sequence.hpp"
+#include "runtime/graph/topology/timing_walk.hpp"
+#include "runtime/graph/write_burst.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -32,14 +32,14 @@ InputTimes* InputTimes::existing(const Upstreams& inlet) {
 InputTimes& InputTimes::of(Upstreams& inlet) {
   InputTimes* const known = existing(inlet);
   InputTimes& times = known != nullptr ? *known : inlet.passage().times.emplace();
-  if (times.shape_ != shape_version()) times.refresh(inlet);
+  if (times.shape_.has_changed()) times.refresh(inlet);
   return times;
 }
 
 void InputTimes::refresh(Upstreams& inlet) {
   const MutexLock lock(shape_mutex());
-  shape_ = shape_version();
-  outlet_ = dynamic_cast<OutletBase*>(&inlet.node());
+  shape_.take_change();
+  outlet_ = inlet.node().as_outlet();
   TimingWalk walk;
   inputs_ = inlet.node().inlets();
   std::erase_if(inputs_, [&](Upstreams* input) PENSTOCK_REQUIRES(shape_mutex()) {
@@ -49,7 +49,7 @@ void InputTimes::refresh(Upstreams& inlet) {
   const std::vector<NodeBase*> nodes = TimingWalk::feeders_of(inlet);
   for (NodeBase* const node : nodes) {
     const std::uint64_t id = node->life()->id();
-    const auto* const outlet = dynamic_cast<OutletBase*>(node);
+    const auto* const outlet = node->as_outlet();
     if (outlet != nullptr && outlet->downstreams().ended() && !is_end_delayed(*node, inlet)) continue;
     if (nodes.size() > 1 && !walk.of_output(*node).some_timed) continue;
     const auto known = std::ranges::find(before, id, &Feeder::node);
@@ -137,8 +137,7 @@ void Upstreams::upstream_ends(NodeBase& from, Delivery& delivery) {
     if (!has_ended_early_ && !end_cycle(node(), &from, delivery)) stop_counting(from, delivery);
   } else if (!has_ended_early_.exchange(false)) {
     pass_after_retries(kEndMark, delivery);
-    if (dynamic_cast<Upstreams*>(&node()) != this)
-      end_cycle(node(), &from, delivery);  // through the join's other inputs
+    if (node().as_inlet() != this) end_cycle(node(), &from, delivery);  // through the join's other inputs
   }
 }
 
@@ -181,11 +180,11 @@ void Upstreams::mark_now(Mark mark, Delivery& delivery) {
   end_now(delivery);
   // A sink passes no end to its dead-letter stream.
   if (Inlet<Failure>* const errors = node().dead_letter()) {
-    Truncation::apply_to_dead_letters(node(), errors->node());
+    truncate_dead_letter_files(node(), errors->node());
     end_cycle(errors->node(), &node(), delivery);
   }
   // The other inputs of a join no longer wait for this one.
-  if (dynamic_cast<Upstreams*>(&node()) == this) return;
+  if (node().as_inlet() == this) return;
   const auto has_watermark = [](const Upstreams* inlet) { return inlet->input_watermark() != kUntimed; };
   if (std::ranges::any_of(node().inlets(), has_watermark) && !ends_failed_run(node())) node().renew_watermark(delivery);
 }

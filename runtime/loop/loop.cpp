@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "penstock/detail/fork.hpp"
-#include "penstock/detail/graph/waiter.hpp"
 #include "penstock/detail/loop/loop_executor.hpp"
+#include "penstock/detail/loop/loop_threads.hpp"
 #include "penstock/detail/loop/spin.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
@@ -381,6 +381,10 @@ asio::any_io_executor Loop::executor() {
 }
 
 bool Loop::run_until(absl::FunctionRef<bool()>) { return false; }
+
+bool detail::runs_in_calls(Loop& loop) {
+  return loop.run_until([] { return true; });
+}
 
 bool detail::has_own_thread(const Loop& loop) { return dynamic_cast<const ThreadLoop*>(&loop) != nullptr; }
 

@@ -12,12 +12,6 @@ void check_batch_options(const BatchOptions& options) {
   options.timeout.not_negative("map_batches(): timeout");
 }
 
-void check_batch_length(std::size_t elements, std::size_t results) {
-  if (results == elements) return;
-  throw Error("map_batches(): the function returned " + std::to_string(results) + " results for a batch of " +
-              std::to_string(elements) + ". Return one result for each element");
-}
-
 Batcher::Batcher(NodeBase& node, const BatchOptions& options)
     : node_(node), size_(options.size), timeout_(options.timeout) {}
 Batcher::~Batcher() = default;

@@ -11,11 +11,6 @@ namespace penstock::detail {
 
 void SinkEncoder::describe(Make make, std::string& out) { encode_code(reinterpret_cast<const void*>(make), out); }
 
-bool may_retry(const NodeBase& sink) {
-  const ErrorPolicy::Retry retry = sink.retry();
-  return retry.times > 0 || retry.longest_outage_pause > Duration::zero();
-}
-
 void describe_lines(AppendText append, const std::string& end_of_line, std::string& out) {
   const auto make = [](Decoder& in) {
     const auto sent = decode_code_as<AppendText>(in);

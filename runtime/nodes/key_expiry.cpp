@@ -5,7 +5,7 @@
 #include <string>
 
 #include "penstock/saved_state.hpp"
-#include "runtime/graph/shortage.hpp"
+#include "runtime/graph/errors/shortage.hpp"
 
 namespace penstock::detail {
 

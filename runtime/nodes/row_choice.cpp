@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "penstock/saved_state.hpp"
+#include "runtime/files/file_identity.hpp"
 #include "runtime/nodes/table_sweep.hpp"
-#include "runtime/state/file_identity.hpp"
 
 namespace penstock::detail {
 
@@ -92,7 +92,7 @@ const void* RowChoice::save(SavedState& saved) const {
 }
 
 bool RowChoice::load(SavedState& saved) {
-  if (!has_more(saved)) return false;
+  if (!saved.has_more()) return false;
   origin_ = saved.flag(false) ? kEarlierRefreshedRow : kEarlierPlainRow;
   if (origin_ == kEarlierPlainRow) return false;
   is_tombstone_ = saved.flag(false);

@@ -7,21 +7,21 @@
 #include <vector>
 
 #include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/source_pace.hpp"
 #include "penstock/detail/graph/waiter.hpp"
-#include "penstock/detail/sources/source_pace.hpp"
-#include "penstock/detail/state/saving.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/graph/errors/shortage.hpp"
 #include "runtime/graph/probe.hpp"
-#include "runtime/graph/shortage.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/sequence/node_sequence.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/nodes/table_sweep.hpp"
-#include "runtime/sequence/node_sequence.hpp"
 
 namespace penstock::detail {
 
 struct TableLoad::Sources {
-  std::optional<std::uint64_t> shape;  // of `all`
+  ShapeWatch shape;  // says when `all` is stale
   std::vector<TableSource> all;
   TableSweep applied;
   std::set<std::string> warnings;
@@ -39,8 +39,7 @@ TableLoad::TableLoad(NodeBase& node, Upstreams& elements, Upstreams& rows, const
 TableLoad::~TableLoad() = default;
 
 TableLoad::Sources& TableLoad::sources() {
-  if (const std::uint64_t shape = shape_version(); std::exchange(table_sources_->shape, shape) != shape)
-    table_sources_->all = sources_of_table(*inputs_[1]);
+  if (table_sources_->shape.take_change()) table_sources_->all = sources_of_table(*inputs_[1]);
   return *table_sources_;
 }
 
@@ -112,14 +111,7 @@ void TableLoad::follow_sources() {
   const bool ends_wait = now.has_caught_up() && waits_ && !was_loaded_ && !share_a_source();
   if (now == sources().applied || (!ends_wait && !now.may_drop_rows())) return;
   if (have_arrived) return apply(now);
-  Probe probe;
-  {
-    const MutexLock lock(shape_mutex());
-    std::vector<NodeBase*> feeders;
-    for (OutletBase* const from : inputs_[1]->from()) feeders.push_back(&from->node());
-    probe.nodes = lives_of(feeders_first(walk(feeders, Direction::kUp)));
-  }
-  probe.visit = [](NodeBase& /*node*/, Delivery& /*delivery*/) {};
+  Probe probe = probe_to(*inputs_[1]);
   probe.then = [this, sweep = std::move(now)] {
     const auto arrive = [this, sweep](Delivery& /*delivery*/) {
       apply(sweep);
@@ -151,16 +143,7 @@ void TableLoad::warn_once(const std::string& text) {
 
 // If the elements are results of a total too, they may come after the rows.
 void TableLoad::warn_if_rows_come_last() {
-  const auto comes_at_end = [](Upstreams& input) {
-    const MutexLock lock(shape_mutex());
-    std::vector<NodeBase*> feeders;
-    for (OutletBase* const from : input.from()) feeders.push_back(&from->node());
-    const auto is_total = [](const NodeBase* node) {
-      return node->facts().needs_whole_input && node->facts().role == Role::kWindow;
-    };
-    return std::ranges::any_of(walk(feeders, Direction::kUp), is_total);
-  };
-  if (!comes_at_end(*inputs_[1]) || comes_at_end(*inputs_[0])) return;
+  if (!input_of(*inputs_[1]).has_total || input_of(*inputs_[0]).has_total) return;
   warn_once(
       "finds no rows of a total, because that comes at the end of the source that also feeds its elements. Create the "
       "source twice, and compute the table from the second one");

@@ -6,8 +6,8 @@
 #include <optional>
 #include <vector>
 
-#include "runtime/graph/table_paths.hpp"
-#include "runtime/sources/table_refresh.hpp"
+#include "runtime/graph/topology/table_paths.hpp"
+#include "runtime/nodes/table_version.hpp"
 
 namespace penstock::detail {
 

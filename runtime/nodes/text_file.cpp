@@ -12,8 +12,8 @@
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
-#include "runtime/nodes/truncation.hpp"
-#include "runtime/nodes/write_burst.hpp"
+#include "runtime/files/truncation.hpp"
+#include "runtime/graph/write_burst.hpp"
 #include "runtime/state/may_persist.hpp"
 #include "runtime/state/output_ledger.hpp"
 #include "runtime/state/state_work.hpp"
@@ -91,7 +91,8 @@ TextFile::~TextFile() {
     log(LogLevel::kError, "stream", cannot("write the last lines to", write_problem_));
     for (const Token& token : tokens_) token.mark_not_done();
   }
-  if (wants_draft_) truncation_->close_draft(*file_, InputEnd::kInterrupted, std::string(kind_) + "('" + path_ + "')");
+  if (wants_draft_)
+    truncation_->close_draft(*file_, text_of_end(InputEnd::kInterrupted), std::string(kind_) + "('" + path_ + "')");
 }
 
 void TextFile::start_with(std::function<std::string(const std::string&)> text) {
@@ -115,7 +116,7 @@ void TextFile::close_draft(InputEnd end) try {
   }
   if (end == InputEnd::kComplete && file_->is_deleted_or_replaced(checked_path_))
     file_ = std::make_shared<DiskFile>(checked_path_, kAppending | O_NONBLOCK);
-  truncation_->close_draft(*file_, end, std::string(kind_) + "('" + path_ + "')");
+  truncation_->close_draft(*file_, text_of_end(end), std::string(kind_) + "('" + path_ + "')");
 } catch (const DiskError& error) {
   throw Unavailable(cannot("replace", error.reason()) + ". The new lines are in '" + checked_path_ + kIncompleteEnding +
                     "'");

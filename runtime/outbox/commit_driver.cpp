@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "penstock/detail/graph/node_meter.hpp"
-#include "penstock/detail/state/saving.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/log.hpp"
-#include "runtime/graph/shortage.hpp"
-#include "runtime/sources/interrupts.hpp"
+#include "runtime/graph/errors/shortage.hpp"
+#include "runtime/loop/interrupts.hpp"
 
 namespace penstock::detail {
 

@@ -12,12 +12,13 @@
 #include <vector>
 
 #include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/detail/state/saved_table.hpp"
-#include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
 #include "penstock/transactional_sink.hpp"
+#include "runtime/graph/errors/shortage.hpp"
 #include "runtime/graph/graph_sources.hpp"
-#include "runtime/graph/shortage.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/outbox/commit_driver.hpp"
 #include "runtime/outbox/marker.hpp"
 #include "runtime/outbox/outbox_room.hpp"
@@ -352,7 +353,8 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   void note_result(const std::exception_ptr& error) {
     if (!error) return;
     if (is_outage(error)) return driver_.note_outage(error);
-    if (has_source_run_ || has_ended_ || !batches_.empty() || is_fed_by_emit(node_)) return driver_.note_failure(error);
+    if (has_source_run_ || has_ended_ || !batches_.empty() || input_of(node_).takes_emits)
+      return driver_.note_failure(error);
     has_begun_ = false;  // the start of a source tries again, and would report the error a second time
   }
 
@@ -413,7 +415,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     const Flight until_done(node_.graph());
     halt_ = std::make_exception_ptr(
         Unavailable(error ? text_of_cause(error) : "'" + node_.name() + "' has stopped, because its graph has"));
-    fails_emits_ = is_fed_by_emit(node_);
+    fails_emits_ = input_of(node_).takes_emits;
     sender_.reset();
     precedence_.reset();
     driver_.halt(error);

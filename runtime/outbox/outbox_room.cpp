@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "runtime/graph/shortage.hpp"
+#include "runtime/graph/errors/shortage.hpp"
 
 namespace penstock::detail {
 

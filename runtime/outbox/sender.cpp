@@ -4,7 +4,7 @@
 
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
-#include "runtime/graph/shortage.hpp"
+#include "runtime/graph/errors/shortage.hpp"
 #include "runtime/state/lease.hpp"
 #include "runtime/state/reach.hpp"
 

@@ -9,8 +9,8 @@
 #include <memory>
 #include <string_view>
 
+#include "runtime/files/followed_file.hpp"
 #include "runtime/parquet/batch_cursor.hpp"
-#include "runtime/sources/followed_file.hpp"
 
 namespace penstock::detail {
 namespace {

@@ -1,9 +1,8 @@
 #include "runtime/persist/file_consumers.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 #include <algorithm>
 #include <unordered_map>
-
-#include "runtime/graph/walk.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -13,11 +12,9 @@ using PlansByNode = std::unordered_map<const NodeBase*, const NodePlan*>;
 // The nodes after the source, up to and including those for which `is_last` returns true.
 std::vector<const NodePlan*> consumers_of(const NodePlan& source, const PlansByNode& plans,
                                           bool (*is_last)(NodeFacts)) {
-  const auto goes_on = [is_last](const GraphEdge& edge) {
-    return carries_elements(edge) && !is_last(edge.from.facts());
-  };
+  const auto is_border = [is_last](NodeBase& node) { return is_last(node.facts()); };
   std::vector<const NodePlan*> consumers;
-  for (const NodePtr& node : walk_and_pin({source.node}, Direction::kDown, goes_on)) {
+  for (const NodePtr& node : nodes_after(*source.node, kOnlyStreams, is_border)) {
     if (node.get() != source.node) consumers.push_back(plans.at(node.get()));
   }
   return consumers;

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "penstock/error.hpp"
-#include "runtime/sources/folder/file_pattern.hpp"
-#include "runtime/state/file_identity.hpp"
+#include "runtime/files/file_identity.hpp"
+#include "runtime/files/file_pattern.hpp"
 #include "runtime/state/output_ledger.hpp"
 
 namespace penstock::detail {

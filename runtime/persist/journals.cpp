@@ -8,7 +8,7 @@
 
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
-#include "runtime/state/file_identity.hpp"
+#include "runtime/files/file_identity.hpp"
 #include "runtime/state/journal_folder.hpp"
 
 namespace penstock::detail {

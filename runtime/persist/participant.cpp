@@ -8,8 +8,9 @@
 #include "penstock/detail/graph/cycles.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/error.hpp"
+#include "runtime/exchange/exchange.hpp"
+#include "runtime/graph/errors/shortage.hpp"
 #include "runtime/graph/passage.hpp"
-#include "runtime/graph/shortage.hpp"
 #include "runtime/persist/snapshots.hpp"
 #include "runtime/state/lease.hpp"
 
@@ -91,13 +92,15 @@ bool Participant::enter(std::int64_t cut) {
   return true;
 }
 
+bool Participant::receives_mail() const { return exchange_of(*plan_.node) != nullptr; }
+
 bool Participant::cut_enters(Upstreams& inlet, const NodeBase& from, Mark cut) {
   std::int64_t& last = edge_cuts_[edge_of(inlet, from)];
   if (last == cut.time) return false;  // the same stream is connected twice
   // The results of workers cannot be recorded. No row follows the end of a table, so the node can wait for the cut of its elements.
   // In a cycle, that cut may have to come from this node.
-  const bool waits = plan_.node->facts().sends_table && &inlet != plan_.inlets.front() && inlet.is_over() &&
-                     !CycleWatch().is_in_cycle(*plan_.node);
+  const bool waits =
+      plan_.node->facts().sends_table && &inlet != plan_.inlets.front() && inlet.is_over() && !is_in_cycle(*plan_.node);
   const bool is_first = !waits && enter(cut.time);
   last = cut.time;
   if (cut.time <= entered_) --open_edges_;
@@ -122,7 +125,7 @@ void Participant::cut_leaves(Mark cut) {
 
 void Participant::count_elements(std::uint64_t& counter) {
   const MutexLock lock(shape_mutex());
-  Downstreams& downstreams = dynamic_cast<OutletBase&>(*plan_.node).downstreams();
+  Downstreams& downstreams = plan_.node->as_outlet()->downstreams();
   if (downstreams.count() == 0) return;
   counter_ = &counter;
   counted_inlet_ = downstreams.inlets().front();

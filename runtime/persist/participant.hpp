@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "penstock/detail/state/saving.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "runtime/persist/snapshot.hpp"
 #include "runtime/persist/survey.hpp"
 
@@ -25,6 +25,7 @@ class Participant final : public Saving {
 
   GraphSaving& graph() override;
   bool has_state() const override { return plan_.form.has_state; }
+  bool receives_mail() const override;
   bool cut_enters(Upstreams& inlet, const NodeBase& from, Mark cut) override;
   void cut_leaves(Mark cut) override;
   std::int64_t last_cut() const override { return left_; }

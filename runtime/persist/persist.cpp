@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "penstock/error.hpp"
+#include "runtime/graph/errors/shortage.hpp"
 #include "runtime/graph/node_files.hpp"
-#include "runtime/graph/shortage.hpp"
 #include "runtime/persist/copies/exchanges.hpp"
 #include "runtime/persist/copies/server.hpp"
 #include "runtime/persist/copies/shards.hpp"

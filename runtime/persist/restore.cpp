@@ -12,7 +12,8 @@
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
-#include "runtime/graph/table_paths.hpp"
+#include "runtime/graph/topology/table_paths.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/persist/nested_conversion.hpp"
 #include "runtime/persist/participant.hpp"
 #include "runtime/persist/reshard/former_shards.hpp"
@@ -88,7 +89,7 @@ void RestoredNode::resume(const NodePlan& plan) {
     report_when_over(node, std::move(delivery));
   };
   with_delivery(kUntimed, [&](Delivery& delivery) { node.on_restored(delivery); });
-  const RowOrigin origin = !entries.empty() && feeds_a_table(node) ? kRestoredRow : kPlainRow;
+  const RowOrigin origin = !entries.empty() && output_of(node, kOnlyStreams).fills_table ? kRestoredRow : kPlainRow;
   for (Entry& entry : entries) {
     Upstreams& inlet = *plan.inlets[entry.inlet];
     const auto edge = std::ranges::find(plan.edges, entry.edge, &NodePlan::Edge::label);

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "penstock/codec.hpp"
-#include "runtime/graph/row_counts.hpp"
+#include "runtime/monitor/row_counts.hpp"
 
 namespace penstock::detail {
 namespace {

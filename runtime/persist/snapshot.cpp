@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "penstock/error.hpp"
-#include "runtime/graph/shortage.hpp"
+#include "runtime/graph/errors/shortage.hpp"
 
 namespace penstock::detail {
 namespace {

@@ -11,11 +11,11 @@
 #include "penstock/log.hpp"
 #include "penstock/persist_options.hpp"
 #include "runtime/exchange/exchange.hpp"
-#include "runtime/graph/shortage.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/errors/shortage.hpp"
+#include "runtime/graph/topology/topology.hpp"
+#include "runtime/loop/interrupts.hpp"
 #include "runtime/persist/copies/server.hpp"
 #include "runtime/persist/participant.hpp"
-#include "runtime/sources/interrupts.hpp"
 #include "runtime/state/lease.hpp"
 #include "runtime/state/reach.hpp"
 
@@ -44,12 +44,9 @@ bool has_position(const NodePlan& plan) { return plan.is_named_by_user && plan.i
 
 // Whether the end of this node reaches a batch or a window without waiting for a table.
 bool flushes_with_its_end(NodeBase& node) {
-  const MutexLock lock(shape_mutex());
-  const auto goes_on = [&node](const GraphEdge& edge) {
-    return carries_elements(edge) && (&edge.from == &node || !edge.from.facts().has_table);
-  };
-  return std::ranges::any_of(walk_along({&node}, Direction::kDown, goes_on),
-                             [](const NodeBase* each) { return each->facts().role == Role::kWindow; });
+  const auto has_table = [](NodeBase& each) { return each.facts().has_table; };
+  return std::ranges::any_of(nodes_after(node, kOnlyStreams, has_table),
+                             [](const NodePtr& each) { return each->facts().role == Role::kWindow; });
 }
 
 // Calls `action` where the node's elements pass. Without a loop, that is the calling thread.
@@ -105,7 +102,7 @@ std::shared_ptr<Snapshots> Snapshots::start(Survey survey, Replay replay, std::u
       }
     }
   }
-  if (self->clock_ == nullptr && every != PersistOptions().every && dynamic_cast<SourceControl*>(&root) == nullptr) {
+  if (self->clock_ == nullptr && every != PersistOptions().every && root.as_source() == nullptr) {
     log(LogLevel::kWarning, "persist",
         "the option every has no effect, because '" + root.name() +
             "' has no loop. Call save() between emits, or give the stream a loop");
@@ -195,9 +192,16 @@ std::shared_ptr<Snapshot> Snapshots::take(Reason reason) {
 
 bool Snapshots::is_replaced() const { return lease_ && !lease_->loss().empty() && is_shard_replaced(lease_->error()); }
 
+bool Snapshots::awaits_other_shards() const {
+  return std::ranges::any_of(plans_, [](const NodePlan& plan) {
+    const Exchange* const exchange = exchange_of(*plan.node);
+    return exchange != nullptr && !exchange->has_ended();
+  });
+}
+
 bool Snapshots::is_cut_short() const {
   return is_cut_short_ || has_given_up_ || std::ranges::any_of(roots_, [this](std::size_t root) {
-           const auto* const source = dynamic_cast<SourceControl*>(plans_[root].node);
+           const auto* const source = plans_[root].node->as_source();
            return source != nullptr && source->has_failed();
          });
 }
@@ -308,7 +312,7 @@ void Snapshots::give_up(const NodePlan& plan, const std::exception_ptr& error) {
 bool Snapshots::stop_sources() {
   bool are_all_sources = true;
   for (const std::size_t root : roots_) {
-    auto* const source = dynamic_cast<SourceControl*>(plans_[root].node);
+    auto* const source = plans_[root].node->as_source();
     if (source != nullptr) source->stop_source();
     are_all_sources = are_all_sources && source != nullptr;
   }

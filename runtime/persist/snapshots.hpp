@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "penstock/detail/graph/graph_report.hpp"
-#include "penstock/detail/state/saving.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "runtime/persist/restore.hpp"
 #include "runtime/persist/saved_counts.hpp"
 #include "runtime/persist/writer.hpp"
@@ -35,6 +35,7 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   void begin_snapshot() override { take(Reason::kAsked); }
   void begin_further_snapshot() override { take(Reason::kFurther); }
   bool is_cut_short() const override;
+  bool awaits_other_shards() const override;
   bool is_replaced() const override;
   void set_cut_short(bool is_cut_short) override { is_cut_short_ = is_cut_short; }
   bool waits_for_cuts() const override { return writer_->waits_for_cuts(); }

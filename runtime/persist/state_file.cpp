@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "penstock/log.hpp"
-#include "runtime/state/checksum.hpp"
+#include "runtime/files/checksum.hpp"
 #include "runtime/state/output_ledger.hpp"
 
 namespace penstock::detail {

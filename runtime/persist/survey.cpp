@@ -9,7 +9,7 @@
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/sources/coroutine_source.hpp"
 #include "penstock/error.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/persist/file_consumers.hpp"
 
 namespace penstock::detail {
@@ -25,18 +25,12 @@ PlanOf indices_of(const std::vector<NodePlan>& plans) {
 
 NodePlan plan_with_edges(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
   NodePlan plan{&node, node.inlets()};
-  auto* const outlet = dynamic_cast<OutletBase*>(&node);
+  auto* const outlet = node.as_outlet();
   plan.is_last = outlet == nullptr || outlet->downstreams().count() == 0;
-  for (std::size_t i = 0; i < plan.inlets.size(); ++i) {
-    const auto add = [&](NodeBase& from, bool closes_cycle) {
-      const auto is_same = [&](const NodePlan::Edge& edge) { return edge.from == &from && edge.inlet == i; };
-      if (std::ranges::none_of(plan.edges, is_same)) plan.edges.push_back({&from, i, closes_cycle});
-    };
-    for (OutletBase* const from : plan.inlets[i]->from())
-      add(from->node(), from->downstreams().closes_cycle(plan.inlets[i]));
-    std::vector<NodeBase*> failing = plan.inlets[i]->dead_letters_of();
-    std::ranges::sort(failing, {}, [](const NodeBase* each) { return each->life()->id(); });
-    for (NodeBase* const from : failing) add(*from, from->dead_letter_closes_cycle());
+  for (const GraphEdge& edge : edges_into(node)) {
+    const auto inlet = static_cast<std::size_t>(std::ranges::find(plan.inlets, &edge.inlet) - plan.inlets.begin());
+    const auto is_same = [&](const NodePlan::Edge& known) { return known.from == &edge.from && known.inlet == inlet; };
+    if (std::ranges::none_of(plan.edges, is_same)) plan.edges.push_back({&edge.from, inlet, !closes_no_cycle(edge)});
   }
   return plan;
 }
@@ -69,14 +63,12 @@ std::vector<NodePlan> upstream_first(std::vector<NodePlan> plans) {
 void choose_roots(std::vector<NodePlan>& plans) {
   const PlanOf index = indices_of(plans);
   std::vector<bool> is_reached(plans.size());
-  const auto is_new = [&](NodeBase& node) { return !is_reached[index.at(&node)]; };
-  const MutexLock lock(shape_mutex());
+  const auto is_known = [&](NodeBase& node) -> bool { return is_reached[index.at(&node)]; };
   for (const bool takes_any : {false, true}) {
     for (std::size_t root = 0; root < plans.size(); ++root) {
       if (is_reached[root] || (!takes_any && !plans[root].edges.empty())) continue;
       plans[root].is_root = true;
-      for (const NodeBase* const node : walk({plans[root].node}, Direction::kDown, is_new))
-        is_reached[index.at(node)] = true;
+      for (const NodePtr& node : nodes_after(*plans[root].node, {}, is_known)) is_reached[index.at(node.get())] = true;
     }
   }
 }
@@ -93,11 +85,13 @@ void describe_with(NodeBase& node, NodeForm& form, Declare declare) {
 }
 
 void describe_node(NodePlan& plan) {
-  describe_with(*plan.node, plan.form, [&](SavedState& saved) { plan.node->saves(saved); });
+  try {
+    describe_with(*plan.node, plan.form, [&](SavedState& saved) { plan.node->saves(saved); });
+  } catch (const UndeclaredState&) {
+    plan.form.is_declared = false;
+  }
   if (!plan.is_meeting()) return;
-  if (std::ranges::any_of(plan.inlets,
-                          [](Upstreams* inlet) { return dynamic_cast<Inlet<Failure>*>(inlet) != nullptr; }))
-    return;
+  if (std::ranges::any_of(plan.inlets, [](Upstreams* inlet) { return takes_failures(*inlet); })) return;
   describe_with(*plan.node, plan.recorded, [&](SavedState& saved) {
     for (Upstreams* const inlet : plan.inlets) {
       const auto type = [inlet] {
@@ -176,7 +170,7 @@ void prepare_nodes(const std::string& subject, const std::vector<NodePtr>& nodes
     if (node->life()->is_half_loaded())
       throw Error(subject + ": an earlier call has failed while it loaded '" + node->name() +
                   "'. Build the graph again");
-    const auto* const source = dynamic_cast<SourceControl*>(node.get());
+    const auto* const source = node->as_source();
     if (node->life()->closed() || (source != nullptr && source->is_running()))
       throw Error(subject + ": '" + node->name() + "' has started already. Call persist() before start()");
     if (dynamic_cast<CoroutineNode*>(node.get()) != nullptr) node->need_loop({});

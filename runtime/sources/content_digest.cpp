@@ -4,16 +4,12 @@
 #include <string>
 
 #include "penstock/detail/tables/short_text.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
 
 bool feeds_totals(NodeBase& source, bool as_table) {
-  const auto counts = [as_table](const GraphEdge& edge) {
-    return carries_elements(edge) && (as_table || !edge.from.facts().replaces_rows);
-  };
-  return std::ranges::any_of(walk_and_pin({&source}, Direction::kDown, counts),
-                             [](const NodePtr& node) { return node->facts().needs_whole_input; });
+  return output_of(source, {.dead_letters = true, .tables = !as_table}).needs_whole_input;
 }
 
 std::uint64_t ContentDigest::of(const FollowedFile& file, std::uint64_t size) {

@@ -4,8 +4,8 @@
 #include <array>
 #include <cstdint>
 
-#include "runtime/sources/followed_file.hpp"
-#include "runtime/state/checksum.hpp"
+#include "runtime/files/checksum.hpp"
+#include "runtime/files/followed_file.hpp"
 
 namespace penstock::detail {
 

@@ -8,7 +8,7 @@
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "runtime/graph/node_files.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/sources/table_refresh.hpp"
 #include "runtime/state/state_work.hpp"
 
@@ -35,11 +35,6 @@ class WindingDown {
  private:
   const Shared<Graph> graph_;
 };
-
-bool leads_to_a_join(NodeBase& source) {
-  return std::ranges::any_of(walk_and_pin({&source}, Direction::kDown, carries_elements),
-                             [](const NodePtr& node) { return node->inlets().size() > 1; });
-}
 
 // The call comes after the body's first wait. A post() after spawn() would not do, because it may overtake the executor.
 asio::awaitable<void> with_call_after_start(Loop& loop, Loop::Callback call, asio::awaitable<void> body) {
@@ -312,7 +307,7 @@ bool CoroutineNode::ends_later(Delivery& delivery) {
   if (phase() != SourcePhase::kFinishing) return false;
   end_ = delivery.hold();
   // A join may hold an element until its other source is closed, which the program does after this close().
-  if (leads_to_a_join(*this)) hurry();
+  if (output_of(*this, kOnlyStreams).has_join) hurry();
   return true;
 }
 

@@ -5,10 +5,11 @@
 #include <optional>
 
 #include "penstock/detail/sources/block_taker.hpp"
-#include "runtime/nodes/write_burst.hpp"
+#include "runtime/graph/write_burst.hpp"
 #include "runtime/sources/folder/folder_input.hpp"
 #include "runtime/sources/inputs/byte_stream.hpp"
 #include "runtime/sources/inputs/declared_input.hpp"
+#include "runtime/sources/inputs/source_pattern.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -79,7 +80,7 @@ void FileSource::interrupt_reading() { interrupt(Flight(graph())); }
 FileInput& FileSource::input() {
   std::call_once(chosen_, [this] {
     const bool needs_many = setup_.make_reader || setup_.watch || setup_.shard.count > 1;
-    if (needs_many || (!setup_.tail && !setup_.from_end && FilePattern::means_many(setup_))) {
+    if (needs_many || (!setup_.tail && !setup_.from_end && means_many_files(setup_))) {
       input_ = std::make_shared<FolderInput>(*this, setup_);
     } else if (is_byte_stream(setup_)) {
       // Blocks of a pipe would be lost when the source stops, because nobody can read them again.
@@ -135,9 +136,9 @@ void FileSource::note_lag() {
 
 // After a crash, persist() counts each element to find the one that has caused it.
 std::shared_ptr<BlockRoute> FileSource::find_route() {
-  if (const std::uint64_t shape = shape_version(); std::exchange(route_shape_, shape) == shape) return route_;
+  if (!route_shape_.take_change()) return route_;
   const std::vector<NodePtr> next = downstreams_of(*this);
-  const Downstreams& all = dynamic_cast<OutletBase&>(*this).downstreams();
+  const Downstreams& all = as_outlet()->downstreams();
   auto* const taker = all.count() == 1 && next.size() == 1 ? dynamic_cast<BlockTaker*>(next.front().get()) : nullptr;
   const bool may_ask =
       taker != nullptr && setup_.setup_from != nullptr && !all.is_recorded() && !loop()->has_virtual_time();

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "penstock/sources/from_coroutine.hpp"
-#include "runtime/elements/origins.hpp"
+#include "runtime/files/change_watch.hpp"
+#include "runtime/graph/errors/origins.hpp"
 #include "runtime/graph/node_files.hpp"
-#include "runtime/sources/change_watch.hpp"
 #include "runtime/sources/names/name_finder.hpp"
 #include "runtime/state/state_work.hpp"
 

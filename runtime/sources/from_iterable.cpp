@@ -3,8 +3,8 @@
 #include <string>
 
 #include "penstock/log.hpp"
-#include "runtime/state/checksum.hpp"
-#include "runtime/state/file_identity.hpp"
+#include "runtime/files/checksum.hpp"
+#include "runtime/files/file_identity.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -18,7 +18,7 @@ void check_index(std::uint64_t index, std::uint64_t size) {
 void RangeDigest::add_bytes(std::string_view bytes) { add_number(Checksum().add(bytes).value()); }
 
 void RangeDigest::saves(SavedState& saved, const std::string& kind, std::uint64_t count, bool may_vary) {
-  if (!has_more(saved)) return;
+  if (!saved.has_more()) return;
   const std::uint64_t own_kind = Checksum().add(kind).value();
   const bool is_comparable = saved.number(own_kind) == own_kind;
   if (saved.number(value_) == value_ || !is_comparable) return;

@@ -15,8 +15,8 @@
 
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/child_process.hpp"
+#include "runtime/files/readable.hpp"
 #include "runtime/sources/emit_lines.hpp"
-#include "runtime/sources/readable.hpp"
 
 namespace penstock {
 namespace {

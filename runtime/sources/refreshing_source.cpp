@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "penstock/detail/sources/coroutine_source.hpp"
-#include "runtime/graph/table_paths.hpp"
+#include "runtime/graph/topology/table_paths.hpp"
 #include "runtime/sources/table_refresh.hpp"
 
 namespace penstock::detail {
@@ -15,7 +15,7 @@ void CoroutineNode::begin_refresh() {
     refresh_.reset(new TableRefresh);
     pace_->set_table(refresh_->first_version());
   }
-  stamps_rows_ = feeds_a_table(*this);
+  stamps_rows_ = output_of(*this, kOnlyStreams).fills_table;
   refresh_->begin();
 }
 

@@ -1,4 +1,6 @@
 #include "runtime/sources/table_refresh.hpp"
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/graph/source_pace.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -12,13 +14,6 @@ RowOrigin origin_of_new_source() {
 }
 
 }  // namespace
-
-std::optional<std::size_t> TableVersion::position_of(RowOrigin origin) const {
-  if (origin > last) return SIZE_MAX;
-  const auto found = std::ranges::lower_bound(positions, std::pair(origin, std::size_t{0}));
-  if (found == positions.end() || found->first != origin) return std::nullopt;
-  return found->second;
-}
 
 TableRefresh::TableRefresh() : last_(origin_of_new_source()) {}
 
@@ -65,5 +60,7 @@ std::shared_ptr<const TableVersion> TableRefresh::end() {
   std::ranges::sort(version.positions);
   return std::make_shared<TableVersion>(std::move(version));
 }
+
+void announce_whole_table(NodeBase& source) { source.as_source()->pace()->set_table(std::make_shared<TableVersion>()); }
 
 }  // namespace penstock::detail

@@ -12,23 +12,12 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/nodes/row_origin.hpp"
 #include "penstock/detail/tables/flat_table.hpp"
+#include "runtime/nodes/table_version.hpp"
 
 namespace penstock::detail {
-
-// The partition of a row that was in flight at the last snapshot, which has not saved its origin. Sources count their rows from 1.
-inline constexpr RowOrigin kRestoredRow = kFirstRefreshedRow;
-
-// The rows of one result.
-struct TableVersion {
-  // Returns the position of a row in the result, or nothing if it is gone. The rows of later results come last.
-  std::optional<std::size_t> position_of(RowOrigin origin) const;
-
-  std::vector<std::pair<RowOrigin, std::size_t>> positions = {};  // sorted
-  RowOrigin last = kPlainRow;                                     // the newest one that the source has given out
-  bool is_complete = true;                                        // false before the end of the first result
-};
 
 class TableRefresh {
  public:
@@ -64,5 +53,9 @@ class TableRefresh {
   bool has_begun_ = false;
   bool has_changed_ = true;
 };
+
+// Says that the source emits its whole table in this run, before it has caught up. If all sources of a table do, look_up()
+// then drops the rows of earlier runs.
+void announce_whole_table(NodeBase& source);
 
 }  // namespace penstock::detail

@@ -4,7 +4,7 @@
 #include <sstream>
 
 #include "penstock/log.hpp"
-#include "runtime/state/checksum.hpp"
+#include "runtime/files/checksum.hpp"
 #include "runtime/state/node_changes.hpp"
 
 namespace penstock::detail {

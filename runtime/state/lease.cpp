@@ -11,15 +11,6 @@
 
 namespace penstock::detail {
 
-bool is_shard_replaced(const std::exception_ptr& error) try {
-  if (error) std::rethrow_exception(error);
-  return false;
-} catch (const ShardReplaced&) {
-  return true;
-} catch (...) {
-  return false;
-}
-
 Lease::~Lease() { doubt(""); }
 
 std::chrono::nanoseconds Lease::now() { return LoopTurn::now(); }

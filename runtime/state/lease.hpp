@@ -12,16 +12,9 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
+#include "runtime/graph/errors/shard_replaced.hpp"
 
 namespace penstock::detail {
-
-// Other shards have taken the place of this one. The store logs that, so nobody else logs it as a failure or an outage.
-class ShardReplaced : public Unavailable {
- public:
-  using Unavailable::Unavailable;
-};
-// False for null.
-bool is_shard_replaced(const std::exception_ptr& error);
 
 // A lease is held, in doubt, or lost. It comes into doubt by itself, before the server gives the lock to another copy. Thread-safe.
 class Lease {

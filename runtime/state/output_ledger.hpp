@@ -17,7 +17,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "penstock/saved_state.hpp"
-#include "runtime/state/disk_file.hpp"
+#include "runtime/files/disk_file.hpp"
 #include "runtime/state/output_place.hpp"
 
 namespace penstock::detail {

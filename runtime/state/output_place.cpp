@@ -23,7 +23,7 @@ OutputPlace OutputPlace::of(const std::string& path, const std::string& state_fi
 }
 
 void OutputPlace::saves(SavedState& saved) {
-  if (!has_more(saved)) return;
+  if (!saved.has_more()) return;
   saved.text(path);
   saved.text(from_state);
   file.saves_identity(saved);

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "runtime/state/file_identity.hpp"
+#include "runtime/files/file_identity.hpp"
 
 namespace penstock::detail {
 

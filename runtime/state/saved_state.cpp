@@ -4,7 +4,8 @@
 #include <chrono>
 #include <utility>
 
-#include "penstock/detail/state/saving.hpp"
+#include "penstock/detail/graph/backlog.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/error.hpp"
@@ -99,11 +100,6 @@ void StateWork::when_over(std::function<void(OpenSnapshot::Fate)> notice) const 
       }
     }));
   });
-}
-
-void check_not_persisted(const NodeBase& node) {
-  if (node.saving() == nullptr) return;
-  throw Error("the graph of '" + node.name() + "' is persisted, so it cannot change: build all of it before persist()");
 }
 
 }  // namespace detail
@@ -220,6 +216,8 @@ bool SavedState::flag(bool now) {
   return now;
 }
 
+bool SavedState::has_more() const { return !is_loading() || work_.in->left() > 0; }
+
 void SavedState::index(std::uint64_t& index) {
   numbers(index);
   if (work_.is_saving()) work_.changes->position = "element " + std::to_string(index);
@@ -246,6 +244,13 @@ void SavedState::time(TimePoint& time) {
 
 void SavedState::due_time(TimePoint& time, bool has_timeout) {
   if (flag(has_timeout)) has_timeout ? this->time(time) : static_cast<void>(number(0));
+}
+
+void SavedState::backlog(detail::Backlog& backlog, std::size_t stored) {
+  detail::Backlog::Watermarks watermarks = backlog.watermarks_among(stored);
+  watermarks.resize(count(watermarks.size()));
+  for (auto& [before, time] : watermarks) numbers(before, time);
+  if (is_loading()) backlog.restore(work_.node, stored, watermarks);
 }
 
 void SavedState::require(bool is_consistent) const {

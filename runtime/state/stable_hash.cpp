@@ -3,7 +3,7 @@
 #include <bit>
 #include <cmath>
 
-#include "runtime/state/checksum.hpp"
+#include "runtime/files/checksum.hpp"
 
 namespace penstock::detail {
 

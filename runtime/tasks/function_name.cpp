@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "penstock/detail/nodes/lambda_location.hpp"
+#include "penstock/detail/calls/lambda_location.hpp"
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/detail/tasks/registration.hpp"
 #include "penstock/error.hpp"

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/graph/partitions.hpp"
 #include "penstock/detail/graph/stamp.hpp"
-#include "penstock/detail/time/partitions.hpp"
 #include "penstock/loop.hpp"
 
 namespace penstock::detail {

@@ -7,7 +7,7 @@
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "runtime/graph/probe.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -16,12 +16,14 @@ constexpr Duration kBetweenQuestions = std::chrono::milliseconds{10};
 
 // Returns nothing unless one of them is live and has not ended.
 NodeLives sources_to_ask(NodeBase& node) {
-  const MutexLock lock(shape_mutex());
-  std::vector<NodeBase*> sources = walk({&node}, Direction::kUp);
-  std::erase_if(sources,
-                [](NodeBase* each) { return dynamic_cast<SourceControl*>(each) == nullptr || has_passed_end(*each); });
-  const auto is_finite = [](NodeBase* source) { return dynamic_cast<SourceControl&>(*source).is_finite(); };
-  return std::ranges::all_of(sources, is_finite) ? NodeLives() : lives_of(sources);
+  const auto has_ended = [](const Shared<NodeLife>& life) {
+    const NodePtr source = life->pin();
+    return !source || has_passed_end(*source);
+  };
+  InputFacts input = input_of(node);
+  if (std::ranges::all_of(input.live_sources, has_ended)) return {};
+  std::erase_if(input.sources, has_ended);
+  return std::move(input.sources);
 }
 
 }  // namespace
@@ -54,7 +56,7 @@ void BacklogWait::ask_sources(const std::shared_ptr<Round>& round) {
   if (probe.nodes.empty() || has_passed_end(node_)) return;
   round->is_read = true;
   probe.visit = [round](NodeBase& node, Delivery& /*delivery*/) {
-    auto& source = dynamic_cast<SourceControl&>(node);
+    auto& source = *node.as_source();
     if (source.is_finite() || !source.is_running() || node.loop() == nullptr || !node.loop()->on_loop_thread()) {
       round->is_read = false;
       return;

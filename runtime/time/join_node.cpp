@@ -3,7 +3,7 @@
 #include <string>
 
 #include "penstock/detail/time/join_buffer.hpp"
-#include "runtime/state/file_identity.hpp"
+#include "runtime/files/file_identity.hpp"
 
 namespace penstock::detail {
 
@@ -20,7 +20,7 @@ JoinSetup::JoinSetup(const char* its_kind, NodeBase& left, NodeBase& right, Dura
 }
 
 bool saves_lack_of_partner(SavedState& saved, bool is_alone) {
-  return (saved.is_loading() ? has_more(saved) : is_alone) && saved.flag(is_alone);
+  return (saved.is_loading() ? saved.has_more() : is_alone) && saved.flag(is_alone);
 }
 
 }  // namespace penstock::detail

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "penstock/detail/graph/timing.hpp"
 #include "penstock/detail/graph/waiter.hpp"
 #include "penstock/detail/time/nanos.hpp"
 #include "penstock/log.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/time/clock_facts.hpp"
 
 namespace penstock::detail {
@@ -21,18 +21,9 @@ EventNanos progress_of_input(const Upstreams& input) {
   return input.is_over() || input.deserted() ? kEndOfTime : input.input_watermark();
 }
 
-// The nearest name that the user has given, as long as only one stream leads to the input.
 std::string quoted_name_of_input(Upstreams& input) {
-  const MutexLock lock(shape_mutex());
-  std::vector<NodeBase*> feeders = TimingWalk::feeders_of(input);
-  while (feeders.size() == 1) {
-    NodeBase& node = *feeders.front();
-    if (node.life()->is_named()) return " '" + node.name() + "'";
-    const std::vector<Upstreams*> inlets = node.inlets();
-    if (inlets.size() != 1) break;
-    feeders = TimingWalk::feeders_of(*inlets.front());
-  }
-  return "";
+  const std::string name = nearest_name_before(input);
+  return name.empty() ? "" : " '" + name + "'";
 }
 
 }  // namespace

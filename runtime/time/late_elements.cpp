@@ -5,11 +5,12 @@
 #include <optional>
 #include <string>
 
+#include "penstock/detail/graph/observers.hpp"
+#include "penstock/detail/graph/shape_cache.hpp"
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/detail/time/nanos.hpp"
 #include "penstock/log.hpp"
 #include "penstock/saved_state.hpp"
-#include "runtime/elements/element_samples.hpp"
 #include "runtime/state/afresh.hpp"
 #include "runtime/state/reshard/division.hpp"
 #include "runtime/time/clock_facts.hpp"
@@ -57,8 +58,8 @@ struct LateElements::Account {
            ". If one wrong time has moved the watermark, set max_ahead or max_jump";
   }
 
-  std::optional<std::uint64_t> shape;
-  Clocks clocks;  // as of that shape_version()
+  ShapeWatch shape;
+  Clocks clocks;  // of the event_time() nodes before the owner, as `shape` has last seen them
   std::int64_t earlier_delay = 0;
   std::uint64_t unlogged = 0;
   std::uint64_t in_summary = 0;
@@ -83,19 +84,17 @@ void LateElements::set(const NodeBase& node) {
 
 NodePtr LateElements::listener() const {
   NodePtr node = pin();
-  return node && dynamic_cast<OutletBase&>(*node).downstreams().count() > 0 ? std::move(node) : nullptr;
+  return node && node->as_outlet()->downstreams().count() > 0 ? std::move(node) : nullptr;
 }
 
 LateElements::Account& LateElements::account() {
   if (!account_) account_.reset(new Account);
-  if (const std::uint64_t shape = shape_version(); std::exchange(account_->shape, shape) != shape)
-    account_->clocks = clocks_before(owner_);
+  if (account_->shape.take_change()) account_->clocks = clocks_before(owner_);
   return *account_;
 }
 
 void LateElements::show(const void* element, const std::type_info& type, const Delivery& delivery) const {
-  if (ElementSamples* const samples = samples_of(owner_))
-    samples->add(ElementSamples::Fate::kLate, {&type, element}, delivery.origin());
+  if (ElementObserver* const samples = samples_of(owner_)) samples->is_late(type, element, delivery);
 }
 
 NodePtr LateElements::note(EventNanos time, EventNanos watermark) {

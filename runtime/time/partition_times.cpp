@@ -4,15 +4,15 @@
 #include <utility>
 
 #include "penstock/detail/graph/source_control.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
 
 std::unique_ptr<PartitionTimes> PartitionTimes::before(NodeBase& node) {
   auto times = std::make_unique<PartitionTimes>();
-  for (const NodePtr& upstream : walk_and_pin({&node}, Direction::kUp, carries_elements)) {
-    const auto* const source = dynamic_cast<SourceControl*>(upstream.get());
+  for (const NodePtr& upstream : nodes_before(node, kOnlyStreams)) {
+    const auto* const source = upstream->as_source();
     if (auto partitions = source != nullptr ? source->partitions() : nullptr) {
       partitions->want();
       times->sources_.push_back(std::move(partitions));

@@ -11,7 +11,7 @@
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/node.hpp"
-#include "penstock/detail/time/partitions.hpp"
+#include "penstock/detail/graph/partitions.hpp"
 
 namespace penstock::detail {
 

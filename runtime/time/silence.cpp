@@ -10,13 +10,13 @@
 #include <utility>
 
 #include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/detail/graph/source_control.hpp"
-#include "penstock/detail/state/saving.hpp"
 #include "penstock/detail/time/watermark_maker.hpp"
 #include "penstock/log.hpp"
 #include "runtime/graph/probe.hpp"
 #include "runtime/graph/source_node.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/time/partition_times.hpp"
 
 namespace penstock::detail {
@@ -117,7 +117,7 @@ void WatermarkMaker::look_for_silence() {
   probe.visit = [look, wait_for_batch = std::move(probe.visit)](NodeBase& node, Delivery& delivery) mutable {
     wait_for_batch(node, delivery);
     if (!is_source(node) || has_passed_end(node)) return;
-    const auto* const source = dynamic_cast<SourceControl*>(&node);
+    const auto* const source = node.as_source();
     if (source != nullptr && !source->has_nothing_to_give()) look->is_behind = true;
     if (source == nullptr || !source->knows_its_backlog()) look->is_certain = false;
   };
@@ -169,21 +169,10 @@ EventNanos WatermarkMaker::time_in_silence(EventNanos wall) const {
 }
 
 void WatermarkMaker::lead_silent_inputs() {
-  std::vector<NodePtr> others;
-  {
-    const MutexLock lock(shape_mutex());
-    led_shape_ = shape_version();
-    const std::vector<NodeBase*> after = walk({this}, Direction::kDown);
-    const std::vector<NodeBase*> before = walk({this}, Direction::kUp);
-    std::unordered_set<const NodeBase*> in_line(after.begin(), after.end());
-    in_line.insert(before.begin(), before.end());
-    for (NodeBase* const node : walk(after, Direction::kUp)) {
-      const auto* const other = dynamic_cast<WatermarkMaker*>(node);
-      if (other != nullptr && other->options_.idle_after && !in_line.contains(node)) others.emplace_back(node);
-    }
-  }
-  for (const NodePtr& node : others) {
+  for (const NodePtr& node : nodes_beside(*this)) {
+    if (!node->facts().assigns_times) continue;
     auto& other = static_cast<WatermarkMaker&>(*node);
+    if (!other.options_.idle_after) continue;
     other.loop()->post(other.while_alive([&other, leader = life()] { other.follow(leader); }));
   }
 }

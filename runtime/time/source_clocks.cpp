@@ -8,48 +8,36 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/timing.hpp"
-#include "penstock/detail/time/watermark_maker.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/time/clock_facts.hpp"
 
 namespace penstock::detail {
 namespace {
 
 // The rows of a look_up() move no watermark.
-bool carries_times(const GraphEdge& edge) { return carries_elements(edge) && !edge.from.facts().replaces_rows; }
+constexpr Without kOnlyTimedEdges{.dead_letters = true, .tables = true};
 
-std::optional<TimeReport> time_report_of(const NodeBase& node) {
-  NodeReport report;
-  node.report(report);
-  return report.time;
-}
-
-EventTimeOptions options_of_clock(const NodeBase& clock) {
-  Timing timing;
-  clock.change_timing(timing);
-  return (*timing.clocks.begin())->options;
-}
-
-std::vector<NodeBase*> clocks_after(NodeBase& source) PENSTOCK_REQUIRES(shape_mutex()) {
-  std::vector<NodeBase*> nodes = walk_along({&source}, Direction::kDown, carries_times);
-  std::erase_if(nodes, [](NodeBase* node) { return dynamic_cast<WatermarkMaker*>(node) == nullptr; });
+std::vector<NodePtr> clocks_after(NodeBase& source) {
+  std::vector<NodePtr> nodes = nodes_after(source, kOnlyTimedEdges);
+  std::erase_if(nodes, [](const NodePtr& node) { return !node->facts().assigns_times; });
   return nodes;
 }
 
-bool has_ordered_times(NodeBase& source) PENSTOCK_REQUIRES(shape_mutex()) {
-  return std::ranges::any_of(clocks_after(source), [](NodeBase* clock) { return !options_of_clock(*clock).any_order; });
+// An event_time() needs the whole input if it has the option any_order.
+bool has_ordered_times(NodeBase& source) {
+  return std::ranges::any_of(clocks_after(source),
+                             [](const NodePtr& clock) { return !clock->facts().needs_whole_input; });
 }
 
 }  // namespace
 
 std::vector<std::shared_ptr<Partitions>> sources_in_step_with(NodeBase& source) {
-  const MutexLock lock(shape_mutex());
   std::vector<std::shared_ptr<Partitions>> sources;
   if (!has_ordered_times(source)) return sources;
-  std::vector<NodeBase*> timed = walk_along({&source}, Direction::kDown, carries_times);
-  std::erase_if(timed, [](NodeBase* node) { return !time_report_of(*node); });
-  for (NodeBase* const node : walk_along(timed, Direction::kUp, carries_times)) {
-    const auto* const other = dynamic_cast<SourceControl*>(node);
+  std::vector<NodePtr> timed = nodes_after(source, kOnlyTimedEdges);
+  std::erase_if(timed, [](const NodePtr& node) { return !node->facts().uses_event_time; });
+  for (const NodePtr& node : nodes_before(timed, kOnlyTimedEdges)) {
+    const SourceControl* const other = node->as_source();
     if (other != nullptr && other->partitions() && has_ordered_times(*node)) sources.push_back(other->partitions());
   }
   return sources;
@@ -58,12 +46,17 @@ std::vector<std::shared_ptr<Partitions>> sources_in_step_with(NodeBase& source) 
 std::vector<HeldWatermark> held_watermarks_after(NodeBase& source) {
   // When a healthy stream pauses, one of its partitions is a little behind.
   constexpr Duration kUsualGap = std::chrono::seconds{5};
+  const std::vector<NodePtr> clocks = clocks_after(source);
   const MutexLock lock(shape_mutex());
   std::vector<HeldWatermark> held;
-  for (const NodeBase* const clock : clocks_after(source)) {
-    const TimeReport time = time_report_of(*clock).value_or(TimeReport());
-    if (std::cmp_greater(time.ahead_ns, kUsualGap.count()))
-      held.push_back({clock->name(), time.partition, options_of_clock(*clock).idle_after.has_value()});
+  for (const NodePtr& clock : clocks) {
+    NodeReport report;
+    clock->report(report);
+    const TimeReport time = report.time.value_or(TimeReport());
+    if (std::cmp_less_equal(time.ahead_ns, kUsualGap.count())) continue;
+    Timing timing;
+    clock->change_timing(timing);
+    held.push_back({clock->name(), time.partition, (*timing.clocks.begin())->options.idle_after.has_value()});
   }
   return held;
 }

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "penstock/detail/graph/node.hpp"
-#include "penstock/detail/time/partitions.hpp"
+#include "penstock/detail/graph/partitions.hpp"
 
 namespace penstock::detail {
 

@@ -4,32 +4,26 @@
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/input_end.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/log.hpp"
-#include "runtime/exchange/exchange.hpp"
-#include "runtime/graph/shortage.hpp"
-#include "runtime/graph/table_paths.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/files/file_identity.hpp"
+#include "runtime/graph/errors/shortage.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/state/afresh.hpp"
-#include "runtime/state/file_identity.hpp"
 #include "runtime/state/reshard/division.hpp"
 #include "runtime/time/clock_facts.hpp"
 
 namespace penstock::detail {
 namespace {
 
-Timing timing_of_output(NodeBase& node) {
-  const MutexLock lock(shape_mutex());
-  return TimingWalk().of_output(node);
-}
-
 // The last snapshot waits for such a source, so it saves the windows of this node after their flush.
 bool ends_before_another_source(NodeBase& node) {
   if (node.saving() == nullptr) return false;
-  if (awaits_other_shards(*node.graph())) return true;
-  return std::ranges::any_of(walk_and_pin({&node}, Direction::kBoth, carries_elements), [](const NodePtr& each) {
-    return dynamic_cast<SourceControl*>(each.get()) != nullptr && !has_passed_end(*each) && !only_feeds_tables(*each);
+  if (awaits_other_shards(node)) return true;
+  return std::ranges::any_of(connected_nodes(node), [](const NodePtr& each) {
+    return each->as_source() != nullptr && !has_passed_end(*each) && !only_feeds_tables(*each);
   });
 }
 
@@ -94,7 +88,7 @@ void TimeFigures::saves(SavedState& saved) {
 
 void TimeFigures::saves_losses(SavedState& saved, std::initializer_list<LateElements*> inputs) {
   const bool has_any = has_emitted_all_ || std::ranges::any_of(inputs, &LateElements::has_ever_dropped);
-  if (!(saved.is_loading() ? has_more(saved) : has_any)) return;
+  if (!(saved.is_loading() ? saved.has_more() : has_any)) return;
   has_emitted_all_ = saved.flag(has_emitted_all_) || has_emitted_all_;
   for (LateElements* const input : inputs) input->saves(saved);
 }

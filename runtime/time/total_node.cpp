@@ -4,29 +4,16 @@
 
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/log.hpp"
-#include "runtime/graph/shortage.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/errors/shortage.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
-namespace {
-
-Shared<NodeLife> endless_source_of(NodeBase& node) {
-  const MutexLock lock(shape_mutex());
-  for (NodeBase* const each :
-       walk({&node}, Direction::kUp, [](NodeBase& other) { return !other.facts().may_end_early; })) {
-    const auto* const source = dynamic_cast<SourceControl*>(each);
-    if (source != nullptr && !source->is_finite()) return each->life();
-  }
-  return {};
-}
-
-}  // namespace
 
 void warn_of_endless_input(NodeBase& node) {
-  const Shared<NodeLife> source = endless_source_of(node);
-  if (!source) return;
+  const NodeLives live = input_of(node, {.early_ends = true}).live_sources;
+  if (live.empty()) return;
   log(LogLevel::kWarning, "stream",
-      "'" + node.name() + "' emits its totals at the end of the stream, but '" + source->name() +
+      "'" + node.name() + "' emits its totals at the end of the stream, but '" + live.front()->name() +
           "' is a live source, which may never end. " +
           (node.saving() != nullptr ? "With persist(), a signal does not end it either. " : "") +
           "For results while it runs, use tumbling() or keyed_accumulate()");

@@ -6,10 +6,10 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/timing.hpp"
+#include "penstock/detail/nodes/row_origin.hpp"
 #include "penstock/log.hpp"
-#include "runtime/sources/table_refresh.hpp"
+#include "runtime/files/file_identity.hpp"
 #include "runtime/state/afresh.hpp"
-#include "runtime/state/file_identity.hpp"
 #include "runtime/state/state_work.hpp"
 #include "runtime/time/backlog_wait.hpp"
 #include "runtime/time/clock_facts.hpp"
@@ -38,7 +38,11 @@ EventNanos watermark_after(EventNanos newest, const EventTimeOptions& options) {
 }
 
 WatermarkMaker::WatermarkMaker(const NodeContext& context, const EventTimeOptions& options)
-    : NodeBase(context, "event_time", {.elements = ElementUse::kPasses, .needs_whole_input = options.any_order}),
+    : NodeBase(context, "event_time",
+               {.elements = ElementUse::kPasses,
+                .needs_whole_input = options.any_order,
+                .uses_event_time = true,
+                .assigns_times = true}),
       options_(checked_options(options)),
       facts_(std::make_shared<ClockFacts>(options)),
       sees_all_(options.idle_after.has_value()) {
@@ -78,7 +82,7 @@ void WatermarkMaker::saves(SavedState& saved) {
   if (saved.is_loading()) drop_saved_future(saved);
   PartitionTimes none;
   (own_partitions_ ? *own_partitions_ : none).saves(saved);
-  if (saved.is_loading() ? has_more(saved) : inherited_ > followed_)
+  if (saved.is_loading() ? saved.has_more() : inherited_ > followed_)
     inherited_ = std::max(inherited_, static_cast<EventNanos>(saved.number(static_cast<std::uint64_t>(inherited_))));
   if (saved.is_loading()) inherited_ = saved.work().form.unless_too_late(inherited_);
   if (!own_partitions_ || !is_merging(saved) || !saved.work().inheritance->is_last) return;
@@ -200,8 +204,8 @@ void WatermarkMaker::move_watermark(EventNanos newest, Delivery& delivery) {
   if (watermark <= watermark_.load(std::memory_order_relaxed)) return;
   watermark_.store(watermark, std::memory_order_relaxed);
   before_end_ = watermark;
-  if (led_shape_ != shape_version()) lead_silent_inputs();
-  if (outlet_ == nullptr) outlet_ = &dynamic_cast<OutletBase&>(*this);  // pass_down() would cast for each watermark
+  if (led_shape_.take_change()) lead_silent_inputs();
+  if (outlet_ == nullptr) outlet_ = as_outlet();  // pass_down() would cast for each watermark
   outlet_->downstreams().pass(Mark::watermark(watermark), delivery, *outlet_);
 }
 

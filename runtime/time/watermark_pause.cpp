@@ -2,16 +2,16 @@
 
 #include <algorithm>
 
+#include "penstock/detail/graph/partitions.hpp"
 #include "penstock/detail/graph/source_control.hpp"
-#include "penstock/detail/sources/source_pace.hpp"
-#include "penstock/detail/time/partitions.hpp"
+#include "penstock/detail/graph/source_pace.hpp"
 
 namespace penstock::detail {
 namespace {
 
 bool has_partition_with_backlog(NodeLife& life) {
   const NodePtr node = life.pin();
-  const auto* const source = dynamic_cast<SourceControl*>(node.get());
+  const auto* const source = node->as_source();
   const auto partitions = source != nullptr ? source->partitions() : nullptr;
   return partitions && source->is_running() && partitions->has_backlog();
 }

@@ -1,5 +1,5 @@
 // Errors name where their elements came from, and never a wrong origin.
-#include "runtime/elements/origins.hpp"
+#include "runtime/graph/errors/origins.hpp"
 
 #include <map>
 #include <penstock/own_node.hpp>

@@ -2,8 +2,8 @@
 #include <memory>
 #include <tuple>
 
-#include "penstock/detail/graph/graph_report.hpp"
-#include "runtime/elements/element_samples.hpp"
+#include "runtime/monitor/element_samples.hpp"
+#include "runtime/monitor/watch.hpp"
 #include "tests/client/block_case.hpp"
 
 namespace penstock::blocks {

@@ -1,5 +1,5 @@
 // Errors that no policy, handler or emit() receives.
-#include "runtime/graph/error_log.hpp"
+#include "runtime/graph/errors/error_log.hpp"
 
 #include "tests/runtime/stream_support.hpp"
 

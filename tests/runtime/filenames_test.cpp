@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <optional>
 
-#include "runtime/sources/change_watch.hpp"
+#include "runtime/files/change_watch.hpp"
 #include "tests/runtime/file_support.hpp"
 #include "tests/runtime/stream_support.hpp"
 #include "tests/runtime/temp_folder.hpp"

@@ -1,5 +1,5 @@
 // The figures of nodes for the dashboard.
-#include "penstock/detail/graph/graph_report.hpp"
+#include "runtime/monitor/watch.hpp"
 
 #include <chrono>
 #include <memory>

@@ -1,6 +1,6 @@
 // The file and the line of a lambda in the report of its node. The lambdas of the namespace penstock have none, so these
 // tests are outside of it.
-#include "penstock/detail/nodes/lambda_location.hpp"
+#include "penstock/detail/calls/lambda_location.hpp"
 
 #include <gtest/gtest.h>
 
@@ -9,9 +9,9 @@
 #include <typeinfo>
 #include <vector>
 
-#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/stream.hpp"
+#include "runtime/monitor/watch.hpp"
 
 namespace penstock {
 namespace {

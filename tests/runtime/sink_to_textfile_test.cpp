@@ -6,7 +6,7 @@
 #include <functional>
 #include <sstream>
 
-#include "runtime/nodes/write_burst.hpp"
+#include "runtime/graph/write_burst.hpp"
 #include "tests/runtime/stream_support.hpp"
 
 namespace penstock {

@@ -4,7 +4,7 @@
 #include <stdexcept>
 #include <string>
 
-#include "penstock/detail/graph/graph_report.hpp"
+#include "runtime/monitor/watch.hpp"
 #include "tests/runtime/stream_support.hpp"
 #include "tests/runtime/temp_folder.hpp"
 

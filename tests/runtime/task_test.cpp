@@ -15,7 +15,7 @@
 #include <tuple>
 #include <vector>
 
-#include "penstock/detail/nodes/plucker.hpp"
+#include "penstock/detail/calls/plucker.hpp"
 #include "tests/runtime/task_support.hpp"
 
 namespace penstock::detail {

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Checks the rules for sources and documents that a program can check. CONTRIBUTING.md lists them."""
 
+import collections
+import functools
 import pathlib
 import re
 import shutil
@@ -49,6 +51,7 @@ ROOMS = {
 }
 
 
+@functools.cache
 def room_of(name):
     """Returns the folder in ROOMS of a source or an included header, or None if it does not belong to Penstock."""
     if name.endswith(".pb.h"):
@@ -76,6 +79,68 @@ def check_include_graph():
                 target = room_of(header)
                 if target and target not in rooms:
                     breach(path, f"{room} must not include {header}")
+
+
+# The layers of the runtime, from the lowest to the highest. Each has a folder in runtime/, and one in detail/ for its templates.
+LAYERS = ("codec", "tables", "calls", "loop", "files", "tasks", "graph", "state", "stream", "nodes", "time", "exchange", "outbox",
+          "sources", "monitor", "run")
+DETAIL = "runtime/include/penstock/detail"
+
+
+def layer_of(path):
+    """Returns the folder of a source of the runtime. Public headers, and the files directly in runtime/ or detail/, have none."""
+    parts = path.relative_to(ROOT / DETAIL if path.is_relative_to(ROOT / DETAIL) else ROOT / "runtime").parts
+    return parts[0] if len(parts) > 1 and parts[0] != "include" else None
+
+
+@functools.cache
+def own_includes(path):
+    headers = (ROOT / ("runtime/include" if name.startswith("penstock/") else "") / name for name in includes(path)
+               if room_of(name) == "runtime")
+    return [header for header in headers if header.exists()]
+
+
+def layered_headers(path, seen):
+    """Yields the headers with a layer that a source includes, also through headers without one."""
+    for header in own_includes(path):
+        if header not in seen:
+            seen.add(header)
+            yield from [header] if layer_of(header) else layered_headers(header, seen)
+
+
+def check_layers_of_the_runtime():
+    for path in sources_of("runtime"):
+        layer = layer_of(path)
+        if layer and layer not in LAYERS:
+            breach(path, f"the folder {layer} is no layer: add it to LAYERS and to ARCHITECTURE.md")
+        elif layer or path.suffix == ".cpp":
+            allowed = LAYERS[:LAYERS.index(layer) + 1] if layer else ()
+            for header in layered_headers(path, set()):
+                if layer_of(header) not in allowed:
+                    breach(path, f"includes {header.relative_to(ROOT)}, which belongs to a higher layer")
+
+
+def check_only_the_graph_searches_itself():
+    private = re.compile(r"\bshape_version\(|topology/(timing_)?walk\.hpp|\bdead_letters_of\(|\bdownstreams\(\)\.inlets\(")
+    for path in sources("runtime", "client"):
+        is_graph = path.is_relative_to(ROOT / "runtime/graph") or path.is_relative_to(ROOT / DETAIL / "graph")
+        if not is_graph and (found := private.search(path.read_text())):
+            breach(path, f"uses {found.group(0)}: ask runtime/graph/topology/topology.hpp, or use shape_cache.hpp")
+
+
+def check_casts_are_few():
+    most = 60
+    count = sum(path.read_text().count("dynamic_cast<") for path in sources("runtime", "client", "scheduler", "worker", "proto"))
+    if count > most:
+        breach(ROOT / "runtime", f"the product has {count} dynamic_casts, and {most} are allowed: ask a node for its facts or roles")
+
+
+def check_folders_are_small():
+    most = 45
+    product = sources("runtime", "client", "scheduler", "worker", "proto")
+    for folder, count in collections.Counter(path.parent for path in product).items():
+        if count > most and folder not in (ROOT / "scheduler/core", ROOT / "runtime/include/penstock/nodes"):
+            breach(folder, f"{count} sources, and {most} are allowed: give one of its subjects a sub-folder")
 
 
 def check_scheduler_sees_only_small_headers_of_the_runtime():

@@ -50,8 +50,8 @@
 #include <vector>
 
 #include "penstock/client.hpp"
+#include "penstock/detail/calls/plucker.hpp"
 #include "penstock/detail/distributed_parts.hpp"
-#include "penstock/detail/nodes/plucker.hpp"
 #include "penstock/detail/not_on_futures.hpp"
 #include "penstock/detail/tasks/batch_task.hpp"
 #include "penstock/scatter_options.hpp"

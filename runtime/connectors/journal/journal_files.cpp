@@ -14,7 +14,7 @@
 
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
-#include "runtime/state/checksum.hpp"
+#include "runtime/files/checksum.hpp"
 #include "runtime/state/journal_folder.hpp"
 #include "runtime/state/random_id.hpp"
 

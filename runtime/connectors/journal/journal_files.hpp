@@ -9,7 +9,7 @@
 #include <string>
 
 #include "penstock/detail/mutex.hpp"
-#include "runtime/state/disk_file.hpp"
+#include "runtime/files/disk_file.hpp"
 
 namespace penstock::connectors {
 

@@ -10,7 +10,7 @@
 #include "runtime/connectors/kafka/offsets/commit_marks.hpp"
 #include "runtime/connectors/kafka/partitions/partition_list.hpp"
 #include "runtime/connectors/kafka/temporary_errors.hpp"
-#include "runtime/graph/table_paths.hpp"
+#include "runtime/sources/table_refresh.hpp"
 
 namespace penstock::kafka {
 

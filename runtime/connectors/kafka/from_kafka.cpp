@@ -10,8 +10,8 @@
 #include "penstock/detail/time/nanos.hpp"
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/connectors/kafka/consumer.hpp"
-#include "runtime/elements/origins.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/errors/origins.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock {
@@ -72,9 +72,7 @@ TableUse begin_table(detail::CoroutineNode& source, const ConsumerSetup& setup, 
 template <class T>
 std::shared_ptr<Consumer> join(const Emitter<T>& out, SetupPtr setup, const Memory& memory, const TableUse& table) {
   auto positions = out.node().saving() != nullptr || table.reads_all ? memory.positions : nullptr;
-  const bool holds_whole_input =
-      std::ranges::any_of(detail::walk_and_pin({&out.node()}, detail::Direction::kDown, detail::carries_elements),
-                          [](const detail::NodePtr& node) { return node->facts().needs_whole_input; });
+  const bool holds_whole_input = detail::output_of(out.node(), detail::kOnlyStreams).needs_whole_input;
   if (holds_whole_input) out.node().partitions()->want();  // a total holds its messages as a window does
   // Without event time, start() reads all messages after the last commit again.
   const auto offsets = out.node().partitions()->is_wanted() ? memory.offsets : std::make_shared<TrackedOffsets>();

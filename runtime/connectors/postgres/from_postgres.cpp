@@ -13,7 +13,7 @@
 #include "runtime/connectors/postgres/source/outages.hpp"
 #include "runtime/connectors/postgres/source/position_filter.hpp"
 #include "runtime/formats/names.hpp"
-#include "runtime/graph/table_paths.hpp"
+#include "runtime/sources/table_refresh.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {

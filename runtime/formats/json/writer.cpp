@@ -7,11 +7,11 @@
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/formats/json.hpp"
 #include "penstock/formats/to_jsonl.hpp"
-#include "runtime/elements/element_json.hpp"
 #include "runtime/formats/cells.hpp"
 #include "runtime/formats/json/json_start.hpp"
 #include "runtime/formats/numbers.hpp"
 #include "runtime/formats/sent_settings.hpp"
+#include "runtime/monitor/element_json.hpp"
 
 namespace penstock::detail {
 namespace {

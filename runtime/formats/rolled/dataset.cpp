@@ -10,6 +10,7 @@
 #include "penstock/detail/graph/input_end.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/files/truncation.hpp"
 #include "runtime/graph/node_files.hpp"
 #include "runtime/state/state_work.hpp"
 

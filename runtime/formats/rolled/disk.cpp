@@ -10,7 +10,7 @@
 #include <string>
 
 #include "penstock/error.hpp"
-#include "runtime/state/checksum.hpp"
+#include "runtime/files/checksum.hpp"
 
 namespace penstock::detail::rolling {
 namespace {

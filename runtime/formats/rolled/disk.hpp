@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <memory>
 
-#include "runtime/state/disk_file.hpp"
+#include "runtime/files/disk_file.hpp"
 
 namespace penstock::detail::rolling {
 

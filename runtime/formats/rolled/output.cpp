@@ -7,10 +7,11 @@
 #include <vector>
 
 #include "penstock/detail/graph/input_end.hpp"
-#include "penstock/detail/state/saving.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/log.hpp"
+#include "runtime/files/truncation.hpp"
 #include "runtime/formats/rolled/dataset.hpp"
-#include "runtime/graph/shortage.hpp"
+#include "runtime/graph/errors/shortage.hpp"
 #include "runtime/outbox/commit_driver.hpp"
 
 namespace penstock::detail {
@@ -162,7 +163,7 @@ class Output final : public RolledOutput, CommittingSink {
   // With persist(), no file is published after such an end, and the next run continues.
   void keep_old_file(InputEnd input) {
     if (!files_.target().is_whole_file || is_persisted_ || files_.open() == 0) return;
-    warn_of_incomplete_output(title(), input, files_.publish_as_incomplete());
+    warn_of_incomplete_output(title(), text_of_end(input), files_.publish_as_incomplete());
   }
 
   // ---- for the driver ----

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "penstock/detail/state/saved_table.hpp"
-#include "runtime/state/file_identity.hpp"
+#include "runtime/files/file_identity.hpp"
 #include "runtime/state/reshard/division.hpp"
 
 namespace penstock::detail::rolling {
@@ -57,7 +57,7 @@ class PartNumbers {
     const auto transfer = [&saved](Count& count) {
       saved.text(count.name);
       saved.numbers(count.time, count.last);
-      if (saved.is_loading() ? has_more(saved) : count.foreign > 0) saved.numbers(count.foreign);
+      if (saved.is_loading() ? saved.has_more() : count.foreign > 0) saved.numbers(count.foreign);
     };
     const auto read = [&] {
       Count count;

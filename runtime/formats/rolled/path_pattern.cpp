@@ -8,11 +8,11 @@
 #include "absl/strings/str_split.h"
 #include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
+#include "runtime/files/file_identity.hpp"
+#include "runtime/files/unfinished_names.hpp"
 #include "runtime/formats/cells.hpp"
 #include "runtime/formats/folder_columns.hpp"
 #include "runtime/formats/names.hpp"
-#include "runtime/sources/folder/unfinished_names.hpp"
-#include "runtime/state/file_identity.hpp"
 
 namespace penstock::detail {
 namespace {

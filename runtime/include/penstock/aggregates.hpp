@@ -59,9 +59,9 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/calls/owning.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/exact_sum.hpp"
-#include "penstock/detail/nodes/owning.hpp"
 #include "penstock/error.hpp"
 #include "penstock/size.hpp"
 

@@ -21,9 +21,9 @@
 
 #include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/graph/partitions.hpp"
+#include "penstock/detail/graph/source_progress.hpp"
 #include "penstock/detail/loop/coroutine.hpp"
-#include "penstock/detail/sources/source_progress.hpp"
-#include "penstock/detail/time/partitions.hpp"
 #include "penstock/error.hpp"
 #include "penstock/loop.hpp"
 #include "penstock/token.hpp"

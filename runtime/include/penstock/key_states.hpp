@@ -34,8 +34,8 @@
 #include <utility>
 #include <vector>
 
-#include "penstock/detail/nodes/kept_state.hpp"
-#include "penstock/detail/nodes/state_reader.hpp"
+#include "penstock/detail/calls/kept_state.hpp"
+#include "penstock/detail/monitor/state_reader.hpp"
 
 namespace penstock {
 

@@ -56,7 +56,7 @@
 #pragma once
 
 #include "penstock/detail/graph/decoupled.hpp"
-#include "penstock/detail/nodes/join.hpp"
+#include "penstock/detail/nodes/joins/join.hpp"
 #include "penstock/detail/nodes/sending_sink.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/stored.hpp"

@@ -38,6 +38,7 @@
 
 namespace penstock {
 namespace detail {
+class Backlog;
 class Upstreams;
 struct StateWork;
 template <class T>
@@ -128,6 +129,8 @@ class SavedState {
   // Like number(), for the number of entries that follow, each of at least one byte.
   std::size_t count(std::size_t now);
   bool flag(bool now);
+  // Whether the loaded state or row has more bytes, because earlier releases saved less. True unless it loads.
+  bool has_more() const;
   // A number that the clock can move. If nothing else has changed, no snapshot is written for it. A new shard gets the
   // smallest one of the former shards.
   void watermark(detail::EventNanos& watermark);
@@ -135,6 +138,9 @@ class SavedState {
   void time(TimePoint& time);
   // The same for a timeout that a program may add or remove. If it was added, it is due at once.
   void due_time(TimePoint& time, bool has_timeout);
+  // The watermarks that wait among the node's `stored` elements. A loaded backlog has one more element at its front, so
+  // on_restored() must call left().
+  void backlog(detail::Backlog& backlog, std::size_t stored);
   void value(std::size_t slot, void* value);
   // Converts a loaded value of an encoded_type() if the program has an upgrade for it.
   std::string upgraded(std::size_t slot, std::string value) const;

@@ -52,9 +52,6 @@
 #include "penstock/size.hpp"
 
 namespace penstock {
-namespace detail {
-[[noreturn]] void throw_queue_is_full(const NodeBase& node, std::size_t size);
-}
 
 // The elements that a custom node keeps for later, with their tokens and event times.
 template <class T>

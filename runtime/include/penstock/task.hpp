@@ -32,9 +32,9 @@
 #include <vector>
 
 #include "penstock/codec.hpp"
+#include "penstock/detail/calls/encoded_key.hpp"
+#include "penstock/detail/calls/with_extra.hpp"
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/nodes/encoded_key.hpp"
-#include "penstock/detail/nodes/with_extra.hpp"
 #include "penstock/detail/tasks/accumulate_batch.hpp"
 #include "penstock/detail/tasks/function_codec.hpp"
 #include "penstock/detail/tasks/registration.hpp"

@@ -10,7 +10,7 @@
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/exchange/exchange.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/state/lease.hpp"
 
 namespace penstock::detail {
@@ -24,20 +24,8 @@ constexpr Spread kByKey = 4;
 constexpr Spread kInFirstShard = 8;
 constexpr Spread kAfterExchange = kByKey | kInFirstShard;
 
-bool is_table_edge(const GraphEdge& edge) {
-  NodeBase& to = edge.inlet.node();
-  return to.facts().has_table && &edge.inlet != to.inlets().front();
-}
-
 bool ends_only_in_tables(NodeBase& node) {
-  const auto goes_on = [](const GraphEdge& edge) { return carries_elements(edge) && !is_table_edge(edge); };
-  return std::ranges::none_of(walk_and_pin({&node}, Direction::kDown, goes_on),
-                              [](const NodePtr& each) { return downstreams_of(*each).empty(); });
-}
-
-bool leads_to_itself(NodeBase& node) {
-  const MutexLock lock(shape_mutex());
-  return std::ranges::count(walk(neighbours_of(node, Direction::kDown), Direction::kDown), &node) > 0;
+  return !output_of(node, {.dead_letters = true, .side_inputs = true}).has_last_node;
 }
 
 // An undivided source without a position, such as a server, gets other elements in each shard.
@@ -55,14 +43,14 @@ std::string problem_of_exchange(ExchangeNode& node, const Survey& survey) {
   if (std::ranges::any_of(survey.plans, is_namesake)) return "is the name of several nodes. Give each its own";
   if (node.element_signature() == "?")
     return "has elements that cannot be encoded. Use plain structs and standard containers, or see codec.hpp";
-  if (leads_to_itself(node)) return "is in a cycle, which could never end. Move it before the cycle";
+  if (is_in_cycle(node)) return "is in a cycle, which could never end. Move it before the cycle";
   return "";
 }
 
 std::string problem_after_exchange(NodeBase& node, const std::vector<Spread>& inputs, Spread all) {
-  if (dynamic_cast<WatermarkMaker*>(&node) != nullptr && !(node.facts().needs_whole_input && has_finite_input(node)))
+  if (node.facts().assigns_times && !(node.facts().needs_whole_input && has_finite_input(node)))
     return "comes after an exchange, so the elements of a slow shard would be late. Move it before exchange()";
-  if (node.facts().may_end_early && !has_finite_elements(node))
+  if (node.facts().may_end_early && !input_of(node, {.tables = true}).is_finite)
     return "would end only one shard, which would then wait for the live input of the others. Use filter(), or one "
            "shard";
   if (node.facts().may_end_early && (all & kByKey) != 0)
@@ -119,8 +107,7 @@ void check_mail_is_readable(const std::string& subject, const FileNodeHeader& st
 void mark_exchanged_sources(Survey& survey) {
   const auto sends_mail = [](const NodePtr& node) { return exchange_of(*node) != nullptr; };
   for (NodePlan& plan : survey.plans) {
-    plan.form.is_exchanged =
-        plan.is_root && std::ranges::any_of(walk_and_pin({plan.node}, Direction::kDown, carries_elements), sends_mail);
+    plan.form.is_exchanged = plan.is_root && std::ranges::any_of(nodes_after(*plan.node, kOnlyStreams), sends_mail);
   }
 }
 
@@ -137,7 +124,7 @@ std::string find_exchanges(Survey& survey, std::vector<NodePlan*>& exchanges, bo
     if (inputs.size() > 1 && all != kInEachShard) all &= ~kInEachShard;
     plan.form.is_only_in_first_shard = all == kInFirstShard;
 
-    auto* const node = dynamic_cast<ExchangeNode*>(plan.node);
+    auto* const node = as_exchange(*plan.node);
     if (node != nullptr && !(all == kInEachShard && ends_only_in_tables(*node))) {
       problem = problem_of_exchange(*node, survey);
       if ((all & kInEachShard) != 0 && warns) warn_of_whole_input(*node);

@@ -13,8 +13,8 @@
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/exchange/exchange.hpp"
+#include "runtime/loop/interrupts.hpp"
 #include "runtime/persist/copies/standby_check.hpp"
-#include "runtime/sources/interrupts.hpp"
 #include "runtime/state/afresh.hpp"
 
 // Null unless the program links penstock::postgres.

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "penstock/error.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/persist/copies/exchanges.hpp"
 
 namespace penstock::detail {
@@ -41,16 +41,14 @@ class SourceRoles {
  private:
   using Nodes = std::set<const NodeBase*>;
 
-  // It passes through no table, except that of `last` if `input` is 1.
+  // Returns the nodes before `last`, or before its table if `input` is 1. Other tables and dead letters do not count.
   static Nodes feeders_of(NodeBase& last, std::size_t input) {
-    const auto counts = [&](const GraphEdge& edge) {
-      NodeBase& to = edge.inlet.node();
-      if (to.facts().has_table && &edge.inlet != to.inlets()[&to == &last ? input : 0]) return false;
-      return dynamic_cast<Inlet<Failure>*>(&edge.inlet) == nullptr;
-    };
-    const MutexLock lock(shape_mutex());
-    const std::vector<NodeBase*> found = walk_along({&last}, Direction::kUp, counts);
-    return {found.begin() + 1, found.end()};
+    constexpr Without kSkipped{.dead_letters = true, .side_inputs = true};
+    Nodes found;
+    for (const NodePtr& node : input == 0 ? nodes_before(last, kSkipped) : nodes_before(*last.inlets()[1], kSkipped)) {
+      if (node.get() != &last) found.insert(node.get());
+    }
+    return found;
   }
 
   Nodes feed_output_;
@@ -111,12 +109,9 @@ bool drops_by_the_clock(const NodePlan& plan) {
 void choose_compared_nodes(Survey& survey) {
   using Sources = std::set<const NodeBase*>;
   std::map<const NodeBase*, Sources> divided;  // the divided sources that feed each node
-  {
-    const MutexLock lock(shape_mutex());
-    for (const NodePlan& plan : survey.plans) {
-      if (!plan.form.takes_shard && !has_own_shard(plan)) continue;
-      for (const NodeBase* const node : walk({plan.node}, Direction::kDown)) divided[node].insert(plan.node);
-    }
+  for (const NodePlan& plan : survey.plans) {
+    if (!plan.form.takes_shard && !has_own_shard(plan)) continue;
+    for (const NodePtr& node : nodes_after(*plan.node, {})) divided[node.get()].insert(plan.node);
   }
   for (NodePlan& plan : survey.plans) {
     std::vector<Sources> inputs(plan.inlets.size());

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/persist_options.hpp"
+#include "runtime/monitor/watch.hpp"
 #include "runtime/persist/survey.hpp"
 #include "runtime/state/state_store.hpp"
 

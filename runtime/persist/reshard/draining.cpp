@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "penstock/detail/graph/source_control.hpp"
-#include "penstock/detail/sources/source_pace.hpp"
+#include "penstock/detail/graph/source_pace.hpp"
 #include "runtime/persist/snapshots.hpp"
 
 namespace penstock::detail {
@@ -28,7 +28,7 @@ void Snapshots::watch_drain_order() {
 void Snapshots::set_draining(bool is_draining) {
   is_draining_ = is_draining;
   for (const std::size_t root : roots_) {
-    const auto* const source = dynamic_cast<SourceControl*>(plans_[root].node);
+    const auto* const source = plans_[root].node->as_source();
     if (source == nullptr || !source->pace() || plans_[root].form.division.heritage == Heritage::kCopy) continue;
     is_draining ? source->pace()->pause() : source->pace()->resume();
   }

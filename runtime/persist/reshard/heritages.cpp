@@ -61,7 +61,7 @@ class Distributions {
   Distribution after(const NodePlan& plan) {
     const NodeFacts facts = plan.node->facts();
     Distribution distribution = facts.has_table ? before(plan, 0) : before(plan);
-    auto* const exchange = dynamic_cast<ExchangeNode*>(plan.node);
+    auto* const exchange = as_exchange(*plan.node);
     if (exchange != nullptr && distribution.kind != Distribution::kToAll)
       return {exchange->has_key() ? Distribution::kToOwner : Distribution::kToFirst, {exchange}};
     distribution.is_direct = distribution.is_direct && facts.role == Role::kMap && !plan.form.has_state;
@@ -141,7 +141,7 @@ ReshardLimits plan_heritages(Survey& survey, const PersistOptions& options, cons
   ReshardLimits limits{kMostShards, problems_with_more_shards(survey, options)};
   Distributions distributions(survey);
   for (NodePlan& plan : survey.plans) {
-    if (dynamic_cast<ExchangeNode*>(plan.node) != nullptr) limits.most_shards = kMostExchangingShards;
+    if (as_exchange(*plan.node) != nullptr) limits.most_shards = kMostExchangingShards;
     if (!plan.is_stored()) continue;
     // Each shard is at another position of such a source, and the program may filter its elements by the shard.
     const bool is_undivided = plan.is_root && plan.form.division.has_content &&

@@ -24,7 +24,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "penstock/detail/graph/delivery.hpp"
-#include "runtime/sources/followed_file.hpp"
+#include "runtime/files/followed_file.hpp"
 
 namespace penstock::detail {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/sources/change_watch.hpp"
+#include "runtime/files/change_watch.hpp"
 #include "runtime/sources/folder/file_ledger.hpp"
 #include "runtime/sources/folder/settling_files.hpp"
 #include "runtime/sources/folder/skipped_files.hpp"

@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "runtime/state/checksum.hpp"
-#include "runtime/state/file_identity.hpp"
+#include "runtime/files/checksum.hpp"
+#include "runtime/files/file_identity.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -59,7 +59,7 @@ bool BadRecords::is_corrected_in(const FollowedFile& file) const {
 }
 
 void BadRecords::saves(SavedState& saved, bool is_followed) {
-  if (!(saved.is_loading() ? has_more(saved) : checked_bytes_ > 0 || is_followed)) return;
+  if (!(saved.is_loading() ? saved.has_more() : checked_bytes_ > 0 || is_followed)) return;
   saved.numbers(raised_, checked_bytes_, checksum_);
   saved.require(checked_bytes_ <= kMostComparedBytes);
   lines_.resize(saved.count(lines_.size()));

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "penstock/saved_state.hpp"
-#include "runtime/sources/followed_file.hpp"
+#include "runtime/files/followed_file.hpp"
 
 namespace penstock::detail {
 

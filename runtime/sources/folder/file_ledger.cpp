@@ -5,10 +5,10 @@
 #include <vector>
 
 #include "penstock/log.hpp"
+#include "runtime/files/checksum.hpp"
 #include "runtime/sources/content_digest.hpp"
 #include "runtime/sources/inputs/saved_files.hpp"
 #include "runtime/state/afresh.hpp"
-#include "runtime/state/checksum.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -20,7 +20,7 @@ void transfer_ledger_row(SavedState& saved, FileLedger::File& file) {
                 file.stage, file.division, file.records, file.place.records);
   saved.text(file.place.notes);
   file.bad.saves(saved, file.digest != 0);
-  if (saved.is_loading() ? has_more(saved) : file.digest != 0) saved.numbers(file.digest);
+  if (saved.is_loading() ? saved.has_more() : file.digest != 0) saved.numbers(file.digest);
   saved.require(file.stage <= FileLedger::Stage::kGone && file.place.records <= file.records);
 }
 

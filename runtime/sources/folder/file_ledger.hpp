@@ -13,10 +13,10 @@
 #include <unordered_map>
 
 #include "penstock/detail/state/saved_table.hpp"
+#include "runtime/files/file_pattern.hpp"
+#include "runtime/files/file_version.hpp"
 #include "runtime/sources/folder/bad_records.hpp"
-#include "runtime/sources/folder/file_pattern.hpp"
 #include "runtime/sources/folder/file_reader.hpp"
-#include "runtime/sources/folder/file_version.hpp"
 #include "runtime/sources/folder/unsaved_files.hpp"
 
 namespace penstock::detail {

@@ -6,6 +6,7 @@
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "runtime/graph/node_files.hpp"
+#include "runtime/sources/inputs/source_pattern.hpp"
 #include "runtime/sources/text/file_content.hpp"
 #include "runtime/state/state_work.hpp"
 
@@ -21,7 +22,7 @@ void FolderInput::check_options(const FileSetup& setup) {
   const std::string subject = setup.subject();
   setup.settle_time.not_negative(subject + ": settle_time");
   setup.shard.check(subject.c_str());
-  const bool is_many = !FilePattern(setup).is_one_file();
+  const bool is_many = !pattern_of(setup).is_one_file();
   if ((is_many || setup.watch) && (setup.tail || setup.from_end))
     throw Error(
         subject +
@@ -32,7 +33,7 @@ void FolderInput::check_options(const FileSetup& setup) {
 }
 
 FolderInput::FolderInput(FileSource& source, const FileSetup& setup)
-    : FileInput(source, setup), pattern_(setup), shard_(setup.shard), ledger_(setup, pattern_) {}
+    : FileInput(source, setup), pattern_(pattern_of(setup)), shard_(setup.shard), ledger_(setup, pattern_) {}
 
 Found FolderInput::next(void* element) {
   const RepeatedWarnings::Scope limited(warnings_);

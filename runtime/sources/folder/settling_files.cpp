@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "runtime/sources/folder/file_version.hpp"
+#include "runtime/files/file_version.hpp"
 #include "runtime/sources/text/file_parser.hpp"
 
 namespace penstock::detail {

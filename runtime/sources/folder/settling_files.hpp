@@ -10,9 +10,9 @@
 #include <string>
 
 #include "absl/functional/function_ref.h"
-#include "runtime/sources/change_watch.hpp"
-#include "runtime/sources/folder/file_pattern.hpp"
-#include "runtime/sources/followed_file.hpp"
+#include "runtime/files/change_watch.hpp"
+#include "runtime/files/file_pattern.hpp"
+#include "runtime/files/followed_file.hpp"
 
 namespace penstock::detail {
 

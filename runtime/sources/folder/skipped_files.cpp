@@ -5,8 +5,8 @@
 #include <chrono>
 #include <string_view>
 
+#include "runtime/files/file_identity.hpp"
 #include "runtime/sources/text/file_parser.hpp"
-#include "runtime/state/file_identity.hpp"
 
 namespace penstock::detail {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <unordered_set>
 
-#include "runtime/sources/folder/file_lister.hpp"
+#include "runtime/files/file_lister.hpp"
 
 namespace penstock::detail {
 

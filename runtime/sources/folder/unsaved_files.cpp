@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "penstock/log.hpp"
-#include "runtime/state/checksum.hpp"
-#include "runtime/state/disk_file.hpp"
+#include "runtime/files/checksum.hpp"
+#include "runtime/files/disk_file.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {

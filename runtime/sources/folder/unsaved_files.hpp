@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "penstock/detail/mutex.hpp"
-#include "runtime/state/file_identity.hpp"
+#include "runtime/files/file_identity.hpp"
 
 namespace penstock::detail {
 

@@ -9,7 +9,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "runtime/sources/followed_file.hpp"
+#include "runtime/files/followed_file.hpp"
 
 namespace penstock::detail {
 namespace {

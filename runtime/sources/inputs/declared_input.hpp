@@ -6,7 +6,7 @@
 #include <system_error>
 
 #include "runtime/graph/node_files.hpp"
-#include "runtime/sources/folder/file_pattern.hpp"
+#include "runtime/sources/inputs/source_pattern.hpp"
 
 namespace penstock::detail {
 
@@ -15,7 +15,7 @@ inline void declare_input(NodeBase& source, FileSetup setup) {
   setup.loop = {};  // the graph must not keep it alive
   const auto finds = [setup](const std::string& path) {
     std::error_code missing;
-    return std::filesystem::equivalent(setup.path, path, missing) || FilePattern(setup).finds(path);
+    return std::filesystem::equivalent(setup.path, path, missing) || pattern_of(setup).finds(path);
   };
   declare_input(source, DeclaredInput{setup.subject(), finds});
 }

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "penstock/detail/sources/file_source.hpp"
-#include "runtime/elements/origins.hpp"
+#include "runtime/graph/errors/origins.hpp"
 
 namespace penstock::detail {
 

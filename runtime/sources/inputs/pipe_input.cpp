@@ -2,9 +2,9 @@
 #include <optional>
 #include <vector>
 
+#include "runtime/files/readable.hpp"
 #include "runtime/sources/inputs/byte_stream.hpp"
 #include "runtime/sources/inputs/file_input.hpp"
-#include "runtime/sources/readable.hpp"
 #include "runtime/sources/text/file_content.hpp"
 #include "runtime/state/state_work.hpp"
 

@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "penstock/log.hpp"
-#include "runtime/graph/table_paths.hpp"
+#include "runtime/files/file_identity.hpp"
+#include "runtime/sources/table_refresh.hpp"
 #include "runtime/sources/tail/rotated_files.hpp"
 #include "runtime/state/afresh.hpp"
-#include "runtime/state/file_identity.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -168,7 +168,7 @@ std::shared_ptr<FollowedFile> reopen_table(const FileSetup& setup, const Followe
 
 // For a position that counts elements, as in a compressed file. For other positions, the saved text is empty.
 void check_division(SavedState& saved, const FileSetup& setup) {
-  if (!has_more(saved)) return;
+  if (!saved.has_more()) return;
   const std::string now = setup.make_parser()->division();
   std::string before;
   saved.text(before);
@@ -185,7 +185,7 @@ std::uint64_t bytes_before(const FileContent::Bookmark& bookmark) {
 void check_content(SavedState& saved, const FileSetup& setup, const FollowedFile* file, std::uint64_t read,
                    std::chrono::nanoseconds saved_at) {
   std::uint64_t digest = 0;
-  if (has_more(saved)) saved.numbers(read, digest);
+  if (saved.has_more()) saved.numbers(read, digest);
   if (file == nullptr || (read == 0 && !saved.work().form.may_read_again) || setup.tail ||
       !feeds_totals(saved.work().node, true))
     return;

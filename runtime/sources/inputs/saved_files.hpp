@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "penstock/saved_state.hpp"
+#include "runtime/files/followed_file.hpp"
 #include "runtime/sources/content_digest.hpp"
-#include "runtime/sources/followed_file.hpp"
 #include "runtime/sources/text/file_content.hpp"
 
 namespace penstock::detail {

@@ -2,7 +2,7 @@
 #include <mutex>
 #include <vector>
 
-#include "runtime/sources/change_watch.hpp"
+#include "runtime/files/change_watch.hpp"
 #include "runtime/sources/inputs/file_input.hpp"
 #include "runtime/sources/inputs/unread_bytes.hpp"
 #include "runtime/sources/tail/tail.hpp"

@@ -9,7 +9,7 @@
 #include <optional>
 #include <utility>
 
-#include "runtime/sources/followed_file.hpp"
+#include "runtime/files/followed_file.hpp"
 #include "runtime/sources/text/file_content.hpp"
 
 namespace penstock::detail {

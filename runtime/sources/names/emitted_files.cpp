@@ -7,8 +7,8 @@
 
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/files/checksum.hpp"
 #include "runtime/graph/node_files.hpp"
-#include "runtime/state/checksum.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -40,7 +40,7 @@ void transfer_file(SavedState& saved, EmittedFiles::File& file) {
   saved.text(file.name);
   file.stamp.saves_identity(saved);
   saved.numbers(file.stamp.changed);
-  if (!has_more(saved)) return;
+  if (!saved.has_more()) return;
   file.stays = saved.flag(file.stays);
   file.has_sample = saved.flag(file.has_sample);
   saved.numbers(file.stamp.size, file.sampled_size, file.sample);
@@ -124,14 +124,14 @@ void EmittedFiles::saves(SavedState& saved) {
   };
   rows_.saves(saved, 0, write, read);
   if (saved.work().is_saving()) save(saved);
-  if (has_more(saved)) {
+  if (saved.has_more()) {
     saved.text(folder_.path);
     folder_.stamp.saves_identity(saved);
     saved.numbers(count_);
   }
   if (!saved.is_loading()) return;
   // The files that are still there include those that have failed on a worker.
-  if (has_more(saved) && saved.flag(false)) {
+  if (saved.has_more() && saved.flag(false)) {
     for (const std::unique_ptr<Row>& row : loaded) row->change().stays = true;
   }
   load(saved, std::move(loaded));

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "penstock/detail/state/saved_table.hpp"
-#include "runtime/sources/folder/file_pattern.hpp"
+#include "runtime/files/file_identity.hpp"
+#include "runtime/files/file_pattern.hpp"
 #include "runtime/sources/folder/unsaved_files.hpp"
-#include "runtime/state/file_identity.hpp"
 
 namespace penstock::detail {
 

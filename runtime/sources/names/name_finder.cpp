@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "penstock/log.hpp"
-#include "runtime/sources/folder/unfinished_names.hpp"
+#include "runtime/files/unfinished_names.hpp"
 
 namespace penstock::detail {
 

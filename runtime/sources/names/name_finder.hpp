@@ -10,8 +10,8 @@
 #include <string>
 #include <unordered_map>
 
-#include "runtime/sources/change_watch.hpp"
-#include "runtime/sources/folder/file_lister.hpp"
+#include "runtime/files/change_watch.hpp"
+#include "runtime/files/file_lister.hpp"
 #include "runtime/sources/folder/settling_files.hpp"
 #include "runtime/sources/names/emitted_files.hpp"
 #include "runtime/sources/text/file_parser.hpp"

@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "runtime/sources/followed_file.hpp"
+#include "runtime/files/followed_file.hpp"
 
 namespace penstock::detail {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "runtime/sources/change_watch.hpp"
-#include "runtime/sources/followed_file.hpp"
+#include "runtime/files/change_watch.hpp"
+#include "runtime/files/followed_file.hpp"
 
 namespace penstock::detail {
 

@@ -9,9 +9,9 @@
 #include <string_view>
 
 #include "penstock/detail/sources/file_source.hpp"
-#include "runtime/elements/origins.hpp"
+#include "runtime/files/followed_file.hpp"
+#include "runtime/graph/errors/origins.hpp"
 #include "runtime/sources/blocks/text_blocks.hpp"
-#include "runtime/sources/followed_file.hpp"
 #include "runtime/sources/text/decompressor.hpp"
 #include "runtime/sources/text/file_parser.hpp"
 

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "penstock/detail/sources/line_splitter.hpp"
-#include "runtime/sources/followed_file.hpp"
+#include "runtime/files/followed_file.hpp"
 #include "runtime/sources/text/file_parser.hpp"
 #include "runtime/sources/text/peeked_lines.hpp"
 #include "runtime/sources/text/text_decoder.hpp"

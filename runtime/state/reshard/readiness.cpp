@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "penstock/detail/utf8.hpp"
-#include "runtime/state/checksum.hpp"
+#include "runtime/files/checksum.hpp"
 #include "runtime/state/state_store.hpp"
 
 namespace penstock::detail {

@@ -17,8 +17,8 @@
 #include <string>
 #include <vector>
 
-#include "penstock/detail/graph/graph_report.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/topology.hpp"
+#include "runtime/monitor/watch.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 #include "tests/client/becomes_true.hpp"
 #include "tests/client/random_graphs/builder.hpp"

@@ -1,7 +1,7 @@
 // The lag that from_kafka() reports to the dashboard.
 #include <cstdint>
 
-#include "penstock/detail/graph/graph_report.hpp"
+#include "runtime/monitor/watch.hpp"
 #include "tests/runtime/connectors/mock_kafka.hpp"
 
 namespace penstock {

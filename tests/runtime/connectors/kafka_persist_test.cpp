@@ -5,10 +5,10 @@
 #include <optional>
 #include <set>
 
-#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/event_time.hpp"
 #include "penstock/persist.hpp"
 #include "penstock/sources/from_coroutine.hpp"
+#include "runtime/monitor/watch.hpp"
 #include "tests/runtime/connectors/mock_kafka.hpp"
 #include "tests/runtime/connectors/process.hpp"
 #include "tests/runtime/temp_folder.hpp"

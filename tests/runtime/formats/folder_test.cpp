@@ -7,8 +7,8 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "runtime/files/file_pattern.hpp"
 #include "runtime/sources/folder/file_ledger.hpp"
-#include "runtime/sources/folder/file_pattern.hpp"
 #include "tests/runtime/formats/formats_case.hpp"
 
 namespace penstock::testing {

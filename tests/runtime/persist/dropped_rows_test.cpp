@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/event_time.hpp"
+#include "runtime/monitor/watch.hpp"
 #include "tests/runtime/persist/support.hpp"
 
 namespace penstock::persist_tests::dropped_rows {

@@ -4,7 +4,7 @@
 
 #include <csignal>
 
-#include "runtime/elements/element_samples.hpp"
+#include "runtime/monitor/element_samples.hpp"
 #include "tests/runtime/persist/sharded_job.hpp"
 #include "tests/support/matchers.hpp"
 

@@ -82,7 +82,7 @@ FAULTS = [
     Fault("keys are loaded in the order of their use", "runtime/state/saved_rows.cpp", "std::ranges::sort(in_turn);", ""),
     Fault("the end of a cycle waits for the elements that go round", "runtime/graph/cycle_end.cpp",
           "if (returns() != returns_before_)", "if (false)", FATES),
-    Fault("a full node stops the snapshots", "runtime/graph/shortage.cpp", "node.saving() != nullptr ||", "", FATES),
+    Fault("a full node stops the snapshots", "runtime/graph/errors/shortage.cpp", "node.saving() != nullptr ||", "", FATES),
     Fault("a source that is stopped is not idle", "runtime/time/silence.cpp",
           "look->is_behind = true;", "look->is_behind = false;", SILENCE),
     Fault("a queue with elements is not idle", "runtime/graph/probe.cpp",
@@ -134,11 +134,11 @@ FAULTS = [
           "if (watermark_ < due_) return false;", "return false;", BLOCKS),
     Fault("elements behind the watermark are not folded", "client/blocks/parcel.cpp",
           "if (step(index).has_elements && !is_plain)", "if (false)", BLOCKS),
-    Fault("a join waits for the earlier elements of all queues", "runtime/sequence/sequencer.cpp",
+    Fault("a join waits for the earlier elements of all queues", "runtime/graph/sequence/sequencer.cpp",
           "&& SequenceTracker::earliest_of(trackers_) == input->tracker.get()", "", GRAPHS),
-    Fault("each element of a run takes all branches before the next one", "runtime/sequence/sequence_tracker.cpp",
+    Fault("each element of a run takes all branches before the next one", "runtime/graph/sequence/sequence_tracker.cpp",
           "if (count > 1 && current_run != nullptr && current_run->elements_ == count)", "if (false)", GRAPHS),
-    Fault("scatter() and gather() keep the order of branches", "runtime/sequence/branch_order.cpp",
+    Fault("scatter() and gather() keep the order of branches", "runtime/graph/sequence/branch_order.cpp",
           "std::ranges::is_sorted(ranks)", "true", GRAPHS),
 ]
 

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/transactional_sink.hpp"
+#include "runtime/monitor/watch.hpp"
 #include "tests/runtime/persist/support.hpp"
 #include "tests/support/matchers.hpp"
 

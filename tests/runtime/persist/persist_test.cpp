@@ -8,8 +8,8 @@
 #include <thread>
 #include <utility>
 
-#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/event_time.hpp"
+#include "runtime/monitor/watch.hpp"
 #include "tests/client/becomes_true.hpp"
 #include "tests/runtime/persist/steps.hpp"
 

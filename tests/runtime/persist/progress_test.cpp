@@ -2,7 +2,7 @@
 #include <ranges>
 
 #include "penstock/event_time.hpp"
-#include "runtime/progress/progress_text.hpp"
+#include "runtime/monitor/progress/progress_text.hpp"
 #include "tests/runtime/persist/support.hpp"
 
 namespace penstock::persist_tests {

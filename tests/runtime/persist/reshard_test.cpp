@@ -11,7 +11,7 @@
 #include <unordered_set>
 #include <variant>
 
-#include "runtime/sources/folder/file_pattern.hpp"
+#include "runtime/files/file_pattern.hpp"
 #include "tests/runtime/persist/sharded_job.hpp"
 
 namespace penstock::persist_tests {

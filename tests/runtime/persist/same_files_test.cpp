@@ -7,7 +7,7 @@
 
 #include "penstock/event_time.hpp"
 #include "penstock/formats.hpp"
-#include "runtime/state/file_identity.hpp"
+#include "runtime/files/file_identity.hpp"
 #include "tests/runtime/persist/support.hpp"
 
 namespace penstock::persist_tests {

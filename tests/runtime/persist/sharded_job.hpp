@@ -13,10 +13,10 @@
 #include <utility>
 #include <vector>
 
-#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/event_time.hpp"
 #include "penstock/transactional_sink.hpp"
 #include "runtime/exchange/letter.hpp"
+#include "runtime/monitor/watch.hpp"
 #include "tests/runtime/persist/memory_server.hpp"
 #include "tests/runtime/persist/support.hpp"
 

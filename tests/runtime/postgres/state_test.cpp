@@ -2,7 +2,7 @@
 #include <map>
 #include <random>
 
-#include "penstock/detail/graph/graph_report.hpp"
+#include "runtime/monitor/watch.hpp"
 #include "runtime/persist/copies/server.hpp"
 #include "runtime/persist/state_summary.hpp"
 #include "tests/runtime/postgres/server.hpp"

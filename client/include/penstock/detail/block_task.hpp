@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "penstock/detail/codec/storable.hpp"
 #include "penstock/detail/sources/record_batch.hpp"
-#include "penstock/detail/state/storable.hpp"
 #include "penstock/task.hpp"
 
 namespace penstock::detail {

@@ -13,8 +13,8 @@
 
 #include "penstock/detail/block_task.hpp"
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/nodes/shown_keys.hpp"
 #include "penstock/detail/remote_join.hpp"
+#include "penstock/detail/state/shown_keys.hpp"
 #include "penstock/detail/tasks/keyed_batch.hpp"
 #include "penstock/distributed_stream.hpp"
 
@@ -213,7 +213,7 @@ class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
   }
 
   void mark_now(Mark mark, Delivery& delivery) override { enter(mark, delivery); }
-  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+  void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     if constexpr (!std::is_same_v<Key, NoKey>)
       detail::count_key(samples, detail::owning_result(key_, *static_cast<const T*>(element)));
   }

@@ -15,10 +15,10 @@
 
 #include "penstock/aggregates.hpp"
 #include "penstock/detail/block_task.hpp"
+#include "penstock/detail/codec/storable.hpp"
 #include "penstock/detail/folding.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/nodes/keyed.hpp"
-#include "penstock/detail/state/storable.hpp"
 #include "penstock/detail/tables/numbered_list.hpp"
 #include "penstock/detail/tasks/function_codec.hpp"
 #include "penstock/detail/time/nanos.hpp"
@@ -280,7 +280,7 @@ class FoldingWindowNode final : public Node, public FoldingWindows {
 
   bool merge_from(Decoder& in, Delivery& delivery) override {
     if constexpr (can_fold()) {
-      ElementSamples* const samples = std::is_same_v<Key, Unkeyed> ? nullptr : samples_of(*this);
+      ElementObserver* const samples = std::is_same_v<Key, Unkeyed> ? nullptr : samples_of(*this);
       const bool is_exact = folds_exactly<F>();
       for (const std::size_t most = is_exact ? kBatch : 1; in.left() > 0;) {
         Arrived batch[kBatch];

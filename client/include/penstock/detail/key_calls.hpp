@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
-#include "penstock/detail/nodes/key_step.hpp"
+#include "penstock/detail/calls/key_step.hpp"
 #include "penstock/detail/nodes/keyed.hpp"
 #include "penstock/detail/tasks/keyed_batch.hpp"
 #include "penstock/detail/time/key_timers.hpp"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/detail/graph/source_control.hpp"
-#include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
 #include "runtime/connectors/kafka/offsets/commit_marks.hpp"
 #include "runtime/connectors/kafka/partitions/partition_key.hpp"
@@ -86,7 +86,7 @@ void Positions::commit_after(SavedState& saved, std::vector<Commit> offsets) con
     return next.offset == 0 && !started_.contains({next.topic, next.partition});
   });
   detail::NodeBase& node = saved.work().node;
-  const bool has_stopped = node.life()->closed() || !dynamic_cast<detail::SourceControl&>(node).is_running();
+  const bool has_stopped = node.life()->closed() || !node.as_source()->is_running();
   const Duration patience = brokers_are_away_ ? Duration::zero() : Duration(setup_->options.close_timeout);
   saved.work().changes->after_commit = [commits = commits_, offsets = std::move(offsets), has_stopped, patience,
                                         lease = lease_] {

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "penstock/detail/time/partitions.hpp"
+#include "penstock/detail/graph/partitions.hpp"
 #include "runtime/connectors/kafka/partitions/partition_key.hpp"
 
 namespace penstock::kafka {

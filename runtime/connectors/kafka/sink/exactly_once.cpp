@@ -5,7 +5,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "runtime/connectors/kafka/sink_setup.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -37,9 +37,7 @@ bool is_in_graph_of(const NodeLife& life, NodeBase& member) {
 }
 
 NodeBase& newest_node_after(NodeBase& feeder) {
-  const MutexLock lock(shape_mutex());
-  return *std::ranges::max(neighbours_of(feeder, Direction::kDown), {},
-                           [](NodeBase* node) { return node->life()->id(); });
+  return *std::ranges::max(downstreams_of(feeder), {}, [](const NodePtr& node) { return node->life()->id(); });
 }
 
 // Two sinks with one id would fence each other. Another graph may be the successor of this one.

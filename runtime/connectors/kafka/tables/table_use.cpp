@@ -8,25 +8,22 @@
 
 #include "penstock/detail/time/nanos.hpp"
 #include "runtime/connectors/kafka/inspection/lookups.hpp"
-#include "runtime/graph/table_paths.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/graph/topology/table_paths.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::kafka {
 
 TableUse table_use_of(detail::NodeBase& source, const ConsumerSetup& setup) {
-  if (!detail::feeds_a_table(source)) return {};
+  if (!detail::output_of(source, detail::kOnlyStreams).fills_table) return {};
   TableUse use;
   const bool has_pattern = std::ranges::any_of(setup.topics, [](const auto& topic) { return topic.starts_with('^'); });
   use.can_reload = use.reads_all =
       !has_pattern && setup.reset_offset() != RD_KAFKA_OFFSET_END && detail::only_feeds_tables(source);
-  for (const detail::NodePtr& node :
-       detail::walk_and_pin({&source}, detail::Direction::kDown, detail::carries_elements)) {
+  for (const detail::NodePtr& node : detail::nodes_after(source, detail::kOnlyStreams)) {
     if (!node->facts().replaces_rows) continue;
     const auto sources = detail::sources_of_table(*node->inlets().front());
     use.can_reload = use.can_reload && sources.size() == 1 && sources.front().obstacle.empty();
-    const detail::MutexLock lock(detail::shape_mutex());
-    for (const detail::NodeBase* const next : detail::neighbours_of(*node, detail::Direction::kDown))
-      use.look_up = next->name();
+    for (const detail::NodePtr& next : detail::downstreams_of(*node)) use.look_up = next->name();
   }
   return use;
 }

@@ -4,7 +4,7 @@
 
 #include "penstock/codec.hpp"
 #include "penstock/detail/utf8.hpp"
-#include "runtime/state/file_identity.hpp"
+#include "runtime/files/file_identity.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::postgres {
@@ -73,7 +73,7 @@ void Progress::saves(SavedState& saved) {
   std::string signature = signature_of<Position>();
   saved.text(signature);
   keep_as_text(saved, position);
-  const bool has_origin = detail::has_more(saved);
+  const bool has_origin = saved.has_more();
   if (has_origin) keep_as_text(saved, origin);
   marks.saves(saved, has_origin);
   if (saved.is_saving() && has_begun())

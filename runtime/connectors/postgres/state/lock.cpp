@@ -8,7 +8,7 @@
 #include "runtime/connectors/postgres/state/generations.hpp"
 #include "runtime/connectors/postgres/state/namesakes.hpp"
 #include "runtime/connectors/postgres/state/tables.hpp"
-#include "runtime/sources/interrupts.hpp"
+#include "runtime/loop/interrupts.hpp"
 #include "runtime/state/random_id.hpp"
 
 namespace penstock::postgres {

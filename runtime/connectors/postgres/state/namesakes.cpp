@@ -3,7 +3,7 @@
 #include <cstdint>
 
 #include "runtime/connectors/postgres/state/tables.hpp"
-#include "runtime/state/checksum.hpp"
+#include "runtime/files/checksum.hpp"
 
 namespace penstock::postgres {
 

@@ -6,7 +6,7 @@
 
 #include "penstock/codec.hpp"
 #include "runtime/connectors/postgres/state/binary_rows.hpp"
-#include "runtime/state/checksum.hpp"
+#include "runtime/files/checksum.hpp"
 
 namespace penstock::postgres {
 namespace {

@@ -16,11 +16,11 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/calls/lambda_location.hpp"
+#include "penstock/detail/calls/local_call.hpp"
+#include "penstock/detail/calls/with_extra.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/nodes/lambda_location.hpp"
-#include "penstock/detail/nodes/local_call.hpp"
-#include "penstock/detail/nodes/with_extra.hpp"
 #include "penstock/error.hpp"
 #include "penstock/event_time/options.hpp"
 #include "penstock/failure.hpp"
@@ -151,6 +151,7 @@ class NodeHandle {
   }
   // Keeps the node alive during a call. Throws DestroyedError if it has been destroyed.
   detail::NodePtr pin() const;
+  friend void give_location(const NodeHandle& node, const char* location);  // for LambdaLocation
   const detail::Shared<detail::NodeLife>& life() const { return life_; }
 
   // These implement the members of Stream<T>.

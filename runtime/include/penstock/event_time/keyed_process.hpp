@@ -50,9 +50,9 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/graph/viewed_input.hpp"
 #include "penstock/detail/nodes/state_access.hpp"
-#include "penstock/detail/nodes/viewed_input.hpp"
-#include "penstock/detail/time/by_time.hpp"
+#include "penstock/detail/state/by_time.hpp"
 #include "penstock/detail/time/key_slot.hpp"
 #include "penstock/detail/time/timed_node.hpp"
 
@@ -122,7 +122,7 @@ class KeyedProcessNode
  public:
   KeyedProcessNode(const NodeContext& context, Key key, State start, OnElement on_element, OnTimer on_timer,
                    const KeyedProcessOptions& options)
-      : KeyedProcessNode::Operator(context, "keyed_process", kWindowingNode),
+      : KeyedProcessNode::Operator(context, "keyed_process", in_event_time(kWindowingNode)),
         StateAccess(&slots_, typeid(&slots_)),
         key_(std::move(key)),
         start_(std::move(start)),
@@ -155,7 +155,7 @@ class KeyedProcessNode
   std::size_t unflushed_elements() const override { return waiting_.size() + timers_.size(); }
   bool has_final_flush() const override { return true; }
 
-  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+  void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     detail::count_key_of<K, T>(samples, key_, element);
   }
   const char* why_no_retry() const override { return "changes its state in place, so it cannot retry an element"; }

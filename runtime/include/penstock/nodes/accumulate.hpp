@@ -32,9 +32,9 @@
 //                     penstock::returns_state);
 #pragma once
 
+#include "penstock/detail/calls/kept_state.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/accumulate_check.hpp"
-#include "penstock/detail/nodes/kept_state.hpp"
 #include "penstock/detail/nodes/running_state.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/stream_class.hpp"

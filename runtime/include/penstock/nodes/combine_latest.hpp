@@ -35,9 +35,9 @@
 #include <tuple>
 
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/nodes/join.hpp"
-#include "penstock/detail/nodes/latest.hpp"
-#include "penstock/detail/nodes/unused_values.hpp"
+#include "penstock/detail/nodes/joins/join.hpp"
+#include "penstock/detail/nodes/joins/latest.hpp"
+#include "penstock/detail/nodes/joins/unused_values.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/nodes/options.hpp"
 

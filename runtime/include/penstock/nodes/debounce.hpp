@@ -57,7 +57,7 @@ class DebounceNode : public Operator<DebounceNode<T>, T, T> {
   void saves(SavedState& saved) override {
     newest_.saves(saved, *this);
     saved.time(due_);
-    backlog_.saves(saved, newest_ ? 1 : 0);
+    saved.backlog(backlog_, newest_ ? 1 : 0);
   }
   void on_restored(Delivery&) override {
     note_unwritten(*this, newest_ ? 1 : 0);

@@ -85,7 +85,7 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
         });
   }
 
-  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+  void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     detail::count_key_of<Key, T>(samples, key_, element);
   }
 
@@ -143,7 +143,7 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
         [&](Emitted&& out) { this->push_down(std::move(out), delivery); });
   }
 
-  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+  void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     detail::count_key_of<KeyOf<K, T>, T>(samples, key_, element);
   }
 

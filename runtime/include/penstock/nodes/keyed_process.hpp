@@ -40,12 +40,12 @@
 #include <type_traits>
 #include <utility>
 
-#include "penstock/detail/nodes/kept_state.hpp"
+#include "penstock/detail/calls/kept_state.hpp"
+#include "penstock/detail/calls/key_step.hpp"
+#include "penstock/detail/graph/viewed_input.hpp"
 #include "penstock/detail/nodes/key_expiry.hpp"
-#include "penstock/detail/nodes/key_step.hpp"
 #include "penstock/detail/nodes/recent_keys.hpp"
 #include "penstock/detail/nodes/state_access.hpp"
-#include "penstock/detail/nodes/viewed_input.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {
@@ -91,7 +91,7 @@ class KeyedStepNode
   }
   void flush(Delivery& /*delivery*/) { expiry_.stop(); }
 
-  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+  void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     detail::count_key_of<K, T>(samples, key_, element);
   }
   const char* why_no_retry() const override { return "changes its state in place, so it cannot retry an element"; }

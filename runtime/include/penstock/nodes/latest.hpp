@@ -50,7 +50,7 @@ class LatestNode : public Operator<LatestNode<T>, T, T> {
 
   void saves(SavedState& saved) override {
     newest_.saves(saved, *this);
-    backlog_.saves(saved, newest_ ? 1 : 0);
+    saved.backlog(backlog_, newest_ ? 1 : 0);
   }
   void on_restored(Delivery&) override {
     note_unwritten(*this, newest_ ? 1 : 0);

@@ -24,10 +24,10 @@
 #include <deque>
 
 #include "penstock/detail/graph/backlog.hpp"
+#include "penstock/detail/graph/viewed_input.hpp"
 #include "penstock/detail/nodes/awaited_call.hpp"
 #include "penstock/detail/nodes/owning_result.hpp"
-#include "penstock/detail/nodes/viewed_input.hpp"
-#include "penstock/detail/sources/while_running.hpp"
+#include "penstock/detail/nodes/while_running.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {

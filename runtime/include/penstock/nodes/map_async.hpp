@@ -32,7 +32,7 @@
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/nodes/awaited_call.hpp"
-#include "penstock/detail/sources/while_running.hpp"
+#include "penstock/detail/nodes/while_running.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/nodes/map.hpp"
 

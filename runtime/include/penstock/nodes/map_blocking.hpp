@@ -33,7 +33,7 @@
 #include <utility>
 
 #include "penstock/blocking_threads.hpp"
-#include "penstock/detail/nodes/with_extra.hpp"
+#include "penstock/detail/calls/with_extra.hpp"
 #include "penstock/nodes/map.hpp"
 #include "penstock/nodes/map_async.hpp"
 

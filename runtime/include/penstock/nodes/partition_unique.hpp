@@ -41,7 +41,7 @@ class PartitionUniqueNode : public Operator<PartitionUniqueNode<T, Key>, T, std:
         n_(n),
         elements_(std::move(key), keep) {}
 
-  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+  void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     elements_.show_key(element, samples);
   }
 

@@ -22,7 +22,7 @@
 //   rows.pluck(0).sink(print);  // the first item of each std::vector<double>
 #pragma once
 
-#include "penstock/detail/nodes/plucker.hpp"
+#include "penstock/detail/calls/plucker.hpp"
 #include "penstock/nodes/map.hpp"
 
 namespace penstock {

@@ -34,7 +34,7 @@
 //   lines.sink_to_textfile("out.txt", {.truncate = true});
 #pragma once
 
-#include "penstock/detail/nodes/element_text.hpp"
+#include "penstock/detail/calls/element_text.hpp"
 #include "penstock/detail/nodes/text_file.hpp"
 #include "penstock/nodes/sink.hpp"
 

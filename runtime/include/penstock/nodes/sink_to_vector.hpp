@@ -19,8 +19,8 @@
 //   all.values();  // a copy of the elements so far
 #pragma once
 
+#include "penstock/detail/graph/viewed_input.hpp"
 #include "penstock/detail/mutex.hpp"
-#include "penstock/detail/nodes/viewed_input.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {

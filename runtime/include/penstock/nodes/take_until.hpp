@@ -26,9 +26,9 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/calls/with_extra.hpp"
 #include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/nodes/with_extra.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/saved_state.hpp"

@@ -68,7 +68,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
     if (emit_empty_) this->loop()->post(this->while_alive(method<&TimedWindowNode::arm_if_needed>(this)));
   }
 
-  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+  void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     if constexpr (requires { window_.show_key(element, samples); }) window_.show_key(element, samples);
   }
 
@@ -97,7 +97,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
     window_.saves(saved, *this);
     if (saved.is_loading()) restored_end_.emplace();
     saved.time(restored_end_ ? *restored_end_ : next_);
-    backlog_.saves(saved, window_.size() > 0 ? 1 : 0);
+    saved.backlog(backlog_, window_.size() > 0 ? 1 : 0);
   }
   // A window that has ended in the meantime is emitted at once.
   void on_restored(Delivery&) override {

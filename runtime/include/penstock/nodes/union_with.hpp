@@ -20,7 +20,7 @@
 //   buys.union_with(sells).sink(log_order);
 #pragma once
 
-#include "penstock/detail/nodes/join.hpp"
+#include "penstock/detail/nodes/joins/join.hpp"
 
 namespace penstock {
 namespace detail {

@@ -39,7 +39,7 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
         key_(std::move(key)),
         maxsize_(maxsize) {}
 
-  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+  void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     detail::count_key_of<KeyOf<Key, T>, T>(samples, key_, element);
   }
 

@@ -38,8 +38,8 @@
 #include <tuple>
 
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/nodes/join.hpp"
-#include "penstock/detail/nodes/side.hpp"
+#include "penstock/detail/nodes/joins/join.hpp"
+#include "penstock/detail/nodes/joins/side.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/nodes/options.hpp"
 

@@ -39,13 +39,13 @@
 #include <vector>
 
 #include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/graph/source_pace.hpp"
+#include "penstock/detail/graph/source_progress.hpp"
 #include "penstock/detail/graph/waiter.hpp"
 #include "penstock/detail/loop/coroutine.hpp"
 #include "penstock/detail/sources/range_digest.hpp"
-#include "penstock/detail/sources/source_pace.hpp"
-#include "penstock/detail/sources/source_progress.hpp"
-#include "penstock/detail/state/saving.hpp"
 #include "penstock/nodes/options.hpp"
 #include "penstock/saved_state.hpp"
 #include "penstock/source.hpp"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "penstock/detail/exchange/exchange_node.hpp"
-#include "penstock/detail/nodes/shown_keys.hpp"
+#include "penstock/detail/state/shown_keys.hpp"
 #include "penstock/detail/tables/numbered_list.hpp"
 #include "penstock/detail/time/grid.hpp"
 
@@ -84,7 +84,7 @@ class PartialResultsOf final : public PartialResults {
     if (!in.read(key) || !in.bytes(&span, sizeof span) || !in.read(state)) return false;
     count(exchange_, span);
     if constexpr (!std::is_same_v<Key, Unkeyed>) {
-      if (ElementSamples* const samples = samples_of(window_)) detail::count_key<K>(*samples, key, span.elements);
+      if (ElementObserver* const samples = samples_of(window_)) detail::count_key<K>(*samples, key, span.elements);
     }
     try {
       if constexpr (kIsSession) {

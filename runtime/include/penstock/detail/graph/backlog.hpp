@@ -2,16 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/mark.hpp"
 #include "penstock/detail/owned.hpp"
-
-namespace penstock {
-class SavedState;
-}
 
 namespace penstock::detail {
 
@@ -53,9 +51,11 @@ class Backlog {
 
   // For a node that saves its elements, and therefore lets cuts overtake them.
   void pass_or_overtake(NodeBase& node, Mark mark, Delivery& delivery);
-  // Saves or loads the watermarks that wait for such a node's `stored` elements. A loaded backlog has one more element at
-  // its front, so on_restored() must call left().
-  void saves(SavedState& saved, std::size_t stored);
+  // SavedState::backlog() saves and restores the watermarks that wait among such a node's `stored` elements. Each comes with
+  // the number of elements before it.
+  using Watermarks = std::vector<std::pair<std::uint64_t, EventNanos>>;
+  Watermarks watermarks_among(std::size_t stored) const;
+  void restore(NodeBase& node, std::size_t stored, const Watermarks& watermarks);
   // The delivery of the end, or of a probe that hurries like it, while that waits. Otherwise null.
   Delivery* waiting_end();
 

@@ -22,6 +22,7 @@ class Loop;
 
 namespace penstock::detail {
 
+class GraphObserver;
 class NodeBase;
 
 // Owns a node. The last owner deletes it. The number of owners is in the node's NodeLife, so that this class is small and
@@ -90,7 +91,7 @@ class Count {
 // Protects the edges and the lifetime of all graphs. One lock is enough, because they change rarely and joining two
 // graphs would need both locks. Elements do not take it in graphs without a loop.
 Mutex& shape_mutex();
-// Changes whenever an edge changes.
+// Changes whenever an edge changes. Other layers use shape_cache.hpp.
 std::uint64_t shape_version();
 void note_new_shape() PENSTOCK_REQUIRES(shape_mutex());
 
@@ -148,8 +149,9 @@ class Graph : public Counted {
   void watch_for(Change change, std::weak_ptr<GraphWatcher> watcher);
   void announce(Change change);
 
-  // Whether its nodes keep samples for the option show_elements.
-  bool shows_elements();
+  // Shows the present and future nodes to the observer. If two graphs are joined, both get the observers of the other.
+  void add_observer(const GraphObserver& observer) PENSTOCK_REQUIRES(shape_mutex());
+  bool has_observer(const GraphObserver& observer) PENSTOCK_REQUIRES(shape_mutex());
 
   // Whether one of its nodes has a SequenceTracker, so that the order at its joins needs a plan.
   bool has_sequence_trackers() PENSTOCK_REQUIRES(shape_mutex());

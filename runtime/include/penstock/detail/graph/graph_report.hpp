@@ -154,44 +154,4 @@ struct GraphReport {
   bool is_ready = false;  // persist() has loaded the state, or has checked it as a standby
 };
 
-// While it exists, the reports of the graph say that it waits for its state. Thread-safe.
-class StandbyMark {
- public:
-  explicit StandbyMark(Graph& graph);
-  ~StandbyMark();
-  StandbyMark(const StandbyMark&) = delete;
-  StandbyMark& operator=(const StandbyMark&) = delete;
-
-  void set_ready() const;
-
- private:
-  const std::uint64_t graph_;
-};
-
-// Larger graphs are too large to look at, and describing them each second would take too long.
-inline constexpr std::size_t kMostNodes = 1000;
-
-// Measures the nodes of the graph from now on. Thread-safe.
-void watch(Graph& graph);
-// The same for one node.
-void watch(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
-
-// The last reports of graphs that were destroyed. They lack the figures of NodeReport::rest.
-struct LastReports {
-  static constexpr std::size_t kMost = 200;  // further ones are dropped; with errors, beyond twice as many
-  std::vector<GraphReport> reports PENSTOCK_GUARDED_BY(shape_mutex());
-};
-
-// Watches the graph, and adds its last report to `heir`, if that still exists then. Thread-safe.
-void watch(Graph& graph, const std::shared_ptr<LastReports>& heir);
-// Makes this report. The graph calls it before it gives up its nodes.
-void report_end(Graph& graph) PENSTOCK_REQUIRES(shape_mutex());
-
-// Watches all nodes, and returns their figures since they are watched. The result is empty if the graph was destroyed.
-// Does not keep the graph or its nodes alive. Thread-safe.
-GraphReport report(Graph& graph);
-
-// Returns the id of the first node, which identifies the graph; 0 if the graph was destroyed. Thread-safe.
-std::uint64_t id_of(Graph& graph);
-
 }  // namespace penstock::detail

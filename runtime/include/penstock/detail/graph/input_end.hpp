@@ -18,16 +18,12 @@ enum class InputEnd : std::uint8_t {
 };
 
 InputEnd input_end_of(NodeBase& node);
-// The reason why the input is not complete, for a message.
+// Returns the reason why the input is not complete, for a message. Returns null if it is complete.
 const char* text_of_end(InputEnd end);
 
 // Whether all elements of this node come from finite sources.
 bool has_finite_input(NodeBase& node);
 // Whether it also comes after a total or any_order.
 bool gets_results_at_end(NodeBase& node);
-
-// Output that may not replace a file gets this ending after the file's name. Sources of folders skip it.
-inline constexpr const char* kIncompleteEnding = ".incomplete.part";
-void warn_of_incomplete_output(const std::string& sink, InputEnd end, const std::string& incomplete_path);
 
 }  // namespace penstock::detail

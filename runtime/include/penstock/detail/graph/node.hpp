@@ -29,9 +29,12 @@ class SavedState;
 
 namespace penstock::detail {
 
-class ElementSamples;
+class Cancellable;
+class ElementObserver;
 class NodeMeter;
+class OutletBase;
 class Saving;
+class SourceControl;
 struct NodeFiles;
 struct NodeReport;
 struct NodeSequence;
@@ -42,6 +45,9 @@ struct Timing;
 struct Stateless {
   const char* kind;
 };
+
+// NodeBase::saves() throws this for a custom node that has not overridden it, so that persist() can refuse that node.
+struct UndeclaredState {};
 
 class NodeBase {
  public:
@@ -104,8 +110,8 @@ class NodeBase {
 
   // Adds the figures that only the node knows to a report for the dashboard. Called with shape_mutex(), on any thread.
   virtual void report(NodeReport&) const;
-  // With show_elements, it is called before an element enters the inlet. A keyed node calls count_key() of nodes/shown_keys.hpp.
-  virtual void show_key(const Upstreams& inlet, const void* element, ElementSamples& samples) const;
+  // With show_elements, it is called before an element enters the inlet. A keyed node calls count_key() of state/shown_keys.hpp.
+  virtual void show_key(const Upstreams& inlet, const void* element, ElementObserver& samples) const;
   // Says what persist() saves: see saved_state.hpp. It is called when the node passes a cut on.
   virtual void saves(SavedState& saved);
   // Called on the node's thread, after all nodes were loaded from a snapshot and before their first element.
@@ -119,7 +125,7 @@ class NodeBase {
   // Null unless somebody watches the node.
   NodeMeter* meter() const { return meter_.load(std::memory_order_acquire); }
   NodeMeter& need_meter() PENSTOCK_REQUIRES(shape_mutex());
-  // Null unless the node helps to keep the order of a local graph: see runtime/sequence/.
+  // Null unless the node helps to keep the order of a local graph: see runtime/graph/sequence/.
   NodeSequence* sequence() const { return sequence_.load(std::memory_order_acquire); }
   NodeSequence& need_sequence() PENSTOCK_REQUIRES(shape_mutex());
   // Null unless the node has declared files: see runtime/graph/node_files.hpp.
@@ -127,6 +133,13 @@ class NodeBase {
 
   // All inputs, in the order in which they were joined.
   virtual std::vector<Upstreams*> inlets();
+
+  // These functions return the node in one of its roles, or null if it does not have that role. A sink has no outlet, and
+  // a join is no inlet itself, because it has a port for each input.
+  OutletBase* as_outlet() const;
+  Upstreams* as_inlet() const;
+  SourceControl* as_source() const;
+  Cancellable* as_cancellable() const;
 
   const NodeContext& context() const { return life_->context(); }
   const Shared<Graph>& graph() const { return context().graph; }
@@ -159,7 +172,7 @@ class NodeBase {
   void replace_dead_letter(Inlet<Failure>* inlet) PENSTOCK_REQUIRES(shape_mutex());
   Inlet<Failure>* dead_letter() const;
   bool dead_letter_closes_cycle() const { return is_careful() && care_.load()->closes_cycle; }
-  // Whether the policy needs the failed element, for a retry or a dead-letter stream. See runtime/graph/attempts.hpp.
+  // Whether the policy needs the failed element, for a retry or a dead-letter stream. See runtime/graph/errors/attempts.hpp.
   bool is_careful() const { return care_.load(std::memory_order_relaxed) != nullptr; }
 
   // Passes a mark to the downstream nodes, if there are any.
@@ -243,8 +256,14 @@ void note_rowless_error(const NodeBase& node);
 // For change_timing() of a node whose results have no times.
 void remove_times(Timing& timing);
 
+// Whether the policy of the node needs each element, to try it again after an error.
+bool may_retry(const NodeBase& node);
+
 // Returns false for an outage, a full node and a lack of memory.
 bool is_fault_of_element(const std::exception_ptr& error);
+
+// Whether the inlet takes the elements of a dead-letter stream.
+bool takes_failures(Upstreams& inlet);
 
 // The neighbours of a node, each once, in the order of connecting.
 std::vector<NodePtr> upstreams_of(NodeBase& node);

@@ -18,8 +18,8 @@ enum class ElementUse : std::uint8_t {
 
 // An argument of the node's constructor, because virtual functions would be compiled for each type of node. The defaults are safe.
 struct NodeFacts {
-  Role role = Role::kMap;  // with kMap, the node's inputs and outputs tell whether it is a source, a sink or a join
-  ElementUse elements = ElementUse::kUnknown;
+  Role role : 4 = Role::kMap;  // with kMap, the node's inputs and outputs tell whether it is a source, a sink or a join
+  ElementUse elements : 4 = ElementUse::kUnknown;
   bool takes_emits : 1 = false;        // it has an input, but elements may also enter the graph here
   bool may_end_early : 1 = false;      // it can end its stream before its input has ended
   bool emits_late : 1 = false;         // it emits the late elements of the node before it
@@ -33,6 +33,11 @@ struct NodeFacts {
   bool borrows_origin : 1 = false;     // it combines elements, but its results have the origin of the newest one
   bool is_transparent : 1 = false;     // it is a scatter() or a gather(), which the local graph does not have
   bool keeps_no_views : 1 = false;     // neither its state nor its results can refer to its elements
+  bool uses_event_time : 1 = false;    // it makes watermarks, or waits for them
+  bool assigns_times : 1 = false;      // it is an event_time(), and derives from WatermarkMaker
+  bool is_scatter : 1 = false;         // it derives from Scatter
+  bool keeps_runs : 1 = false;         // it passes the runs of a distributed stream on whole, in their order
+  bool is_serial : 1 = false;          // each of its tasks needs the state that an earlier task returns
 };
 static_assert(sizeof(NodeFacts) <= 4, "NodeLife has only so much room");
 
@@ -47,5 +52,19 @@ inline constexpr NodeFacts kWindowingNode{Role::kWindow, ElementUse::kStores};
 inline constexpr NodeFacts kTransportNode{Role::kRemote, ElementUse::kPasses};
 inline constexpr NodeFacts kTransparentNode{
     .role = Role::kRemote, .elements = ElementUse::kPasses, .is_transparent = true};
+inline constexpr NodeFacts kScatterNode{
+    .role = Role::kRemote, .elements = ElementUse::kPasses, .is_transparent = true, .is_scatter = true};
+inline constexpr NodeFacts kSerialRemoteNode{.elements = ElementUse::kConsumes, .keeps_runs = true, .is_serial = true};
+
+// Returns the same facts for a node that works in event time.
+constexpr NodeFacts in_event_time(NodeFacts facts) {
+  facts.uses_event_time = true;
+  return facts;
+}
+// Returns the same facts for a node of a distributed stream that keeps runs whole.
+constexpr NodeFacts keeping_runs(NodeFacts facts) {
+  facts.keeps_runs = true;
+  return facts;
+}
 
 }  // namespace penstock::detail

@@ -162,6 +162,8 @@ class NodeLife : public Counted {
 // Throws DestroyedError if the node was destroyed.
 void check_not_destroyed(const NodeLife& life);
 
+// Throws the error of a StoredQueue that has reached its limit.
+[[noreturn]] void throw_queue_is_full(const NodeBase& node, std::size_t size);
 // Call it before max_keys evicts a key. Only the first call for a node logs.
 void warn_of_evicted_key(const NodeBase& node, std::size_t max_keys);
 // The same for unique().

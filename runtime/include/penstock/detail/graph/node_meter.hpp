@@ -16,11 +16,12 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/mutex.hpp"
 
 namespace penstock::detail {
 
-class ElementSamples;
+class ElementObserver;
 struct LastReports;
 
 // Thread-safe. Counts may miss an element if several threads push into one node at the same time.
@@ -70,7 +71,7 @@ class NodeMeter {
   bool began_late() const { return began_late_; }
 
   // Owned. Null without show_elements, and never replaced.
-  std::atomic<ElementSamples*> samples{nullptr};
+  std::atomic<ElementObserver*> samples{nullptr};
   // They get the last report of the node's graph. Protected by shape_mutex().
   mutable std::vector<std::weak_ptr<LastReports>> heirs;
   // See note_slow_path(). Protected by shape_mutex().
@@ -156,5 +157,10 @@ class NodeRun {
   NodeMeter::Clock::time_point begin_;
   std::uint64_t behind_ns_ = 0;
 };
+
+// Measures the elements of the node from now on, and returns its meter.
+const NodeMeter& start_meter(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
+// Calls start_meter(), unless the node has a meter already or its function runs on workers, which measure it there.
+void watch(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
 
 }  // namespace penstock::detail

@@ -13,7 +13,7 @@ using EventNanos = std::int64_t;
 inline constexpr EventNanos kUntimed = INT64_MIN;  // also the watermark before the first one
 inline constexpr EventNanos kEndOfTime = INT64_MAX;
 
-// Says where an element came from: see runtime/elements/origins.hpp. It shares the word of the partition, so it travels for free.
+// Says where an element came from: see runtime/graph/errors/origins.hpp. It shares the word of the partition, so it travels for free.
 // That word then has this bit, below it the partition, and below that a number.
 using OriginId = std::uint64_t;
 inline constexpr OriginId kOriginBit = OriginId{1} << 62U;

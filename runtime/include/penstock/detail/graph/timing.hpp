@@ -3,7 +3,6 @@
 
 #include <memory>
 #include <set>
-#include <unordered_map>
 
 #include "penstock/detail/graph/node.hpp"
 
@@ -19,19 +18,8 @@ struct Timing {
   std::set<std::shared_ptr<const ClockFacts>> clocks = {};  // of the event_time() nodes that make the watermarks
 };
 
-// Use it while the graph does not change.
-class TimingWalk {
- public:
-  Timing of_output(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
-  Timing of_input(Upstreams& inlet) PENSTOCK_REQUIRES(shape_mutex());
-
-  // The nodes whose elements or errors come here, without edges that close a cycle.
-  static std::vector<NodeBase*> feeders_of(Upstreams& inlet) PENSTOCK_REQUIRES(shape_mutex());
-
- private:
-  Timing of_inputs(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
-
-  std::unordered_map<const NodeBase*, Timing> known_;
-};
+// These functions lock shape_mutex(). The timing of several inputs combines those of each.
+Timing timing_of_output(NodeBase& node);
+Timing timing_of_inputs(NodeBase& node);
 
 }  // namespace penstock::detail

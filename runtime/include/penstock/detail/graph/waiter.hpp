@@ -7,6 +7,7 @@
 #include <exception>
 #include <utility>
 
+#include "penstock/detail/loop/loop_threads.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/loop.hpp"
 
@@ -22,15 +23,6 @@ struct Patience {
   Time until_log{std::chrono::seconds{10}};  // before the log says what blocks an emit()
 };
 extern Patience patience;
-
-// The loop that this thread runs, and that is blocked while the thread waits. Null if there is none. Unlike
-// Loop::current(), it also works in coroutines of a LoopThread.
-Loop* blocked_loop();
-
-// Whether the loop has no thread and runs inside the calls that wait for it, like a VirtualLoop.
-bool runs_in_calls(Loop& loop);
-// Whether Penstock has started a thread for the loop, so that it certainly runs.
-bool has_own_thread(const Loop& loop);
 
 // Records that this thread waits for `loop`, which may be null, until `waiter` is done. Throws LoopError if this thread
 // runs a loop that `loop` is already waiting for, because that would be a deadlock.

@@ -9,9 +9,9 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/calls/accumulate_warnings.hpp"
 #include "penstock/detail/graph/passing.hpp"
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/nodes/accumulate_warnings.hpp"
 
 namespace penstock::detail {
 

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "penstock/aggregates.hpp"
+#include "penstock/detail/calls/owning.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/nodes/count_distinct.hpp"
-#include "penstock/detail/nodes/owning.hpp"
 
 namespace penstock::detail {
 

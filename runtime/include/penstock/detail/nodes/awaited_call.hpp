@@ -8,9 +8,9 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/calls/local_call.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/loop/coroutine.hpp"
-#include "penstock/detail/nodes/local_call.hpp"
 #include "penstock/detail/owned.hpp"
 
 namespace penstock::detail {

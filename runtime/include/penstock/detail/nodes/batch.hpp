@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/calls/local_call.hpp"
 #include "penstock/detail/nodes/batch_tokens.hpp"
 #include "penstock/detail/nodes/keyed.hpp"
-#include "penstock/detail/nodes/local_call.hpp"
 #include "penstock/nodes/options.hpp"
 #include "penstock/token.hpp"
 
@@ -59,7 +59,7 @@ class DistinctElements {
  public:
   DistinctElements(Key key, Keep keep) : key_(std::move(key)), keep_(keep) {}
 
-  void show_key(const void* element, ElementSamples& samples) const {
+  void show_key(const void* element, ElementObserver& samples) const {
     detail::count_key_of<K, T>(samples, key_, element);
   }
 

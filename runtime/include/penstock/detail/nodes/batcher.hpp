@@ -6,30 +6,15 @@
 #include <deque>
 #include <vector>
 
+#include "penstock/detail/calls/batch_result.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/nodes/options.hpp"
 
 namespace penstock::detail {
 
-template <class Result>
-struct BatchResult {
-  static_assert(!std::is_same_v<Result, Result>,
-                "map_batches() needs a function that returns a std::vector with one result for each element");
-  using Element = Unknown;
-};
-template <class R>
-struct BatchResult<std::vector<R>> {
-  using Element = R;
-};
-template <>
-struct BatchResult<Unknown> {
-  using Element = Unknown;
-};
-
-// These throw Error.
+// Throws Error if the options are invalid.
 void check_batch_options(const BatchOptions& options);
-void check_batch_length(std::size_t elements, std::size_t results);
 
 // Decides when a batch is complete, and splits batches that fail. The node stores the elements and results.
 class Batcher {

@@ -28,9 +28,6 @@ struct SinkEncoder {
   std::function<void(std::string_view rows, std::size_t count, std::string& out)> pack;
 };
 
-// Whether the policy of the sink needs each element, to try it again after an error.
-bool may_retry(const NodeBase& sink);
-
 // Describes an encoder of lines, whose text this function appends.
 using AppendText = void (*)(const void* element, std::string& out);
 void describe_lines(AppendText append, const std::string& end_of_line, std::string& out);

@@ -10,10 +10,10 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/calls/key_conversion.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/nodes/key_conversion.hpp"
-#include "penstock/detail/nodes/shown_keys.hpp"
+#include "penstock/detail/state/shown_keys.hpp"
 #include "penstock/detail/tables/flat_table.hpp"
 #include "penstock/detail/tables/indexed_map.hpp"
 #include "penstock/error.hpp"
@@ -74,7 +74,7 @@ template <class Key, class T>
 
 // For the dashboard. K is the type of the node's keys.
 template <class K, class T, class Key>
-void count_key_of(ElementSamples& samples, const Key& key, const void* element) {
+void count_key_of(ElementObserver& samples, const Key& key, const void* element) {
   bool is_exact = true;
   const K& converted = detail::key_as<K>(key, *static_cast<const T*>(element), is_exact);
   if (is_exact) detail::count_key<K>(samples, converted);

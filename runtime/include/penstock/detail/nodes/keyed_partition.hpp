@@ -40,7 +40,7 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
     if (options_.timeout) this->need_loop(options_.loop);
   }
 
-  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+  void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     detail::count_key_of<K, T>(samples, key_, element);
   }
 

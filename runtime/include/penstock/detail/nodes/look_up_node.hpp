@@ -9,12 +9,12 @@
 #include <utility>
 #include <vector>
 
-#include "penstock/detail/nodes/join.hpp"
+#include "penstock/detail/nodes/joins/join.hpp"
 #include "penstock/detail/nodes/latest_rows.hpp"
 #include "penstock/detail/nodes/state_access.hpp"
 #include "penstock/detail/nodes/table_load.hpp"
+#include "penstock/detail/state/by_time.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
-#include "penstock/detail/time/by_time.hpp"
 
 namespace penstock::detail {
 
@@ -36,7 +36,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
         is_tombstone_(std::move(is_tombstone)),
         load_(*this, this->template port<0>(), this->template port<1>(), options, {&on_change, &on_sweep}) {}
 
-  void show_key(const Upstreams& inlet, const void* element, ElementSamples& samples) const override {
+  void show_key(const Upstreams& inlet, const void* element, ElementObserver& samples) const override {
     if (&inlet == &this->template port<0>()) detail::count_key_of<K, T>(samples, key_, element);
   }
 

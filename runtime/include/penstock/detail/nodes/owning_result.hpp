@@ -4,9 +4,9 @@
 #include <optional>
 #include <type_traits>
 
+#include "penstock/detail/calls/local_call.hpp"
+#include "penstock/detail/calls/owning.hpp"
 #include "penstock/detail/graph/passing.hpp"
-#include "penstock/detail/nodes/local_call.hpp"
-#include "penstock/detail/nodes/owning.hpp"
 
 namespace penstock::detail {
 

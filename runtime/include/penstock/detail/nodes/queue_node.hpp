@@ -6,8 +6,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/calls/local_call.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
-#include "penstock/detail/nodes/local_call.hpp"
 #include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
@@ -47,7 +47,7 @@ class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
         saved.time(queue_[i].due);
         saved.numbers(queue_[i].stamp.time);
       }
-      backlog_.saves(saved, count);
+      saved.backlog(backlog_, count);
     }
   }
   void on_restored(Delivery&) override {

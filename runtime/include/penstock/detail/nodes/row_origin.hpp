@@ -15,6 +15,8 @@ inline constexpr RowOrigin kEarlierUnknownRow = 3;
 // All others consist of this bit, the number of a source and that of its row: see runtime/sources/table_refresh.hpp.
 inline constexpr RowOrigin kFirstRefreshedRow = RowOrigin{1} << 63U;
 inline constexpr unsigned kRowNumberBits = 44;
+// The partition of a row that was in flight at the last snapshot, which has not saved its origin. Sources count their rows from 1.
+inline constexpr RowOrigin kRestoredRow = kFirstRefreshedRow;
 
 inline bool is_plain_row(RowOrigin origin) { return origin <= kEarlierPlainRow; }
 inline bool is_refreshed_row(RowOrigin origin) { return origin >= kFirstRefreshedRow; }

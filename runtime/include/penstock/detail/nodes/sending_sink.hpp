@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/saving.hpp"
 #include "penstock/detail/nodes/cut_confirmations.hpp"
-#include "penstock/detail/state/saving.hpp"
 #include "penstock/nodes/sink.hpp"
 
 namespace penstock::detail {

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "penstock/detail/graph/node.hpp"
-#include "penstock/detail/nodes/join_pause.hpp"
+#include "penstock/detail/nodes/joins/join_pause.hpp"
 #include "penstock/detail/nodes/row_origin.hpp"
 #include "penstock/nodes/options.hpp"
 

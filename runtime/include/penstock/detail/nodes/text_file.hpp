@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/graph/buffered_output.hpp"
 #include "penstock/detail/graph/input_end.hpp"
 #include "penstock/detail/nodes/encoding_sink.hpp"
 #include "penstock/token.hpp"
@@ -32,7 +33,7 @@ class Truncation;
 // If the file is deleted or replaced, the lines go to the file that the path leads to then. With persist(), they fail.
 //
 // Not thread-safe.
-class TextFile {
+class TextFile final : public BufferedOutput {
  public:
   // Throws Error with the path and the reason if the file cannot be opened. `kind` begins the messages.
   TextFile(std::string path, bool truncate, const char* kind = "sink_to_textfile", bool has_finite_input = false);
@@ -59,8 +60,7 @@ class TextFile {
   void saves(SavedState& saved);
 
  private:
-  friend class WriteBurst;
-
+  void write_lines_of_burst() override { append("", "", Token(), 0, nullptr); }
   void start();
   void close_draft(InputEnd end);
   // Call it before waiting_ is written. Returns false if it has skipped the check, because lines come fast.
@@ -78,16 +78,12 @@ class TextFile {
   const std::string path_;
   std::string checked_path_;  // absolute; empty unless it names a regular file
   std::shared_ptr<DiskFile> file_;
-  std::shared_ptr<DiskFile> replaced_;                // the file itself, while file_ and checked_path_ are its draft
-  std::pair<std::uint64_t, std::uint64_t> identity_;  // the device and the inode of file_, from the first line on
-  NodeBase* sink_ = nullptr;
+  std::shared_ptr<DiskFile> replaced_;  // the file itself, while file_ and checked_path_ are its draft
   bool wants_draft_ = false;
   std::chrono::steady_clock::time_point checks_renewed_;
-  unsigned checks_ = 0;    // since then
-  std::string unchecked_;  // the lines that were written since the last check
-  std::string waiting_;
+  unsigned checks_ = 0;              // since then
+  std::string unchecked_;            // the lines that were written since the last check
   bool has_lines_of_burst_ = false;  // then waiting_ is written completely or not at all
-  std::chrono::nanoseconds last_line_of_burst_{};
   std::string write_problem_;
   std::vector<Token> tokens_;  // of the lines in waiting_
   bool has_started_ = false;

@@ -80,7 +80,7 @@ class WindowOfEachKey {
 
   const WindowBounds& bounds() const { return bounds_; }
 
-  void show_key(const void* element, ElementSamples& samples) const {
+  void show_key(const void* element, ElementObserver& samples) const {
     detail::count_key_of<Key, T>(samples, key_, element);
   }
 
@@ -200,7 +200,7 @@ class WindowNode : public Operator<WindowNode<T, Windows>, T, Out> {
     if (bounds.interval) this->need_loop(loop);
   }
 
-  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+  void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     if constexpr (requires { windows_.show_key(element, samples); }) windows_.show_key(element, samples);
   }
 

@@ -9,6 +9,8 @@
 #include <typeinfo>
 #include <utility>
 
+#include "penstock/detail/graph/bad_record.hpp"
+#include "penstock/detail/graph/shape_cache.hpp"
 #include "penstock/detail/sources/coroutine_source.hpp"
 #include "penstock/detail/sources/record_batch.hpp"
 #include "penstock/file_name_member.hpp"
@@ -118,8 +120,8 @@ class FileSource : public CoroutineNode {
   OriginId origin_ = 0;     // of the first record of the batch or the results
   TimePoint next_lag_;
   bool shows_progress_ = false;
-  std::optional<std::uint64_t> route_shape_;
-  std::shared_ptr<BlockRoute> route_;  // as of that shape_version()
+  ShapeWatch route_shape_;  // says when route_ is stale
+  std::shared_ptr<BlockRoute> route_;
 };
 
 template <class T>
@@ -155,18 +157,5 @@ Source<T> make_file_source(FileSetup setup) {
   auto& node = make_node<FileNode<T>>(std::move(context), std::move(setup));
   return {Stream<T>(std::move(hold), &node), &node};
 }
-
-// The error of one record. Its dead letter has the record's text as the element.
-class BadRecord : public Error {
- public:
-  BadRecord(const std::string& message, std::string record) : Error(message), record_(std::move(record)) {}
-  // The whole row or line.
-  const std::string& record() const { return record_; }
-  // 0 if it is not known.
-  virtual std::uint64_t line() const { return 0; }
-
- private:
-  std::string record_;
-};
 
 }  // namespace penstock::detail

@@ -13,7 +13,7 @@
 #include <type_traits>
 #include <variant>
 
-#include "penstock/detail/state/storable.hpp"
+#include "penstock/detail/codec/storable.hpp"
 
 namespace penstock::detail {
 

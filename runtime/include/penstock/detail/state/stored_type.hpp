@@ -6,8 +6,8 @@
 #include <type_traits>
 #include <typeinfo>
 
+#include "penstock/detail/codec/storable.hpp"
 #include "penstock/detail/graph/inlet.hpp"
-#include "penstock/detail/state/storable.hpp"
 
 namespace penstock {
 class SavedState;

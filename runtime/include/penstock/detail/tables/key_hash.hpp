@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "penstock/detail/state/storable.hpp"
+#include "penstock/detail/codec/storable.hpp"
 #include "penstock/detail/tables/short_text.hpp"
 #include "penstock/error.hpp"
 

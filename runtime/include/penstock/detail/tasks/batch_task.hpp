@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "penstock/detail/nodes/batcher.hpp"
+#include "penstock/detail/calls/batch_result.hpp"
 #include "penstock/task.hpp"
 
 namespace penstock::detail {

@@ -18,10 +18,10 @@
 #include <typeinfo>
 #include <utility>
 
+#include "penstock/detail/calls/lambda_location.hpp"
 #include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/codec/pointer_free.hpp"
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/nodes/lambda_location.hpp"
 #include "penstock/detail/tasks/module.hpp"
 
 namespace penstock::detail {

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "penstock/detail/nodes/keyed.hpp"
+#include "penstock/detail/state/by_time.hpp"
 #include "penstock/detail/state/saved_table.hpp"
 #include "penstock/detail/tables/prefetch.hpp"
-#include "penstock/detail/time/by_time.hpp"
 
 namespace penstock::detail {
 

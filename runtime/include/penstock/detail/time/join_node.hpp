@@ -8,7 +8,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "penstock/detail/nodes/join.hpp"
+#include "penstock/detail/nodes/joins/join.hpp"
 #include "penstock/detail/time/join_watch.hpp"
 #include "penstock/detail/time/timed_node.hpp"
 #include "penstock/detail/time/watermark_pause.hpp"
@@ -38,11 +38,11 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
   using RightKey = KeyOf<KeyB, B>;  // its instantiation explains a key that does not fit
 
   EventJoinNode(const NodeContext& context, const JoinSetup& setup, KeyA left, KeyB right)
-      : Join<Derived, Result, A, B>(context, setup.kind, {.has_table = setup.right_is_table}),
+      : Join<Derived, Result, A, B>(context, setup.kind, {.has_table = setup.right_is_table, .uses_event_time = true}),
         setup_(setup),
         keys_(std::move(left), std::move(right)) {}
 
-  void show_key(const Upstreams& inlet, const void* element, ElementSamples& samples) const override {
+  void show_key(const Upstreams& inlet, const void* element, ElementObserver& samples) const override {
     if (&inlet == &this->template port<0>()) return detail::count_key_of<K, A>(samples, std::get<0>(keys_), element);
     detail::count_key_of<K, B>(samples, std::get<1>(keys_), element);
   }

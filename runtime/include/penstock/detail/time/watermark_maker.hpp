@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/graph/shape_cache.hpp"
 #include "penstock/detail/owned.hpp"
 #include "penstock/detail/time/nanos.hpp"
 
@@ -111,7 +112,7 @@ class WatermarkMaker : public NodeBase {
   std::optional<std::weak_ptr<void>> waiting_;  // the last emit(), if it had to wait
   std::optional<TimePoint> behind_since_;       // a source has had something to give at each look since then
   std::vector<Shared<NodeLife>> leaders_;       // before its first element: the other event_time() nodes of its joins
-  std::uint64_t led_shape_ = 0;
+  ShapeWatch led_shape_;
   Duration held_up_for_{};  // since the last recent element
   TimePoint counted_until_;
   TimePoint last_arrival_;

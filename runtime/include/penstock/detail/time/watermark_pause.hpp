@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <vector>
 
-#include "penstock/detail/nodes/join_pause.hpp"
+#include "penstock/detail/nodes/joins/join_pause.hpp"
 
 namespace penstock::detail {
 

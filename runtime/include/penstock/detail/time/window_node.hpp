@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "penstock/detail/nodes/viewed_input.hpp"
+#include "penstock/detail/graph/viewed_input.hpp"
 #include "penstock/detail/state/saved_table.hpp"
 #include "penstock/detail/tables/key_order.hpp"
 #include "penstock/detail/time/folds.hpp"
@@ -51,7 +51,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
 
   EventWindowNode(const NodeContext& context, const char* kind, Duration lateness, std::size_t max_windows, Key key,
                   F fold, NodeFacts facts = window_facts<typename F::State, T>())
-      : Operator<Derived, T, Out>(context, kind, facts),
+      : Operator<Derived, T, Out>(context, kind, in_event_time(facts)),
         key_(std::move(key)),
         fold_(std::move(fold)),
         lateness_(lateness.count()),
@@ -77,7 +77,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     if (lateness_ > 0) note_revisions(timing);
   }
   void report(NodeReport& report) const override { figures_.report(report, {&late_}); }
-  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+  void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     if constexpr (!std::is_same_v<Key, Unkeyed>) detail::count_key_of<K, T>(samples, key_, element);
   }
   LateElements& late() { return late_; }

@@ -1,0 +1,155 @@
+#include "runtime/files/file_lister.hpp"
+
+#include <filesystem>
+#include <utility>
+
+#include "runtime/files/file_identity.hpp"
+
+namespace penstock::detail {
+namespace {
+
+std::uint64_t time_of_change(const std::string& folder) { return FileStamp::of(folder).value_or(FileStamp()).changed; }
+
+}  // namespace
+
+// For filenames(), the level decides whether a name stands for a file or a folder.
+FileLister::Listing FileLister::read(const FilePattern& pattern, const std::string& folder,
+                                     FilePattern::States states) {
+  using Entry = FilePattern::Entry;
+  Listing listing{folder, states};
+  std::error_code& error = listing.error;
+  for (std::filesystem::directory_iterator it(pattern.path_of(folder), error), end; !error && it != end;
+       it.increment(error)) {
+    std::error_code ignored;
+    std::string name = it->path().filename();
+    Entry entry = Entry::kFile;
+    if (!pattern.is_of_names() && it->is_directory(ignored))
+      entry = it->is_symlink(ignored) ? Entry::kLinkToFolder : Entry::kFolder;
+    const FilePattern::States next = pattern.step(states, name, entry);
+    if (entry == Entry::kFile && pattern.has_matched(next)) {
+      listing.files.insert(std::move(name));
+    } else if ((entry != Entry::kFile || pattern.is_of_names()) && pattern.may_go_on(next)) {
+      listing.folders.insert(std::move(name));
+    } else {
+      (entry == Entry::kFile ? listing.other_files : listing.other_folders).push_back(std::move(name));
+    }
+  }
+  return listing;
+}
+
+FileLister::FileLister(const FilePattern& pattern, ChangeWatch* watch, Listener& listener, bool with_writes)
+    : pattern_(pattern), watch_(watch), listener_(listener), with_writes_(with_writes) {
+  reset();
+}
+
+void FileLister::reset() {
+  forget("");
+  folders_[""].states = pattern_.start();
+  polled_.insert("");
+}
+
+bool FileLister::apply(const FolderChange& change) {
+  if (change.kind == FolderChange::Kind::kOverflow) {
+    for (auto& [name, folder] : folders_) distrust(name, folder);
+    return true;
+  }
+  const auto known = folders_.find(pattern_.name_of(change.folder));
+  if (known == folders_.end()) return false;
+  auto& [name, folder] = *known;
+  if (change.kind == FolderChange::Kind::kUnwatched) {
+    distrust(name, folder);
+    return true;
+  }
+  const FilePattern::States next = pattern_.step(
+      folder.states, change.name, change.is_folder ? FilePattern::Entry::kFolder : FilePattern::Entry::kFile);
+  if (pattern_.may_go_on(next) && (change.is_folder || pattern_.is_of_names())) {
+    folder.reported.insert(change.name);
+    polled_.insert(name);
+    return true;
+  }
+  if (pattern_.has_matched(next) && (!change.is_folder || pattern_.is_of_names()))
+    listener_.note_change(name, change.name, change.kind);
+  return false;
+}
+
+void FileLister::distrust(const std::string& name, Folder& folder) {
+  folder.watch = ChangeWatch::kNoWatch;
+  folder.polls_left = 0;
+  polled_.insert(name);
+}
+
+void FileLister::poll() {
+  for (const std::string& name : std::vector(polled_.begin(), polled_.end())) {
+    if (folders_.contains(name)) visit(name, false);
+  }
+}
+
+// Watches the folder before it reads it, so that no file is missed.
+void FileLister::visit(const std::string& name, bool reads_all) {
+  Folder& folder = folders_.at(name);
+  const std::string path = pattern_.path_of(name);
+  const int watch = watch_ != nullptr ? watch_->note_folder(path, with_writes_) : ChangeWatch::kNoWatch;
+  if (std::exchange(folder.watch, watch) != watch || reads_all) folder.polls_left = 0;
+  const auto is_trusted = [&folder] { return folder.is_local && folder.watch != ChangeWatch::kNoWatch; };
+  if (folder.polls_left == 0 || (!is_trusted() && (--folder.polls_left == 0 || time_of_change(path) != folder.changed)))
+    scan(name, folder);
+  for (const std::string& entry : std::exchange(folder.reported, {})) {
+    if (update_subfolder(name, entry)) visit(name + entry + '/', reads_all);
+  }
+  if (is_trusted() && folder.polls_left > 0 && !folder.may_be_swapped) polled_.erase(name);
+}
+
+void FileLister::scan(const std::string& name, Folder& folder) {
+  folder.is_local = reports_all_changes(pattern_.path_of(name));
+  folder.changed = time_of_change(pattern_.path_of(name));
+  Listing listing = read(pattern_, name, folder.states);
+  folder.polls_left = listing.error ? 0 : 1 + listing.size() / kEntriesPerPoll;
+  listener_.note_listing(listing);
+  folder.reported.merge(listing.folders);
+  // The known folders may have been deleted. filenames() keeps them while their parent is away, or it would emit their files again.
+  if (!listing.error || !pattern_.is_of_names())
+    folder.reported.insert(folder.subfolders.begin(), folder.subfolders.end());
+}
+
+// Adds or forgets the subfolder. Returns whether to visit it. One that cannot be examined gets its error there.
+bool FileLister::update_subfolder(const std::string& parent, const std::string& entry) {
+  using Type = std::filesystem::file_type;
+  Folder& above = folders_.at(parent);
+  const std::string name = parent + entry + '/';
+  std::error_code ignored;
+  const Type type = std::filesystem::symlink_status(pattern_.path_of(parent + entry), ignored).type();
+  const bool is_link = type == Type::symlink;
+  const FilePattern::States states =
+      pattern_.step(above.states, entry, is_link ? FilePattern::Entry::kLinkToFolder : FilePattern::Entry::kFolder);
+  if ((type != Type::directory && type != Type::none && !is_link) || !pattern_.may_go_on(states)) {
+    above.subfolders.erase(entry);
+    forget(name);
+    return false;
+  }
+  above.subfolders.insert(entry);
+  Folder& folder = folders_[name];
+  folder.states = states;
+  folder.may_be_swapped = type != Type::directory;
+  folder.has_link = is_link || above.has_link;
+  polled_.insert(name);
+  return true;
+}
+
+// Forgets a folder and all folders in it.
+void FileLister::forget(const std::string& name) {
+  for (auto below = folders_.find(name); below != folders_.end() && below->first.starts_with(name);) {
+    if (watch_ != nullptr) watch_->forget_folder(pattern_.path_of(below->first));
+    polled_.erase(below->first);
+    listener_.note_gone(below->first);
+    below = folders_.erase(below);
+  }
+}
+
+bool FileLister::has_link(const std::string& name) const {
+  const auto folder = folders_.find(name.substr(0, name.rfind('/') + 1));
+  std::error_code ignored;
+  return (folder != folders_.end() && folder->second.has_link) ||
+         std::filesystem::is_symlink(pattern_.path_of(name), ignored);
+}
+
+}  // namespace penstock::detail

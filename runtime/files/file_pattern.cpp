@@ -1,0 +1,142 @@
+#include "runtime/files/file_pattern.hpp"
+
+#include <fnmatch.h>
+
+#include <system_error>
+
+#include "penstock/error.hpp"
+#include "runtime/files/checksum.hpp"
+#include "runtime/files/file_identity.hpp"
+#include "runtime/files/unfinished_names.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr std::size_t kMostPartsOfPattern = 60;
+
+}  // namespace
+
+bool has_wildcards(const std::string& path) { return path.find_first_of("*?[") != std::string::npos; }
+
+FilePattern::FilePattern(const std::string& path, bool is_one_file, Content content, const std::string& subject)
+    : content_(content), is_one_file_(is_one_file), folder_(path) {
+  if (is_one_file_) {
+    split_off_name();
+    finish(subject);
+    return;
+  }
+  std::error_code ignored;
+  while (has_wildcards(folder_) && !std::filesystem::is_directory(folder_, ignored)) split_off_name();
+  is_folder_ = parts_.empty();
+  if (is_folder_ && content == Content::kColumns) parts_ = {"**"};  // such datasets have a folder for each partition
+  if (parts_.empty() || parts_.back() == "**") parts_.emplace_back();
+  if (parts_.back().empty()) parts_.back() = "*";
+  std::erase(parts_, ".");
+  for (const std::string& part : parts_) {
+    if (part != "**" && part.find("**") != std::string::npos)
+      throw Error(subject + ": ** stands for any number of folders, so write it as in \"in/**/*.csv\"");
+  }
+  finish(subject);
+}
+
+FilePattern FilePattern::of_names(const std::filesystem::path& pattern, MissingPath missing) {
+  FilePattern names;
+  names.folder_ = pattern;
+  const auto has_wildcard = [&names] { return names.folder_.native().find_first_of("*?") != std::string::npos; };
+  std::error_code error;
+  names.is_folder_ =
+      std::filesystem::is_directory(pattern, error) || (error && missing == MissingPath::kIsFolder && !has_wildcard());
+  if (names.is_folder_) {
+    names.parts_ = {"*"};
+  } else {
+    while (names.parts_.empty() || has_wildcard()) names.split_off_name();
+  }
+  if (names.folder_.empty()) names.folder_ = ".";
+  names.finish("filenames('" + pattern.string() + "')");
+  return names;
+}
+
+void FilePattern::split_off_name() {
+  parts_.insert(parts_.begin(), folder_.filename());
+  folder_ = folder_.parent_path();
+}
+
+void FilePattern::finish(const std::string& subject) {
+  root_ = folder_ / "";
+  if (parts_.size() <= kMostPartsOfPattern) return;
+  throw Error(subject + ": the pattern has more than " + std::to_string(kMostPartsOfPattern) + " levels. Use " +
+              (is_of_names() ? "fewer" : "**"));
+}
+
+// A pattern gets unfinished files, locks and markers only if its part spells them out.
+bool FilePattern::skips(std::string_view name, bool is_folder, std::string_view part) const {
+  if (is_of_names()) return false;
+  const auto has = [name](std::string_view text) { return name.find(text) != std::string_view::npos; };
+  const bool describes_dataset = content_ == Content::kColumns
+                                     ? !is_folder && part == "*" && !has(".parq") && !has(".pq")
+                                     : content_ == Content::kRecords && name == "_manifest.json";
+  // Hive and Spark give their work folders names such as _tmp.-ext-10000, and Hive gives its unfinished files _tmp.000000_0.
+  const bool is_work = is_folder || name.starts_with("_tmp.");
+  const bool is_marker = name.starts_with('_') && !has("=") && (!has(".") || is_work || describes_dataset);
+  if ((is_marker || name.starts_with("~$") || name == "lost+found") && !part.starts_with(name.front())) return true;
+  return !part.ends_with(unfinished_ending(name, is_folder));
+}
+
+FilePattern::States FilePattern::with_empty_matches(States states) const {
+  for (std::size_t i = 0; i < parts_.size(); ++i) {
+    if ((states >> i & 1U) != 0 && parts_[i] == "**") states |= States{2} << i;
+  }
+  return states;
+}
+
+// As in a shell, ** follows no link. A link such as "latest" would lead to the same files again.
+FilePattern::States FilePattern::step(States states, const std::string& name, Entry entry) const {
+  if (is_one_file_) return states == 1 && parts_.front() == name ? 2 : 0;
+  const bool may_skip = entry != Entry::kAny;
+  States next = 0;
+  for (std::size_t i = 0; i < parts_.size(); ++i) {
+    const std::string& part = parts_[i];
+    if ((states >> i & 1U) == 0 || ::fnmatch(part.c_str(), name.c_str(), may_skip ? FNM_PERIOD : 0) != 0) continue;
+    if (may_skip && skips(name, entry != Entry::kFile, part)) continue;
+    if (part != "**") {
+      next |= States{2} << i;
+    } else if (entry != Entry::kLinkToFolder) {
+      next |= States{1} << i;
+    }
+  }
+  return with_empty_matches(next);
+}
+
+FilePattern::States FilePattern::states_of(const std::filesystem::path& name, bool looks_for_links) const {
+  States states = start();
+  std::string folder = root_;
+  for (const std::filesystem::path& part : name.parent_path()) {
+    std::error_code ignored;
+    const bool is_link = looks_for_links && std::filesystem::is_symlink(folder + part.native(), ignored);
+    states = step(states, part, is_link ? Entry::kLinkToFolder : Entry::kFolder);
+    folder += part.native() + '/';
+  }
+  return step(states, name.filename(), Entry::kFile);
+}
+
+// The file itself, or a folder that a wildcard stands for, may be a symbolic link.
+bool FilePattern::finds(const std::filesystem::path& file) const {
+  const std::filesystem::path root = real_path(folder_);
+  std::error_code ignored;
+  const std::filesystem::path spelled =
+      (std::filesystem::absolute(file, ignored) / "").lexically_normal().parent_path();
+  for (const std::filesystem::path& path : {real_path(file), spelled}) {
+    for (std::filesystem::path above = path; above.has_relative_path();) {
+      above = above.parent_path();
+      if (real_path(above) == root && has_matched(states_of(path.lexically_relative(above), true))) return true;
+    }
+  }
+  return false;
+}
+
+// The further round spreads a difference in the last bytes to the low bits.
+std::size_t shard_of_file(std::string_view name, std::size_t shards) {
+  return Checksum().add(name).add(std::uint64_t{0}).value() % shards;
+}
+
+}  // namespace penstock::detail

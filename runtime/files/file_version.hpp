@@ -1,0 +1,22 @@
+// Tells whether a file has changed, and whether a process still writes it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "runtime/files/followed_file.hpp"
+
+namespace penstock::detail {
+
+// Returns nothing if the path leads to no regular file. Throws FileError if it cannot tell.
+std::optional<FileStamp> version_at(const std::string& path);
+
+inline constexpr std::uint64_t kSampledAtEachEnd = 4096;
+// A checksum of both ends of the first `size` bytes. State files contain it.
+std::uint64_t sample_of_ends(const FollowedFile& file, std::uint64_t size);
+
+// Whether a process has the file open for writing. Linux tells that only to its owner. The file must be on a local file system.
+std::optional<bool> has_writer(const FollowedFile& file);
+
+}  // namespace penstock::detail

@@ -1,0 +1,53 @@
+// The option truncate of a file sink, while the file still has its old content.
+//
+// A finite job writes its lines to a draft beside the file. The draft replaces the file only if the input was complete.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+
+#include "penstock/detail/mutex.hpp"
+#include "runtime/files/disk_file.hpp"
+
+namespace penstock::detail {
+
+// Output that may not replace a file gets this ending after the file's name. Sources of folders skip it.
+inline constexpr const char* kIncompleteEnding = ".incomplete.part";
+// Logs that the sink has left its output in such a file, and why.
+void warn_of_incomplete_output(const std::string& sink, const char* why, const std::string& incomplete_path);
+
+// The sinks of one file share it, so that none of them removes the lines of another. Thread-safe. The functions throw DiskError.
+class Truncation {
+ public:
+  // Returns null if no truncation is wanted or waits.
+  static std::shared_ptr<Truncation> of(const DiskFile& file, bool is_wanted);
+
+  // Empties the file, unless that was done or cancelled.
+  void apply(const DiskFile& file);
+  void cancel();
+  // Empties the file at this path if its truncation waits, and no sink has a draft for it. It logs errors.
+  static void apply_if_unwritten(const std::string& path);
+
+  // Counts a sink that will call close_draft(), whether it opens the draft or not.
+  void add_writer();
+
+  // Returns null if the file has no old content to protect, or the draft cannot be created.
+  std::shared_ptr<DiskFile> open_draft(const DiskFile& file, const std::string& draft);
+  // Call it for each opened draft. `why_incomplete` is null if the input of the sink was complete.
+  // The last call replaces the content if all inputs were complete, and logs a warning otherwise.
+  void close_draft(const DiskFile& file, const char* why_incomplete, const std::string& sink);
+
+ private:
+  bool has_writers();
+  bool rename_draft(const DiskFile& file, const DiskFile& draft) PENSTOCK_REQUIRES(mutex_);
+  void publish_draft(const DiskFile& file) PENSTOCK_REQUIRES(mutex_);
+
+  Mutex mutex_;
+  bool is_over_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  std::string draft_ PENSTOCK_GUARDED_BY(mutex_);
+  std::size_t writers_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  const char* why_incomplete_ PENSTOCK_GUARDED_BY(mutex_) = nullptr;  // of the first sink whose input was incomplete
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,134 @@
+#include "runtime/graph/errors/error_origins.hpp"
+
+#include <atomic>
+#include <cstdint>
+#include <cstring>
+#include <list>
+#include <unordered_map>
+
+#include <algorithm>
+#include <string_view>
+#include "penstock/detail/graph/bad_record.hpp"
+#include "runtime/graph/errors/origins.hpp"
+
+namespace penstock {
+namespace detail {
+namespace {
+
+// std::exception_ptr has no hash.
+std::uintptr_t address_of_exception(const std::exception_ptr& error) {
+  std::uintptr_t address = 0;
+  static_assert(sizeof address == sizeof error);
+  std::memcpy(&address, static_cast<const void*>(&error), sizeof address);
+  return address;
+}
+
+std::size_t bytes_of_exception(const std::exception_ptr& error) {
+  try {
+    std::rethrow_exception(error);
+  } catch (const BadRecord& bad) {
+    return std::strlen(bad.what()) + bad.record().size();
+  } catch (const std::exception& other) {
+    const std::string_view type = typeid(other).name();
+    const bool is_plain = type.starts_with("St") || type.starts_with("N8penstock");
+    return std::max(std::strlen(other.what()), is_plain ? 0 : kBytesOfCustomError);
+  } catch (...) {
+    return kBytesOfCustomError;
+  }
+}
+
+struct ErrorOrigins {
+  struct Entry {
+    std::exception_ptr error;  // so that no other exception gets its address
+    const NodeBase* node;
+    ElementOrigin origin;
+    std::size_t bytes;
+    bool is_passing = false;
+  };
+  using List = std::list<Entry>;
+
+  // The caller destroys `removed` without the lock, because that runs the user's destructors.
+  void remove(List::iterator entry, List& removed) {
+    by_address.erase(address_of_exception(entry->error));
+    bytes -= entry->bytes;
+    removed.splice(removed.end(), entries, entry);
+  }
+
+  List entries;  // oldest first
+  std::unordered_map<std::uintptr_t, Entry*> by_address;
+  std::size_t bytes = 0;
+};
+
+constinit std::atomic<bool> has_error_origins{false};
+
+ErrorOrigins& error_origins() PENSTOCK_REQUIRES(shape_mutex()) {
+  static auto* const all = new ErrorOrigins;  // global streams are destroyed late
+  return *all;
+}
+
+}  // namespace
+
+void note_error_origin(const NodeBase& node, const std::exception_ptr& error, const ElementOrigin& origin) {
+  if (!origin && !has_error_origins) return;
+  const std::size_t bytes = origin ? bytes_of_exception(error) : 0;
+  ErrorOrigins::List removed;
+  const MutexLock lock(shape_mutex());
+  ErrorOrigins& all = error_origins();
+  if (const auto known = all.by_address.find(address_of_exception(error)); known != all.by_address.end()) {
+    if (known->second->origin.text() != origin.text()) known->second->origin = {};
+    return;
+  }
+  if (!origin) return;
+  while (!all.entries.empty() && (all.entries.size() >= kMostErrorOrigins || all.bytes + bytes > kMostBytesOfErrors))
+    all.remove(all.entries.begin(), removed);
+  all.entries.push_back({error, &node, origin, bytes});
+  all.bytes += bytes;
+  has_error_origins = true;
+  all.by_address[address_of_exception(error)] = &all.entries.back();
+}
+
+void note_passing_error(NodeBase& node, const std::exception_ptr& error, const Delivery& delivery) {
+  const ElementOrigin origin = origin_at(node, delivery);
+  if (!origin) return;
+  note_error_origin(node, error, origin);
+  const MutexLock lock(shape_mutex());
+  const auto& all = error_origins().by_address;
+  if (const auto found = all.find(address_of_exception(error)); found != all.end()) found->second->is_passing = true;
+}
+
+ElementOrigin origin_of_failure(NodeBase& node, const std::exception_ptr& error, const Delivery& delivery) {
+  if (ElementOrigin origin = origin_at(node, delivery); origin || !has_error_origins) return origin;
+  const MutexLock lock(shape_mutex());
+  const auto& all = error_origins().by_address;
+  const auto found = all.find(address_of_exception(error));
+  return found != all.end() && found->second->is_passing ? found->second->origin : ElementOrigin();
+}
+
+void forget_error_origins(const NodeBase& node) {
+  if (!has_error_origins) return;
+  ErrorOrigins::List removed;
+  const MutexLock lock(shape_mutex());
+  ErrorOrigins& all = error_origins();
+  for (auto next = all.entries.begin(); next != all.entries.end();) {
+    if (const auto entry = next++; entry->node == &node) all.remove(entry, removed);
+  }
+  has_error_origins = !all.entries.empty();
+}
+
+std::string message_with_origin(const std::exception_ptr& error) {
+  const std::string message = Failure{error, ""}.message();
+  const ElementOrigin origin = origin_of(error);
+  const bool is_of_source = message.find("('" + origin.file + "'): ") != std::string::npos;  // it has the line
+  return !origin || is_of_source ? message : message + " (from " + origin.text() + ")";
+}
+
+}  // namespace detail
+
+ElementOrigin origin_of(const std::exception_ptr& error) {
+  const detail::MutexLock lock(detail::shape_mutex());
+  const auto& all = detail::error_origins().by_address;
+  const auto found = all.find(detail::address_of_exception(error));
+  return found != all.end() ? found->second->origin : ElementOrigin();
+}
+
+}  // namespace penstock

@@ -1,0 +1,78 @@
+// The functions of NodeBase for retry() and wait_out().
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "runtime/graph/errors/shortage.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr Duration kFirstOutagePause = std::chrono::milliseconds{100};
+constexpr Duration kBetweenOutageNotices = std::chrono::minutes{1};
+constexpr Duration kBetweenLooksForSignal = std::chrono::milliseconds{250};
+
+}  // namespace
+
+void NodeBase::set_retry(ErrorPolicy::Retry retry) {
+  const bool waits_out = retry.longest_outage_pause > Duration::zero();
+  const bool retries = retry.times > 0 || waits_out;
+  const char* wrong = as_source() != nullptr
+                          ? "is a source, which has no element to retry: set retry() on the node that fails"
+                          : why_no_retry();
+  if (retries && wrong != nullptr) throw Error("on_error(): '" + name() + "' " + wrong);
+  if (retry.pause > Duration::zero() || waits_out) {
+    check_not_persisted(*this);
+    need_loop({});
+  }
+  if (!retries && !is_careful()) return;
+  Care& care = need_care();
+  care.retry_pause = retry.pause;
+  care.retry_times = retry.times;
+  care.longest_outage_pause = retry.longest_outage_pause;
+}
+
+ErrorPolicy::Retry NodeBase::retry() const {
+  const Care* care = care_.load();
+  if (care == nullptr) return {};
+  return {care->retry_times, care->retry_pause, care->longest_outage_pause};
+}
+
+bool may_retry(const NodeBase& node) {
+  const ErrorPolicy::Retry retry = node.retry();
+  return retry.times > 0 || retry.longest_outage_pause > Duration::zero();
+}
+
+std::optional<Duration> NodeBase::pause_before_retry(const std::exception_ptr& error, Retried& so_far) {
+  const ErrorPolicy::Retry policy = retry();
+  if (policy.longest_outage_pause == Duration::zero() || cause_of(error) != Cause::kOutage) {
+    if (so_far.times >= policy.times) return std::nullopt;
+    return pause_after(policy.pause, ++so_far.times);
+  }
+  if (life_->is_interrupted() || life_->destroyed()) return std::nullopt;
+  if (TimePoint& next_notice = care_.load()->next_outage_notice; loop()->now() >= next_notice) {
+    next_notice = loop()->now() + kBetweenOutageNotices;
+    log(LogLevel::kWarning, "stream", "'" + name() + "' waits for the end of an outage: " + text_of_cause(error));
+  }
+  return std::min(pause_after(kFirstOutagePause, ++so_far.outages), policy.longest_outage_pause);
+}
+
+Duration NodeBase::next_part_of(Duration pause) const {
+  if (retry().longest_outage_pause == Duration::zero()) return pause;
+  return life_->is_interrupted() ? Duration::zero() : std::min(pause, kBetweenLooksForSignal);
+}
+
+void NodeBase::after_pause(Duration pause, Loop::Callback then) {
+  const Duration part = next_part_of(pause);
+  if (part != pause && part != Duration::zero())
+    then = [this, rest = pause - part, last = std::move(then)]() mutable { after_pause(rest, std::move(last)); };
+  loop()->call_at(loop()->now() + part, while_alive(std::move(then)));
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,76 @@
+#include "runtime/graph/sequence/branch_order.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <ranges>
+
+#include "runtime/graph/sequence/node_sequence.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// The ranks are above any count of children. So the number of an element comes before those of all its branches.
+std::uint64_t rank_for(Upstreams& inlet) PENSTOCK_REQUIRES(shape_mutex()) {
+  static std::uint64_t last = std::uint64_t{1} << 62U;
+  return inlet.node().facts().is_transparent ? 0 : ++last;
+}
+
+// Adds the node and the transparent ones after it, and the ranks of their other branches in the order of the edges.
+void collect_fork(NodeBase& node, std::vector<NodeBase*>& members, std::vector<std::uint64_t>& ranks)
+    PENSTOCK_REQUIRES(shape_mutex(), sequence_mutex()) {
+  if (node.sequence() == nullptr || std::ranges::find(members, &node) != members.end()) return;
+  members.push_back(&node);
+  for (const BranchOrder::Branch& branch : node.sequence()->branch_order.branches)
+    branch.rank != 0 ? ranks.push_back(branch.rank) : collect_fork(branch.inlet->node(), members, ranks);
+}
+
+}  // namespace
+
+void note_branch(OutletBase& from, Upstreams& inlet) {
+  NodeBase& node = from.node();
+  const bool is_needed = node.facts().is_transparent || inlet.node().facts().is_transparent;
+  if (!is_needed && node.sequence() == nullptr) return;
+  BranchOrder& order = node.need_sequence().branch_order;
+  const MutexLock lock(sequence_mutex());
+  if (!order.branches.empty()) return order.branches.push_back({&inlet, rank_for(inlet)});
+  if (!is_needed) return;
+  for (Upstreams* const each : from.downstreams().inlets()) order.branches.push_back({each, rank_for(*each)});
+}
+
+void forget_branch(NodeBase& from, const Upstreams& inlet) {
+  if (from.sequence() == nullptr) return;
+  const MutexLock lock(sequence_mutex());
+  std::vector<BranchOrder::Branch>& branches = from.sequence()->branch_order.branches;
+  const auto newest = std::ranges::find(branches.rbegin(), branches.rend(), &inlet, &BranchOrder::Branch::inlet);
+  if (newest != branches.rend()) branches.erase(std::prev(newest.base()));
+}
+
+std::vector<NodeBase*> fork_at(NodeBase& node) {
+  if (node.facts().is_transparent) return {};
+  std::vector<NodeBase*> members;
+  std::vector<std::uint64_t> ranks;
+  const MutexLock lock(sequence_mutex());
+  collect_fork(node, members, ranks);
+  return std::ranges::is_sorted(ranks) ? std::vector<NodeBase*>() : members;
+}
+
+void BranchVisit::begin(NodeBase& from, bool is_element) {
+  NodeSequence& sequence = *from.sequence();
+  if (!sequence.branch_order.is_ranked.load(std::memory_order_acquire)) return;
+  order_ = &sequence.branch_order;
+  if (from.facts().is_transparent) {
+    // The gather() of elements that are in the client has no queue, so the node before it still has their numbers.
+    branch_.emplace(sequence.tracker ? sequence.tracker.get() : BranchScope::current_tracker());
+    return;
+  }
+  const std::size_t count = is_element ? RunScope::current_elements() : 1;
+  numbers_.emplace(count, order_->tracker->reserve(count));
+  branch_.emplace(order_->tracker.get());
+}
+
+void BranchVisit::enter_next() {
+  const MutexLock lock(sequence_mutex());
+  if (branch_ && next_ < order_->branches.size()) branch_->set_rank(order_->branches[next_++].rank);
+}
+
+}  // namespace penstock::detail

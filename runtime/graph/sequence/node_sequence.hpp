@@ -1,0 +1,42 @@
+// The part that one node has in keeping the order of a local graph.
+#pragma once
+
+#include <atomic>
+
+#include "penstock/detail/graph/node.hpp"
+#include "runtime/graph/sequence/branch_order.hpp"
+#include "runtime/graph/sequence/sequence_tracker.hpp"
+#include "runtime/graph/sequence/sequencer.hpp"
+
+namespace penstock::detail {
+
+// Only the queues of distributed streams, the joins after them, and the nodes directly before scatter() and gather() have one.
+struct NodeSequence {
+  NodeSequence() = default;
+  ~NodeSequence() { delete sequencer.load(); }
+  NodeSequence(const NodeSequence&) = delete;
+  NodeSequence& operator=(const NodeSequence&) = delete;
+
+  Shared<SequenceTracker> tracker;             // of the node's own queue; set in the node's constructor
+  std::atomic<Sequencer*> sequencer{nullptr};  // owned, and never replaced
+  BranchOrder branch_order;
+  bool has_unordered_queue = false;  // its elements may overtake each other; set in the node's constructor
+};
+
+// These return null if the node has none.
+inline Sequencer* sequencer_of(const NodeBase& node) {
+  const NodeSequence* const sequence = node.sequence();
+  return sequence != nullptr ? sequence->sequencer.load(std::memory_order_acquire) : nullptr;
+}
+inline SequenceTracker* tracker_of(const NodeBase& node) {
+  const NodeSequence* const sequence = node.sequence();
+  return sequence != nullptr ? sequence->tracker.get() : nullptr;
+}
+
+// Whether the end of `from` has left that node, but still waits in the sequencer before this inlet.
+inline bool is_end_delayed(const NodeBase& from, Upstreams& inlet) {
+  const Sequencer* const sequencer = sequencer_of(inlet.node());
+  return sequencer != nullptr && sequencer->delays_end(from, inlet);
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,167 @@
+#include "runtime/graph/sequence/sequence_tracker.hpp"
+
+#include <algorithm>
+
+#include "penstock/detail/graph/node.hpp"
+#include "runtime/graph/outcome_delivery.hpp"
+#include "runtime/graph/sequence/node_sequence.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr std::size_t kMostSequenceNumbers = 65'536;
+
+constinit thread_local RunScope* current_run = nullptr;
+constinit thread_local BranchScope* current_branch = nullptr;
+
+// Returns the first part of a number for an element that has no queue before it, or only empty ones.
+std::uint64_t next_root(const SequenceTracker& first_queue) PENSTOCK_REQUIRES(sequence_mutex()) {
+  static std::uint64_t count = 0;
+  return ++count << 16U | first_queue.label();
+}
+
+}  // namespace
+
+Mutex& sequence_mutex() {
+  static auto* mutex = new Mutex;
+  return *mutex;
+}
+
+Shared<SequenceTracker> track_sequence(NodeBase& node, bool keeps_order) {
+  const MutexLock lock(shape_mutex());
+  node.need_sequence().has_unordered_queue = !keeps_order;
+  if (!keeps_order) return {};
+  node.graph()->note_sequence_tracker();
+  return node.need_sequence().tracker = Shared(new SequenceTracker);
+}
+
+// ---- tracker ------------------------------------------------------------------------------------
+
+SequenceTracker* SequenceTracker::earliest_of(const SequenceTrackers& trackers) {
+  SequenceTracker* earliest = nullptr;
+  for (const Shared<SequenceTracker>& each : trackers) {
+    if (each->numbers_.empty()) continue;
+    if (earliest == nullptr || each->numbers_.front() < earliest->numbers_.front()) earliest = each.get();
+  }
+  return earliest;
+}
+
+void SequenceTracker::plan(Use use, UpstreamQueues upstream) {
+  use_ = use;
+  upstream_ = std::move(upstream);
+}
+
+// A queue further up may have an earlier number for a moment, while it pushes a run into its other branches.
+SequenceTracker* SequenceTracker::find_parent() const {
+  SequenceTracker* const of_fork = BranchScope::current_tracker();
+  if (of_fork != nullptr && !of_fork->numbers_.empty() &&
+      std::ranges::find(upstream_.nearest, of_fork, &Shared<SequenceTracker>::get) != upstream_.nearest.end())
+    return of_fork;
+  SequenceTracker* const nearest = earliest_of(upstream_.nearest);
+  return nearest != nullptr ? nearest : earliest_of(upstream_.all);
+}
+
+void SequenceTracker::add_child_of(const SequenceTracker* owner, SequenceNumber& parent) {
+  SequenceNumber& number = numbers_.emplace_back(parent);
+  if (owner == BranchScope::current_tracker()) {
+    if (current_branch->rank_ == 0) return;
+    number.insert(number.end() - 1, current_branch->rank_);
+  }
+  number.push_back(0);
+  ++parent.back();
+}
+
+Reservation SequenceTracker::reserve_locked(std::size_t count) {
+  const std::uint64_t first = first_ + numbers_.size();
+  if (count > 1 && current_run != nullptr && current_run->elements_ == count) {
+    current_run->number_branch(*this);
+  } else {
+    SequenceTracker* const before = find_parent();
+    for (std::size_t i = 0; i < count; ++i)
+      before != nullptr ? add_child_of(before, before->numbers_.front()) : numbers_.push_back({next_root(*this), 0});
+  }
+  return {Shared(this), first, first + count};
+}
+
+void SequenceTracker::release(std::uint64_t first, std::uint64_t end) {
+  std::vector<std::shared_ptr<SequenceWaiter>> woken;
+  {
+    const MutexLock lock(sequence_mutex());
+    for (std::uint64_t index = std::max(first, first_); index < end; ++index) at(index).clear();
+    if (first > first_) return;
+    for (; !numbers_.empty() && numbers_.front().empty(); ++first_) numbers_.pop_front();
+    for (std::shared_ptr<SequenceWaiter>& waiter : waiters_) {
+      if (!std::exchange(waiter->is_woken, true)) woken.push_back(std::move(waiter));
+    }
+    waiters_.clear();
+  }
+  for (const auto& waiter : woken) waiter->wake();
+}
+
+bool SequenceTracker::is_crowded() const {
+  if (!is_used()) return false;
+  const MutexLock lock(sequence_mutex());
+  return numbers_.size() > kMostSequenceNumbers;
+}
+
+void SequenceTracker::notify_later(const std::shared_ptr<SequenceWaiter>& waiter) {
+  if (std::ranges::find(waiters_, waiter) == waiters_.end()) waiters_.push_back(waiter);
+}
+
+// An element that comes back from the results must not wait, because the join may be waiting for what follows it.
+void SequenceTracker::hold(Delivery& delivery) {
+  if (delivery.came_round() || OutcomeDelivery::in_progress() != nullptr) return;
+  const MutexLock lock(sequence_mutex());
+  if (pauses_ > 0) paused_.push_back(delivery.hold());
+}
+
+void SequenceTracker::resume() {
+  std::vector<Delivery> resumed;  // their emit() calls continue after the lock
+  const MutexLock lock(sequence_mutex());
+  if (--pauses_ == 0) resumed.swap(paused_);
+}
+
+// ---- runs ---------------------------------------------------------------------------------------
+
+RunScope::RunScope(std::size_t elements, Reservation reservation)
+    : outer_(std::exchange(current_run, this)), elements_(elements), reservation_(std::move(reservation)) {}
+
+// Until now, the common parent has stayed before all elements of the run, so that no join has taken any of them.
+RunScope::~RunScope() {
+  current_run = outer_;
+  if (!parent_tracker_) return;
+  const MutexLock lock(sequence_mutex());
+  if (parent_index_ == parent_tracker_->first_) ++parent_tracker_->at(parent_index_).back();
+}
+
+std::size_t RunScope::current_elements() { return current_run != nullptr ? current_run->elements_ : 1; }
+
+void RunScope::number_branch(SequenceTracker& branch) {
+  if (reservation_ && reservation_.end_ - reservation_.first_ == elements_) {
+    for (std::uint64_t index = reservation_.first_; index < reservation_.end_; ++index)
+      branch.add_child_of(reservation_.tracker_.get(), reservation_.tracker_->at(index));
+    return;
+  }
+  if (parent_.empty()) {
+    parent_tracker_ = Shared(branch.find_parent());
+    parent_index_ = parent_tracker_ ? parent_tracker_->first_ : 0;
+    parent_ = parent_tracker_ ? parent_tracker_->numbers_.front() : SequenceNumber{next_root(branch)};
+  }
+  for (std::uint64_t element = 0; element < elements_; ++element) {
+    SequenceNumber& number = branch.numbers_.emplace_back(parent_);
+    number.insert(number.end(), {element, branches_, 0});
+  }
+  ++branches_;
+}
+
+// ---- forks --------------------------------------------------------------------------------------
+
+BranchScope::BranchScope(SequenceTracker* tracker) : outer_(std::exchange(current_branch, this)), tracker_(tracker) {}
+
+BranchScope::~BranchScope() { current_branch = outer_; }
+
+SequenceTracker* BranchScope::current_tracker() {
+  return current_branch != nullptr ? current_branch->tracker_ : nullptr;
+}
+
+}  // namespace penstock::detail

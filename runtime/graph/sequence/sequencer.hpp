@@ -1,0 +1,113 @@
+// Gives a node with several inputs its elements and marks in the order of a local graph. It is a reorder buffer on the edges
+// that lead to the node, so the node itself has no code for it.
+//
+// An element passes when no queue upstream has an earlier sequence number (sequence_tracker.hpp). Empty queues have none, so an
+// idle input delays nothing. Otherwise the element waits here, and its emit() returns, so that further tasks can start.
+//
+// These rules bound the memory, and cannot cause a deadlock:
+// - If too many elements of an input wait, the sender waits too. Its next elements are later than all that wait here. So the
+//   earliest element of the graph never depends on a later one.
+// - zip() makes an element wait for a partner, which may be a later element. That wait must not block a queue, whose numbers
+//   would keep the partner out. So it pauses the first queue that the element has entered instead. That makes the emit() wait
+//   which a local graph would block.
+// - Watermarks take no slots, and some queues do not wait for them. If too many wait here, they pause the first queues too.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
+#include "penstock/detail/graph/node.hpp"
+#include "runtime/graph/edge.hpp"
+#include "runtime/graph/sequence/sequence_tracker.hpp"
+#include "runtime/graph/topology/walk.hpp"
+
+namespace penstock::detail {
+
+// Use it on the node's loop, unless a function says otherwise.
+class Sequencer {
+ public:
+  using Action = absl::AnyInvocable<void(Delivery&)>;
+
+  // Describes an edge that leads to the node.
+  struct InputPlan {
+    GraphEdge edge;
+    UpstreamQueues upstream;
+    bool orders_watermarks = false;
+    bool is_in_cycle = false;
+    bool has_own_queue = false;  // the last queue before it feeds no other input
+  };
+
+  explicit Sequencer(NodeBase& node);
+  ~Sequencer();
+  Sequencer(const Sequencer&) = delete;
+  Sequencer& operator=(const Sequencer&) = delete;
+
+  // ---- These are thread-safe.
+
+  // Returns the tracker of the elements that wait at this edge. The first call creates it.
+  Shared<SequenceTracker> tracker_of(const GraphEdge& edge) PENSTOCK_REQUIRES(shape_mutex());
+  bool has_ended(const GraphEdge& edge) PENSTOCK_REQUIRES(shape_mutex());
+  // Replaces the inputs. A sequencer that is not needed lets everything pass at once.
+  void plan(std::vector<InputPlan> inputs, bool is_needed) PENSTOCK_REQUIRES(shape_mutex());
+  bool is_needed() const { return is_needed_.load(std::memory_order_relaxed); }
+  bool delays_end(const NodeBase& from, const Upstreams& inlet) const;
+  // For an edge that is being removed. Returns false if no end waits there.
+  bool withdraw_end(const NodeBase& from, const Upstreams& inlet);
+  // The elements that wait here, without dead letters.
+  std::size_t waiting_elements() const { return waiting_elements_.load(std::memory_order_relaxed); }
+
+  // ---- These take what comes along an edge.
+
+  void take_element(NodeBase& from, Upstreams& inlet, const ElementOnEdge& element, Delivery& delivery);
+  void take_mark(NodeBase& from, Upstreams& inlet, Mark mark, bool has_dead_letters, Delivery& delivery);
+  // Calls the action in the turn that an element would have now.
+  void take_action(NodeBase& from, Upstreams& inlet, Action action, Delivery& delivery);
+  // Calls the action when everything that waits now has passed. The delivery waits for it.
+  void after_waiting(Action action, Delivery& delivery);
+
+ private:
+  struct Entry;
+  struct Input;
+  struct Barrier;
+  using InputPtr = std::shared_ptr<Input>;
+  using Pass = absl::FunctionRef<void(Delivery&)>;
+
+  InputPtr find(const NodeBase& from, const Upstreams& inlet) const PENSTOCK_REQUIRES(sequence_mutex());
+  InputPtr need_input(const GraphEdge& edge) PENSTOCK_REQUIRES(sequence_mutex());
+  bool is_idle() const { return !is_needed() && waiting_ == 0; }
+
+  void take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, absl::FunctionRef<Action()> later,
+            Delivery& sender);
+  void pump();
+  InputPtr next_input();
+  void pass_first(const InputPtr& input);
+  void deliver(const InputPtr& input, Stamp stamp, Delivery* sender, Pass pass);
+  void note_end(const NodeBase& from, const Upstreams& inlet);
+
+  std::size_t limit_of(const Input& input) const;
+  void regulate(Input& input) const;
+  void count_unpaired(Input& input, std::uint16_t first_queue, bool is_new);
+  void refuse_later();
+
+  NodeBase& node_;
+  const bool has_ports_;  // only such a node makes an element wait for another one
+  const std::shared_ptr<SequenceWaiter> waiter_;
+  std::atomic<bool> is_needed_{false};
+  std::atomic<std::size_t> waiting_{0};  // elements and marks
+  std::atomic<std::size_t> waiting_elements_{0};
+  std::vector<InputPtr> inputs_ PENSTOCK_GUARDED_BY(sequence_mutex());
+  SequenceTrackers trackers_ PENSTOCK_GUARDED_BY(sequence_mutex());  // of the inputs, and of all queues before them
+  std::vector<Barrier> barriers_;
+  std::uint64_t arrivals_ = 0;
+  bool is_passing_ = false;
+  Loop::Timer refusal_;
+  Flight flight_;  // while anything waits
+};
+
+}  // namespace penstock::detail

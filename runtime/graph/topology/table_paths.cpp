@@ -1,0 +1,44 @@
+#include "runtime/graph/topology/table_paths.hpp"
+
+#include <algorithm>
+#include <unordered_map>
+
+#include "penstock/detail/graph/source_control.hpp"
+#include "runtime/graph/topology/walk.hpp"
+
+namespace penstock::detail {
+namespace {
+
+bool is_table_node(const NodeBase* node) { return node->facts().replaces_rows; }
+
+// Another look_up() does so for its elements, but not for its table.
+bool treats_rows_apart(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
+  const NodeFacts facts = node.facts();
+  if (facts.replaces_rows) return false;
+  if (facts.role == Role::kBuffer && facts.elements == ElementUse::kPasses) return true;
+  const std::vector<NodeBase*> feeders = neighbours_of(node, Direction::kUp);
+  return node.life()->is_stateless() || feeders.empty() || std::ranges::any_of(feeders, is_table_node);
+}
+
+}  // namespace
+
+std::vector<TableSource> sources_of_table(Upstreams& rows) {
+  const MutexLock lock(shape_mutex());
+  const std::vector<NodeBase*> feeders = feeders_of(rows, kOnlyStreams);
+  const std::vector<NodeBase*> nodes = walk(feeders, Direction::kUp);
+  std::unordered_map<const NodeBase*, std::string> obstacles;
+  for (NodeBase* const node : nodes) {
+    const bool is_own_table = is_table_node(node) && std::ranges::count(feeders, node) > 0;
+    if (is_own_table || obstacles.contains(node) || treats_rows_apart(*node)) continue;
+    for (const NodeBase* const before : walk({node}, Direction::kUp)) obstacles.emplace(before, node->name());
+  }
+  std::vector<TableSource> sources;
+  for (NodeBase* const node : nodes) {
+    if (!neighbours_of(*node, Direction::kUp).empty()) continue;
+    const auto* const source = node->as_source();
+    sources.push_back({node->name(), source != nullptr ? source->pace() : nullptr, obstacles[node]});
+  }
+  return sources;
+}
+
+}  // namespace penstock::detail

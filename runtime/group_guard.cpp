@@ -1,0 +1,101 @@
+#include "runtime/group_guard.hpp"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <chrono>
+#include <map>
+#include <string>
+#include <system_error>
+
+#include "penstock/log.hpp"
+#include "runtime/process_locks.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// $1 is the group, and $2 is kill_after in tenths of a second. The guard exits as soon as the group is empty, because
+// the number of the group may then be reused.
+constexpr const char* kGuardScript =
+    "trap '' HUP INT TERM; read -r line; kill -TERM -$1 || exit; left=$2; "
+    "while [ $left -gt 0 ]; do sleep 0.1; kill -0 -$1 || exit; left=$((left - 1)); done; kill -KILL -$1";
+
+// The write end of the pipe to each guard. Use it with guards_mutex().
+std::map<const GroupGuard*, int>& guard_pipes() {
+  static auto* const pipes = new std::map<const GroupGuard*, int>;  // loops may still run while the program exits
+  return *pipes;
+}
+
+// Returns 0 or the number of the error.
+int spawn_guard(pid_t& pid, int input, pid_t group, Duration kill_after) {
+  posix_spawn_file_actions_t actions;
+  ::posix_spawn_file_actions_init(&actions);
+  ::posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
+  ::posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
+  ::posix_spawn_file_actions_adddup2(&actions, STDOUT_FILENO, STDERR_FILENO);
+  ::posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
+  posix_spawnattr_t attributes;
+  ::posix_spawnattr_init(&attributes);
+  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
+  const auto tenths = std::chrono::ceil<std::chrono::duration<std::int64_t, std::deci>>(kill_after).count();
+  std::array<std::string, 6> words{
+      "sh", "-c", kGuardScript, "penstock-guard", std::to_string(group), std::to_string(tenths)};
+  std::array<char*, 7> arguments{};
+  for (std::size_t i = 0; i < words.size(); ++i) arguments[i] = words[i].data();
+  const int reason = ::posix_spawn(&pid, "/bin/sh", &actions, &attributes, arguments.data(), environ);
+  ::posix_spawnattr_destroy(&attributes);
+  ::posix_spawn_file_actions_destroy(&actions);
+  return reason;
+}
+
+}  // namespace
+
+Mutex& guards_mutex() {
+  static auto* const mutex = new Mutex;
+  return *mutex;
+}
+
+GroupGuard::GroupGuard(pid_t group, Duration kill_after) {
+  const int reason = start(group, kill_after);
+  if (reason == 0) return;
+  pid_ = -1;
+  log(LogLevel::kWarning, "stream",
+      "from_process(): cannot start /bin/sh: " + std::generic_category().message(reason) +
+          "; if this program is killed, process " + std::to_string(group) + " continues to run");
+}
+
+int GroupGuard::start(pid_t group, Duration kill_after) {
+  std::array<int, 2> ends{};
+  {
+    const MutexLock lock(guards_mutex());
+    if (::pipe2(ends.data(), O_CLOEXEC) != 0) return errno;
+    guard_pipes()[this] = ends[1];
+  }
+  const int reason = spawn_guard(pid_, ends[0], group, kill_after);
+  ::close(ends[0]);
+  return reason;
+}
+
+GroupGuard::~GroupGuard() {
+  // If another part of the program has reaped the guard, its number may belong to another process.
+  if (pid_ > 0 && ::waitpid(pid_, nullptr, WNOHANG) == 0) {
+    ::kill(pid_, SIGKILL);
+    while (::waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
+    }
+  }
+  const MutexLock lock(guards_mutex());
+  if (const auto pipe = guard_pipes().extract(this)) ::close(pipe.mapped());
+}
+
+void GroupGuard::leave_all_to_parent() {
+  const MutexLock lock(guards_mutex());
+  for (const auto& [guard, pipe] : guard_pipes()) ::close(pipe);
+  guard_pipes().clear();
+}
+
+}  // namespace penstock::detail

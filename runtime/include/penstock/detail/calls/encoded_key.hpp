@@ -1,0 +1,43 @@
+// The bytes by which the nodes between scatter() and gather() compare keys.
+#pragma once
+
+#include <string>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/calls/owning.hpp"
+#include "penstock/detail/codec/encoding.hpp"
+
+namespace penstock::detail {
+
+// The numbers 0.0 and -0.0 are equal, so they must have the same bytes.
+template <class K>
+void drop_signs_of_zeros([[maybe_unused]] K& key) {
+  [[maybe_unused]] const auto in_each = [](auto&... part) { (detail::drop_signs_of_zeros(part), ...); };
+  if constexpr (std::is_floating_point_v<K>) {
+    key += K();
+  } else if constexpr (kIs<K, std::optional>) {
+    if (key) in_each(*key);
+  } else if constexpr (kIsStdArray<K> || kIsPlainVector<K>) {
+    for (auto& item : key) in_each(item);
+  } else if constexpr (PairOrTuple<K>) {
+    detail::apply(in_each, key);
+  } else if constexpr (PlainStruct<K>) {
+    detail::visit_fields(key, in_each);
+  }
+}
+
+template <class K>
+std::string encoded_key(const K& key) {
+  std::string bytes;
+  if constexpr (insight_into<K>() == Insight::kParts) {
+    K copy = key;
+    detail::drop_signs_of_zeros(copy);
+    penstock::encode(copy, bytes);
+  } else {
+    penstock::encode(key, bytes);
+  }
+  return bytes;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,70 @@
+// The state of accumulate() or keyed_process() if its type has views: the node keeps a copy, and the function gets the views.
+#pragma once
+
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/calls/owning.hpp"
+
+namespace penstock::detail {
+
+template <class State>
+using KeptState = std::conditional_t<KeptAsCopy<State>, Owning<State>, State>;
+
+template <class State>
+KeptState<State> kept_state(State state) {
+  static_assert(!HasViews<KeptState<State>>,
+                "this state would outlive the elements that its views or references refer to: replace std::string_view "
+                "with std::string, std::span with std::vector, and a reference with its value");
+  if constexpr (KeptAsCopy<State>) {
+    return detail::owning_copy(state);
+  } else {
+    return state;
+  }
+}
+
+// Lets a function of a state with views work on the copy that the node keeps.
+template <class State, class F>
+struct OnKeptState {
+  template <class... Rest>
+    requires std::is_invocable_v<const F&, const State&, Rest&...>
+  auto operator()(const Owning<State>& kept, Rest&... rest) const {
+    const State state(kept);
+    return call(state, rest...);
+  }
+  template <class... Rest>
+    requires std::is_invocable_v<const F&, State&, Rest&...>
+  auto operator()(Owning<State>& kept, Rest&... rest) const {
+    struct Change {
+      ~Change() noexcept(false) { kept = detail::owning_copy(state); }
+      Owning<State>& kept;
+      State state;
+    } change{kept, State(std::as_const(kept))};
+    return call(change.state, rest...);
+  }
+
+  template <class... Arguments>
+  auto call(Arguments&... arguments) const {
+    if constexpr (std::is_void_v<InvokeResult<const F&, Arguments&...>>) {
+      detail::invoke(function, arguments...);
+    } else {
+      return detail::owning_copy(detail::invoke(function, arguments...));
+    }
+  }
+
+  F function;
+};
+
+template <class State, class F>
+using FunctionOfKept = std::conditional_t<KeptAsCopy<State>, OnKeptState<State, F>, F>;
+
+template <class State, class F>
+FunctionOfKept<State, F> on_kept_state(F function) {
+  if constexpr (KeptAsCopy<State>) {
+    return {std::move(function)};
+  } else {
+    return function;
+  }
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,65 @@
+// Finds the file and the line of a lambda, without debug information.
+//
+// clang writes them into the name of the lambda's type. g++ does not, so they come from the call that takes the lambda.
+// Only a default argument can tell where a call is, and none can follow a parameter pack. So the first two extra
+// arguments of map() and similar functions are parameters of their own, whose default is a NoExtra.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <typeinfo>
+#include <utility>
+
+namespace penstock::detail {
+
+// Stands for an extra argument that a call does not have, and knows where the call is.
+struct NoExtra {
+  NoExtra(const char* its_file = __builtin_FILE(), int its_line = __builtin_LINE()) : file(its_file), line(its_line) {}
+
+  const char* file;  // null: unknown
+  int line;
+};
+
+template <class F>
+const char* pretty_name() {
+  return __PRETTY_FUNCTION__;
+}
+
+// Returns a text such as "main.cpp:12", or "" if the location is unknown or the type is no lambda. `pretty` is its
+// pretty_name(). With g++, a LambdaLocation must have seen the type. Thread-safe.
+std::string location_of_lambda(const std::type_info& type, std::string_view pretty);
+
+// The location of the function of a new node. It is empty unless that is a lambda of the program.
+class LambdaLocation {
+ public:
+  LambdaLocation(const std::type_info& type, const char* pretty, const NoExtra& call);
+
+  // The layer of the handle declares give_location(), which does nothing for a null text.
+  template <class Handle>
+  Handle given_to(Handle node) const {
+    give_location(node, text_);
+    return node;
+  }
+
+ private:
+  const char* text_ = nullptr;  // is never freed
+};
+
+}  // namespace penstock::detail
+
+// The body of a function with the parameters `First first`, `Second second` and `Extra... extra`. It returns
+// make(arguments, the extra arguments that are no NoExtra), and gives that node the location of the function type F.
+// A function template would add three steps to the compiler's message about each wrong function of a user.
+#define PENSTOCK_RETURN_LOCATED(F, make, ...)                                                              \
+  if constexpr (std::is_same_v<First, detail::NoExtra>) {                                                  \
+    const detail::LambdaLocation location(typeid(F), detail::pretty_name<F>(), first);                     \
+    return location.given_to(make(__VA_ARGS__));                                                           \
+  } else if constexpr (std::is_same_v<Second, detail::NoExtra>) {                                          \
+    const detail::LambdaLocation location(typeid(F), detail::pretty_name<F>(), second);                    \
+    return location.given_to(make(__VA_ARGS__, std::move(first)));                                         \
+  } else {                                                                                                 \
+    const detail::LambdaLocation location(typeid(F), detail::pretty_name<F>(), {nullptr, 0});              \
+    return location.given_to(make(__VA_ARGS__, std::move(first), std::move(second), std::move(extra)...)); \
+  }                                                                                                        \
+  static_assert(true, "a semicolon follows")

@@ -1,0 +1,25 @@
+// The error of a source that cannot parse one record of its input.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "penstock/error.hpp"
+
+namespace penstock::detail {
+
+// The error of one record. Its dead letter has the record's text as the element.
+class BadRecord : public Error {
+ public:
+  BadRecord(const std::string& message, std::string record) : Error(message), record_(std::move(record)) {}
+  // The whole row or line.
+  const std::string& record() const { return record_; }
+  // 0 if it is not known.
+  virtual std::uint64_t line() const { return 0; }
+
+ private:
+  std::string record_;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,17 @@
+// Says which thread runs a loop, for code that is about to wait for one.
+#pragma once
+
+#include "penstock/loop.hpp"
+
+namespace penstock::detail {
+
+// The loop that this thread runs, and that is blocked while the thread waits. Null if there is none. Unlike
+// Loop::current(), it also works in coroutines of a LoopThread.
+Loop* blocked_loop();
+
+// Whether the loop has no thread and runs inside the calls that wait for it, like a VirtualLoop.
+bool runs_in_calls(Loop& loop);
+// Whether Penstock has started a thread for the loop, so that it certainly runs.
+bool has_own_thread(const Loop& loop);
+
+}  // namespace penstock::detail

@@ -1,0 +1,117 @@
+// Reads the table of each kind of node, for key_states.hpp.
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "penstock/detail/calls/encoded_key.hpp"
+#include "penstock/detail/codec/encoding.hpp"
+#include "penstock/detail/nodes/encoded_states.hpp"
+#include "penstock/detail/nodes/key_expiry.hpp"
+#include "penstock/detail/nodes/latest_rows.hpp"
+#include "penstock/detail/nodes/recent_keys.hpp"
+#include "penstock/detail/nodes/running_state.hpp"
+#include "penstock/detail/nodes/state_access.hpp"
+#include "penstock/detail/stream_class.hpp"
+#include "penstock/detail/time/key_slot.hpp"
+
+namespace penstock::detail {
+
+// Keeps the node and its lock. Throws Error if the node has no states, and Unavailable if a source of its table has failed.
+class StateReading {
+ public:
+  explicit StateReading(const NodeHandle& handle);
+  ~StateReading() { access_.unlock(); }
+  StateReading(const StateReading&) = delete;
+  StateReading& operator=(const StateReading&) = delete;
+
+  const StateAccess& access() const { return access_; }
+  bool is_loaded() const { return is_loaded_; }
+  [[noreturn]] void refuse_types() const;
+
+ private:
+  const NodePtr node_;
+  StateAccess& access_;
+  bool is_loaded_ = true;
+};
+
+// Visits the state of one key, or those of all keys.
+template <class K, class State>
+struct StateQuery {
+  void run(const NodeHandle& handle) const {
+    const StateReading reading(handle);
+    if (read(reading.access())) return;
+    if constexpr (std::is_same_v<K, std::string>) {
+      if (read_copies<std::string_view>(reading.access()) || read_copies<const char*>(reading.access())) return;
+    }
+    reading.refuse_types();
+  }
+
+  // For a node whose key function returns this view of a text.
+  template <class View>
+  bool read_copies(const StateAccess& access) const {
+    const CopiedText<View> key = only != nullptr ? *only : K();
+    const auto show = [this](const CopiedText<View>& each, const State& state) { visit(each, state); };
+    return StateQuery<CopiedText<View>, State>{show, only != nullptr ? &key : nullptr, wants_all}.read(access);
+  }
+
+  // Returns false if the node has other types.
+  bool read(const StateAccess& access) const {
+    if (const auto* const table = access.table_as<RecentKeys<K, RunningState<std::pair<K, State>>>>())
+      return read(table->by_key(), [](const auto& slot) -> auto& { return slot.row->value.peek().second; });
+    if (const auto* const table = access.table_as<RecentKeys<K, State>>())
+      return read(table->by_key(), [](const auto& slot) -> auto& { return slot.row->value; });
+    if (const auto* const table = access.table_as<RecentKeys<K, UsedState<State>>>())
+      return read(table->by_key(), [](const auto& slot) -> auto& { return slot.row->value.state; });
+    if (const auto* const table = access.table_as<KeySlots<K, State>>())
+      return read(*table, [](const auto& slot) -> auto& { return slot->state; });
+    if (const auto* const table = access.table_as<LatestRows<K, State>>())
+      return read(table->by_key(), [](const auto& entry) -> auto& { return entry->row; });
+    if constexpr (is_storable<K>() && is_storable<State>()) {
+      if (const auto* const table = access.table_as<EncodedStates>()) return read_encoded(*table);
+    }
+    return false;
+  }
+
+  template <class Map, class Part>
+  bool read(const Map& map, Part part) const {
+    const auto show = [&](const K& key, const auto& entry) {
+      if constexpr (requires { entry->choice; }) {
+        if (entry->choice.is_tombstone()) return;
+      }
+      visit(key, part(entry));
+    };
+    if (only != nullptr) {
+      if (const auto found = map.find(checked_key(*only)); found != map.end()) show(found->first, found->second);
+    } else if (wants_all) {
+      for (const auto& [key, entry] : map) show(key, entry);
+    }
+    return true;
+  }
+
+  bool read_encoded(const EncodedStates& table) const {
+    if (!table.has_types(stored_signature<K>(), stored_signature<State>())) return false;
+    if (only != nullptr) {
+      const std::string key = detail::encoded_key(*only);
+      if (const std::string* const state = table.state_of(key)) visit(*only, decoded<State>(*state));
+    } else if (wants_all) {
+      table.each_state([this](const auto& key, const auto& state) { visit(decoded<K>(key), decoded<State>(state)); });
+    }
+    return true;
+  }
+
+  template <class T>
+  static T decoded(const std::string& bytes) {
+    T value = T();
+    if (const std::string error = decode_error(bytes, value); !error.empty())
+      throw Error("states_of(): a result of a worker cannot be decoded: " + error);
+    return value;
+  }
+
+  absl::FunctionRef<void(const K&, const State&)> visit;
+  const K* only = nullptr;
+  bool wants_all = false;  // with neither, it only checks the types
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,82 @@
+// Pauses the sources of one input of a join, so that the join need not store their elements until the other input has caught up.
+//
+// The other input may depend on the paused one in ways that the graph does not show, such as two pipes of one process. So a pause
+// ends when the other input has not moved for a second, and each such end doubles the number of elements before the next pause.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/graph/shape_cache.hpp"
+
+namespace penstock::detail {
+
+class SourcePace;
+
+// Use it on the join's thread. Side 0 is the left input. It never pauses inputs that share a source.
+class JoinPause {
+ public:
+  JoinPause(NodeBase& join, Upstreams& left, Upstreams& right);
+  virtual ~JoinPause();
+  JoinPause(const JoinPause&) = delete;
+  JoinPause& operator=(const JoinPause&) = delete;
+
+  // Call it for each element that the join stores.
+  void count(std::size_t side) {
+    if (++counts_[side] >= lead_) [[unlikely]]
+      pause_if_needed(side);
+  }
+  // Call it when the answer of must_wait() may have changed.
+  void resume_unless_needed() {
+    if (paused_side_ && !must_wait(*paused_side_)) resume();
+  }
+
+ protected:
+  struct Source {
+    Shared<NodeLife> life;
+    std::shared_ptr<SourcePace> pace;  // null for a Stream that gets its elements from emit()
+  };
+
+  // Valid until the next call.
+  const std::vector<Source>& sources_of(std::size_t side);
+  bool share_a_source();
+  // From now on, on_sources_changed() is called on the loop after a source has started, stopped or caught up.
+  void watch_sources();
+  // Null unless the caller runs on the join's loop.
+  Loop* own_loop() const;
+
+  NodeBase& join_;
+  const std::array<Upstreams*, 2> inputs_;
+
+ private:
+  class Watcher;
+
+  virtual bool must_wait(std::size_t side) = 0;
+  virtual bool may_pause(const SourcePace& source) const = 0;
+  virtual void on_sources_changed() { resume_unless_needed(); }
+
+  void survey();
+  void pause_if_needed(std::size_t side);
+  void resume();
+  std::uint64_t progress_of(std::size_t side);
+  void look_later();
+
+  std::array<std::uint64_t, 2> counts_{};  // since the last try to pause
+  std::uint64_t lead_ = 4096;
+  std::optional<std::size_t> paused_side_;
+  std::vector<std::shared_ptr<SourcePace>> paused_;
+  Loop::Timer timer_;
+  std::shared_ptr<Watcher> watcher_;
+
+  ShapeWatch shape_;  // says when the members below are stale
+  std::array<std::vector<Source>, 2> sources_;
+  std::vector<std::shared_ptr<SourcePace>> finite_sources_;  // of the whole graph
+  bool share_a_source_ = false;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,203 @@
+#include "runtime/monitor/element_samples.hpp"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/fork.hpp"
+#include "runtime/graph/errors/origins.hpp"
+#include "runtime/monitor/watch.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// The element that a node of this thread is handling. Only some policies keep the element themselves.
+struct HandledElement {
+  bool belongs_to(const NodeBase& other, const Delivery& now) const {
+    return node == &other && delivery == &now && origin == now.origin() && time == now.event_time();
+  }
+
+  const NodeBase* node;
+  ElementView element;
+  const Delivery* delivery;
+  OriginId origin = delivery->origin();
+  EventNanos time = delivery->event_time();
+  bool has_failed = false;
+};
+constinit thread_local HandledElement* handled_element = nullptr;
+
+// Between scatter() and gather(), elements are handles of the library, or containers of those.
+bool is_handle_type(const std::type_info& type) { return std::strstr(type.name(), "N8penstock6detail") != nullptr; }
+
+// Sinks and scatter() show their input instead.
+bool shows_its_output(NodeBase& node) {
+  const auto* const outlet = node.as_outlet();
+  return outlet != nullptr && outlet->downstreams().watched();
+}
+
+// The node reports the error of its key function itself.
+void count_key_of(Upstreams& inlet, const void* element, ElementSamples& samples) try {
+  inlet.node().show_key(inlet, element, samples);
+} catch (...) {
+  return;
+}
+
+// Gives each node its samples. The observer of watch() comes before it in each graph.
+class SampleInstaller final : public GraphObserver {
+  void observe(NodeBase& node) const override PENSTOCK_REQUIRES(shape_mutex()) {
+    if (samples_of(node) != nullptr) return;
+    node.need_meter().samples = new ElementSamples;
+    if (shows_its_output(node)) node.as_outlet()->downstreams().show_to_samples();
+  }
+};
+constexpr SampleInstaller kSampleInstaller;
+
+}  // namespace
+
+// In a forked child, a thread of the parent may have the lock forever.
+bool ElementSamples::is_stuck() {
+  if (!in_forked_child()) return false;
+  if (!mutex_.try_lock()) return true;
+  mutex_.unlock();
+  return false;
+}
+
+void ElementSamples::add(Fate fate, const ElementView& element, OriginId origin,
+                         const std::exception_ptr& error) noexcept {
+  keep(fate, write(fate, element, origin, error));
+}
+
+std::optional<ElementSamples::Sample> ElementSamples::write(Fate fate, const ElementView& element, OriginId origin,
+                                                            const std::exception_ptr& error) noexcept try {
+  const auto index = static_cast<std::size_t>(fate);
+  const std::uint64_t earlier = since_report_[index].fetch_add(1, std::memory_order_relaxed);
+  if ((earlier >= kMostWritten && earlier % kSampled != 0) || is_handle_type(*element.type)) return std::nullopt;
+  return Sample{std::chrono::system_clock::now(), json_of_element(element), origin,
+                error ? Failure{error, ""}.message().substr(0, kLongestShownJson) : ""};
+} catch (...) {
+  return std::nullopt;
+}
+
+void ElementSamples::keep(Fate fate, std::optional<Sample> sample) noexcept try {
+  if (!sample || is_stuck()) return;
+  const auto index = static_cast<std::size_t>(fate);
+  const MutexLock lock(mutex_);
+  samples_[index].push_front(*std::move(sample));
+  if (samples_[index].size() > kMostElements) samples_[index].pop_back();
+} catch (...) {
+  return;
+}
+
+void ElementSamples::count_encoded_key(std::string_view key, std::string (*signature)(),
+                                       std::uint64_t elements) noexcept try {
+  if (is_stuck()) return;
+  const MutexLock lock(mutex_);
+  if (signature != nullptr && signature_.empty()) signature_ = signature();
+  keys_.add(key, elements);
+} catch (...) {
+  return;
+}
+
+std::string ElementSamples::report(NodeBase& node) {
+  if (is_stuck()) return "";
+  const bool of_input = gets_true_origins(node);
+  const bool of_good = of_input && (keeps_origins(node) || !shows_its_output(node));
+  const MutexLock lock(mutex_);
+  return R"({"good":)" + report_of(Fate::kGood, of_good) + R"(,"failed":)" + report_of(Fate::kFailed, of_input) +
+         R"(,"late":)" + report_of(Fate::kLate, of_input) + report_of_keys() + "}";
+}
+
+std::string ElementSamples::report_of(Fate fate, bool has_origins) {
+  const auto index = static_cast<std::size_t>(fate);
+  since_report_[index] = 0;
+  std::string out;
+  for (const Sample& sample : samples_[index]) {
+    const auto at = std::chrono::floor<std::chrono::milliseconds>(sample.at.time_since_epoch());
+    out += (out.empty() ? R"({"unix_ms":)" : R"(,{"unix_ms":)") + std::to_string(at.count());
+    write_json_string(sample.json, out += R"(,"json":)");
+    write_json_string(has_origins ? find_origin(sample.origin).text() : "", out += R"(,"origin":)");
+    write_json_string(sample.error, out += R"(,"error":)");
+    out += '}';
+  }
+  return "[" + out + "]";
+}
+
+std::string ElementSamples::report_of_keys() {
+  if (const auto now = std::chrono::steady_clock::now(); now - period_began_ >= kKeyPeriod && keys_.elements() > 0) {
+    earlier_keys_ = std::exchange(keys_, {});
+    period_began_ = now;
+  }
+  FrequentKeys both = keys_;
+  both.add(earlier_keys_);
+  std::string out;
+  for (const FrequentKeys::Key& key : both.top(kMostKeys)) {
+    out += out.empty() ? R"({"json":)" : R"(,{"json":)";
+    write_json_string(signature_.empty() ? key.start : json_of_encoded(signature_, key.start), out);
+    out += R"(,"count":)" + std::to_string(key.count) + "}";
+  }
+  return R"(,"keys":[)" + out + R"(],"keyed":)" + std::to_string(both.elements()) + R"(,"is_exact":)" +
+         (both.is_exact() ? "true" : "false");
+}
+
+void ElementSamples::emitted(const std::type_info& type, const void* element, const Delivery& delivery) {
+  add(Fate::kGood, {&type, element}, delivery.origin());
+}
+
+void ElementSamples::is_late(const std::type_info& type, const void* element, const Delivery& delivery) {
+  add(Fate::kLate, {&type, element}, delivery.origin());
+}
+
+// Keys that have neither an encoding nor a description would all look alike.
+void ElementSamples::count_key(const void* key, const StoredType& type, std::uint64_t elements) noexcept try {
+  std::string bytes;
+  if (type.write != nullptr) {
+    type.write(key, bytes);
+  } else {
+    bytes = json_of_element({type.info, key});
+    if (*type.info != typeid(std::string_view) && bytes.find("\"<") != std::string::npos) return;
+  }
+  count_encoded_key(bytes, type.signature, elements);
+} catch (...) {
+  return;
+}
+
+// The node gets a const element, so that it is still whole if it fails. A type that can only be moved has no description.
+void ElementSamples::push(Upstreams& inlet, void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) {
+  if (is_handle_type(*calls.type)) return calls.push(inlet, value, may_move, delivery);
+  NodeBase& node = inlet.node();
+  count_key_of(inlet, value, *this);
+  std::optional<Sample> input;
+  if (!shows_its_output(node)) input = write(Fate::kGood, {calls.type, value}, delivery.origin());
+  HandledElement handled{&node, {.type = calls.type, .address = value, .hides_views = true}, &delivery};
+  HandledElement* const outer = std::exchange(handled_element, &handled);
+  calls.push(inlet, value, false, delivery);
+  handled_element = outer;
+  if (!handled.has_failed) keep(Fate::kGood, std::move(input));
+}
+
+void ElementSamples::failed(NodeBase& node, const std::exception_ptr& error, const std::any& element,
+                            const Delivery& delivery) {
+  const bool is_handled = handled_element != nullptr && handled_element->belongs_to(node, delivery);
+  if (is_handled) handled_element->has_failed = true;
+  const ElementView view = is_handled && !element.has_value() ? handled_element->element : ElementView::of(element);
+  add(Fate::kFailed, view, delivery.origin(), error);
+}
+
+void show_elements(Graph& graph) {
+  watch(graph);
+  const MutexLock lock(shape_mutex());
+  graph.add_observer(kSampleInstaller);
+}
+
+bool shows_elements(Graph& graph) {
+  const MutexLock lock(shape_mutex());
+  return graph.has_observer(kSampleInstaller);
+}
+
+std::string report_elements(NodeBase& node) {
+  auto* const samples = static_cast<ElementSamples*>(samples_of(node));
+  return samples != nullptr ? samples->report(node) : "";
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,78 @@
+// The last elements and the frequent keys of a node, for the option show_elements.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+
+#include <optional>
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/state/shown_keys.hpp"
+#include "runtime/monitor/element_json.hpp"
+#include "runtime/monitor/frequent_keys.hpp"
+
+namespace penstock::detail {
+
+// Thread-safe. Looking at an element never makes it fail: it is left out instead.
+class ElementSamples final : public ElementObserver {
+ public:
+  enum class Fate : std::uint8_t { kGood, kFailed, kLate };
+
+  static constexpr std::size_t kMostElements = 5;  // of each fate
+  static constexpr std::size_t kMostKeys = 10;
+  // It writes so many elements of each fate between two reports, and then one of kSampled.
+  static constexpr std::uint64_t kMostWritten = 2000;
+  static constexpr std::uint64_t kSampled = 251;
+  // Keys are counted in this period and the one before it, so a key that has become frequent soon shows.
+  static constexpr std::chrono::minutes kKeyPeriod{5};
+
+  struct Sample {
+    std::chrono::system_clock::time_point at;
+    std::string json;
+    OriginId origin;
+    std::string error;
+  };
+
+  void push(Upstreams& inlet, void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) override;
+  void emitted(const std::type_info& type, const void* element, const Delivery& delivery) override;
+  void is_late(const std::type_info& type, const void* element, const Delivery& delivery) override;
+  void failed(NodeBase& node, const std::exception_ptr& error, const std::any& element,
+              const Delivery& delivery) override;
+  void count_key(const void* key, const StoredType& type, std::uint64_t elements) noexcept override;
+  void count_encoded_key(std::string_view key, std::string (*signature)(), std::uint64_t elements) noexcept override;
+
+  // Returns the JSON of NodeReport.elements in proto/streams.proto.
+  std::string report(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
+
+ private:
+  void add(Fate fate, const ElementView& element, OriginId origin, const std::exception_ptr& error = nullptr) noexcept;
+  // These are the two halves of add(). The first returns nothing if the element is left out.
+  std::optional<Sample> write(Fate fate, const ElementView& element, OriginId origin,
+                              const std::exception_ptr& error = nullptr) noexcept;
+  void keep(Fate fate, std::optional<Sample> sample) noexcept;
+  bool is_stuck();
+  std::string report_of(Fate fate, bool has_origins) PENSTOCK_REQUIRES(shape_mutex(), mutex_);
+  std::string report_of_keys() PENSTOCK_REQUIRES(mutex_);
+
+  std::array<std::atomic<std::uint64_t>, 3> since_report_{};
+  Mutex mutex_;
+  std::array<std::deque<Sample>, 3> samples_ PENSTOCK_GUARDED_BY(mutex_);  // newest first
+  std::string signature_ PENSTOCK_GUARDED_BY(mutex_);
+  FrequentKeys keys_ PENSTOCK_GUARDED_BY(mutex_);
+  FrequentKeys earlier_keys_ PENSTOCK_GUARDED_BY(mutex_);
+  std::chrono::steady_clock::time_point period_began_ PENSTOCK_GUARDED_BY(mutex_) = std::chrono::steady_clock::now();
+};
+
+// Watches the graph, and keeps samples in its present and future nodes. Thread-safe.
+void show_elements(Graph& graph);
+// Whether show_elements() was called for the graph, or for one that was joined to it. Thread-safe.
+bool shows_elements(Graph& graph);
+// Returns the report of the node's samples, or an empty text if it has none.
+std::string report_elements(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
+
+}  // namespace penstock::detail

@@ -1,0 +1,45 @@
+#include "runtime/monitor/inner_nodes.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <filesystem>
+#include <map>
+#include <string>
+
+namespace penstock::detail {
+
+void assign_inner_nodes(const std::vector<NodeBase*>& nodes, GraphReport& report) {
+  std::map<std::uint64_t, NodeReport*> by_id;
+  std::map<std::string, std::uint64_t> first_sinks;
+  for (NodeReport& node : report.nodes) {
+    by_id.emplace(node.node.id, &node);
+    if (node.dead_letter_file.empty()) continue;
+    const auto [first, is_first] = first_sinks.emplace(node.dead_letter_file, node.node.id);
+    if (!is_first) node.part_of = first->second;
+    node.title = std::filesystem::path(node.dead_letter_file).filename();
+  }
+  for (const Description::Edge& edge : report.edges) {
+    if (edge.errors) continue;
+    NodeReport& from = *by_id.at(edge.from);
+    NodeReport& to = *by_id.at(edge.to);
+    if (from.part == NodePart::kOfNext || !to.dead_letter_file.empty()) {
+      from.part_of = edge.to;
+    } else if (to.part == NodePart::kOfPrevious) {
+      to.part_of = edge.from;
+    }
+  }
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    NodeReport& node = report.nodes[i];
+    if (node.part_of == 0) continue;
+    NodeReport* whole = &node;
+    for (std::size_t left = nodes.size(); whole->part_of != 0 && left > 0; --left) whole = by_id.at(whole->part_of);
+    node.part_of = whole->node.id;
+    // The program has a handle only to the last part.
+    if (node.part != NodePart::kOfPrevious) continue;
+    const bool is_named = nodes[i]->life()->is_named();
+    if (is_named) whole->title = node.node.name;
+    if (is_named || !node.location.empty()) whole->location = node.location;
+  }
+}
+
+}  // namespace penstock::detail

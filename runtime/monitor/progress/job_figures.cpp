@@ -1,0 +1,134 @@
+#include "runtime/monitor/progress/job_figures.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <numeric>
+#include <unordered_set>
+#include <utility>
+
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/row_totals.hpp"
+#include "runtime/graph/topology/topology.hpp"
+#include "runtime/monitor/row_counts.hpp"
+#include "runtime/monitor/watch.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr std::array kJobCounts = {&JobCounts::read, &JobCounts::written, &JobCounts::failed, &JobCounts::late};
+
+JobCounts job_counts_of(NodeBase& node, bool is_aside) PENSTOCK_REQUIRES(shape_mutex()) {
+  watch(node);
+  if (node.meter() == nullptr) return {};
+  NodeReport report{};
+  node.report(report);
+  const NodeMeter::Figures figures = node.meter()->figures();
+  const bool writes = !is_aside && (node.as_outlet() == nullptr || node.facts().role == Role::kSink);
+  return {.read = node.as_source() != nullptr ? figures.emitted : 0,
+          .written = writes ? figures.taken - std::min(figures.taken, figures.failed) : 0,
+          .failed = figures.failed,
+          .late = report.time ? report.time->late : 0};
+}
+
+// Each error counts, but a row that is written or late in several branches counts once.
+JobCounts total_of_job(const std::vector<NodeBase*>& nodes, const std::vector<JobCounts>& of_nodes, JobCounts total)
+    PENSTOCK_REQUIRES(shape_mutex()) {
+  const Description graph = describe(nodes);
+  std::vector<RowTotals::Node> steps;
+  steps.reserve(nodes.size());
+  for (std::size_t i = 0; i < nodes.size(); ++i)
+    steps.push_back({graph.nodes[i].id, of_nodes[i].read > 0, graph.nodes[i].role == Role::kWindow});
+  std::vector<RowTotals::Edge> edges;
+  for (const Description::Edge& edge : graph.edges) {
+    if (!edge.errors) edges.emplace_back(edge.from, edge.to);
+  }
+  const RowTotals totals(steps, edges);
+  std::vector<std::uint64_t> counts(nodes.size());
+  for (const auto member : kJobCounts) {
+    std::ranges::transform(of_nodes, counts.begin(), member);
+    total.*member += member == &JobCounts::read || member == &JobCounts::failed
+                         ? std::accumulate(counts.begin(), counts.end(), std::uint64_t{0})
+                         : totals.limited(totals.with_results(counts), counts, total.read, true);
+  }
+  return total;
+}
+
+// A source may have emitted all of its elements long before their tasks end.
+long double share_that_has_returned(NodeBase& source) {
+  const std::vector<NodePtr> after = nodes_after(source, {});
+  const auto scatter = std::ranges::find_if(after, [](const NodePtr& node) { return node->facts().is_scatter; });
+  if (scatter == after.end()) return 1;
+  NodeReport report{};
+  {
+    const MutexLock lock(shape_mutex());
+    (*scatter)->report(report);
+  }
+  report.rest(report);
+  const InFlightReport& elements = report.in_flight;
+  return elements.used == 0 ? 1 : static_cast<long double>(elements.finished) / (elements.finished + elements.used);
+}
+
+}  // namespace
+
+JobMeter::JobMeter(std::vector<NodePtr> sources) : sources_(std::move(sources)) {
+  for (const NodePtr& source : sources_) watch(*source->graph());
+  count();
+  at_start_ = std::exchange(of_nodes_, {});
+}
+
+JobFigures JobMeter::figures() {
+  const auto read_so_far = input();
+  return {count(), read_so_far};
+}
+
+JobCounts JobMeter::count() {
+  const std::vector<NodePtr> pinned = nodes_after(sources_, {});
+  std::vector<NodeBase*> nodes;
+  for (const NodePtr& node : pinned) nodes.push_back(node.get());
+  const MutexLock lock(shape_mutex());
+  const auto aside = nodes_aside(nodes);
+  auto earlier = std::exchange(of_nodes_, {});
+  std::vector<JobCounts> counts;
+  for (NodeBase* const node : nodes) {
+    const std::uint64_t id = node->life()->id();
+    JobCounts& own = counts.emplace_back(job_counts_of(*node, aside.contains(node)));
+    if (const auto start = at_start_.find(id); start != at_start_.end()) {
+      for (const auto member : kJobCounts) own.*member -= std::min(own.*member, start->second.*member);
+    }
+    of_nodes_[id] = own;
+    earlier.erase(id);
+  }
+  for (const auto& [id, last] : earlier) {
+    for (const auto member : kJobCounts) destroyed_.*member += last.*member;
+    for (const auto member : kJobCounts) at_start_[id].*member += last.*member;  // it may be connected again
+  }
+  return total_of_job(nodes, counts, destroyed_);
+}
+
+// Bytes and elements cannot be added, so the unit that is further from its end counts.
+std::optional<SourceProgress::Figures> JobMeter::input() const {
+  std::map<ProgressUnit, SourceProgress::Figures> sums;
+  bool has_unknown_rest = false;
+  for (const NodePtr& node : sources_) {
+    const auto& source = *node->as_source();
+    const auto own = source.progress() != nullptr ? source.progress()->figures() : std::nullopt;
+    if (!own || own->total == 0) {
+      has_unknown_rest = has_unknown_rest || source.is_running();
+      continue;
+    }
+    const std::uint64_t at_start = std::min(own->at_start, own->done);
+    SourceProgress::Figures& sum = sums[own->unit];
+    sum.unit = own->unit;
+    sum.at_start += at_start;
+    sum.done +=
+        at_start + static_cast<std::uint64_t>(std::round((own->done - at_start) * share_that_has_returned(*node)));
+    sum.total += std::max(own->total, own->done);
+  }
+  const auto least = std::ranges::min_element(
+      sums, {}, [](const auto& each) { return static_cast<long double>(each.second.done) / each.second.total; });
+  if (least == sums.end() || (has_unknown_rest && least->second.done == least->second.total)) return std::nullopt;
+  return least->second;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,35 @@
+// The lines that run({.progress = true}) prints. This code reads no clock.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <string>
+
+#include "runtime/monitor/progress/job_figures.hpp"
+
+namespace penstock::detail {
+
+class ProgressText {
+ public:
+  // Returns a line such as "34 %, 3.4 GB of 10.0 GB, 41.2 MB/s, 2 min 40 s left". `seconds` count from the start, and
+  // increase from call to call. The rate is that of about the last half minute.
+  std::string line(const JobFigures& figures, double seconds);
+
+ private:
+  struct Sample {
+    double seconds = 0;
+    double read = 0;
+    double done = 0;  // in this run
+  };
+
+  std::deque<Sample> samples_{Sample()};
+  ProgressUnit unit_ = ProgressUnit::kElements;
+};
+
+// Puts a bar before the line if there is room. The result has fewer characters than `columns`, so that it does not wrap.
+std::string with_progress_bar(const std::string& line, const JobFigures& figures, std::size_t columns);
+
+// Returns a line such as "10 read, 8 written, 1 failed, 1 late in 2.0 s".
+std::string job_summary(const JobCounts& counts, double seconds);
+
+}  // namespace penstock::detail

@@ -1,0 +1,120 @@
+#include "runtime/monitor/row_counts.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <optional>
+#include <unordered_map>
+
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/graph/source_pace.hpp"
+#include "runtime/graph/sequence/node_sequence.hpp"
+#include "runtime/graph/source_node.hpp"
+#include "runtime/graph/topology/topology.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// Each branch after a filter on workers counts its rows. The part that all of them have counted moves to the filter.
+void move_counts_to_filters(const std::vector<NodeBase*>& nodes, GraphReport& report) {
+  struct Step {
+    NodeReport* node = nullptr;
+    bool follows_filter = false;            // it runs on workers, and it or an earlier function there is a filter
+    std::optional<std::int64_t> rows = {};  // that may move further
+    std::vector<Step*> next = {};
+  };
+  std::unordered_map<std::uint64_t, Step> steps;
+  for (NodeReport& node : report.nodes) steps[node.node.id].node = &node;
+  for (const Description::Edge& edge : report.edges) {
+    if (!edge.errors) steps.at(edge.from).next.push_back(&steps.at(edge.to));
+  }
+  // Between scatter() and gather(), each node is newer than its input.
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    Step& step = steps.at(report.nodes[i].node.id);
+    step.follows_filter = step.node->on_workers && (step.follows_filter || nodes[i]->facts().filters);
+    for (Step* const next : step.next) next->follows_filter = step.follows_filter && next->node->on_workers;
+  }
+  for (std::size_t i = nodes.size(); i-- > 0;) {
+    Step& step = steps.at(report.nodes[i].node.id);
+    if (step.node->takes_results) step.rows = step.node->rows.filtered;
+    std::erase_if(step.next, [](const Step* next) { return !next->rows; });
+    if (!step.follows_filter || step.next.empty()) continue;
+    const std::int64_t shared = std::ranges::min(step.next, {}, &Step::rows)->rows.value_or(0);
+    for (const Step* const next : step.next) next->node->rows += {.filtered = -shared};
+    step.node->rows += {.filtered = shared};
+    step.rows = step.rows.value_or(0) + shared;
+  }
+}
+
+}  // namespace
+
+RowCounts& RowCounts::operator+=(const RowCounts& more) {
+  for (const auto count : {&RowCounts::read, &RowCounts::filtered, &RowCounts::late, &RowCounts::failed,
+                           &RowCounts::aggregated, &RowCounts::waiting, &RowCounts::written, &RowCounts::set_aside}) {
+    // Counts from a file may be too large for a signed sum.
+    this->*count =
+        static_cast<std::int64_t>(static_cast<std::uint64_t>(this->*count) + static_cast<std::uint64_t>(more.*count));
+  }
+  return *this;
+}
+
+RowCounts rows_of_run(NodeBase& node, const NodeReport& report, bool is_aside) {
+  const NodeFacts facts = node.facts();
+  const auto taken = static_cast<std::int64_t>(report.figures.taken);
+  const auto emitted = static_cast<std::int64_t>(report.figures.emitted);
+  RowCounts rows{.failed = static_cast<std::int64_t>(report.figures.failed - report.figures.rowless)};
+  if (report.time) rows.late = static_cast<std::int64_t>(report.time->late - report.time->raised);
+  const std::int64_t accepted = taken - rows.failed - rows.late;
+  if (node.as_outlet() == nullptr || facts.role == Role::kSink) {
+    (is_aside ? rows.set_aside : rows.written) = accepted;
+    return rows;
+  }
+  if (is_aside) return rows;  // its rows have counted as late or failed
+  const auto dropped = static_cast<std::int64_t>(report.figures.dropped);
+  rows.filtered = report.rows.filtered + dropped;
+  if (is_source(node)) {
+    rows.read = emitted - taken + rows.failed;
+  } else if (facts.role == Role::kWindow) {
+    rows.aggregated = accepted - dropped;
+  } else if (facts.has_table) {
+    rows.aggregated = accepted - emitted;  // each element of the first input gives one result
+  } else if (facts.filters) {
+    rows.filtered += accepted - emitted;
+  } else if (facts.queues) {
+    rows.waiting = accepted - emitted;
+  }
+  return rows;
+}
+
+void count_rows(const std::vector<NodeBase*>& nodes, GraphReport& report) {
+  const auto aside = nodes_aside(nodes);
+  const EarlierRows none;
+  const EarlierRows& earlier = report.snapshot && report.snapshot->earlier_rows ? *report.snapshot->earlier_rows : none;
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    NodeReport& node = report.nodes[i];
+    const bool is_aside = aside.contains(nodes[i]);
+    RowCounts rows = rows_of_run(*nodes[i], node, is_aside);
+    if (const auto found = earlier.of_nodes.find(node.node.id); found != earlier.of_nodes.end()) rows += found->second;
+    const auto unwritten = static_cast<std::int64_t>(node.figures.unwritten);
+    if (!is_aside) {
+      const NodeFacts facts = nodes[i]->facts();
+      const std::int64_t held = node.rows.waiting + unwritten;
+      if (const Sequencer* const sequencer = sequencer_of(*nodes[i]))
+        rows += {.waiting = static_cast<std::int64_t>(sequencer->waiting_elements())};
+      // A join keeps its last values after its end, but no tuple will use them.
+      const bool is_in_vain = facts.role == Role::kJoin && has_passed_end(*nodes[i]);
+      rows += is_in_vain ? RowCounts{.filtered = held} : RowCounts{.waiting = held};
+      rows += {.filtered = facts.filters ? -unwritten : 0, .aggregated = facts.has_table ? -unwritten : 0};
+    }
+    if (node.node.role == Role::kSink)
+      rows += is_aside ? RowCounts{.set_aside = -unwritten} : RowCounts{.written = -unwritten};
+    node.rows = rows;
+  }
+  move_counts_to_filters(nodes, report);
+  report.rows_of_removed_nodes = earlier.of_removed_nodes;
+  const auto began_late = [](const NodeBase* node) { return node->meter() != nullptr && node->meter()->began_late(); };
+  report.has_partial_rows = earlier.is_partial || report.left_out > 0 || std::ranges::any_of(nodes, began_late);
+}
+
+}  // namespace penstock::detail

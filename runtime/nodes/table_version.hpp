@@ -1,0 +1,32 @@
+// The rows that a refreshing source has found in one reading of its table.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/nodes/row_origin.hpp"
+
+namespace penstock::detail {
+
+// The source publishes it through its SourcePace, and look_up() drops the rows that it lacks.
+struct TableVersion {
+  // Returns the position of a row in the result, or nothing if it is gone. The rows of later results come last.
+  std::optional<std::size_t> position_of(RowOrigin origin) const;
+
+  std::vector<std::pair<RowOrigin, std::size_t>> positions = {};  // sorted
+  RowOrigin last = kPlainRow;                                     // the newest one that the source has given out
+  bool is_complete = true;                                        // false before the end of the first result
+};
+
+inline std::optional<std::size_t> TableVersion::position_of(RowOrigin origin) const {
+  if (origin > last) return SIZE_MAX;
+  const auto found = std::ranges::lower_bound(positions, std::pair(origin, std::size_t{0}));
+  if (found == positions.end() || found->first != origin) return std::nullopt;
+  return found->second;
+}
+
+}  // namespace penstock::detail
