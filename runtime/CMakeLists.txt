@@ -29,7 +29,7 @@ penstock_public_library(penstock_runtime
   exchange/incoming_mail.cpp
   exchange/letter.cpp
   exchange/outgoing_mail.cpp
-  exchange/quiet_clock.cpp
+  exchange/idle_watermark.cpp
   exchange/receiving.cpp
   exchange/sending.cpp
   files/change_watch.cpp
@@ -69,7 +69,7 @@ penstock_public_library(penstock_runtime
   graph/sequence/sequencer.cpp
   graph/shape.cpp
   graph/slow_path.cpp
-  graph/source_pace.cpp
+  graph/source_throttle.cpp
   graph/token.cpp
   graph/topology/cycles.cpp
   graph/topology/edges.cpp
@@ -103,7 +103,7 @@ penstock_public_library(penstock_runtime
   monitor/watch.cpp
   nodes/batch_tokens.cpp
   nodes/batcher.cpp
-  nodes/cut_confirmations.cpp
+  nodes/barrier_confirmations.cpp
   nodes/encoding_sink.cpp
   nodes/exact_sum.cpp
   nodes/joins/join.cpp
@@ -124,7 +124,7 @@ penstock_public_library(penstock_runtime
   outbox/marker.cpp
   outbox/outbox.cpp
   outbox/outbox_room.cpp
-  outbox/precedence.cpp
+  outbox/commit_order.cpp
   outbox/sender.cpp
   run/run.cpp
   sources/blocks/block.cpp
@@ -135,9 +135,9 @@ penstock_public_library(penstock_runtime
   sources/emit_lines.cpp
   sources/file_source.cpp
   sources/filenames.cpp
-  sources/folder/arrivals.cpp
+  sources/folder/file_discovery.cpp
   sources/folder/bad_records.cpp
-  sources/folder/file_ledger.cpp
+  sources/folder/file_positions.cpp
   sources/folder/file_queue.cpp
   sources/folder/file_reader.cpp
   sources/folder/folder_input.cpp
@@ -168,9 +168,9 @@ penstock_public_library(penstock_runtime
   state/key_samples.cpp
   state/lease.cpp
   state/node_changes.cpp
-  state/output_ledger.cpp
+  state/output_position.cpp
   state/output_place.cpp
-  state/reshard/division.cpp
+  state/reshard/reshard_spec.cpp
   state/reshard/readiness.cpp
   state/saved_rows.cpp
   state/saved_state.cpp

@@ -11,7 +11,7 @@
 #include "client/streams/remote_nodes.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/nodes/encoding_sink.hpp"
 #include "penstock/log.hpp"
 #include "runtime/graph/errors/origins.hpp"
@@ -54,7 +54,8 @@ void deliver_apart(NodeBase& node, Delivery& all, absl::FunctionRef<void(Deliver
 
 // With a state in PostgreSQL, a sink may write only while this copy of the program is in charge.
 void write_to_sink(NodeBase& sink, const NodeBase& from, std::string_view rows, Delivery& delivery) {
-  if (sink.saving() != nullptr && !sink.saving()->element_enters(*sink.inlets().front(), from, nullptr, delivery))
+  if (sink.snapshotter() != nullptr &&
+      !sink.snapshotter()->element_enters(*sink.inlets().front(), from, nullptr, delivery))
     return;
   guarded(sink, delivery, [&] { dynamic_cast<EncodingSink&>(sink).write_encoded(rows, delivery); });
 }
@@ -223,8 +224,9 @@ void Parcel::enter(std::size_t index, NodeBase& from, const Ticket& ticket, Deli
     case StepKind::kTable:
       count_work_of_worker(*node, section(index).elements);
       // The cut of the table may have passed before the table had ended, and nothing records a parcel.
-      if (from.saving() != nullptr)
-        node->saving()->spoil_since(from.saving()->last_cut(), "a block was in flight to '" + node->name() + "'");
+      if (from.snapshotter() != nullptr)
+        node->snapshotter()->abort_since(from.snapshotter()->last_barrier(),
+                                         "a block was in flight to '" + node->name() + "'");
       [[fallthrough]];
     default:
       return pass_on(index, ticket, delivery);

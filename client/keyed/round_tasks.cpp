@@ -228,7 +228,8 @@ void RoundTasks::end_round() {
       all = {all.calls + costs.calls, all.call_nanos + costs.call_nanos, all.state_nanos + costs.state_nanos,
              all.state_bytes + costs.state_bytes};
     } catch (...) {
-      fail(task, node_.saving() != nullptr ? in_persisted_graph(std::current_exception()) : std::current_exception());
+      fail(task,
+           node_.snapshotter() != nullptr ? in_persisted_graph(std::current_exception()) : std::current_exception());
     }
   }
   if (timers_ != nullptr && more_timers_ > timers_before) keep_timers_in_limit();
@@ -321,7 +322,7 @@ bool RoundTasks::replay(absl::FunctionRef<void(const KeyEffect&)> apply) {
     has_failed_ = true;
   }
   if (key.script.empty() || key.error) drop_script(key);
-  if (error) std::rethrow_exception(node_.saving() != nullptr ? in_persisted_graph(error) : error);
+  if (error) std::rethrow_exception(node_.snapshotter() != nullptr ? in_persisted_graph(error) : error);
   return true;
 }
 

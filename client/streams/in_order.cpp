@@ -212,7 +212,7 @@ Gather::Gather(NodeContext context, PortPtr port, Order order)
 
 Gather::~Gather() {
   const std::size_t left = in_flight();
-  if (left == 0 || saving() != nullptr) return;  // the next run of a persisted graph has them
+  if (left == 0 || snapshotter() != nullptr) return;  // the next run of a persisted graph has them
   client::log().warn("stream destroyed with elements in flight: {}. Call drain() first to wait for them", left);
 }
 
@@ -245,7 +245,7 @@ void Gather::fail(const Ticket& ticket, Delivery& delivery) {
   } catch (...) {  // it names no node
   }
   const std::exception_ptr error = std::current_exception();
-  const std::exception_ptr judged = saving() != nullptr ? in_persisted_graph(error) : error;
+  const std::exception_ptr judged = snapshotter() != nullptr ? in_persisted_graph(error) : error;
   // An outage must reach each branch, whose nodes then know that their input is incomplete.
   if (is_fault_of_element(judged) && !ticket.note_report(error, [this] { return destination_of_errors(*this); })) {
     ++repeated_errors_;

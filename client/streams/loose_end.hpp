@@ -20,7 +20,7 @@ class LooseEnd {
   LooseEnd& operator=(const LooseEnd&) = delete;
 
   // For a node with so many downstream nodes. A persisted graph cannot change, so the answer stays true.
-  bool is_needed(std::size_t branches) const { return branches == 0 && node_->saving() != nullptr; }
+  bool is_needed(std::size_t branches) const { return branches == 0 && node_->snapshotter() != nullptr; }
 
   // The element's task must have been submitted.
   void add(RemoteElement element);

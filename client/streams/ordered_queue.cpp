@@ -42,8 +42,8 @@ void OrderedQueue::push(Ticket ticket, CellPtr cell, std::uint64_t key) {
     if (order_ == Order::kArrival) {
       if (sequence_) item.reservation = sequence_->reserve(item.ticket.size());
       items_.push_back(std::move(item));
-    } else if (behind_cut_) {
-      behind_cut_->emplace_back(std::move(item), key);
+    } else if (behind_barrier_) {
+      behind_barrier_->emplace_back(std::move(item), key);
       return;
     } else {
       key = add_pending(std::move(item), key);
@@ -202,14 +202,14 @@ void OrderedQueue::push_mark(Mark mark, Delivery delivery) {
 
 void OrderedQueue::add_mark(Item item, std::vector<Item>& replaced) {
   const auto is_watermark = [](const Item& other) { return other.cell == nullptr && other.mark.is_watermark(); };
-  if (behind_cut_) {
-    if (item.mark.is_watermark() && !behind_cut_->empty() && is_watermark(behind_cut_->back().first))
-      return replaced.push_back(std::exchange(behind_cut_->back().first, std::move(item)));
-    behind_cut_->emplace_back(std::move(item), 0);
+  if (behind_barrier_) {
+    if (item.mark.is_watermark() && !behind_barrier_->empty() && is_watermark(behind_barrier_->back().first))
+      return replaced.push_back(std::exchange(behind_barrier_->back().first, std::move(item)));
+    behind_barrier_->emplace_back(std::move(item), 0);
   } else if (item.mark.is_probe() && !pending_.empty()) {
     probes_.push_back({std::move(item), last_number_, pending_.size()});
   } else if (!item.mark.is_watermark()) {
-    if (item.mark.is_cut() && order_ != Order::kArrival) behind_cut_.emplace();
+    if (item.mark.is_barrier() && order_ != Order::kArrival) behind_barrier_.emplace();
     items_.push_back(std::move(item));
   } else {
     watermark_ = item.mark.time;
@@ -224,13 +224,13 @@ void OrderedQueue::add_mark(Item item, std::vector<Item>& replaced) {
   }
 }
 
-void OrderedQueue::open_behind_cut(Added& added, std::vector<Item>& replaced) {
-  auto waiting = *std::exchange(behind_cut_, std::nullopt);
+void OrderedQueue::open_behind_barrier(Added& added, std::vector<Item>& replaced) {
+  auto waiting = *std::exchange(behind_barrier_, std::nullopt);
   for (auto& [item, key] : waiting) {
     if (item.cell == nullptr) {
       add_mark(std::move(item), replaced);
-    } else if (behind_cut_) {
-      behind_cut_->emplace_back(std::move(item), key);
+    } else if (behind_barrier_) {
+      behind_barrier_->emplace_back(std::move(item), key);
     } else {
       CellPtr cell = item.cell;
       added.emplace_back(std::move(cell), add_pending(std::move(item), key));
@@ -293,10 +293,10 @@ std::optional<OrderedQueue::Item> OrderedQueue::pop(std::size_t most) {
         if (items_.front().ticket.size() > most) return items_.front().take(most);
         Item item = std::move(items_.front());
         items_.pop_front();
-        if (!behind_cut_ || !item.mark.is_cut()) return item;
+        if (!behind_barrier_ || !item.mark.is_barrier()) return item;
         Added added;
         std::vector<Item> replaced;
-        open_behind_cut(added, replaced);
+        open_behind_barrier(added, replaced);
         lock.unlock();
         for (const auto& [cell, key] : added) watch(cell, key);
         return item;
@@ -315,8 +315,8 @@ std::size_t OrderedQueue::count(bool only_settled) const {
   std::size_t elements = 0;
   for (const Item& item : items_) elements += elements_of(item);
   for (const auto& [number, pending] : pending_) elements += elements_of(pending.item);
-  if (!behind_cut_) return elements;
-  for (const auto& [item, key] : *behind_cut_) elements += elements_of(item);
+  if (!behind_barrier_) return elements;
+  for (const auto& [item, key] : *behind_barrier_) elements += elements_of(item);
   return elements;
 }
 
@@ -342,9 +342,9 @@ std::vector<OrderedQueue::Item> OrderedQueue::take_elements() {
       if (turn.watermark) taken.push_back(*std::move(turn.watermark));
     }
     for (WaitingProbe& probe : std::exchange(probes_, {})) release(std::move(probe.item));
-    if (behind_cut_) {
-      for (auto& entry : std::exchange(*behind_cut_, {}))
-        entry.first.cell ? taken.push_back(std::move(entry.first)) : behind_cut_->push_back(std::move(entry));
+    if (behind_barrier_) {
+      for (auto& entry : std::exchange(*behind_barrier_, {}))
+        entry.first.cell ? taken.push_back(std::move(entry.first)) : behind_barrier_->push_back(std::move(entry));
     }
   }
   look();
@@ -362,7 +362,7 @@ std::vector<CellPtr> OrderedQueue::abandon() {
     pending_.clear();
     key_order_.clear();
     for (WaitingProbe& probe : std::exchange(probes_, {})) items.push_back(std::move(probe.item));
-    if (auto behind = std::exchange(behind_cut_, std::nullopt)) {
+    if (auto behind = std::exchange(behind_barrier_, std::nullopt)) {
       for (auto& [item, key] : *behind) items.push_back(std::move(item));
     }
     for (auto& [number, turn] : std::exchange(turns_, {})) {

@@ -103,7 +103,7 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
   // Returns the number to watch its cell with.
   std::uint64_t add_pending(Item item, std::uint64_t key) PENSTOCK_REQUIRES(mutex_);
   void add_mark(Item item, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
-  void open_behind_cut(Added& added, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
+  void open_behind_barrier(Added& added, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
   void release_finished(std::uint64_t number, Added& added, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
   void divide(std::uint64_t number, Pending whole, const std::vector<Run::Part>& parts, Added& added)
       PENSTOCK_REQUIRES(mutex_);
@@ -134,7 +134,7 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
   std::map<std::uint64_t, Turn> turns_ PENSTOCK_GUARDED_BY(mutex_);  // by number
   std::deque<WaitingProbe> probes_ PENSTOCK_GUARDED_BY(mutex_);
   // Set while a cut waits in those orders: everything that has come after it, with its key. Their tasks run meanwhile.
-  std::optional<std::deque<std::pair<Item, std::uint64_t>>> behind_cut_ PENSTOCK_GUARDED_BY(mutex_);
+  std::optional<std::deque<std::pair<Item, std::uint64_t>>> behind_barrier_ PENSTOCK_GUARDED_BY(mutex_);
   EventNanos watermark_ PENSTOCK_GUARDED_BY(mutex_) = kUntimed;
   std::uint64_t last_number_ PENSTOCK_GUARDED_BY(mutex_) = 0;
   bool announced_ PENSTOCK_GUARDED_BY(mutex_) = false;

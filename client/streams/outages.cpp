@@ -2,7 +2,7 @@
 
 #include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/node.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/tasks/registration.hpp"
 #include "penstock/task_error.hpp"
 
@@ -25,12 +25,12 @@ std::exception_ptr in_persisted_graph(std::exception_ptr error) {
 }
 
 bool OutageWatch::see(const NodeBase& node, const std::exception_ptr& error) {
-  if (!error || has_seen_ || node.saving() == nullptr) return false;
+  if (!error || has_seen_ || node.snapshotter() == nullptr) return false;
   if (const auto* const work = node.as_cancellable(); work != nullptr && work->is_unneeded()) return false;
   const std::exception_ptr judged = in_persisted_graph(error);
   if (!is_outage(judged)) return false;
   has_seen_ = true;
-  node.saving()->element_is_lost(judged);
+  node.snapshotter()->element_is_lost(judged);
   node.graph()->report(judged);
   return true;
 }

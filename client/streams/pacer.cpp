@@ -5,7 +5,7 @@
 
 #include "client/streams/remote_keyed_accumulate.hpp"
 #include "client/streams/remote_nodes.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
@@ -25,7 +25,7 @@ std::shared_ptr<const PacedGraph> paced_graph_of(NodeBase& node) {
     if (each->facts().is_serial) serial.insert(each->life()->id());
   }
   return std::make_shared<const PacedGraph>(
-      PacedGraph{node.saving()->graph().period(), {all.begin(), all.end()}, {serial.begin(), serial.end()}});
+      PacedGraph{node.snapshotter()->coordinator().period(), {all.begin(), all.end()}, {serial.begin(), serial.end()}});
 }
 
 Pacer::Pacer(Terms terms, std::function<void(const Work&)> looked)

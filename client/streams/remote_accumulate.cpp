@@ -120,7 +120,7 @@ bool RemoteAccumulateNode::collect() {
     }
     elements += item->ticket.size();
     batch_.push_back(std::move(*item));
-    if (batch_.back().mark.is_cut()) break;  // it saves the state after this batch
+    if (batch_.back().mark.is_barrier()) break;  // it saves the state after this batch
   }
   return !batch_.empty();
 }

@@ -66,7 +66,7 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   // A snapshot that gets the state when so many more elements are finished.
   struct Owed {
     std::size_t elements;
-    LaterText state;
+    DeferredBytes state;
   };
   struct Key {
     std::string state;

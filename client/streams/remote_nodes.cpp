@@ -7,7 +7,7 @@
 #include "client/streams/remote_outcome.hpp"
 #include "client/streams/unneeded.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "runtime/graph/errors/error_origins.hpp"
 #include "runtime/graph/sequence/sequence_plan.hpp"
 #include "runtime/monitor/element_samples.hpp"
@@ -211,13 +211,13 @@ void BeforeLocal::push_around(const Ticket& ticket, CellPtr failed, Delivery& de
         "a local stream. "
         "To keep the pairs, return a std::optional instead of throwing");
   }
-  const std::int64_t cut_before = saving() != nullptr ? saving()->last_cut() : 0;
-  auto push = [this, cut_before,
+  const std::int64_t barrier_before = snapshotter() != nullptr ? snapshotter()->last_barrier() : 0;
+  auto push = [this, barrier_before,
                failure = RemoteElement{ticket, {}, std::move(failed), nullptr}](Delivery& own) mutable {
     // The cut of another input of a join may have passed already, and nothing records this way.
     NodeBase& after = around_->node();
-    if (saving() != nullptr)
-      after.saving()->spoil_since(cut_before, "a failed element was in flight to '" + after.name() + "'");
+    if (snapshotter() != nullptr)
+      after.snapshotter()->abort_since(barrier_before, "a failed element was in flight to '" + after.name() + "'");
     around_->push_down(std::move(failure), own);
   };
   run_in_sequence(*this, std::move(push), delivery);

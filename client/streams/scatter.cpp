@@ -117,7 +117,7 @@ void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origi
 
 void Scatter::enter(Mark mark, Delivery& delivery) {
   // The gate may hold the last watermark back, and a snapshot does not have it.
-  if (const EventNanos last = watermark_.load(std::memory_order_relaxed); mark.is_cut() && last != kUntimed)
+  if (const EventNanos last = watermark_.load(std::memory_order_relaxed); mark.is_barrier() && last != kUntimed)
     gate_->enter(Mark::watermark(last), delivery);
   if (!mark.is_watermark()) return gate_->enter(mark, delivery);
   // A join downstream needs the position of each watermark among the elements of its other inputs. A run cannot tell that.
@@ -166,7 +166,7 @@ void Scatter::enter(std::shared_ptr<BlockResults> results, std::size_t slots, st
 }
 
 void Scatter::keep_pace() {
-  if (saving() == nullptr || keeps_pace_.load(std::memory_order_acquire)) return;
+  if (snapshotter() == nullptr || keeps_pace_.load(std::memory_order_acquire)) return;
   gate_->keep_pace(paced_graph_of(*this));
   keeps_pace_ = true;
 }

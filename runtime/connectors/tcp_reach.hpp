@@ -1,4 +1,4 @@
-// The Reach of a server that a probe cannot log in to, because that could end the session of the active copy.
+// The HealthProbe of a server that a probe cannot log in to, because that could end the session of the active copy.
 #pragma once
 
 #include <netdb.h>
@@ -11,14 +11,14 @@
 #include <system_error>
 
 #include "penstock/error.hpp"
-#include "runtime/state/reach.hpp"
+#include "runtime/state/health_probe.hpp"
 
 namespace penstock::connectors {
 
 // Its probe only connects. `subject` begins its errors.
-inline std::shared_ptr<detail::Reach> tcp_reach(const std::string& subject, const std::string& host,
-                                                const std::string& port) {
-  return std::make_shared<detail::Reach>([=] {
+inline std::shared_ptr<detail::HealthProbe> tcp_reach(const std::string& subject, const std::string& host,
+                                                      const std::string& port) {
+  return std::make_shared<detail::HealthProbe>([=] {
     const std::string start = subject + ": no connection to " + host + ":" + port + ": ";
     addrinfo wanted{};
     wanted.ai_socktype = SOCK_STREAM;
@@ -26,7 +26,7 @@ inline std::shared_ptr<detail::Reach> tcp_reach(const std::string& subject, cons
     if (const int code = ::getaddrinfo(host.c_str(), port.c_str(), &wanted, &found))
       throw Unavailable(start + ::gai_strerror(code));
     const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
-    const timeval timeout{detail::Reach::kLongestProbe.count(), 0};
+    const timeval timeout{detail::HealthProbe::kLongestProbe.count(), 0};
     int error = 0;
     for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
       const int link = ::socket(each->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);

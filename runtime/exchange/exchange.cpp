@@ -48,9 +48,9 @@ void Exchange::open(std::shared_ptr<MailReader> reader, std::size_t shard, Durat
 }
 
 void Exchange::survey_graph() {
-  const auto pace_of_root = [](NodeBase& root) {
+  const auto throttle_of_root = [](NodeBase& root) {
     const auto* const source = root.as_source();
-    return source != nullptr ? source->pace() : nullptr;
+    return source != nullptr ? source->throttle() : nullptr;
   };
   const auto is_exchange = [](NodeBase& node) { return exchange_of(node) != nullptr; };
   for (const NodePtr& each : node_.graph()->nodes()) {
@@ -58,11 +58,11 @@ void Exchange::survey_graph() {
   }
   for (const NodePtr& each : nodes_before(node_, {.tables = true})) {
     if (upstreams_of(*each).empty()) roots_.push_back(each.get());
-    if (auto pace = pace_of_root(*each)) paces_.push_back(std::move(pace));
+    if (auto throttle = throttle_of_root(*each)) throttles_.push_back(std::move(throttle));
   }
   std::ranges::sort(roots_, {}, [](const NodeBase* root) { return root->life()->id(); });
   for (const NodePtr& each : nodes_before(node_, {.tables = true}, is_exchange)) {
-    if (auto pace = pace_of_root(*each)) own_paces_.push_back(std::move(pace));
+    if (auto throttle = throttle_of_root(*each)) own_throttles_.push_back(std::move(throttle));
     if (Exchange* const other = exchange_of(*each); other != nullptr && other != this)
       feeders_.emplace_back(other)->feeds_exchange_ = true;
     auto* const clock = each->facts().assigns_times ? static_cast<WatermarkMaker*>(each.get()) : nullptr;
@@ -74,7 +74,7 @@ void Exchange::survey_graph() {
   aligns_senders_ = feeders_.empty() && output_of(node_, kOnlyStreams).uses_event_time;
 }
 
-GraphSaving& Exchange::snapshots() const { return node_.saving()->graph(); }
+SnapshotCoordinator& Exchange::snapshots() const { return node_.snapshotter()->coordinator(); }
 
 bool Exchange::is_draining() const { return snapshots().is_draining(); }
 
@@ -91,12 +91,12 @@ void Exchange::saves(SavedState& saved) {
   incoming_.saves(saved);
   if (!saved.is_saving()) return;
 
-  awaits_cut_ = false;
-  if (is_pushing_) work.snapshot->spoil("it has begun while '" + node_.name() + "' delivered an element");
+  awaits_barrier_ = false;
+  if (is_pushing_) work.snapshot->abort("it has begun while '" + node_.name() + "' delivered an element");
   if (!has_ended_ && incoming_.watermark() > passed_) delay_reshard(saved, "has a watermark to pass on");
   work.changes->mail = MailChanges{channel_, {outgoing_.sent(), incoming_.taken()}, outgoing_.uncommitted()};
-  work.when_over([this, sent = outgoing_.sent(), is_first = work.cut == 0](OpenSnapshot::Fate fate) {
-    if (fate == OpenSnapshot::Fate::kDurable) outgoing_.note_committed(sent);
+  work.when_over([this, sent = outgoing_.sent(), is_first = work.barrier == 0](OpenSnapshot::SnapshotResult result) {
+    if (result == OpenSnapshot::SnapshotResult::kDurable) outgoing_.note_committed(sent);
     is_first ? tick() : poll();
   });
 }
@@ -119,12 +119,12 @@ void Exchange::tick() {
       std::clamp<Duration>(snapshots().period() / 10, milliseconds{2}, milliseconds{is_urgent ? 50 : 250});
   node_.loop()->call_at(node_.loop()->now() + pause, node_.while_alive([this] { tick(); }));
   poll();
-  let_cut_in();
+  let_barrier_in();
   step();
   if (has_ended_ || is_stopping()) return;
   watch_wait();
   if (is_draining()) return;
-  for (QuietClock& clock : clocks_) clock.offer(incoming_.highest_watermark());
+  for (IdleWatermark& clock : clocks_) clock.offer(incoming_.highest_watermark());
 }
 
 void Exchange::step() {
@@ -156,7 +156,7 @@ void Exchange::step_soon() {
 }
 
 void Exchange::ask_for_snapshot() {
-  if (!std::exchange(awaits_cut_, true))
+  if (!std::exchange(awaits_barrier_, true))
     node_.loop()->post(node_.while_alive([this] { snapshots().begin_snapshot(); }));
 }
 
@@ -166,7 +166,7 @@ void Exchange::fail(const std::exception_ptr& error) {
   if (node_.meter() != nullptr) node_.meter()->failed(error);
   node_.graph()->report(error);
   snapshots().set_cut_short(true);
-  node_.saving()->element_is_lost(error);
+  node_.snapshotter()->element_is_lost(error);
   StoppedSources().stop_all(*node_.graph());
 }
 
@@ -183,7 +183,7 @@ void Exchange::input_ends(Delivery& delivery) {
 }
 
 bool Exchange::is_complete() const {
-  if (!has_input_ended_ || awaits_cut_ || is_delivering_ || incoming_.watermark() > passed_) return false;
+  if (!has_input_ended_ || awaits_barrier_ || is_delivering_ || incoming_.watermark() > passed_) return false;
   if (incoming_.open_sender() || incoming_.taken()[shard_] < outgoing_.sent()[shard_]) return false;
   if (outgoing_.slowest_reader()) return false;
   return !incoming_.has_absent_sender() || node_.loop()->now() >= awaits_absent_until_;
@@ -198,7 +198,7 @@ void Exchange::end_if_complete() {
   });
   if (!std::ranges::all_of(ending, &Exchange::is_complete)) return;
   for (Exchange* const each : ending) each->has_ended_ = each->has_left_ = true;
-  for (Exchange* const each : ending) each->node_.saving()->input_ends(end_ ? &*end_ : nullptr);
+  for (Exchange* const each : ending) each->node_.snapshotter()->input_ends(end_ ? &*end_ : nullptr);
   std::ranges::for_each(ending, &Exchange::pass_end);
 }
 

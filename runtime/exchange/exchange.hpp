@@ -21,11 +21,11 @@
 
 #include "penstock/blocking_threads.hpp"
 #include "penstock/detail/exchange/exchange_node.hpp"
-#include "penstock/detail/graph/saving.hpp"
-#include "penstock/detail/graph/source_pace.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
+#include "penstock/detail/graph/source_throttle.hpp"
+#include "runtime/exchange/idle_watermark.hpp"
 #include "runtime/exchange/incoming_mail.hpp"
 #include "runtime/exchange/outgoing_mail.hpp"
-#include "runtime/exchange/quiet_clock.hpp"
 
 namespace penstock::detail {
 
@@ -80,7 +80,7 @@ class Exchange {
 
   // These are in exchange.cpp.
   void survey_graph();
-  GraphSaving& snapshots() const;
+  SnapshotCoordinator& snapshots() const;
   bool is_draining() const;
   bool is_stopping() const;
   void tick();
@@ -98,7 +98,7 @@ class Exchange {
   SenderStatus status() const;
   void seal_everything();
   void limit_input();
-  void let_cut_in();
+  void let_barrier_in();
 
   // These are in receiving.cpp.
   void poll();
@@ -119,12 +119,12 @@ class Exchange {
   const std::uint64_t element_signature_;
   std::optional<std::uint64_t> partial_signature_;
 
-  std::vector<Exchange*> all_;                          // of the graph
-  std::vector<Exchange*> feeders_;                      // the nearest ones before it
-  std::vector<NodeBase*> roots_;                        // before it, sorted
-  std::vector<std::shared_ptr<SourcePace>> paces_;      // of these
-  std::vector<std::shared_ptr<SourcePace>> own_paces_;  // of those without an exchange in between
-  std::list<QuietClock> clocks_;
+  std::vector<Exchange*> all_;                                  // of the graph
+  std::vector<Exchange*> feeders_;                              // the nearest ones before it
+  std::vector<NodeBase*> roots_;                                // before it, sorted
+  std::vector<std::shared_ptr<SourceThrottle>> throttles_;      // of these
+  std::vector<std::shared_ptr<SourceThrottle>> own_throttles_;  // of those without an exchange in between
+  std::list<IdleWatermark> clocks_;
   bool takes_emits_ = false;
   bool feeds_exchange_ = false;
   bool aligns_senders_ = false;  // the mail of those that are far ahead waits
@@ -146,7 +146,7 @@ class Exchange {
   bool is_delivering_ = false;
 
   bool is_step_posted_ = false;
-  bool awaits_cut_ = false;
+  bool awaits_barrier_ = false;
   bool has_input_ended_ = false;
   bool has_left_ = false;
   std::atomic<bool> has_ended_{false};

@@ -6,7 +6,7 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/log.hpp"
 #include "runtime/exchange/exchange.hpp"
-#include "runtime/state/reshard/division.hpp"
+#include "runtime/state/reshard/reshard_spec.hpp"
 
 namespace penstock::detail {
 
@@ -43,7 +43,7 @@ Exchange& ExchangeNode::activate(std::size_t shards) {
 }
 
 void ExchangeNode::post(std::size_t shard, absl::FunctionRef<void(std::string&)> write) {
-  if (saving() == nullptr) throw Error("'" + name() + "' has no shard, because persist() has not succeeded");
+  if (snapshotter() == nullptr) throw Error("'" + name() + "' has no shard, because persist() has not succeeded");
   exchange_->post(shard, write);
 }
 
@@ -75,7 +75,7 @@ void ExchangeNode::send_partials() { exchange_->send_partials(); }
 void ExchangeNode::hold(Delivery& delivery) { exchange_->hold(delivery); }
 
 void ExchangeNode::input_ends(Delivery& delivery) {
-  is_active() && saving() != nullptr ? exchange_->input_ends(delivery) : pass_down(kEndMark, delivery);
+  is_active() && snapshotter() != nullptr ? exchange_->input_ends(delivery) : pass_down(kEndMark, delivery);
 }
 
 // The end is no watermark, because the next run may have more input.

@@ -89,7 +89,7 @@ void Exchange::refuse_channel(std::size_t shard) const {
 bool Exchange::may_deliver() {
   if (is_delivering_ || full_successors_ > 0) return false;
   has_begun_ = has_begun_ || has_input_ended_ || takes_emits_ || any_source_runs(*node_.graph());
-  const bool is_paused_by_join = !paces_.empty() && std::ranges::all_of(paces_, &SourcePace::is_paused) &&
+  const bool is_paused_by_join = !throttles_.empty() && std::ranges::all_of(throttles_, &SourceThrottle::is_paused) &&
                                  std::ranges::none_of(all_, &Exchange::is_full_);
   return is_draining() || (has_begun_ && !is_paused_by_join);
 }

@@ -51,7 +51,7 @@ void Exchange::seal_everything() {
     writes_partials_ = false;
     folded_since_ = node_.watermark_;
   } catch (...) {  // another attempt would send some of them twice
-    if (node_.saving() != nullptr) fail(std::current_exception());
+    if (node_.snapshotter() != nullptr) fail(std::current_exception());
     throw;
   }
 }
@@ -60,7 +60,7 @@ void Exchange::limit_input() {
   const bool is_full = outgoing_.is_full() && !has_input_ended_ && !has_ended_ && !is_stopping();
   if (std::exchange(is_full_, is_full) == is_full) return;
   node_.holds_emits_ = is_full && takes_emits_;
-  for (const auto& pace : own_paces_) is_full ? pace->pause() : pace->resume();
+  for (const auto& throttle : own_throttles_) is_full ? throttle->pause() : throttle->resume();
   for (Exchange* const feeder : feeders_) {
     feeder->full_successors_ += is_full ? 1 : -1;
     feeder->step_soon();
@@ -70,13 +70,13 @@ void Exchange::limit_input() {
 }
 
 // A cut may wait for the position of a paused source, or in a queue behind an emit() that waits here.
-void Exchange::let_cut_in() {
-  if (!is_full_ || !snapshots().waits_for_cuts()) return;
+void Exchange::let_barrier_in() {
+  if (!is_full_ || !snapshots().waits_for_barriers()) return;
   for (Exchange* const each : all_) {
-    if (each->is_full_) std::ranges::for_each(each->own_paces_, &SourcePace::resume);
+    if (each->is_full_) std::ranges::for_each(each->own_throttles_, &SourceThrottle::resume);
   }
   for (Exchange* const each : all_) {
-    if (each->is_full_) std::ranges::for_each(each->own_paces_, &SourcePace::pause);
+    if (each->is_full_) std::ranges::for_each(each->own_throttles_, &SourceThrottle::pause);
   }
   const std::vector<Delivery> released = std::exchange(held_emits_, {});
 }

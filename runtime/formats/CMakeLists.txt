@@ -36,7 +36,7 @@ penstock_public_library(penstock_formats
   csv/columns.cpp
   csv/doubts.cpp
   csv/from_csv.cpp
-  csv/habits.cpp
+  csv/file_evidence.cpp
   csv/header.cpp
   csv/plain_columns.cpp
   csv/plain_rows.cpp

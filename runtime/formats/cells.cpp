@@ -41,7 +41,8 @@ const EnumName* enum_value_named(std::string_view text, const Shape& shape) {
 
 }  // namespace
 
-Refusal read_cell(std::string_view text, const Shape& shape, void* to, const Spelling& spelling, Habits& habits) {
+Refusal read_cell(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
+                  DialectEvidence& habits) {
   if (shape.kind == Shape::Kind::kString) {
     static_cast<std::string*>(to)->assign(text);
     return nullptr;
@@ -71,7 +72,7 @@ Refusal read_cell(std::string_view text, const Shape& shape, void* to, const Spe
 }
 
 Refusal read_lone_cell(std::string_view text, const Shape& shape, void* to, const Spelling& spelling) {
-  Habits habits{.assumed = shape.kind == Shape::Kind::kFloat ? Habits::kPoint : 0};
+  DialectEvidence habits{.assumed = shape.kind == Shape::Kind::kFloat ? DialectEvidence::kPoint : 0};
   return read_cell(text, shape, to, spelling, habits);
 }
 

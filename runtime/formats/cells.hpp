@@ -10,7 +10,8 @@
 namespace penstock::detail {
 
 // For the kinds before kOptional.
-Refusal read_cell(std::string_view text, const Shape& shape, void* to, const Spelling& spelling, Habits& habits);
+Refusal read_cell(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
+                  DialectEvidence& habits);
 // The same for a string in a format that has numbers. No other cell says how it is spelled.
 Refusal read_lone_cell(std::string_view text, const Shape& shape, void* to, const Spelling& spelling);
 void write_cell(const Shape& shape, const void* from, std::string& out);

@@ -52,7 +52,7 @@ Refusal FolderValue::parse(const Spelling& given) {
   if (is_null_) return optional_ != nullptr ? nullptr : "means null. To allow that, make the member a std::optional";
   if (shape_->kind == Shape::Kind::kString) return nullptr;
   const auto read = [this](const Spelling& spelling) {
-    Habits habits{.assumed = Habits::kPoint};
+    DialectEvidence habits{.assumed = DialectEvidence::kPoint};
     return read_cell(text_, *shape_, &bytes_, spelling, habits);
   };
   Spelling usual = given;

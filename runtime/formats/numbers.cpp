@@ -73,7 +73,7 @@ char shown_mark(std::string_view number) {
   return !is_repeated ? number[last] : number[last] == '.' ? ',' : '.';
 }
 
-Refusal parse_decimal(std::string_view given, char option, bool is_fraction, Habits& habits, Decimal& out) {
+Refusal parse_decimal(std::string_view given, char option, bool is_fraction, DialectEvidence& habits, Decimal& out) {
   if (given.find(kGroupMark) != std::string_view::npos) return kNoNumber;
   const std::string plain = absl::StrReplaceAll(
       absl::string_view(given.data(), given.size()),
@@ -82,8 +82,9 @@ Refusal parse_decimal(std::string_view given, char option, bool is_fraction, Hab
   const bool is_ambiguous = is_ambiguous_number(text);
   if (!take_exponent(text, out.exponent)) return kNoNumber;
   char mark = option != '\0' ? option : shown_mark(text);
-  if (option == '\0' && is_ambiguous && (habits.assumed & (mark == '.' ? Habits::kPoint : Habits::kComma)) == 0) {
-    const unsigned groups = mark == '.' ? Habits::kPointGroups : Habits::kCommaGroups;
+  if (option == '\0' && is_ambiguous &&
+      (habits.assumed & (mark == '.' ? DialectEvidence::kPoint : DialectEvidence::kComma)) == 0) {
+    const unsigned groups = mark == '.' ? DialectEvidence::kPointGroups : DialectEvidence::kCommaGroups;
     if (!is_fraction && !text.ends_with("000")) habits.shown |= groups;
     if ((habits.assumed & groups) == 0) return kAmbiguousNumber;
     mark = mark == '.' ? ',' : '.';
@@ -97,7 +98,7 @@ Refusal parse_decimal(std::string_view given, char option, bool is_fraction, Hab
     const bool has_other_mark = option != '\0' && text.find(option == '.' ? ',' : '.') != std::string_view::npos;
     return has_other_mark ? kOtherDecimal : kNoNumber;
   }
-  if (mark != '\0' && !is_ambiguous) habits.shown |= mark == '.' ? Habits::kPoint : Habits::kComma;
+  if (mark != '\0' && !is_ambiguous) habits.shown |= mark == '.' ? DialectEvidence::kPoint : DialectEvidence::kComma;
   std::ranges::copy_if(text, std::back_inserter(out.digits), is_digit);
   out.exponent -= static_cast<int>(fraction.size());
   return nullptr;
@@ -124,16 +125,16 @@ Refusal store_decimal(Decimal number, const Shape& shape, void* to) {
 
 // The usual case, in which the text has no doubtful mark.
 template <class Real>
-bool read_plain_real(std::string_view text, void* to, char decimal, Habits& habits) {
+bool read_plain_real(std::string_view text, void* to, char decimal, DialectEvidence& habits) {
   Real value = 0;
   const auto [end, error] = fast_float::from_chars(text.begin(), text.end(), value);
   if (end != text.end() || error != std::errc() || (std::isinf(value) && is_digit(text.back()))) return false;
-  const bool knows_point = decimal == '.' || (decimal == '\0' && (habits.assumed & Habits::kPoint) != 0);
+  const bool knows_point = decimal == '.' || (decimal == '\0' && (habits.assumed & DialectEvidence::kPoint) != 0);
   if (!knows_point && text.find('.') != std::string_view::npos) return false;
 
-  if (decimal == '\0' && (habits.shown & Habits::kPoint) == 0 && text.find('.') != std::string_view::npos &&
+  if (decimal == '\0' && (habits.shown & DialectEvidence::kPoint) == 0 && text.find('.') != std::string_view::npos &&
       !is_ambiguous_number(text.substr(text.starts_with('+') ? 1 : 0))) {
-    habits.shown |= Habits::kPoint;
+    habits.shown |= DialectEvidence::kPoint;
   }
   std::memcpy(to, &value, sizeof value);
   return true;
@@ -163,12 +164,13 @@ bool take_unit(std::string& text, std::string_view unit) {
 }
 
 // Returns false for a second currency, because a sum of both would mean nothing.
-bool drop_unit(std::string& text, const Spelling& spelling, Habits& habits) {
+bool drop_unit(std::string& text, const Spelling& spelling, DialectEvidence& habits) {
   if (std::ranges::any_of(spelling.units, [&](const std::string& unit) { return take_unit(text, unit); })) return true;
-  if ((habits.assumed & Habits::kFirstCurrency) == 0) return true;
-  unsigned bit = Habits::kFirstCurrency;
+  if ((habits.assumed & DialectEvidence::kFirstCurrency) == 0) return true;
+  unsigned bit = DialectEvidence::kFirstCurrency;
   for (const std::string_view sign : {"$", "€", "£", "¥", "₹"}) {
-    if (take_unit(text, sign)) return (habits.shown |= bit) / Habits::kFirstCurrency == bit / Habits::kFirstCurrency;
+    if (take_unit(text, sign))
+      return (habits.shown |= bit) / DialectEvidence::kFirstCurrency == bit / DialectEvidence::kFirstCurrency;
     bit *= 2;
   }
   return true;
@@ -200,7 +202,8 @@ bool is_ambiguous_number(std::string_view text) {
   return (mark == '.' || mark == ',') && text.find(mark) == text.size() - 4 && is_grouped(text, mark);
 }
 
-Refusal read_number(std::string_view text, const Shape& shape, void* to, const Spelling& spelling, Habits& habits) {
+Refusal read_number(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
+                    DialectEvidence& habits) {
   const char decimal = spelling.decimal;
   const bool is_fraction = shape.kind == Shape::Kind::kFloat;
   if (is_fraction) {
@@ -212,7 +215,7 @@ Refusal read_number(std::string_view text, const Shape& shape, void* to, const S
     if (end == text.end() && error == std::errc()) return store_integer(value, shape, to);
   }
   Decimal number;
-  Habits learned = habits;  // a bad cell must not change how the others are read
+  DialectEvidence learned = habits;  // a bad cell must not change how the others are read
   std::string bare(text);
   if (!drop_unit(bare, spelling, learned)) return kOtherCurrency;
   Refusal refusal = parse_decimal(bare, decimal, is_fraction, learned, number);
@@ -220,7 +223,7 @@ Refusal read_number(std::string_view text, const Shape& shape, void* to, const S
 
   if (refusal == nullptr || refusal == kAmbiguousNumber) habits = learned;
   if (refusal == kNotWhole && !is_ambiguous_number(bare) && shown_mark(bare) != '\0')
-    habits.shown |= shown_mark(bare) == '.' ? Habits::kPointFraction : Habits::kCommaFraction;
+    habits.shown |= shown_mark(bare) == '.' ? DialectEvidence::kPointFraction : DialectEvidence::kCommaFraction;
   return refusal;
 }
 

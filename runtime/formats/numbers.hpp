@@ -17,7 +17,8 @@ inline constexpr char kNotWhole[] = "is not a whole number";
 inline constexpr char kOutOfRange[] = "is out of the range of its member";
 
 // For shapes of the kinds kSigned, kUnsigned and kFloat.
-Refusal read_number(std::string_view text, const Shape& shape, void* to, const Spelling& spelling, Habits& habits);
+Refusal read_number(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
+                    DialectEvidence& habits);
 void write_number(const Shape& shape, const void* from, std::string& out);
 
 // These take any of those shapes, or that of a time for its ticks.

@@ -18,7 +18,7 @@
 namespace penstock::detail {
 
 // The habits of one column, as bits. State files contain `shown`, so these must keep their values.
-struct Habits {
+struct DialectEvidence {
   static constexpr unsigned kPoint = 1;  // as the decimal mark
   static constexpr unsigned kComma = 2;
   static constexpr unsigned kDayFirst = 4;

@@ -194,17 +194,17 @@ class WrittenTime {
     if (other.month() != month_ || other.day() != last) return false;
     parts[2] = static_cast<std::uint8_t>(last);
     if (mark == '-' || day_ == 0 || day_ > 31) return true;
-    return mark == '.' ? (assumed_ & Habits::kYearMayLead) != 0
-                       : (assumed_ & (Habits::kDayFirst | Habits::kMonthFirst)) == 0;
+    return mark == '.' ? (assumed_ & DialectEvidence::kYearMayLead) != 0
+                       : (assumed_ & (DialectEvidence::kDayFirst | DialectEvidence::kMonthFirst)) == 0;
   }
 
   bool is_month_first(char mark) {
     if (order_ != DateOrder::kDetect) return order_ == DateOrder::kMonthFirst;
     if (mark == '.' || day_ == month_) return false;
-    if (day_ > 12 || month_ > 12) shown = day_ > 12 ? Habits::kDayFirst : Habits::kMonthFirst;
-    const unsigned known = shown != 0 ? shown : assumed_ & (Habits::kDayFirst | Habits::kMonthFirst);
+    if (day_ > 12 || month_ > 12) shown = day_ > 12 ? DialectEvidence::kDayFirst : DialectEvidence::kMonthFirst;
+    const unsigned known = shown != 0 ? shown : assumed_ & (DialectEvidence::kDayFirst | DialectEvidence::kMonthFirst);
     if (known == 0) ambiguity = kAmbiguousDate;
-    return known == Habits::kMonthFirst;
+    return known == DialectEvidence::kMonthFirst;
   }
 
   bool last_year() {
@@ -390,7 +390,8 @@ Refusal local_to_utc(std::int64_t& seconds, const absl::TimeZone& zone, bool has
 }
 
 // A member without a time of day gets the date as it is written, in any zone.
-Refusal read_time(std::string_view text, const Shape& shape, void* to, const Spelling& spelling, Habits& habits) {
+Refusal read_time(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
+                  DialectEvidence& habits) {
   if (spelling.time_unit > Duration::zero()) {
     if (const auto time = since_1970(text, spelling.time_unit)) return store_count(*time, shape, to, spelling);
   }

@@ -62,13 +62,13 @@ void Backlog::keep(NodeBase& node, Mark mark, Delivery& delivery) {
   if (mark.is_watermark() && !waiting.empty() && waiting.back().mark.is_watermark() && waiting.back().turn == turn)
     waiting.pop_back();
   // The end may wait for later elements, which must not overtake a cut.
-  const bool precedes_end = (mark.is_cut() || mark.is_probe()) && !waiting.empty() && waiting.back().mark.is_end();
+  const bool precedes_end = (mark.is_barrier() || mark.is_probe()) && !waiting.empty() && waiting.back().mark.is_end();
   waiting.insert(waiting.end() - (precedes_end ? 1 : 0),
                  {mark, mark.is_watermark() ? Delivery() : delivery.hold(), turn});
 }
 
 void Backlog::pass_or_overtake(NodeBase& node, Mark mark, Delivery& delivery) {
-  mark.is_cut() ? node.pass_down(mark, delivery) : pass(node, mark, delivery);
+  mark.is_barrier() ? node.pass_down(mark, delivery) : pass(node, mark, delivery);
 }
 
 Backlog::Watermarks Backlog::watermarks_among(std::size_t stored) const {

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "penstock/detail/graph/decoupled.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/error.hpp"
 #include "runtime/graph/passage.hpp"
 #include "runtime/graph/probe.hpp"
@@ -77,8 +77,8 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
     phase = Upstreams::Passage::Cycle::kEnding;
     for (const Entry& entry :
          heads_) {  // the last snapshot comes before any flush, also if the cuts start in the cycle
-      if (const NodePtr node = entry.life->pin(); node && node->saving() != nullptr)
-        node->saving()->input_ends(&delivery);
+      if (const NodePtr node = entry.life->pin(); node && node->snapshotter() != nullptr)
+        node->snapshotter()->input_ends(&delivery);
     }
     look(Mark::hurrying_probe(), delivery);
     return true;

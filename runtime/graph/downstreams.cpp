@@ -12,7 +12,7 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/graph/observers.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "runtime/graph/cycle_end.hpp"
 #include "runtime/graph/edge.hpp"
@@ -248,14 +248,15 @@ void Downstreams::pass(Mark mark, Delivery& delivery, OutletBase& outlet) {
     return pass(mark, delivery, outlet);
   }
   NodeBase& node = outlet.node();
-  if (mark.is_end() && !ended_ && node.saving() != nullptr) node.saving()->input_ends(&delivery);
-  if (mark.is_end() ? ended_.exchange(true) : ended_.load() && !mark.is_cut()) return;
+  if (mark.is_end() && !ended_ && node.snapshotter() != nullptr) node.snapshotter()->input_ends(&delivery);
+  if (mark.is_end() ? ended_.exchange(true) : ended_.load() && !mark.is_barrier()) return;
   if (mark.is_end() && node.awaits_flush()) delivery.fail(unflushed_error(node));
   const bool is_early_end = mark.is_end() && ends_early(node);
   if (is_early_end) tell_of_end(outlet);  // before the ends downstream stop the sources
   // A sink may hold the end until the next snapshot, whose cut may wait behind the element that has ended the stream.
   std::optional<Delivery> apart;
-  Delivery& waiting = is_early_end && node.saving() != nullptr && node.loop() != nullptr ? apart.emplace() : delivery;
+  Delivery& waiting =
+      is_early_end && node.snapshotter() != nullptr && node.loop() != nullptr ? apart.emplace() : delivery;
   {
     BranchVisit visit(node, false);
     if (mark.is_watermark()) visit.hold_if_paused(delivery);
@@ -264,13 +265,13 @@ void Downstreams::pass(Mark mark, Delivery& delivery, OutletBase& outlet) {
       Sequencer* const sequencer = is_inspected() && !closes_cycle ? sequencer_of(inlet.node()) : nullptr;
       if (sequencer != nullptr) return sequencer->take_mark(node, inlet, mark, false, waiting);
       if (mark.is_end() || !closes_cycle) return inlet.pass(mark, node, waiting);
-      if (mark.is_cut()) pass_in_next_round(inlet, node, mark, delivery);
+      if (mark.is_barrier()) pass_in_next_round(inlet, node, mark, delivery);
     });
   }
   node.pass_to_dead_letter(mark, waiting);
   if (apart) report_when_over(node, *std::move(apart));
   if (mark.is_end() && !is_early_end) tell_sources(outlet);
-  if (auto* const work = mark.is_cut() ? node.as_cancellable() : nullptr) work->cancel_if_unneeded();
+  if (auto* const work = mark.is_barrier() ? node.as_cancellable() : nullptr) work->cancel_if_unneeded();
 }
 
 void Downstreams::Several::add(Upstreams* inlet, bool counted) {

@@ -4,7 +4,7 @@
 #include <functional>
 #include <utility>
 
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/log.hpp"
 #include "runtime/graph/topology/walk.hpp"
@@ -28,11 +28,11 @@ bool is_only_branch_of_source(const std::vector<NodeBase*>& unheard, const NodeB
 
 // A cut may have reached the ended node through another input. In that snapshot the stream is still open, so it needs
 // all elements before the cut.
-std::int64_t last_cut_before_end(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
-  if (node.saving() == nullptr) return 0;
+std::int64_t last_barrier_before_end(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
+  if (node.snapshotter() == nullptr) return 0;
   std::int64_t last = 0;
   for (NodeBase* const later : walk({&node}, Direction::kDown, has_no_listener)) {
-    if (has_passed_end(*later)) last = std::max(last, later->saving()->last_cut());
+    if (has_passed_end(*later)) last = std::max(last, later->snapshotter()->last_barrier());
   }
   return last;
 }
@@ -52,7 +52,7 @@ std::vector<NodePtr> Cancellable::mark_before(NodeBase& ended, bool stops_source
     NodePtr pinned = work != nullptr ? node->life()->pin() : nullptr;
     if (work == nullptr || !pinned) continue;
     work->has_stopped_source_ = stops_source;
-    if (work->outlet_ == nullptr) work->last_needed_cut_ = last_cut_before_end(*node);
+    if (work->outlet_ == nullptr) work->last_needed_barrier_ = last_barrier_before_end(*node);
     work->outlet_ = node->as_outlet();
     marked.push_back(std::move(pinned));
   }
@@ -63,8 +63,9 @@ std::vector<NodePtr> Cancellable::mark_before(NodeBase& ended, bool stops_source
 // A node that was connected after the end listens again.
 bool Cancellable::may_drop() const {
   OutletBase& outlet = *outlet_;
-  const Saving* const saving = outlet.node().saving();
-  return !outlet.downstreams().anybody_listens() && (saving == nullptr || saving->last_cut() >= last_needed_cut_);
+  const NodeSnapshotter* const snapshotter = outlet.node().snapshotter();
+  return !outlet.downstreams().anybody_listens() &&
+         (snapshotter == nullptr || snapshotter->last_barrier() >= last_needed_barrier_);
 }
 
 void log_earlier_end(const NodeBase& node) {

@@ -4,7 +4,7 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/graph/observers.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "runtime/graph/cycle_end.hpp"
 
 namespace penstock::detail {
@@ -25,7 +25,7 @@ struct ElementOnEdge {
 
 inline void enter_element(const NodeBase& from, Upstreams& inlet, const ElementOnEdge& element, Delivery& delivery) {
   NodeBase& to = inlet.node();
-  if (element.use.is_recorded && !to.saving()->element_enters(inlet, from, element.value, delivery)) return;
+  if (element.use.is_recorded && !to.snapshotter()->element_enters(inlet, from, element.value, delivery)) return;
   NodeMeter* const meter = element.use.is_measured ? to.meter() : nullptr;
   if (meter == nullptr) return element.calls.push(inlet, element.value, element.may_move, delivery);
   const NodeRun run(*meter);

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "runtime/graph/topology/topology.hpp"
 #include "runtime/graph/topology/walk.hpp"
@@ -11,7 +11,7 @@ namespace penstock::detail {
 
 // A live stream goes on after an outage, so only a persisted one has failed then.
 InputEnd input_end_of(NodeBase& node) {
-  if (node.saving() != nullptr && node.saving()->graph().is_cut_short()) return InputEnd::kFailed;
+  if (node.snapshotter() != nullptr && node.snapshotter()->coordinator().is_cut_short()) return InputEnd::kFailed;
   const bool is_finite = has_finite_input(node);
   InputEnd end = InputEnd::kComplete;
   const MutexLock lock(shape_mutex());

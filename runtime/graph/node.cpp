@@ -6,9 +6,9 @@
 #include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/graph/observers.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
-#include "penstock/detail/graph/source_pace.hpp"
+#include "penstock/detail/graph/source_throttle.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 #include "runtime/graph/cycle_end.hpp"
@@ -50,8 +50,8 @@ namespace {
 // Whether the node is a source that has emitted elements. Nothing records the calls of emit().
 bool has_read_rows(const NodeBase& node) {
   const SourceControl* const source = node.as_source();
-  const auto pace = source != nullptr ? source->pace() : nullptr;
-  return pace && pace->elements() > 0;
+  const auto throttle = source != nullptr ? source->throttle() : nullptr;
+  return throttle && throttle->elements() > 0;
 }
 
 // Whether the node is a source, and the error is about its whole input instead of one row.
@@ -76,7 +76,7 @@ void NodeBase::saves(SavedState&) {
 NodeBase::~NodeBase() {
   forget_error_origins(*this);
   delete sequence_.load();
-  delete saving_.load();
+  delete snapshotter_.load();
   delete care_.load();
   delete meter_.load();
 }
@@ -161,8 +161,8 @@ void push_in_next_round(Upstreams& inlet, NodeBase& from, void* value, bool last
                       std::unique_ptr<void, void (*)(void*)>(calls.keep(value, last), calls.free)](Delivery& later) {
       if (inlet.destroyed()) return;
       ++inlet.passage().returns;
-      Saving* const saving = inlet.node().saving();
-      if (saving != nullptr && !saving->element_enters(inlet, from, element.get(), later)) return;
+      NodeSnapshotter* const snapshotter = inlet.node().snapshotter();
+      if (snapshotter != nullptr && !snapshotter->element_enters(inlet, from, element.get(), later)) return;
       std::optional<NodeRun> run;
       if (NodeMeter* const meter = inlet.node().meter()) run.emplace(*meter);
       push(inlet, element.get(), true, later);
@@ -173,21 +173,21 @@ void push_in_next_round(Upstreams& inlet, NodeBase& from, void* value, bool last
   }
 }
 
-void pass_in_next_round(Upstreams& inlet, NodeBase& from, Mark cut, Delivery& delivery) {
-  const auto enter = [&inlet, &from, cut](Delivery& later) {
+void pass_in_next_round(Upstreams& inlet, NodeBase& from, Mark barrier, Delivery& delivery) {
+  const auto enter = [&inlet, &from, barrier](Delivery& later) {
     ++inlet.passage().returns;
-    inlet.pass(cut, from, later);
+    inlet.pass(barrier, from, later);
   };
   in_next_round(inlet.node(), enter, delivery);
 }
 
 void check_not_persisted(const NodeBase& node) {
-  if (node.saving() == nullptr) return;
+  if (node.snapshotter() == nullptr) return;
   throw Error("the graph of '" + node.name() + "' is persisted, so it cannot change: build all of it before persist()");
 }
 
 bool awaits_other_shards(const NodeBase& member) {
-  return member.saving() != nullptr && member.saving()->graph().awaits_other_shards();
+  return member.snapshotter() != nullptr && member.snapshotter()->coordinator().awaits_other_shards();
 }
 
 void OutletBase::check_can_connect() const {
@@ -240,7 +240,7 @@ Inlet<Failure>* NodeBase::dead_letter() const {
 
 void NodeBase::pass_down(Mark mark, Delivery& delivery) {
   if (mark.is_probe()) return;
-  if (mark.is_cut()) saving()->cut_leaves(mark);
+  if (mark.is_barrier()) snapshotter()->barrier_leaves(mark);
   auto* const outlet = as_outlet();
   outlet != nullptr ? outlet->downstreams().pass(mark, delivery, *outlet) : pass_to_dead_letter(mark, delivery);
 }
@@ -250,7 +250,7 @@ void NodeBase::pass_to_dead_letter(Mark mark, Delivery& delivery) {
   if (errors == nullptr) return;
   if (mark.is_end()) truncate_dead_letter_files(*this, errors->node());
   if (dead_letter_closes_cycle()) {
-    if (mark.is_cut()) pass_in_next_round(*errors, *this, mark, delivery);
+    if (mark.is_barrier()) pass_in_next_round(*errors, *this, mark, delivery);
   } else if (!mark.is_probe()) {
     Sequencer* const sequencer = sequencer_of(errors->node());
     sequencer != nullptr ? sequencer->take_mark(*this, *errors, mark, true, delivery)
@@ -285,7 +285,7 @@ void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& del
     // A source that has failed continues at its next start().
     const auto* const source = as_source();
     if (source == nullptr || !source->has_failed()) life_->set(NodeLife::kHasLostElements);
-    if (saving() != nullptr) saving()->element_is_lost(error);
+    if (snapshotter() != nullptr) snapshotter()->element_is_lost(error);
     return delivery.fail(std::move(error));
   }
   switch (life_->error_kind()) {
@@ -309,7 +309,7 @@ void NodeBase::send_dead_letter(Failure failure, Delivery& delivery) {
     return push_in_next_round(*inlet, *this, &failure, true, kElementCalls<Failure>, delivery);
   }
   const ElementOnEdge element{
-      &failure, true, kElementCalls<Failure>, {.is_recorded = inlet->node().saving() != nullptr}};
+      &failure, true, kElementCalls<Failure>, {.is_recorded = inlet->node().snapshotter() != nullptr}};
   Sequencer* const sequencer = sequencer_of(inlet->node());
   sequencer != nullptr ? sequencer->take_element(*this, *inlet, element, delivery)
                        : enter_element(*this, *inlet, element, delivery);

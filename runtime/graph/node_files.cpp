@@ -56,7 +56,7 @@ void declare_input(NodeBase& source, DeclaredInput input) {
 }
 
 void keep_file_of_failure(NodeBase& node, const ElementOrigin& origin) {
-  if (node.saving() == nullptr || queues_before(node).empty()) return;
+  if (node.snapshotter() == nullptr || queues_before(node).empty()) return;
   std::vector<std::function<bool(const std::string&)>> sources;
   {
     const MutexLock lock(shape_mutex());
@@ -125,7 +125,7 @@ std::optional<std::string> refusal_of_link(NodeBase& source, const std::string& 
 }
 
 void truncate_dead_letter_files(NodeBase& ended, NodeBase& letters) {
-  if (ended.saving() != nullptr || input_end_of(ended) != InputEnd::kComplete) return;
+  if (ended.snapshotter() != nullptr || input_end_of(ended) != InputEnd::kComplete) return;
   std::vector<std::string> paths;
   {
     const MutexLock lock(shape_mutex());

@@ -3,7 +3,7 @@
 
 #include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/node.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"

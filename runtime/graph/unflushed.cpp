@@ -4,7 +4,7 @@
 #include <string>
 #include <unordered_set>
 
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
@@ -72,7 +72,7 @@ std::exception_ptr find_unflushed(Graph& graph) {
 void log_unflushed(const std::vector<NodePtr>& nodes) {
   if (std::ranges::none_of(nodes, stores_elements)) return;
   const auto continues_in_next_run = [](const NodePtr& node) {
-    return node->saving() != nullptr && (node->inlets().empty() || node->saving()->receives_mail()) &&
+    return node->snapshotter() != nullptr && (node->inlets().empty() || node->snapshotter()->receives_mail()) &&
            !has_passed_end(*node);
   };
   if (std::ranges::any_of(nodes, continues_in_next_run)) return;

@@ -5,7 +5,7 @@
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/input_end.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "runtime/graph/cycle_end.hpp"
 #include "runtime/graph/graph_sources.hpp"
 #include "runtime/graph/node_files.hpp"
@@ -119,9 +119,10 @@ EventNanos Upstreams::input_watermark() const {
 
 void Upstreams::pass(Mark mark, NodeBase& from, Delivery& delivery) {
   if (mark.is_end()) return upstream_ends(from, delivery);
-  if (mark.is_cut() && !node().saving()->cut_enters(*this, from, mark)) return;
+  if (mark.is_barrier() && !node().snapshotter()->barrier_enters(*this, from, mark)) return;
   if (mark.is_watermark()) {
-    if (Saving* const saving = node().saving()) saving->watermark_enters(*this, from, mark.time);
+    if (NodeSnapshotter* const snapshotter = node().snapshotter())
+      snapshotter->watermark_enters(*this, from, mark.time);
     InputTimes& times = InputTimes::of(*this);
     const std::optional<EventNanos> smallest = times.note(from, mark.time);
     if (!smallest) return;

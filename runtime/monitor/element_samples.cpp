@@ -63,14 +63,15 @@ bool ElementSamples::is_stuck() {
   return false;
 }
 
-void ElementSamples::add(Fate fate, const ElementView& element, OriginId origin,
+void ElementSamples::add(Category category, const ElementView& element, OriginId origin,
                          const std::exception_ptr& error) noexcept {
-  keep(fate, write(fate, element, origin, error));
+  keep(category, write(category, element, origin, error));
 }
 
-std::optional<ElementSamples::Sample> ElementSamples::write(Fate fate, const ElementView& element, OriginId origin,
-                                                            const std::exception_ptr& error) noexcept try {
-  const auto index = static_cast<std::size_t>(fate);
+std::optional<ElementSamples::Sample> ElementSamples::write(Category category, const ElementView& element,
+                                                            OriginId origin, const std::exception_ptr& error) noexcept
+    try {
+  const auto index = static_cast<std::size_t>(category);
   const std::uint64_t earlier = since_report_[index].fetch_add(1, std::memory_order_relaxed);
   if ((earlier >= kMostWritten && earlier % kSampled != 0) || is_handle_type(*element.type)) return std::nullopt;
   return Sample{std::chrono::system_clock::now(), json_of_element(element), origin,
@@ -79,9 +80,9 @@ std::optional<ElementSamples::Sample> ElementSamples::write(Fate fate, const Ele
   return std::nullopt;
 }
 
-void ElementSamples::keep(Fate fate, std::optional<Sample> sample) noexcept try {
+void ElementSamples::keep(Category category, std::optional<Sample> sample) noexcept try {
   if (!sample || is_stuck()) return;
-  const auto index = static_cast<std::size_t>(fate);
+  const auto index = static_cast<std::size_t>(category);
   const MutexLock lock(mutex_);
   samples_[index].push_front(*std::move(sample));
   if (samples_[index].size() > kMostElements) samples_[index].pop_back();
@@ -104,12 +105,13 @@ std::string ElementSamples::report(NodeBase& node) {
   const bool of_input = gets_true_origins(node);
   const bool of_good = of_input && (keeps_origins(node) || !shows_its_output(node));
   const MutexLock lock(mutex_);
-  return R"({"good":)" + report_of(Fate::kGood, of_good) + R"(,"failed":)" + report_of(Fate::kFailed, of_input) +
-         R"(,"late":)" + report_of(Fate::kLate, of_input) + report_of_keys() + "}";
+  return R"({"good":)" + report_of(Category::kGood, of_good) + R"(,"failed":)" +
+         report_of(Category::kFailed, of_input) + R"(,"late":)" + report_of(Category::kLate, of_input) +
+         report_of_keys() + "}";
 }
 
-std::string ElementSamples::report_of(Fate fate, bool has_origins) {
-  const auto index = static_cast<std::size_t>(fate);
+std::string ElementSamples::report_of(Category category, bool has_origins) {
+  const auto index = static_cast<std::size_t>(category);
   since_report_[index] = 0;
   std::string out;
   for (const Sample& sample : samples_[index]) {
@@ -141,11 +143,11 @@ std::string ElementSamples::report_of_keys() {
 }
 
 void ElementSamples::emitted(const std::type_info& type, const void* element, const Delivery& delivery) {
-  add(Fate::kGood, {&type, element}, delivery.origin());
+  add(Category::kGood, {&type, element}, delivery.origin());
 }
 
 void ElementSamples::is_late(const std::type_info& type, const void* element, const Delivery& delivery) {
-  add(Fate::kLate, {&type, element}, delivery.origin());
+  add(Category::kLate, {&type, element}, delivery.origin());
 }
 
 // Keys that have neither an encoding nor a description would all look alike.
@@ -168,12 +170,12 @@ void ElementSamples::push(Upstreams& inlet, void* value, bool may_move, const El
   NodeBase& node = inlet.node();
   count_key_of(inlet, value, *this);
   std::optional<Sample> input;
-  if (!shows_its_output(node)) input = write(Fate::kGood, {calls.type, value}, delivery.origin());
+  if (!shows_its_output(node)) input = write(Category::kGood, {calls.type, value}, delivery.origin());
   HandledElement handled{&node, {.type = calls.type, .address = value, .hides_views = true}, &delivery};
   HandledElement* const outer = std::exchange(handled_element, &handled);
   calls.push(inlet, value, false, delivery);
   handled_element = outer;
-  if (!handled.has_failed) keep(Fate::kGood, std::move(input));
+  if (!handled.has_failed) keep(Category::kGood, std::move(input));
 }
 
 void ElementSamples::failed(NodeBase& node, const std::exception_ptr& error, const std::any& element,
@@ -181,7 +183,7 @@ void ElementSamples::failed(NodeBase& node, const std::exception_ptr& error, con
   const bool is_handled = handled_element != nullptr && handled_element->belongs_to(node, delivery);
   if (is_handled) handled_element->has_failed = true;
   const ElementView view = is_handled && !element.has_value() ? handled_element->element : ElementView::of(element);
-  add(Fate::kFailed, view, delivery.origin(), error);
+  add(Category::kFailed, view, delivery.origin(), error);
 }
 
 void show_elements(Graph& graph) {

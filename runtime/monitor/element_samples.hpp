@@ -21,7 +21,7 @@ namespace penstock::detail {
 // Thread-safe. Looking at an element never makes it fail: it is left out instead.
 class ElementSamples final : public ElementObserver {
  public:
-  enum class Fate : std::uint8_t { kGood, kFailed, kLate };
+  enum class Category : std::uint8_t { kGood, kFailed, kLate };
 
   static constexpr std::size_t kMostElements = 5;  // of each fate
   static constexpr std::size_t kMostKeys = 10;
@@ -50,13 +50,14 @@ class ElementSamples final : public ElementObserver {
   std::string report(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
 
  private:
-  void add(Fate fate, const ElementView& element, OriginId origin, const std::exception_ptr& error = nullptr) noexcept;
+  void add(Category category, const ElementView& element, OriginId origin,
+           const std::exception_ptr& error = nullptr) noexcept;
   // These are the two halves of add(). The first returns nothing if the element is left out.
-  std::optional<Sample> write(Fate fate, const ElementView& element, OriginId origin,
+  std::optional<Sample> write(Category category, const ElementView& element, OriginId origin,
                               const std::exception_ptr& error = nullptr) noexcept;
-  void keep(Fate fate, std::optional<Sample> sample) noexcept;
+  void keep(Category category, std::optional<Sample> sample) noexcept;
   bool is_stuck();
-  std::string report_of(Fate fate, bool has_origins) PENSTOCK_REQUIRES(shape_mutex(), mutex_);
+  std::string report_of(Category category, bool has_origins) PENSTOCK_REQUIRES(shape_mutex(), mutex_);
   std::string report_of_keys() PENSTOCK_REQUIRES(mutex_);
 
   std::array<std::atomic<std::uint64_t>, 3> since_report_{};

@@ -8,7 +8,7 @@
 #include <unordered_map>
 
 #include "penstock/detail/graph/source_control.hpp"
-#include "penstock/detail/graph/source_pace.hpp"
+#include "penstock/detail/graph/source_throttle.hpp"
 #include "runtime/graph/sequence/node_sequence.hpp"
 #include "runtime/graph/source_node.hpp"
 #include "runtime/graph/topology/topology.hpp"

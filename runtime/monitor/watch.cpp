@@ -8,7 +8,7 @@
 
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph/node.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/utf8.hpp"
 #include "runtime/monitor/element_samples.hpp"
@@ -73,7 +73,8 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
   if (report.failure.empty() && std::uncaught_exceptions() > 0) report.failure = "an exception has destroyed it";
   report.name = name_of(report.nodes, nodes);
   report.is_standby = !nodes.empty() && standby_graphs().contains(nodes.front()->life()->id());
-  if (!nodes.empty() && nodes.front()->saving() != nullptr) report.snapshot = nodes.front()->saving()->graph().report();
+  if (!nodes.empty() && nodes.front()->snapshotter() != nullptr)
+    report.snapshot = nodes.front()->snapshotter()->coordinator().report();
   report.is_ready = report.snapshot || (report.is_standby && standby_graphs().at(nodes.front()->life()->id()));
   if (report.failure.empty() && report.snapshot && report.snapshot->copies) report.failure = report.snapshot->problem;
   if (report.snapshot && report.snapshot->copies) sum_mail(report.nodes, *report.snapshot->copies);

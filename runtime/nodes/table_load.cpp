@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "penstock/detail/graph/decoupled.hpp"
-#include "penstock/detail/graph/saving.hpp"
-#include "penstock/detail/graph/source_pace.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
+#include "penstock/detail/graph/source_throttle.hpp"
 #include "penstock/detail/graph/waiter.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
@@ -47,16 +47,17 @@ TableLoad::Sources& TableLoad::sources() {
 RowOrigin TableLoad::origin_of(const Delivery& delivery) {
   if (may_be_restoring_) {
     watch_sources();
-    may_be_restoring_ = join_.saving() != nullptr && std::ranges::all_of(sources().all, [](const TableSource& source) {
-                          return source.pace && source.pace->run() == SourcePace::Run::kNew;
-                        });
+    may_be_restoring_ =
+        join_.snapshotter() != nullptr && std::ranges::all_of(sources().all, [](const TableSource& source) {
+          return source.throttle && source.throttle->run() == SourceThrottle::Run::kNew;
+        });
     if (may_be_restoring_) return kEarlierUnknownRow;
   }
   const RowOrigin origin = delivery.partition();
   if (origin == kRestoredRow) return kEarlierUnknownRow;  // a queue has delayed it
   if (!is_refreshed_row(origin) || keeps_missing_rows_) return kPlainRow;
   for (const TableSource& source : sources().all) {
-    const auto version = source.pace && source.obstacle.empty() ? source.pace->table() : nullptr;
+    const auto version = source.throttle && source.obstacle.empty() ? source.throttle->table() : nullptr;
     if (version && have_one_source(version->last, origin)) return origin;
   }
   return kPlainRow;
@@ -80,7 +81,7 @@ TableLoad::State TableLoad::state_for_reader() {
   if (const State state = state_; state != State::kLoading) return state;
   if (Loop* const loop = join_.loop(); loop != nullptr && !has_reader_.exchange(true))
     loop->post(join_.while_alive([this] { on_sources_changed(); }));
-  const auto has_pace = [](const TableSource& source) { return source.pace != nullptr; };
+  const auto has_pace = [](const TableSource& source) { return source.throttle != nullptr; };
   return waits_ && std::ranges::any_of(sources_of_table(*inputs_[1]), has_pace) ? State::kLoading : State::kLoaded;
 }
 
@@ -89,12 +90,12 @@ TableLoad::State TableLoad::find_state() {
   if (!waits_ || share_a_source()) return State::kLoaded;
   bool has_sources = false;
   for (const Source& source : sources_of(1)) {
-    if (!source.pace) continue;
+    if (!source.throttle) continue;
     has_sources = true;
     // A source that starts again after a failure must catch up again.
-    if (!source.pace->has_caught_up() && sources().applied.has_caught_up()) sources().applied = {};
-    const bool is_cut_off = !was_loaded_ && source.life->closed() && !source.pace->has_caught_up();
-    if (!is_cut_off && source.pace->run() != SourcePace::Run::kFailed) continue;
+    if (!source.throttle->has_caught_up() && sources().applied.has_caught_up()) sources().applied = {};
+    const bool is_cut_off = !was_loaded_ && source.life->closed() && !source.throttle->has_caught_up();
+    if (!is_cut_off && source.throttle->run() != SourceThrottle::Run::kFailed) continue;
     broken_source_ = source.life->name();
     if (std::exchange(was_loaded_, false)) is_outdated_ = true;
     return State::kBroken;
@@ -153,8 +154,8 @@ void TableLoad::warn_if_rows_come_last() {
 const TableLoad::Source* TableLoad::stopped_source() {
   if (join_.loop() == nullptr || inputs_[1]->is_over()) return nullptr;
   for (const Source& source : sources_of(1)) {
-    if (!source.pace || source.pace->run() != SourcePace::Run::kStopped || source.life->refuses()) continue;
-    if (source.pace->kind() == SourcePace::Kind::kLive || !source.pace->has_caught_up()) return &source;
+    if (!source.throttle || source.throttle->run() != SourceThrottle::Run::kStopped || source.life->refuses()) continue;
+    if (source.throttle->kind() == SourceThrottle::Kind::kLive || !source.throttle->has_caught_up()) return &source;
   }
   return nullptr;
 }
@@ -163,7 +164,7 @@ const TableLoad::Source* TableLoad::stopped_source() {
 void TableLoad::log_stopped_source() {
   constexpr std::chrono::seconds kTimeToStopAll{1};
   const auto may_emit = [](const Source& source) {
-    return source.pace ? source.pace->run() == SourcePace::Run::kRunning : !source.life->refuses();
+    return source.throttle ? source.throttle->run() == SourceThrottle::Run::kRunning : !source.life->refuses();
   };
   if (std::ranges::none_of(sources_of(0), may_emit) || join_.loop()->now() - kTimeToStopAll < stopped_since_) return;
   stopped_since_.reset();
@@ -180,10 +181,10 @@ void TableLoad::log_stale_rows() {
     stopped_since_ = join_.loop()->now();
   }
   for (const TableSource& source : sources().all) {
-    if (!source.pace) continue;
-    if (source.pace->run() == SourcePace::Run::kFailed)
+    if (!source.throttle) continue;
+    if (source.throttle->run() == SourceThrottle::Run::kFailed)
       warn_once("goes on with the rows that it has, although '" + source.name + "' has failed");
-    if (!source.obstacle.empty() && !keeps_missing_rows_ && source.pace->table()) {
+    if (!source.obstacle.empty() && !keeps_missing_rows_ && source.throttle->table()) {
       warn_once("keeps the rows that are deleted from '" + source.name + "', because '" + source.obstacle +
                 "' between them has a state. Remove that node, or set keep_missing_rows");
     }
@@ -193,7 +194,8 @@ void TableLoad::log_stale_rows() {
 // A source that is new may be about to start, because run() starts one after the other.
 bool TableLoad::must_wait(std::size_t /*side*/) {
   return state_ == State::kLoading && std::ranges::none_of(sources_of(1), [](const Source& source) {
-           return source.pace && !source.pace->has_caught_up() && source.pace->run() == SourcePace::Run::kStopped;
+           return source.throttle && !source.throttle->has_caught_up() &&
+                  source.throttle->run() == SourceThrottle::Run::kStopped;
          });
 }
 
@@ -227,12 +229,13 @@ void TableLoad::admit_row(std::size_t rows) const {
 
 void TableLoad::set_elements_wait(bool do_wait) {
   if (!do_wait) note_unwritten(join_, 0);
-  if (join_.saving() != nullptr) join_.saving()->set_awaits_input(do_wait);
+  if (join_.snapshotter() != nullptr) join_.snapshotter()->set_awaits_input(do_wait);
 }
 
 void TableLoad::log_idle_source() {
   for (const Source& source : sources_of(1)) {
-    if (!source.pace || source.pace->has_caught_up() || source.pace->run() == SourcePace::Run::kRunning) continue;
+    if (!source.throttle || source.throttle->has_caught_up() || source.throttle->run() == SourceThrottle::Run::kRunning)
+      continue;
     return log(LogLevel::kWarning, "stream",
                "the elements of '" + join_.name() + "' wait for its table, but '" + source.life->name() +
                    "' is not running. Start that source, or set wait_for_table to false");

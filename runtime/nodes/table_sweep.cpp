@@ -6,8 +6,8 @@ namespace penstock::detail {
 
 TableSweep::TableSweep(const std::vector<TableSource>& sources) : has_caught_up_(true), has_all_refreshes_(true) {
   for (const TableSource& source : sources) {
-    if (source.pace && !source.pace->has_caught_up()) has_caught_up_ = false;
-    auto version = source.pace && source.obstacle.empty() ? source.pace->table() : nullptr;
+    if (source.throttle && !source.throttle->has_caught_up()) has_caught_up_ = false;
+    auto version = source.throttle && source.obstacle.empty() ? source.throttle->table() : nullptr;
     if (!version) {
       has_plain_source_ = true;
     } else if (version->is_complete) {

@@ -12,7 +12,7 @@
 
 namespace penstock::detail {
 
-// The source publishes it through its SourcePace, and look_up() drops the rows that it lacks.
+// The source publishes it through its SourceThrottle, and look_up() drops the rows that it lacks.
 struct TableVersion {
   // Returns the position of a row in the result, or nothing if it is gone. The rows of later results come last.
   std::optional<std::size_t> position_of(RowOrigin origin) const;

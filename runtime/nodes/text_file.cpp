@@ -15,7 +15,7 @@
 #include "runtime/files/truncation.hpp"
 #include "runtime/graph/write_burst.hpp"
 #include "runtime/state/may_persist.hpp"
-#include "runtime/state/output_ledger.hpp"
+#include "runtime/state/output_position.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -102,7 +102,7 @@ void TextFile::start_with(std::function<std::string(const std::string&)> text) {
 
 void TextFile::end(NodeBase& sink) {
   const InputEnd end = input_end_of(sink);
-  if (end == InputEnd::kComplete && ledger_) ledger_->roll_back();
+  if (end == InputEnd::kComplete && position_) position_->roll_back();
   if (end == InputEnd::kComplete || has_started_ || !wants_draft_) flush();
   if (std::exchange(wants_draft_, false)) return close_draft(end);
   if (end == InputEnd::kComplete && truncation_.use_count() == 1 && !checked_path_.empty())
@@ -152,7 +152,7 @@ bool TextFile::check_file_sometimes() {
 void TextFile::check_file() {
   if (checked_path_.empty() || !file_->is_deleted_or_replaced(checked_path_)) return unchecked_.clear();
   const std::string event = std::string(kind_) + "(): '" + path_ + "' was deleted or replaced";
-  if (ledger_)
+  if (position_)
     throw Unavailable(event +
                       ". Put it back, or name its node in the option forget of persist() to go on without its lines");
   if (replaced_)
@@ -197,8 +197,8 @@ void TextFile::append(std::string_view text, std::string_view end_of_line, const
     if (token) tokens_.push_back(token);
     return;
   }
-  if (!is_checked && ledger_) unchecked_ += waiting_;
-  if (ledger_) return append_persisted(before, token);
+  if (!is_checked && position_) unchecked_ += waiting_;
+  if (position_) return append_persisted(before, token);
   const std::size_t written = write_waiting();
   const bool all = written == waiting_.size();
   if (!all) {
@@ -244,15 +244,15 @@ void TextFile::saves(SavedState& saved) {
     work.form.remove_output = [this](SavedState* /*old*/) { file_->truncate(0); };
     return;
   }
-  if (is_file && !ledger_) ledger_ = OutputLedger::join(work, file_, path_);
+  if (is_file && !position_) position_ = OutputPosition::join(work, file_, path_);
   if (saved.is_loading()) {
-    if (!ledger_ || !ledger_->load(saved)) return;
+    if (!position_ || !position_->load(saved)) return;
     has_started_ = true;
     if (truncation_) truncation_->cancel();
     return;
   }
   awaits_snapshot_ = false;
-  if (!has_started_ && truncation_ && ledger_ && ledger_->truncate_later(start_text_ ? start_text_("") : "")) {
+  if (!has_started_ && truncation_ && position_ && position_->truncate_later(start_text_ ? start_text_("") : "")) {
     has_started_ = true;
     truncation_->cancel();
     for (FileUse& file : work.form.files) file.is_appended = false;
@@ -263,8 +263,8 @@ void TextFile::saves(SavedState& saved) {
   } catch (const Unavailable&) {
     error = std::current_exception();
   }
-  last_cut_ = work.cut;
-  if (ledger_) ledger_->save(saved);
+  last_barrier_ = work.barrier;
+  if (position_) position_->save(saved);
   if (error) std::rethrow_exception(error);
 }
 
@@ -283,7 +283,7 @@ void TextFile::flush() {
 std::size_t TextFile::write_waiting() {
   std::string_view rest = waiting_;
   try {
-    ledger_ ? ledger_->write(rest, last_cut_) : file_->write(rest);
+    position_ ? position_->write(rest, last_barrier_) : file_->write(rest);
     has_lines_of_burst_ = false;
     return waiting_.size();
   } catch (const DiskError& error) {

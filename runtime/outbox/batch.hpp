@@ -27,7 +27,7 @@ struct OutboxBatch {
   std::vector<Stamp> stamps = {};
   std::string marker = {};      // empty if it is sent at once
   std::uint64_t save = 0;       // that has its last change
-  std::uint64_t opened_at = 0;  // on the clock of Precedence
+  std::uint64_t opened_at = 0;  // on the clock of CommitOrder
   bool is_in_doubt = false;
   bool has_lost_rows = false;
   bool is_continued = false;  // the next batch has its postponed rows, and marks wait for that one

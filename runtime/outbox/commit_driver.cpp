@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "penstock/detail/graph/node_meter.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/log.hpp"
 #include "runtime/graph/errors/shortage.hpp"
 #include "runtime/loop/interrupts.hpp"
@@ -19,9 +19,9 @@ CommitDriver::CommitDriver(NodeBase& node, CommittingSink& sink, const char* top
       phase_(kPatienceAfterSignal) {}
 
 CommitPhase::Moment CommitDriver::moment() const {
-  const bool is_persisted = node_.saving() != nullptr;
+  const bool is_persisted = node_.snapshotter() != nullptr;
   return {now(), node_.life()->is_interrupted(), is_persisted,
-          is_persisted && phase_.has_seen_last() && node_.saving()->graph().is_cut_short()};
+          is_persisted && phase_.has_seen_last() && node_.snapshotter()->coordinator().is_cut_short()};
 }
 
 void CommitDriver::step() {
@@ -30,7 +30,7 @@ void CommitDriver::step() {
   if (!phase_.has_failed()) sink_.advance();
   const Uncommitted output = sink_.uncommitted();
   if (const Verdict verdict = phase_.decide(output, moment()); verdict == Verdict::kTakeSnapshot) {
-    GraphSaving& graph = node_.saving()->graph();
+    SnapshotCoordinator& graph = node_.snapshotter()->coordinator();
     phase_.has_seen_last() ? graph.begin_further_snapshot() : graph.begin_snapshot();
   } else if (verdict != Verdict::kGoOn) {
     return sink_.give_up(verdict);
@@ -57,9 +57,10 @@ void CommitDriver::start_timer() {
 }
 
 void CommitDriver::note_save(const StateWork& work) {
-  using Fate = OpenSnapshot::Fate;
-  work.when_over([this, save = phase_.on_save(work.snapshot->is_last(), now())](Fate fate) {
-    fate == Fate::kDurable ? phase_.on_durable(save) : phase_.on_dropped(save, fate == Fate::kRefused, now());
+  using SnapshotResult = OpenSnapshot::SnapshotResult;
+  work.when_over([this, save = phase_.on_save(work.snapshot->is_last(), now())](SnapshotResult result) {
+    result == SnapshotResult::kDurable ? phase_.on_durable(save)
+                                       : phase_.on_dropped(save, result == SnapshotResult::kRefused, now());
     sink_.on_snapshot_over();
     step();
   });
@@ -105,7 +106,7 @@ void CommitDriver::note_failure(const std::exception_ptr& error) {
 
 void CommitDriver::halt(const std::exception_ptr& error) {
   phase_.on_halt();
-  if (node_.saving() != nullptr) node_.saving()->graph().set_cut_short(true);
+  if (node_.snapshotter() != nullptr) node_.snapshotter()->coordinator().set_cut_short(true);
   if (error) note_rowless_error(node_);
   if (error && node_.meter() != nullptr) node_.meter()->failed(error);
   if (error) node_.graph()->report(error);
@@ -114,7 +115,7 @@ void CommitDriver::halt(const std::exception_ptr& error) {
 
 void CommitDriver::restart() {
   stopped_.start_again(*node_.graph());
-  if (phase_.is_halted() && node_.saving() != nullptr) node_.saving()->graph().set_cut_short(false);
+  if (phase_.is_halted() && node_.snapshotter() != nullptr) node_.snapshotter()->coordinator().set_cut_short(false);
   phase_.on_restart();
 }
 

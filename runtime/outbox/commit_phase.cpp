@@ -26,19 +26,20 @@ CommitPhase::Verdict CommitPhase::decide(const Uncommitted& output, const Moment
     return Verdict::kSnapshotsFail;
   if (output.may_be_left && exit_deadline_ && at.now >= *exit_deadline_) return Verdict::kOutOfTime;
   if (!wants_snapshot(output, at)) return Verdict::kGoOn;
-  awaits_cut_ = true;
+  awaits_barrier_ = true;
   return Verdict::kTakeSnapshot;
 }
 
 bool CommitPhase::wants_snapshot(const Uncommitted& output, const Moment& at) const {
-  if (!at.is_persisted || is_forbidden(at) || awaits_cut_ || over_ < saves_ || at.now < next_snapshot_) return false;
+  if (!at.is_persisted || is_forbidden(at) || awaits_barrier_ || over_ < saves_ || at.now < next_snapshot_)
+    return false;
   if (output.is_urgent) return true;
   // No periodic snapshot comes after the end, but output should appear while more is prepared.
   return output.is_unsaved && output.is_awaited && (!output.is_growing || at.now - last_save_ >= kBetweenLastSnapshots);
 }
 
 std::uint64_t CommitPhase::on_save(bool is_last, Time now) {
-  awaits_cut_ = false;
+  awaits_barrier_ = false;
   has_seen_last_ = is_last;
   last_save_ = now;
   return ++saves_;

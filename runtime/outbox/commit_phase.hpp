@@ -62,11 +62,11 @@ class CommitPhase {
   std::uint64_t next_save() const { return saves_ + 1; }
   bool is_durable(std::uint64_t save) const { return save <= durable_; }
   // Whether the cut of kTakeSnapshot is still upstream.
-  bool awaits_cut() const { return awaits_cut_; }
+  bool awaits_barrier() const { return awaits_barrier_; }
   // Whether the cut at the end of the input has passed.
   bool has_seen_last() const { return has_seen_last_; }
   // Whether that snapshot is durable, and no other is open.
-  bool is_after_last() const { return has_seen_last_ && durable_ == saves_ && !awaits_cut_; }
+  bool is_after_last() const { return has_seen_last_ && durable_ == saves_ && !awaits_barrier_; }
   // Whether no further change may become durable.
   bool is_forbidden(const Moment& at) const;
 
@@ -105,7 +105,7 @@ class CommitPhase {
   std::uint64_t over_ = 0;
   std::uint64_t durable_ = 0;
   unsigned dropped_in_a_row_ = 0;
-  bool awaits_cut_ = false;
+  bool awaits_barrier_ = false;
   bool has_seen_last_ = false;
   bool is_refused_ = false;
   Time last_save_;

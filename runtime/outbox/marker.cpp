@@ -103,8 +103,8 @@ void Markers::saves(SavedState& saved) {
   is_loaded_ = is_loaded_ || saved.is_loading();
   if (saved.is_saving() && id_.empty()) {
     id_ = random_id(32);
-    takes_over_ = work.form.is_forgotten || work.form.division.is_new_shard;
-    if (takes_over_ && !starts_afresh_ && !work.form.division.is_new_shard) {
+    takes_over_ = work.form.is_forgotten || work.form.reshard.is_new_shard;
+    if (takes_over_ && !starts_afresh_ && !work.form.reshard.is_new_shard) {
       log(LogLevel::kWarning, "persist",
           "'" + work.node.name() +
               "' is forgotten. If rows were waiting in its outbox, they are lost, unless the sources emit them again");

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "penstock/detail/graph/decoupled.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/state/saved_table.hpp"
 #include "penstock/log.hpp"
 #include "penstock/transactional_sink.hpp"
@@ -20,11 +20,11 @@
 #include "runtime/graph/graph_sources.hpp"
 #include "runtime/graph/topology/topology.hpp"
 #include "runtime/outbox/commit_driver.hpp"
+#include "runtime/outbox/commit_order.hpp"
 #include "runtime/outbox/marker.hpp"
 #include "runtime/outbox/outbox_room.hpp"
-#include "runtime/outbox/precedence.hpp"
 #include "runtime/outbox/sender.hpp"
-#include "runtime/state/reshard/division.hpp"
+#include "runtime/state/reshard/reshard_spec.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -72,7 +72,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   }
 
   bool keeps(Mark mark, Delivery& delivery) override {
-    if (!mark.is_probe() && !(mark.is_cut() && options_.at_once && last_is_at_once())) return false;
+    if (!mark.is_probe() && !(mark.is_barrier() && options_.at_once && last_is_at_once())) return false;
     wait_for_batches(mark, delivery);
     return true;
   }
@@ -103,7 +103,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
       if (open_ != nullptr && !open_->marker.empty()) open_ = nullptr;
     }
     markers_.saves(saved);
-    offer_heritage(saved, Heritage::kMerged);
+    offer_reshard_mode(saved, ReshardMode::kMerged);
     for (const OutboxBatch& batch : batches_) {
       if (!batch.marker.empty()) markers_.delay_reshard_until(saved, batch.marker);
     }
@@ -111,7 +111,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
       saved.work().form.checks_lease = true;
       saved.work().form.reach = sender_.reach();
     }
-    if (saved.is_saving() && saved.work().cut == 0) sender_.join(saved.work().form, markers_.id());
+    if (saved.is_saving() && saved.work().barrier == 0) sender_.join(saved.work().form, markers_.id());
     has_saved_flush_ = saved.flag(has_saved_flush_);
     const auto transfer = [&](OutboxBatch* batch) {
       saved.text(batch->marker);
@@ -123,7 +123,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
       transfer(&batch);
       saved.require(!batch.marker.empty());
       batch.opened_at = Markers::time_in(batch.marker);
-      Precedence::advance_clock_to(batch.opened_at);
+      CommitOrder::advance_clock_to(batch.opened_at);
       batch.stamps.resize(batch.rows->size());
       batch.is_in_doubt = true;
       room_.add_loaded(batch.rows->size());
@@ -163,7 +163,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   // Connects, after the first snapshot of persist(), the start of a source, or the first element.
   void begin() {
     if (std::exchange(has_begun_, true)) return;
-    if (options_.needs_persist && node_.saving() == nullptr)
+    if (options_.needs_persist && node_.snapshotter() == nullptr)
       return halt(
           std::make_exception_ptr(Error("'" + node_.name() + "' writes exactly once, so its graph needs persist()")));
     drop_arrived();
@@ -188,7 +188,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   const CommitPhase& phase() const { return driver_.phase(); }
   bool is_active() const { return has_begun_ && !halt_; }
   std::size_t half() const { return (room_.limit() + 1) / 2; }
-  bool uses_markers() const override { return node_.saving() != nullptr && !options_.at_once; }
+  bool uses_markers() const override { return node_.snapshotter() != nullptr && !options_.at_once; }
   bool last_is_at_once() const { return !batches_.empty() && batches_.back().marker.empty(); }
   bool may_send() const override {
     return batches_.empty() || batches_.front().marker.empty() || omits_markers_ ||
@@ -204,7 +204,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   void open_batch() {
     OutboxBatch& batch = batches_.emplace_back(make_rows_());
     open_ = &batch;
-    batch.opened_at = Precedence::advance_clock();
+    batch.opened_at = CommitOrder::advance_clock();
     has_flushed_rows_ = phase().has_seen_last();
     if (!halt_) backlog_.entered(node_.graph());
     if (uses_markers()) give_marker(batch);
@@ -222,7 +222,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   }
 
   void wait_for_batches(Mark mark, Delivery& delivery) {
-    if (mark.is_cut() || last_is_at_once()) open_ = nullptr;
+    if (mark.is_barrier() || last_is_at_once()) open_ = nullptr;
     is_awaited_ = is_awaited_ || !backlog_.empty();
     if (!backlog_.empty()) driver_.step_soon();
     backlog_.pass(node_, mark, delivery);
@@ -230,7 +230,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   // ---- for the other outboxes ----
 
-  const Precedence& precedence() const override { return precedence_; }
+  const CommitOrder& precedence() const override { return precedence_; }
   const std::list<OutboxBatch>& batches() const override { return batches_; }
   bool is_independent() const override { return options_.independent; }
   bool is_halted() const override { return halt_ != nullptr; }
@@ -268,7 +268,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   void settle() override {
     if (!is_active()) return;
-    if (room_.is_full() && phase().awaits_cut() && needs_snapshot()) room_.let_in(SIZE_MAX);
+    if (room_.is_full() && phase().awaits_barrier() && needs_snapshot()) room_.let_in(SIZE_MAX);
     if (!phase().is_busy()) ends_.clear();
   }
 
@@ -292,8 +292,8 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   // The cut has passed this node, but another copy of it may be behind an element that waits here.
   void on_tick() override {
-    if (!halt_ && room_.is_full() && needs_snapshot() && !phase().awaits_cut() &&
-        node_.saving()->graph().waits_for_cuts())
+    if (!halt_ && room_.is_full() && needs_snapshot() && !phase().awaits_barrier() &&
+        node_.snapshotter()->coordinator().waits_for_barriers())
       room_.let_in(kLetInEachTick);
   }
 
@@ -305,17 +305,17 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     while (!batches_.empty() && may_send() && batches_.front().rows->size() == 0) finish_first();
     if (!sender_.has_recovered() && (wants_check_ || !batches_.empty())) return recover();
     if (batches_.empty() || !may_send()) return;
-    const Precedence::Step step = precedence_.next_step();
-    if (step == Precedence::Step::kHalt) return halt(nullptr);
-    if (step == Precedence::Step::kDivide) return divide_first();
-    if (step != Precedence::Step::kSend) return;
+    const CommitOrder::Step step = precedence_.next_step();
+    if (step == CommitOrder::Step::kHalt) return halt(nullptr);
+    if (step == CommitOrder::Step::kDivide) return divide_first();
+    if (step != CommitOrder::Step::kSend) return;
     OutboxBatch& batch = batches_.front();
     if (open_ == &batch) open_ = nullptr;
     batch.is_in_doubt = true;
     room_.stop_letting_in();
     const auto shipment = std::make_shared<Shipment>(Shipment{omits_markers_ ? "" : batch.marker});
     shipment->patience = precedence_.patience();
-    shipment->is_repeated_after_restart = batch.marker.empty() && node_.saving() != nullptr;
+    shipment->is_repeated_after_restart = batch.marker.empty() && node_.snapshotter() != nullptr;
     shipment->has_omitted_marker = shipment->marker != batch.marker;
     sender_.commit(batch.rows, shipment, [this, shipment](const std::exception_ptr& error) {
       if (!error && shipment->is_accepted()) {
@@ -423,7 +423,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     open_ = nullptr;
     std::size_t dropped = 0;
     for (; last_is_at_once(); batches_.pop_back()) dropped += batches_.back().rows->size();
-    if (dropped > 0 && node_.saving() != nullptr) node_.saving()->element_is_lost(halt_);
+    if (dropped > 0 && node_.snapshotter() != nullptr) node_.snapshotter()->element_is_lost(halt_);
     while (!backlog_.empty()) backlog_.left(node_);
     is_awaited_ = false;
     room_.add_abandoned(dropped);
@@ -440,8 +440,8 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
       node_.give_up(halt_, {}, delivery);
     } else if (uses_markers()) {
       return true;
-    } else if (node_.saving() != nullptr) {
-      node_.saving()->element_is_lost(halt_);
+    } else if (node_.snapshotter() != nullptr) {
+      node_.snapshotter()->element_is_lost(halt_);
     }
     return false;
   }
@@ -461,7 +461,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   Backlog backlog_;              // counts the batches, except after a halt
   OutboxRoom room_;
   Markers markers_;
-  Precedence precedence_{node_, *this};
+  CommitOrder precedence_{node_, *this};
   std::shared_ptr<SourceWatcher> watcher_;
   std::vector<Delivery> ends_;  // wait for the first recover()
   std::exception_ptr halt_;     // for the elements that come afterwards

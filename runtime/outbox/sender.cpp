@@ -5,8 +5,8 @@
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/graph/errors/shortage.hpp"
+#include "runtime/state/health_probe.hpp"
 #include "runtime/state/lease.hpp"
-#include "runtime/state/reach.hpp"
 
 namespace penstock::detail {
 

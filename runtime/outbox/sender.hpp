@@ -26,7 +26,7 @@ class Sender {
 
   // Tells the destination about the other copies of the program. Call it before the first call.
   void join(const NodeForm& form, const std::string& id);
-  const std::shared_ptr<Reach>& reach() const { return to_->reach_; }
+  const std::shared_ptr<HealthProbe>& reach() const { return to_->reach_; }
   // Whether no call runs and no pause lasts. After a signal, it cancels a call that takes long.
   bool is_ready();
   // Whether commit() may be called without recover().

@@ -164,7 +164,7 @@ class DecimalCellReader final : public FixedWidthReader {
     const bool is_double = shape->size == sizeof(double);
     const std::string text = text_at(index);
     if (shape->kind == Shape::Kind::kFloat) return is_double ? read_real<double>(text, to) : read_real<float>(text, to);
-    Habits habits;
+    DialectEvidence habits;
     if (const Refusal why = read_cell(text, *shape, to, spelling_, habits)) refuse(text, why);
   }
 

@@ -15,7 +15,7 @@ penstock_public_library(penstock_persist
   copies/server.cpp
   copies/shards.cpp
   copies/standby_check.cpp
-  copies/trial.cpp
+  copies/forked_call.cpp
   database.cpp
   file_consumers.cpp
   file_roles.cpp
@@ -23,19 +23,19 @@ penstock_public_library(penstock_persist
   journals.cpp
   loop_pause.cpp
   nested_conversion.cpp
-  participant.cpp
+  node_snapshotter.cpp
   persist.cpp
   reshard/draining.cpp
   reshard/former_shards.cpp
-  reshard/heritages.cpp
+  reshard/reshard_modes.cpp
   restore.cpp
   saved_counts.cpp
   snapshot.cpp
-  snapshots.cpp
-  starts.cpp
+  snapshot_coordinator.cpp
+  crash_loop_detector.cpp
   state_file.cpp
   state_summary.cpp
-  survey.cpp
+  snapshot_plan.cpp
   writer.cpp)
 target_include_directories(penstock_persist PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)

@@ -22,7 +22,8 @@ std::vector<const NodePlan*> consumers_of(const NodePlan& source, const PlansByN
 
 bool may_save_elements(const NodePlan* plan) {
   const ElementUse use = plan->node->facts().elements;
-  return plan->is_meeting() || use == ElementUse::kStores || (use == ElementUse::kUnknown && plan->form.has_state);
+  return plan->has_several_inputs() || use == ElementUse::kStores ||
+         (use == ElementUse::kUnknown && plan->form.has_state);
 }
 
 // The first node that consumes a path is taken to read the file.
@@ -39,7 +40,7 @@ void refuse_saved_paths(NodePlan& source, const PlansByNode& plans) {
 bool only_fills_tables(const NodePlan& source, const PlansByNode& plans) {
   const auto consumers = consumers_of(source, plans, [](NodeFacts facts) -> bool { return facts.replaces_rows; });
   return !consumers.empty() && std::ranges::none_of(consumers, [](const NodePlan* plan) {
-    return plan->is_last || plan->is_meeting() || plan->form.has_state;
+    return plan->is_last || plan->has_several_inputs() || plan->form.has_state;
   });
 }
 

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "runtime/persist/survey.hpp"
+#include "runtime/persist/snapshot_plan.hpp"
 
 namespace penstock::detail {
 

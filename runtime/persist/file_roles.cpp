@@ -7,7 +7,7 @@
 #include "penstock/error.hpp"
 #include "runtime/files/file_identity.hpp"
 #include "runtime/files/file_pattern.hpp"
-#include "runtime/state/output_ledger.hpp"
+#include "runtime/state/output_position.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -47,10 +47,10 @@ void check_is_no_state(const std::string& subject, const std::string& state_file
 
 }  // namespace
 
-void check_file_roles(const std::string& subject, const std::string& state_file, Survey& survey) {
+void check_file_roles(const std::string& subject, const std::string& state_file, SnapshotPlan& graph_plan) {
   std::vector<FileRole> roles;
   const std::string real_state_file = state_file.empty() ? "" : real_path(state_file).string();
-  for (NodePlan& plan : survey.plans) {
+  for (NodePlan& plan : graph_plan.plans) {
     for (const FileUse& use : plan.form.files)
       roles.push_back({use, (use.is_output ? "the output of " : "the input of ") + plan.title()});
     plan.form.state_file = real_state_file;
@@ -63,14 +63,14 @@ void check_file_roles(const std::string& subject, const std::string& state_file,
   }
 }
 
-void match_spellings(Survey& survey, const StoredState& stored) {
-  for (NodePlan& plan : survey.plans) {
+void match_spellings(SnapshotPlan& graph_plan, const StoredState& stored) {
+  for (NodePlan& plan : graph_plan.plans) {
     if (plan.form.shared_name.empty() || plan.form.files.empty()) continue;
     const StoredNode* best = nullptr;
     for (const StoredNode& node : stored.nodes) {
       const StateWork work{.mode = StateWork::Mode::kLoad, .node = *plan.node, .form = plan.form};
       if (node.header.kind != plan.node->kind() ||
-          !OutputLedger::is_state_of(node.state, plan.form.files.front().path, work))
+          !OutputPosition::is_state_of(node.state, plan.form.files.front().path, work))
         continue;
       if (best == nullptr || node.header.name == plan.name) best = &node;
     }

@@ -3,16 +3,16 @@
 
 #include <string>
 
+#include "runtime/persist/snapshot_plan.hpp"
 #include "runtime/persist/state_file.hpp"
-#include "runtime/persist/survey.hpp"
 
 namespace penstock::detail {
 
 // Throws Error if the state file is also an input or output, or if an input is also an output. It changes no file.
 // Otherwise it sets NodeForm::state_file.
-void check_file_roles(const std::string& subject, const std::string& state_file, Survey& survey);
+void check_file_roles(const std::string& subject, const std::string& state_file, SnapshotPlan& graph_plan);
 
 // A dead-letter file has no name but its path. This gives it the name that the state file has for the same file.
-void match_spellings(Survey& survey, const StoredState& stored);
+void match_spellings(SnapshotPlan& graph_plan, const StoredState& stored);
 
 }  // namespace penstock::detail

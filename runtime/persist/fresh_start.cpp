@@ -9,7 +9,7 @@
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/state/afresh.hpp"
-#include "runtime/state/output_ledger.hpp"
+#include "runtime/state/output_position.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -39,14 +39,14 @@ FreshStart::FreshStart(std::string subject, const std::string& state_file)
   is_wanted_ = is_asked_to_start_afresh() || std::filesystem::exists(marker_, missing);
 }
 
-void FreshStart::remove_output(Survey& survey, const StoredState& old) const {
+void FreshStart::remove_output(SnapshotPlan& graph_plan, const StoredState& old) const {
   if (!marker_.empty()) {
     if (!std::ofstream(marker_, std::ios::app)) throw Unavailable(subject_ + ": cannot create '" + marker_ + "'");
     sync_folder_of(marker_);
   }
   log(LogLevel::kWarning, "persist",
       subject_ + " starts afresh: it drops its state and the content of its output files");
-  for (NodePlan& plan : survey.plans) {
+  for (NodePlan& plan : graph_plan.plans) {
     if (plan.form.remove_output) remove_output_of(plan, old);
   }
 }

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "runtime/persist/survey.hpp"
+#include "runtime/persist/snapshot_plan.hpp"
 #include "runtime/state/state_store.hpp"
 
 namespace penstock::detail {
@@ -18,7 +18,7 @@ class FreshStart {
   FreshStart(std::string subject, const std::string& state_file);
 
   bool is_wanted() const { return is_wanted_; }
-  void remove_output(Survey& survey, const StoredState& old) const;
+  void remove_output(SnapshotPlan& graph_plan, const StoredState& old) const;
   // Call it when the new state is durable.
   void finish() const;
 

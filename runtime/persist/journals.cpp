@@ -43,7 +43,7 @@ std::vector<FoundJournal> journals_beside(const std::string& state_file) {
 
 }  // namespace
 
-void check_journals(const std::string& subject, const std::string& state_file, const Survey& survey,
+void check_journals(const std::string& subject, const std::string& state_file, const SnapshotPlan& graph_plan,
                     const StoredState& stored, const PersistOptions& options) {
   for (const FoundJournal& journal : journals_beside(state_file)) {
     if (!journal.has_messages) continue;
@@ -56,7 +56,7 @@ void check_journals(const std::string& subject, const std::string& state_file, c
                   "messages");
     }
     const std::string& name = owner->header.name;
-    if (std::ranges::find(survey.plans, name, &NodePlan::name) != survey.plans.end() ||
+    if (std::ranges::find(graph_plan.plans, name, &NodePlan::name) != graph_plan.plans.end() ||
         std::ranges::find(options.forget, name) != options.forget.end() ||
         std::ranges::find(options.upgrades, name, &Upgrade::from) != options.upgrades.end())
       continue;
@@ -84,17 +84,17 @@ bool has_journal_messages(const std::string& state_file) {
   return std::ranges::any_of(journals_beside(state_file), &FoundJournal::has_messages);
 }
 
-void warn_of_sources_without_journal(const Survey& survey) {
+void warn_of_sources_without_journal(const SnapshotPlan& graph_plan) {
   std::string sources;
-  for (const NodePlan& plan : survey.plans) {
+  for (const NodePlan& plan : graph_plan.plans) {
     if (!plan.form.has_state && plan.node->facts().can_be_durable)
       sources += (sources.empty() ? "" : ", ") + plan.title();
   }
   if (sources.empty()) return;
   log(LogLevel::kWarning, "persist",
       "a crash loses the messages of " + sources + " since the last snapshot. To keep them, " +
-          (survey.plans.front().form.lease ? "send them through Kafka or a table"
-                                           : "give each such source a name and the option {.durable = true}"));
+          (graph_plan.plans.front().form.lease ? "send them through Kafka or a table"
+                                               : "give each such source a name and the option {.durable = true}"));
 }
 
 }  // namespace penstock::detail

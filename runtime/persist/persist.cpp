@@ -17,10 +17,10 @@
 #include "runtime/persist/fresh_start.hpp"
 #include "runtime/persist/journals.hpp"
 #include "runtime/persist/loop_pause.hpp"
-#include "runtime/persist/reshard/heritages.hpp"
+#include "runtime/persist/reshard/reshard_modes.hpp"
 #include "runtime/persist/restore.hpp"
-#include "runtime/persist/snapshots.hpp"
-#include "runtime/persist/survey.hpp"
+#include "runtime/persist/snapshot_coordinator.hpp"
+#include "runtime/persist/snapshot_plan.hpp"
 
 // See runtime/state/may_persist.hpp.
 extern "C" void penstock_may_persist() {}
@@ -59,15 +59,15 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
   if (is_on_server) standby.emplace(*nodes.front()->graph());
   std::optional<LoopPause> pause(std::in_place, nodes);
   try {
-    Survey survey(subject, nodes);
-    check_file_roles(subject, file, survey);
-    for (const NodePlan& plan : survey.plans) refuse_own_output(*plan.node);
-    const std::optional<Shard> fixed = divide_sources(subject, survey, options, is_on_server);
+    SnapshotPlan graph_plan(subject, nodes);
+    check_file_roles(subject, file, graph_plan);
+    for (const NodePlan& plan : graph_plan.plans) refuse_own_output(*plan.node);
+    const std::optional<Shard> fixed = divide_sources(subject, graph_plan, options, is_on_server);
     std::unique_ptr<StateStore> store;
     if (is_on_server) {
-      check_can_move(subject, survey, options);
+      check_can_move(subject, graph_plan, options);
       pause.reset();  // the loops may have other work while this copy is a standby
-      store = wait_for_state(subject, path, options, fixed, survey, *standby);
+      store = wait_for_state(subject, path, options, fixed, graph_plan, *standby);
       pause.emplace(nodes);
     } else {
       store = std::make_unique<StateFile>(file);
@@ -75,37 +75,37 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
     StoredState stored = store->read();
     const Shard shard = fixed.value_or(stored.shard);
     check_same_shard(subject, shard, stored);
-    for (NodePlan& plan : survey.plans) {
+    for (NodePlan& plan : graph_plan.plans) {
       plan.form.shard = shard;
       plan.form.lease = store->lease();
       plan.form.start_of_shards = stored.start_of_shards;
-      plan.form.division.is_new_shard = !stored.former.empty();
+      plan.form.reshard.is_new_shard = !stored.former.empty();
     }
-    const ReshardLimits limits = is_on_server ? plan_heritages(survey, options, stored.readiness) : ReshardLimits();
-    match_spellings(survey, stored);
+    const ReshardLimits limits = is_on_server ? plan_heritages(graph_plan, options, stored.readiness) : ReshardLimits();
+    match_spellings(graph_plan, stored);
     const FreshStart fresh_start(subject, file);
-    check_exchanges_continue(subject, survey, stored, options, fresh_start.is_wanted());
+    check_exchanges_continue(subject, graph_plan, stored, options, fresh_start.is_wanted());
     if (fresh_start.is_wanted() && !stored.former.empty())
       throw Error(subject + ": a new shard cannot start afresh, because the others continue. Choose another .name");
-    if (!fresh_start.is_wanted()) check_journals(subject, file, survey, stored, options);
-    Restoration restoration(subject, survey, options, std::move(stored), fresh_start.is_wanted());
-    if (fresh_start.is_wanted()) fresh_start.remove_output(survey, restoration.stored());
+    if (!fresh_start.is_wanted()) check_journals(subject, file, graph_plan, stored, options);
+    Restoration restoration(subject, graph_plan, options, std::move(stored), fresh_start.is_wanted());
+    if (fresh_start.is_wanted()) fresh_start.remove_output(graph_plan, restoration.stored());
     restoration.load();
-    open_exchanges(survey, *store, options);
+    open_exchanges(graph_plan, *store, options);
     const auto first = restoration.accept();
     FileHeader header = restoration.header();
     header.shard = shard;
-    survey.counts =
-        std::make_shared<SavedCounts>(survey.plans, restoration.stored(), fresh_start.is_wanted(), header, *first);
+    graph_plan.counts =
+        std::make_shared<SavedCounts>(graph_plan.plans, restoration.stored(), fresh_start.is_wanted(), header, *first);
     header.most_shards = limits.most_shards;
     header.refusal_to_reshard += limits.refusal;
     store->write(header, *first);
     remove_unused_journals(file, *first);
     if (fresh_start.is_wanted()) fresh_start.finish();
-    warn_of_sources_without_journal(survey);
-    const auto starts = std::make_shared<Starts>(file, store->number() - 1);
-    auto snapshots = Snapshots::start(std::move(survey), restoration.take_replay(), std::move(store), std::move(header),
-                                      *first, starts, options.every);
+    warn_of_sources_without_journal(graph_plan);
+    const auto starts = std::make_shared<CrashLoopDetector>(file, store->number() - 1);
+    auto snapshots = SnapshotCoordinatorImpl::start(std::move(graph_plan), restoration.take_replay(), std::move(store),
+                                                    std::move(header), *first, starts, options.every);
     first->set_over();
     return {node, std::move(snapshots)};
   } catch (const std::bad_alloc&) {

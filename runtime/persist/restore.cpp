@@ -15,7 +15,7 @@
 #include "runtime/graph/topology/table_paths.hpp"
 #include "runtime/graph/topology/topology.hpp"
 #include "runtime/persist/nested_conversion.hpp"
-#include "runtime/persist/participant.hpp"
+#include "runtime/persist/node_snapshotter.hpp"
 #include "runtime/persist/reshard/former_shards.hpp"
 #include "runtime/sources/table_refresh.hpp"
 #include "runtime/state/afresh.hpp"
@@ -75,8 +75,8 @@ std::string or_forget(const std::string& name, std::uint64_t flags) {
 
 // New shards would take only the state of shard 0.
 bool is_stranded(const NodeForm& form, const FileNodeHeader& stored) {
-  return form.division.heritage == Heritage::kOnlyFirst && form.shard.index != 0 &&
-         (stored.heritage() != Heritage::kOnlyFirst || (stored.flags & FileNodeHeader::kIsStranded) != 0);
+  return form.reshard.mode == ReshardMode::kOnlyFirst && form.shard.index != 0 &&
+         (stored.mode() != ReshardMode::kOnlyFirst || (stored.flags & FileNodeHeader::kIsStranded) != 0);
 }
 
 }  // namespace
@@ -107,10 +107,10 @@ void RestoredNode::resume(const NodePlan& plan) {
   entries.clear();
 }
 
-Restoration::Restoration(std::string subject, Survey& survey, const PersistOptions& options, StoredState stored,
-                         bool starts_afresh)
+Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const PersistOptions& options,
+                         StoredState stored, bool starts_afresh)
     : subject_(std::move(subject)),
-      plans_(survey.plans),
+      plans_(graph_plan.plans),
       options_(options),
       stored_(with_inherited_headers(std::move(stored))),
       starts_afresh_(starts_afresh) {
@@ -261,19 +261,19 @@ void Restoration::make_header() {
               plan.recorded.signature(),
               (plan.is_named_by_user ? 0 : FileNodeHeader::kMayVanish) |
                   (is_forgotten(plan.name) ? FileNodeHeader::kWasForgotten : 0)};
-    const Division& division = plan.form.division;
-    header.flags |= static_cast<std::uint64_t>(division.heritage) << FileNodeHeader::kHeritageShift;
+    const ReshardSpec& reshard = plan.form.reshard;
+    header.flags |= static_cast<std::uint64_t>(reshard.mode) << FileNodeHeader::kHeritageShift;
     if (chosen_[i] != nullptr && is_stranded(plan.form, chosen_[i]->header)) {
       header.flags |= FileNodeHeader::kIsStranded;
       header_.refusal_to_reshard += "\n" + plan.title() +
                                     " ran in several shards before its exchange was added, and their states cannot be "
                                     "combined. Start again under another .name";
     }
-    if (!division.placement || chosen_[i] == nullptr) continue;
+    if (!reshard.placement || chosen_[i] == nullptr) continue;
     header.flags |= chosen_[i]->header.flags & FileNodeHeader::kWasDivided;
-    if (plan.form.shard.count == 1 && chosen_[i]->keys > 0 && chosen_[i]->header.heritage() != Heritage::kKeys)
-      division.placement->is_in_doubt = true;
-    division.placement->was_divided = (header.flags & FileNodeHeader::kWasDivided) != 0;
+    if (plan.form.shard.count == 1 && chosen_[i]->keys > 0 && chosen_[i]->header.mode() != ReshardMode::kKeys)
+      reshard.placement->is_in_doubt = true;
+    reshard.placement->was_divided = (header.flags & FileNodeHeader::kWasDivided) != 0;
   }
 }
 
@@ -306,9 +306,10 @@ void Restoration::load_node(std::size_t index) {
   if (stored_.former.empty()) {
     load_state(plan, stored, nullptr);
     load_watermarks(plan, stored.watermarks);
-  } else if (!inherit_node(
-                 plan, stored.header, stored_, own_partitions_,
-                 [&](const StoredNode& former, Inheritance& inheritance) { load_state(plan, former, &inheritance); })) {
+  } else if (!inherit_node(plan, stored.header, stored_, own_partitions_,
+                           [&](const StoredNode& former, ReshardInput& reshard_input) {
+                             load_state(plan, former, &reshard_input);
+                           })) {
     return;
   }
   load_recorded(plan, stored, replay_.emplace_back(RestoredNode{index}));
@@ -317,7 +318,7 @@ void Restoration::load_node(std::size_t index) {
   }
 }
 
-void Restoration::load_state(NodePlan& plan, const StoredNode& stored, Inheritance* inheritance) {
+void Restoration::load_state(NodePlan& plan, const StoredNode& stored, ReshardInput* reshard_input) {
   Decoder in(stored.state);
   StateWork work{.mode = StateWork::Mode::kLoad,
                  .node = *plan.node,
@@ -326,7 +327,7 @@ void Restoration::load_state(NodePlan& plan, const StoredNode& stored, Inheritan
                  .rows = stored.rows,
                  .rewrites_rows = std::ranges::any_of(plan.form.slots, &StateSlot::conversion),
                  .shared = &shared_,
-                 .inheritance = inheritance};
+                 .reshard_input = reshard_input};
   SavedState saved(work);
   plan.node->saves(saved);
   work.check_input(true);

@@ -11,8 +11,8 @@
 
 #include "penstock/persist_options.hpp"
 #include "runtime/persist/snapshot.hpp"
+#include "runtime/persist/snapshot_plan.hpp"
 #include "runtime/persist/state_file.hpp"
-#include "runtime/persist/survey.hpp"
 
 namespace penstock::detail {
 
@@ -37,7 +37,7 @@ using Replay = std::vector<RestoredNode>;
 class Restoration {
  public:
   // Lists all nodes that do not fit the file.
-  Restoration(std::string subject, Survey& survey, const PersistOptions& options, StoredState stored,
+  Restoration(std::string subject, SnapshotPlan& graph_plan, const PersistOptions& options, StoredState stored,
               bool starts_afresh = false);
   // Changes the nodes, but no file. It loads all of them, unless `is_wanted` chooses.
   void load(bool (*is_wanted)(const NodePlan&) = nullptr);
@@ -57,7 +57,7 @@ class Restoration {
   void check_options();
   void make_header();
   void load_node(std::size_t index);
-  void load_state(NodePlan& plan, const StoredNode& stored, Inheritance* inheritance);
+  void load_state(NodePlan& plan, const StoredNode& stored, ReshardInput* reshard_input);
   void load_recorded(NodePlan& plan, const StoredNode& stored, RestoredNode& restored);
   bool is_forgotten(const std::string& name) const;
 
@@ -71,7 +71,7 @@ class Restoration {
   std::string problems_;
   FileHeader header_;
   SharedByNodes shared_;
-  std::set<std::string> own_partitions_;  // see Inheritance
+  std::set<std::string> own_partitions_;  // see ReshardInput
   std::vector<std::function<void()>> when_accepted_;
   Replay replay_;
 };

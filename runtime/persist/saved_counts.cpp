@@ -77,33 +77,34 @@ std::string SavedCounts::with_earlier(Content content) const {
   return bytes;
 }
 
-void SavedCounts::cut_enters(std::size_t index, std::int64_t cut) {
+void SavedCounts::barrier_enters(std::size_t index, std::int64_t barrier) {
   const NodeMeter* const meter = nodes_[index].node->meter();
   if (meter == nullptr) return;
   const std::uint64_t taken = meter->figures().taken;
   const MutexLock lock(mutex_);
-  open_[cut].taken[index] = taken;
+  open_[barrier].taken[index] = taken;
 }
 
-void SavedCounts::cut_leaves(std::size_t index, Snapshot& snapshot) {
+void SavedCounts::barrier_leaves(std::size_t index, Snapshot& snapshot) {
   const Node& own = nodes_[index];
   const bool is_watched = nodes_.front().node->meter() != nullptr;
   const MutexLock shape_lock(shape_mutex());
   const MutexLock lock(mutex_);
-  OpenCut& cut = open_[snapshot.cut];
+  OpenBarrier& barrier = open_[snapshot.barrier];
   if (is_watched) {
     NodeReport report{};
     own.node->report(report);
     if (!report.on_workers && own.node->meter() != nullptr) {
       report.figures = own.node->meter()->figures();
-      report.figures.taken = cut.taken[index];
+      report.figures.taken = barrier.taken[index];
     }
-    cut.content.by_label[own.label] = rows_of_run(*own.node, report, own.is_aside);
+    barrier.content.by_label[own.label] = rows_of_run(*own.node, report, own.is_aside);
   }
-  if (!is_watched || (own.node->meter() != nullptr && own.node->meter()->began_late())) cut.content.is_partial = true;
-  if (++cut.passed < nodes_.size()) return;
-  if (is_watched || was_stored_) snapshot.nodes.back().state.bytes = with_earlier(std::move(cut.content));
-  open_.erase(open_.begin(), open_.upper_bound(snapshot.cut));
+  if (!is_watched || (own.node->meter() != nullptr && own.node->meter()->began_late()))
+    barrier.content.is_partial = true;
+  if (++barrier.passed < nodes_.size()) return;
+  if (is_watched || was_stored_) snapshot.nodes.back().state.bytes = with_earlier(std::move(barrier.content));
+  open_.erase(open_.begin(), open_.upper_bound(snapshot.barrier));
 }
 
 }  // namespace penstock::detail

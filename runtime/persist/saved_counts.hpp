@@ -14,7 +14,7 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "runtime/persist/snapshot.hpp"
-#include "runtime/persist/survey.hpp"
+#include "runtime/persist/snapshot_plan.hpp"
 
 namespace penstock::detail {
 
@@ -26,8 +26,8 @@ class SavedCounts {
               Snapshot& first);
 
   // Call them where the node's elements pass. Later elements may enter a node before the cut leaves it.
-  void cut_enters(std::size_t index, std::int64_t cut);
-  void cut_leaves(std::size_t index, Snapshot& snapshot);
+  void barrier_enters(std::size_t index, std::int64_t barrier);
+  void barrier_leaves(std::size_t index, Snapshot& snapshot);
 
   std::shared_ptr<const EarlierRows> earlier() const { return earlier_; }
 
@@ -41,7 +41,7 @@ class SavedCounts {
     bool is_partial = false;
     std::map<std::string, RowCounts> by_label = {};  // nodes that the program no longer has share the empty label
   };
-  struct OpenCut {
+  struct OpenBarrier {
     std::map<std::size_t, std::uint64_t> taken;  // by the nodes that it is in
     std::size_t passed = 0;                      // nodes
     Content content;
@@ -55,7 +55,7 @@ class SavedCounts {
   const std::shared_ptr<EarlierRows> earlier_ = std::make_shared<EarlierRows>();
   bool was_stored_ = false;
   Mutex mutex_;
-  std::map<std::int64_t, OpenCut> open_ PENSTOCK_GUARDED_BY(mutex_);
+  std::map<std::int64_t, OpenBarrier> open_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::detail

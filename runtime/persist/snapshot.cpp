@@ -9,12 +9,12 @@ namespace penstock::detail {
 namespace {
 
 void note_obstacles(const StateWork& work) {
-  const Division& division = work.form.division;
+  const ReshardSpec& reshard = work.form.reshard;
   ReshardObstacle& obstacle = work.changes->obstacle;
-  if (division.heritage == Heritage::kNothing && work.has_values && obstacle.delay.empty())
+  if (reshard.mode == ReshardMode::kNothing && work.has_values && obstacle.delay.empty())
     obstacle.delay = "holds elements";
-  obstacle.has_stray_keys = division.placement && division.placement->is_wrong();
-  if (!obstacle.has_stray_keys || !division.placement->was_divided || work.form.shard.count == 1) return;
+  obstacle.has_stray_keys = reshard.placement && reshard.placement->is_wrong();
+  if (!obstacle.has_stray_keys || !reshard.placement->was_divided || work.form.shard.count == 1) return;
   throw Error(
       "its state was divided among the shards by its keys, but the exchange before it has another key. So its results "
       "would be wrong. Give both the same key");
@@ -30,9 +30,9 @@ std::exception_ptr cannot_save(const NodePlan& plan, const std::exception_ptr& c
                                           : std::make_exception_ptr(Error(text));
 }
 
-Snapshot::Snapshot(std::int64_t its_cut, std::size_t node_count, std::size_t parts, std::function<void()> completed)
+Snapshot::Snapshot(std::int64_t its_barrier, std::size_t node_count, std::size_t parts, std::function<void()> completed)
     : SnapshotContent{std::vector<NodeChanges>(node_count)},
-      cut(its_cut),
+      barrier(its_barrier),
       open_parts_(parts),
       completed_(std::move(completed)) {}
 
@@ -40,7 +40,7 @@ void Snapshot::finish_part() {
   if (--open_parts_ == 0) completed_();
 }
 
-void Snapshot::spoil(const std::string& why) {
+void Snapshot::abort(const std::string& why) {
   const MutexLock lock(mutex_);
   if (result_.skipped.empty()) result_.skipped = why;
 }
@@ -62,7 +62,7 @@ void Snapshot::save_node(NodePlan& plan, std::size_t index, SharedByNodes* share
                  .changes = &nodes[index],
                  .out = &nodes[index].state,
                  .snapshot = shared_from_this(),
-                 .cut = cut,
+                 .barrier = barrier,
                  .shared = shared};
   SavedState saved(work);
   try {
@@ -83,8 +83,8 @@ void Snapshot::record(NodePlan& plan, std::size_t index, const RecordedHead& hea
                       const std::string& edge) {
   constexpr std::size_t kMostRecordedBytes = std::size_t{256} << 20;
   StateBytes& out = nodes[index].recorded;
-  if (out.bytes.size() > kMostRecordedBytes && cut > 0)
-    return spoil("more than 256 MiB were in flight to " + plan.title() + ". Make the queues before it smaller");
+  if (out.bytes.size() > kMostRecordedBytes && barrier > 0)
+    return abort("more than 256 MiB were in flight to " + plan.title() + ". Make the queues before it smaller");
   StateWork work{.mode = StateWork::Mode::kSave,
                  .node = *plan.node,
                  .form = plan.recorded,
@@ -107,7 +107,7 @@ void Snapshot::when_over(Over over) {
   over(result());
 }
 
-void Snapshot::tell_fate(std::function<void(Fate)> notice) {
+void Snapshot::tell_result(std::function<void(SnapshotResult)> notice) {
   const MutexLock lock(mutex_);
   notices_.push_back(std::move(notice));
 }
@@ -118,7 +118,9 @@ void Snapshot::set_over(bool are_later_ones_refused) {
   const bool is_durable = !result_.error && result_.skipped.empty();
   notices_lock.unlock();
   for (const auto& notice : notices)
-    notice(is_durable ? Fate::kDurable : are_later_ones_refused ? Fate::kRefused : Fate::kDropped);
+    notice(is_durable               ? SnapshotResult::kDurable
+           : are_later_ones_refused ? SnapshotResult::kRefused
+                                    : SnapshotResult::kDropped);
   std::vector<Over> waiting;
   {
     const MutexLock lock(mutex_);

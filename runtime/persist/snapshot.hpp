@@ -33,7 +33,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "penstock/detail/mutex.hpp"
-#include "runtime/persist/survey.hpp"
+#include "runtime/persist/snapshot_plan.hpp"
 #include "runtime/state/node_changes.hpp"
 #include "runtime/state/state_store.hpp"
 
@@ -57,13 +57,13 @@ class Snapshot final : public OpenSnapshot, public SnapshotContent, public std::
   using Over = absl::AnyInvocable<void(const Result&)>;
 
   // `completed` is called when all parts are finished, on any thread.
-  Snapshot(std::int64_t its_cut, std::size_t node_count, std::size_t parts, std::function<void()> completed);
+  Snapshot(std::int64_t its_barrier, std::size_t node_count, std::size_t parts, std::function<void()> completed);
 
-  void tell_fate(std::function<void(Fate)> notice) override;
+  void tell_result(std::function<void(SnapshotResult)> notice) override;
   bool is_last() const override { return is_at_end; }
   void add_part() override { ++open_parts_; }
   void finish_part() override;
-  void spoil(const std::string& why) override;
+  void abort(const std::string& why) override;
   void fail(std::exception_ptr error);
   bool is_complete() const { return open_parts_ == 0; }
   Result result() const;
@@ -78,7 +78,7 @@ class Snapshot final : public OpenSnapshot, public SnapshotContent, public std::
   void when_over(Over over);
   void set_over(bool are_later_ones_refused = false);
 
-  const std::int64_t cut;
+  const std::int64_t barrier;
   const std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();
 
  private:
@@ -87,7 +87,7 @@ class Snapshot final : public OpenSnapshot, public SnapshotContent, public std::
   mutable Mutex mutex_;
   Result result_ PENSTOCK_GUARDED_BY(mutex_);
   bool is_over_ PENSTOCK_GUARDED_BY(mutex_) = false;
-  std::vector<std::function<void(Fate)>> notices_ PENSTOCK_GUARDED_BY(mutex_);
+  std::vector<std::function<void(SnapshotResult)>> notices_ PENSTOCK_GUARDED_BY(mutex_);
   std::vector<Over> waiting_ PENSTOCK_GUARDED_BY(mutex_);
 };
 

@@ -12,7 +12,7 @@
 
 #include "penstock/log.hpp"
 #include "runtime/files/checksum.hpp"
-#include "runtime/state/output_ledger.hpp"
+#include "runtime/state/output_position.hpp"
 
 namespace penstock::detail {
 namespace {

@@ -21,11 +21,12 @@ void add_recent(SnapshotReport& figures, SnapshotReport::Recent snapshot) {
 
 }  // namespace
 
-Writer::Writer(std::unique_ptr<StateStore> file, FileHeader header, std::shared_ptr<Starts> starts, Report report)
+Writer::Writer(std::unique_ptr<StateStore> file, FileHeader header, std::shared_ptr<CrashLoopDetector> starts,
+               Report report)
     : header_(std::move(header)), starts_(std::move(starts)), report_(std::move(report)), file_(std::move(file)) {}
 
 std::shared_ptr<Writer> Writer::start(std::unique_ptr<StateStore> file, FileHeader header, const Snapshot& first,
-                                      std::shared_ptr<Starts> starts, bool has_thread, Report report) {
+                                      std::shared_ptr<CrashLoopDetector> starts, bool has_thread, Report report) {
   const std::shared_ptr<Writer> self(
       new Writer(std::move(file), std::move(header), std::move(starts), std::move(report)));
   {
@@ -58,22 +59,22 @@ void Writer::stop() {
 
 std::shared_ptr<Snapshot> Writer::open(std::size_t nodes, std::size_t parts) {
   const MutexLock lock(mutex_);
-  return open_.emplace_back(std::make_shared<Snapshot>(++last_cut_, nodes, parts, [weak = weak_from_this()] {
+  return open_.emplace_back(std::make_shared<Snapshot>(++last_barrier_, nodes, parts, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->completed();
   }));
 }
 
-std::shared_ptr<Snapshot> Writer::find(std::int64_t cut) const {
+std::shared_ptr<Snapshot> Writer::find(std::int64_t barrier) const {
   const MutexLock lock(mutex_);
-  return open_.at(static_cast<std::size_t>(cut - open_.front()->cut));
+  return open_.at(static_cast<std::size_t>(barrier - open_.front()->barrier));
 }
 
 std::int64_t Writer::oldest_open() const {
   const MutexLock lock(mutex_);
-  return open_.empty() ? 0 : open_.front()->cut;
+  return open_.empty() ? 0 : open_.front()->barrier;
 }
 
-bool Writer::waits_for_cuts() const {
+bool Writer::waits_for_barriers() const {
   const MutexLock lock(mutex_);
   return !open_.empty() && !open_.front()->is_complete();
 }

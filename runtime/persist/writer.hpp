@@ -14,8 +14,8 @@
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
+#include "runtime/persist/crash_loop_detector.hpp"
 #include "runtime/persist/snapshot.hpp"
-#include "runtime/persist/starts.hpp"
 #include "runtime/persist/state_file.hpp"
 
 namespace penstock::detail {
@@ -28,18 +28,18 @@ class Writer : public std::enable_shared_from_this<Writer> {
   // Without a thread, the node that completes a snapshot writes it, so that tests in virtual time are repeatable. `report`
   // gets the first error after each success.
   static std::shared_ptr<Writer> start(std::unique_ptr<StateStore> file, FileHeader header, const Snapshot& first,
-                                       std::shared_ptr<Starts> starts, bool has_thread, Report report);
+                                       std::shared_ptr<CrashLoopDetector> starts, bool has_thread, Report report);
   // Writes the snapshots that are complete, and closes the file.
   void stop();
   // See NodeChanges::amend.
   void write_amendments();
 
   std::shared_ptr<Snapshot> open(std::size_t nodes, std::size_t parts);
-  std::shared_ptr<Snapshot> find(std::int64_t cut) const;
+  std::shared_ptr<Snapshot> find(std::int64_t barrier) const;
   // The cut of the first snapshot that is not over, or 0.
   std::int64_t oldest_open() const;
   // Whether that snapshot is incomplete.
-  bool waits_for_cuts() const;
+  bool waits_for_barriers() const;
   // All snapshots from now on fail with this error.
   void refuse_all(std::exception_ptr error);
   void copy_to(const std::string& path);
@@ -50,7 +50,7 @@ class Writer : public std::enable_shared_from_this<Writer> {
   std::string last_skipped() const;
 
  private:
-  Writer(std::unique_ptr<StateStore> file, FileHeader header, std::shared_ptr<Starts> starts, Report report);
+  Writer(std::unique_ptr<StateStore> file, FileHeader header, std::shared_ptr<CrashLoopDetector> starts, Report report);
   void completed();
   void run();
   bool write_next();
@@ -58,7 +58,7 @@ class Writer : public std::enable_shared_from_this<Writer> {
   void note_saved(const Snapshot& snapshot) PENSTOCK_REQUIRES(file_mutex_);
 
   const FileHeader header_;
-  const std::shared_ptr<Starts> starts_;
+  const std::shared_ptr<CrashLoopDetector> starts_;
   const Report report_;
   const std::uint64_t maker_ = this_thread_number();
   std::thread thread_;
@@ -71,7 +71,7 @@ class Writer : public std::enable_shared_from_this<Writer> {
   mutable Mutex mutex_;
   std::condition_variable changed_;
   std::deque<std::shared_ptr<Snapshot>> open_ PENSTOCK_GUARDED_BY(mutex_);
-  std::int64_t last_cut_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  std::int64_t last_barrier_ PENSTOCK_GUARDED_BY(mutex_) = 0;
   bool has_thread_ = false;
   bool is_stopping_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::exception_ptr refusal_ PENSTOCK_GUARDED_BY(mutex_);

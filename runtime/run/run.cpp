@@ -10,7 +10,7 @@
 #include <memory>
 #include <string>
 
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/waiter.hpp"
 #include "penstock/log.hpp"
@@ -102,7 +102,7 @@ class Runner {
     if (leaves_shards && !is_saved_) save_all();
     for (const Start& source : sources_) account_for_the_rest(source);
     for (const Start& source : sources_) {
-      if (source.node->saving() != nullptr) source.node->saving()->graph().amend_before_exit();
+      if (source.node->snapshotter() != nullptr) source.node->snapshotter()->coordinator().amend_before_exit();
     }
     const bool ends_early = signal_ != 0 && cut_short != sources_.end();
     if (ends_early && !cut_short->control->has_failed())
@@ -203,7 +203,7 @@ class Runner {
 
   std::string advice_on_correction() const {
     const auto is_past_it = [](const Start& source) {
-      return source.node->saving() != nullptr && !source.node->saving()->graph().is_cut_short();
+      return source.node->snapshotter() != nullptr && !source.node->snapshotter()->coordinator().is_cut_short();
     };
     if (!is_fault_of_element(error_) || !std::ranges::all_of(sources_, is_past_it)) return "";
     return std::string(". The next run does not retry failed elements. After you have corrected one, ") + kStartAfresh;
@@ -211,18 +211,18 @@ class Runner {
 
   // A persisted graph keeps its incomplete batches and windows for the next run.
   void save_all() {
-    std::map<GraphSaving*, const Start*> graphs;
+    std::map<SnapshotCoordinator*, const Start*> graphs;
     for (const Start& source : sources_) {
-      if (source.node->saving() == nullptr) continue;
-      graphs.emplace(&source.node->saving()->graph(), &source);
+      if (source.node->snapshotter() == nullptr) continue;
+      graphs.emplace(&source.node->snapshotter()->coordinator(), &source);
       wait_until([&source] { return !source.control->may_emit(); });
     }
     for (const auto& [graph, source] : graphs) {
-      attempt([saving = graph] { saving->save_before_exit(); });
+      attempt([snapshotter = graph] { snapshotter->save_before_exit(); });
       attempt([start = source] { tell_nodes_of_exit(*start); });
     }
     for (const Start& source : sources_) {
-      if (auto error = source.node->saving() != nullptr ? source.node->graph()->take_error() : nullptr)
+      if (auto error = source.node->snapshotter() != nullptr ? source.node->graph()->take_error() : nullptr)
         attempt([&] { std::rethrow_exception(error); });
     }
     is_saved_ = true;
@@ -243,7 +243,7 @@ class Runner {
     const auto is_open = [&start](const Start& other) {
       return &*other.node->graph() == &*start.node->graph() && !other.node->life()->refuses();
     };
-    return is_saved_ && start.node->saving() != nullptr &&
+    return is_saved_ && start.node->snapshotter() != nullptr &&
            (std::ranges::any_of(sources_, is_open) || std::ranges::any_of(streams_, is_open) || awaits_shards(start));
   }
 

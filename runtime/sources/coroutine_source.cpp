@@ -110,7 +110,8 @@ CoroutineNode::CoroutineNode(NodeContext context, const char* kind, const Option
     : NodeBase(std::move(context), kind, options.facts),
       finite_(options.finite),
       lists_input_(options.lists_input),
-      pace_(std::make_shared<SourcePace>(finite_ ? SourcePace::Kind::kFinite : SourcePace::Kind::kLive)),
+      throttle_(
+          std::make_shared<SourceThrottle>(finite_ ? SourceThrottle::Kind::kFinite : SourceThrottle::Kind::kLive)),
       alarm_(options.winds_down ? std::make_shared<Alarm>() : nullptr),
       on_start_(options.on_start),
       on_stop_(options.on_stop),
@@ -124,7 +125,7 @@ CoroutineNode::CoroutineNode(NodeContext context, const char* kind, const Option
 CoroutineNode::~CoroutineNode() = default;
 
 void CoroutineNode::request_snapshot() {
-  if (saving() != nullptr) loop()->post(while_alive([this] { saving()->graph().begin_snapshot(); }));
+  if (snapshotter() != nullptr) loop()->post(while_alive([this] { snapshotter()->coordinator().begin_snapshot(); }));
 }
 
 void CoroutineNode::saves(SavedState& saved) {
@@ -185,8 +186,8 @@ void CoroutineNode::set_position(std::string (*signature)(), std::string bytes) 
 }
 
 void CoroutineNode::set_position_is_pending(bool is_pending) {
-  if (saving() == nullptr || std::exchange(is_position_pending_, is_pending) == is_pending) return;
-  saving()->set_position(is_pending ? Saving::Position::kPending : Saving::Position::kExact);
+  if (snapshotter() == nullptr || std::exchange(is_position_pending_, is_pending) == is_pending) return;
+  snapshotter()->set_position(is_pending ? NodeSnapshotter::Position::kPending : NodeSnapshotter::Position::kExact);
 }
 
 bool CoroutineNode::awaits_own_position() const {
@@ -200,9 +201,9 @@ SourceAction CoroutineNode::advance(SourceEvent event) {
 }
 
 void CoroutineNode::set_wanted(bool wanted) {
-  using Run = SourcePace::Run;
+  using Run = SourceThrottle::Run;
   wanted_ = wanted;
-  pace_->set_run(wanted ? Run::kRunning : has_failed_ ? Run::kFailed : Run::kStopped);
+  throttle_->set_run(wanted ? Run::kRunning : has_failed_ ? Run::kFailed : Run::kStopped);
   graph()->announce(Graph::Change::kSources);
 }
 
@@ -215,12 +216,13 @@ void CoroutineNode::set_is_behind(bool is_behind) {
 PresentInput CoroutineNode::present_input() {
   if (lists_input_) return {[this, before = times_caught_up_] { return times_caught_up_ > before; }, true};
   return {[this] {
-    return pace_->has_caught_up() && (!partitions_ || (wanted_ && has_coroutine() && partitions_->have_read_backlog()));
+    return throttle_->has_caught_up() &&
+           (!partitions_ || (wanted_ && has_coroutine() && partitions_->have_read_backlog()));
   }};
 }
 
 void CoroutineNode::note_end_of_backlog() {
-  if (!finite_ && !is_behind_.value_or(false) && pace_->catch_up()) graph()->announce(Graph::Change::kSources);
+  if (!finite_ && !is_behind_.value_or(false) && throttle_->catch_up()) graph()->announce(Graph::Change::kSources);
 }
 
 NodeBase::Holdup CoroutineNode::holdup() const {
@@ -231,7 +233,7 @@ void CoroutineNode::stop_unheard() { stop(false); }
 bool CoroutineNode::is_running() const { return wanted_ || *is_ending_; }
 bool CoroutineNode::is_finite() const { return finite_; }
 bool CoroutineNode::has_failed() const { return has_failed_; }
-std::shared_ptr<SourcePace> CoroutineNode::pace() const { return pace_; }
+std::shared_ptr<SourceThrottle> CoroutineNode::throttle() const { return throttle_; }
 const SourceProgress* CoroutineNode::progress() const { return &progress_; }
 std::shared_ptr<Partitions> CoroutineNode::partitions() const { return partitions_; }
 bool CoroutineNode::may_emit() const { return has_coroutine(); }
@@ -299,7 +301,7 @@ asio::awaitable<void> CoroutineNode::wind_down(std::function<std::size_t()> unre
 }
 
 bool CoroutineNode::ends_later(Delivery& delivery) {
-  if (!has_failed_) pace_->set_run(SourcePace::Run::kStopped);
+  if (!has_failed_) throttle_->set_run(SourceThrottle::Run::kStopped);
   if (alarm_ && has_coroutine()) {
     end_before_coroutine(delivery);
     return true;
@@ -330,7 +332,7 @@ void CoroutineNode::report(std::exception_ptr error) {
 void CoroutineNode::begin_emit() {
   if (life()->closed() && phase() != SourcePhase::kFinishing) throw_aborted();
   emitting_ = true;
-  if (saving() != nullptr && is_time_to_yield(*loop())) in_a_row_ = kInARow - 1;
+  if (snapshotter() != nullptr && is_time_to_yield(*loop())) in_a_row_ = kInARow - 1;
   failure_ = nullptr;
   if (own_position_ && own_position_->is_used) set_position_is_pending(true);
 }
@@ -419,7 +421,7 @@ void CoroutineNode::stop_with(SourceEvent event, Flight flight) {
 void CoroutineNode::ended(std::exception_ptr error, Flight flight) {
   const Flight stopping = std::move(stopping_);
   const Delivery closing = std::move(closing_);
-  if (is_position_pending_) saving()->set_position(Saving::Position::kLost);
+  if (is_position_pending_) snapshotter()->set_position(NodeSnapshotter::Position::kLost);
   const SourceAction action = advance(SourceEvent::kReturn);
   if (action == SourceAction::kEndRun || life()->closed()) {
     if (error && !is_abort(error)) {
@@ -437,7 +439,7 @@ void CoroutineNode::ended(std::exception_ptr error, Flight flight) {
     set_wanted(false);
     return report(std::move(error));
   }
-  pace_->catch_up();
+  throttle_->catch_up();
   set_wanted(false);
   outlet().close();
   Delivery delivery;

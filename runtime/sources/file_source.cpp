@@ -248,7 +248,7 @@ bool FileSource::push_batch(const Turn& turn, Delivery& delivery) {
       advance_input();
       return settles;
     }
-    if (saving() != nullptr) begin_emit();  // slow elements must not delay a snapshot
+    if (snapshotter() != nullptr) begin_emit();  // slow elements must not delay a snapshot
   }
 }
 

@@ -13,7 +13,7 @@ void CoroutineNode::begin_refresh() {
   if (partitions_) throw Error("'" + name() + "' has partitions, so it cannot use begin_refresh()");
   if (!refresh_) {
     refresh_.reset(new TableRefresh);
-    pace_->set_table(refresh_->first_version());
+    throttle_->set_table(refresh_->first_version());
   }
   stamps_rows_ = output_of(*this, kOnlyStreams).fills_table;
   refresh_->begin();
@@ -32,7 +32,7 @@ void CoroutineNode::end_refresh() {
     throw Error("'" + name() + "' must call begin_refresh() before end_refresh()");
   partition_ = 0;
   if (auto version = refresh_->end()) {
-    pace_->set_table(std::move(version));
+    throttle_->set_table(std::move(version));
     graph()->announce(Graph::Change::kSources);
   }
 }

@@ -1,6 +1,6 @@
 #include "runtime/sources/table_refresh.hpp"
 #include "penstock/detail/graph/source_control.hpp"
-#include "penstock/detail/graph/source_pace.hpp"
+#include "penstock/detail/graph/source_throttle.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -61,6 +61,8 @@ std::shared_ptr<const TableVersion> TableRefresh::end() {
   return std::make_shared<TableVersion>(std::move(version));
 }
 
-void announce_whole_table(NodeBase& source) { source.as_source()->pace()->set_table(std::make_shared<TableVersion>()); }
+void announce_whole_table(NodeBase& source) {
+  source.as_source()->throttle()->set_table(std::make_shared<TableVersion>());
+}
 
 }  // namespace penstock::detail

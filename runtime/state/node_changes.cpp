@@ -44,23 +44,23 @@ void keep_first_of_each(std::vector<RowChange>& rows) {
 
 }  // namespace
 
-LaterText::LaterText(std::shared_ptr<OpenSnapshot> snapshot, StateBytes& in)
+DeferredBytes::DeferredBytes(std::shared_ptr<OpenSnapshot> snapshot, StateBytes& in)
     : snapshot_(std::move(snapshot)), text_(std::make_shared<std::string>()) {
   in.gaps.push_back({in.bytes.size(), text_});
   snapshot_->add_part();
 }
 
-LaterText::~LaterText() {
+DeferredBytes::~DeferredBytes() {
   if (snapshot_) fail("its stream was destroyed");
 }
 
-void LaterText::set(std::string text) {
+void DeferredBytes::set(std::string text) {
   *text_ = std::move(text);
   std::exchange(snapshot_, nullptr)->finish_part();
 }
 
-void LaterText::fail(const std::string& why) {
-  snapshot_->spoil(why);
+void DeferredBytes::fail(const std::string& why) {
+  snapshot_->abort(why);
   set("");
 }
 

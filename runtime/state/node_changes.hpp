@@ -18,13 +18,13 @@ namespace penstock::detail {
 // A snapshot that is being taken. Thread-safe.
 class OpenSnapshot {
  public:
-  enum class Fate : std::uint8_t {
+  enum class SnapshotResult : std::uint8_t {
     kDurable,
     kDropped,  // a later one may succeed
     kRefused,  // as all later ones are
   };
   // Calls `notice` on any thread when the snapshot is over, before save() returns.
-  virtual void tell_fate(std::function<void(Fate)> notice) = 0;
+  virtual void tell_result(std::function<void(SnapshotResult)> notice) = 0;
   // Whether it was begun at the end of the input or later.
   virtual bool is_last() const = 0;
 
@@ -32,7 +32,7 @@ class OpenSnapshot {
   virtual void add_part() = 0;
   virtual void finish_part() = 0;
   // It will not be committed, and its changes join the next one.
-  virtual void spoil(const std::string& why) = 0;
+  virtual void abort(const std::string& why) = 0;
 
  protected:
   ~OpenSnapshot() = default;
@@ -49,12 +49,12 @@ struct StateBytes {
 };
 
 // Fills a gap. The snapshot stays open until then. Any thread may use it.
-class LaterText {
+class DeferredBytes {
  public:
-  LaterText(std::shared_ptr<OpenSnapshot> snapshot, StateBytes& in);
-  LaterText(LaterText&&) noexcept = default;
-  LaterText& operator=(LaterText&&) = delete;
-  ~LaterText();
+  DeferredBytes(std::shared_ptr<OpenSnapshot> snapshot, StateBytes& in);
+  DeferredBytes(DeferredBytes&&) noexcept = default;
+  DeferredBytes& operator=(DeferredBytes&&) = delete;
+  ~DeferredBytes();
 
   void set(std::string text);
   void fail(const std::string& why);

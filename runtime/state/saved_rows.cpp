@@ -124,7 +124,7 @@ struct RowChanges {
   // The rows stay changed, because the new shard has saved none of them. Those of one former shard keep their order.
   void inherit(std::uint64_t group, StateWork& work, absl::FunctionRef<void()> read, EqualKeys equal) {
     std::vector<std::pair<std::uint64_t, const LoadedRow*>> in_turn;
-    for (const std::vector<LoadedRow>* const of_shard : work.inheritance->rows) {
+    for (const std::vector<LoadedRow>* const of_shard : work.reshard_input->rows) {
       for (const LoadedRow& row : rows_of_group(*of_shard, group)) in_turn.emplace_back(row.turn, &row);
     }
     std::ranges::stable_sort(in_turn, {}, [](const auto& each) { return each.first; });
@@ -207,11 +207,11 @@ void SavedState::rows(detail::SavedRows& rows, std::size_t size, absl::FunctionR
     return;
   }
   if (!rows.changes_) rows.changes_.reset(new detail::RowChanges);
-  rows.changes_->placement = work_.form.division.placement;
+  rows.changes_->placement = work_.form.reshard.placement;
   if (is_loading()) {
     Decoder* const state = work_.in;
-    work_.inheritance != nullptr ? rows.changes_->inherit(group, work_, read, equal)
-                                 : rows.changes_->load(detail::rows_of_group(work_.rows, group), work_, read, equal);
+    work_.reshard_input != nullptr ? rows.changes_->inherit(group, work_, read, equal)
+                                   : rows.changes_->load(detail::rows_of_group(work_.rows, group), work_, read, equal);
     work_.in = state;
   } else {
     detail::StateBytes* const state = std::exchange(work_.out, &work_.changes->values);

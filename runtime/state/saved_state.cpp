@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "penstock/detail/graph/backlog.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/error.hpp"
@@ -87,14 +87,14 @@ void PassingKeys::sample(const void* key) const {
 }
 
 // The flight is from the end of the snapshot on, because the elements that hold a snapshot up may wait for a drain().
-void StateWork::when_over(std::function<void(OpenSnapshot::Fate)> notice) const {
-  snapshot->tell_fate([life = node.life(), weak = std::weak_ptr(node.context().domain->shared_loop()),
-                       notice = std::move(notice)](OpenSnapshot::Fate fate) {
+void StateWork::when_over(std::function<void(OpenSnapshot::SnapshotResult)> notice) const {
+  snapshot->tell_result([life = node.life(), weak = std::weak_ptr(node.context().domain->shared_loop()),
+                         notice = std::move(notice)](OpenSnapshot::SnapshotResult result) {
     const std::shared_ptr<Loop> loop = weak.lock();
     if (!loop) return;
-    loop->post(WhileAlive(life, [life, notice, fate, flight = Flight(life->graph())] {
+    loop->post(WhileAlive(life, [life, notice, result, flight = Flight(life->graph())] {
       try {
-        notice(fate);
+        notice(result);
       } catch (...) {
         life->graph()->report(std::current_exception());
       }
@@ -135,15 +135,15 @@ Shard SavedState::shard(Shard own) {
 Shard SavedState::shard() const { return work_.form.shard; }
 
 void SavedState::when_durable(std::function<void()> notice) {
-  using Fate = detail::OpenSnapshot::Fate;
+  using SnapshotResult = detail::OpenSnapshot::SnapshotResult;
   if (work_.is_describing()) {
     work_.form.has_state = true;
     if (work_.node.loop() == nullptr)
       work_.form.refusal = "needs a loop for when_durable(). Call need_loop() in start()";
   }
   if (!work_.is_saving()) return;
-  work_.when_over([notice = std::move(notice)](Fate fate) {
-    if (fate == Fate::kDurable) notice();
+  work_.when_over([notice = std::move(notice)](SnapshotResult result) {
+    if (result == SnapshotResult::kDurable) notice();
   });
 }
 
@@ -194,8 +194,8 @@ void SavedState::watermark(detail::EventNanos& watermark) {
   numbers(watermark);
   if (is_loading()) watermark = work_.form.unless_too_late(watermark);
   if (!detail::is_merging(*this)) return;
-  std::vector<detail::EventNanos>& smallest = work_.inheritance->watermarks;
-  const std::size_t index = work_.inheritance->next_watermark++;
+  std::vector<detail::EventNanos>& smallest = work_.reshard_input->watermarks;
+  const std::size_t index = work_.reshard_input->next_watermark++;
   if (index == smallest.size()) smallest.push_back(watermark);
   watermark = smallest[index] = std::min(smallest[index], watermark);
 }
@@ -260,14 +260,14 @@ void SavedState::require(bool is_consistent) const {
 void SavedState::value(std::size_t slot, void* value) {
   if (work_.is_describing()) return;
   const detail::StateSlot& of = work_.form.slots[slot];
-  const bool has_row_key = of.is_key && work_.form.division.placement;
+  const bool has_row_key = of.is_key && work_.form.reshard.placement;
   work_.has_values = true;
   if (of.encoded != nullptr) return of.encoded->transfer(value, *this, slot);
   if (!is_loading()) {
     const std::size_t begin = work_.out->bytes.size();
     of.type.write(value, work_.out->bytes);
     if (of.is_key) work_.note_key(std::string_view(work_.out->bytes).substr(begin));
-    if (has_row_key) work_.note_row_key(work_.form.division.key_hash(value));
+    if (has_row_key) work_.note_row_key(work_.form.reshard.key_hash(value));
     return;
   }
   if (of.conversion == nullptr) {
@@ -278,7 +278,7 @@ void SavedState::value(std::size_t slot, void* value) {
     Decoder in(converted);
     if (converted.empty() || !of.type.read(in, value)) work_.check_input(false);
   }
-  if (has_row_key) work_.note_row_key(work_.form.division.key_hash(value));
+  if (has_row_key) work_.note_row_key(work_.form.reshard.key_hash(value));
   if (!of.is_key || !work_.form.keys || work_.is_foreign_row) return;
   std::string key;
   of.type.write(value, key);

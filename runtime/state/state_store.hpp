@@ -28,7 +28,7 @@ struct FileNodeHeader {
   static constexpr const char* kRowCounts = "row counts";  // a kind: see persist/saved_counts.hpp
 
   bool has_row_counts() const { return kind == kRowCounts; }
-  Heritage heritage() const { return static_cast<Heritage>(flags >> kHeritageShift & 0xFFU); }
+  ReshardMode mode() const { return static_cast<ReshardMode>(flags >> kHeritageShift & 0xFFU); }
 
   std::uint64_t id = 0;  // 0 for a node that is not in the file
   std::string name;
@@ -73,7 +73,7 @@ struct SnapshotContent {
   std::chrono::system_clock::time_point taken_at = std::chrono::system_clock::now();
   bool is_periodic = false;  // nobody has asked for it; set before its cuts start
   bool is_at_end = false;    // of the input; the same
-  bool is_draining = false;  // see GraphSaving; the same
+  bool is_draining = false;  // see SnapshotCoordinator; the same
 };
 
 // It has the state to itself. Its functions throw Error. Not thread-safe.
@@ -141,9 +141,9 @@ struct StateClaim {
   // that is being taken over has the number 0. It must not block, and its Error ends the wait.
   // It returns the shards whose states it could load.
   std::function<std::vector<std::size_t>(std::vector<StateEntry>, bool has_reached)> while_waiting = {};
-  std::vector<std::shared_ptr<Reach>> servers = {};
+  std::vector<std::shared_ptr<HealthProbe>> servers = {};
   // Those of the sources that cannot read their elements again. Null for such a source without a server.
-  std::vector<std::shared_ptr<Reach>> servers_without_replay = {};
+  std::vector<std::shared_ptr<HealthProbe>> servers_without_replay = {};
   bool has_exchange = false;
 };
 

@@ -17,13 +17,13 @@
 #include "penstock/detail/state/conversion.hpp"
 #include "penstock/saved_state.hpp"
 #include "runtime/state/node_changes.hpp"
-#include "runtime/state/reshard/division.hpp"
+#include "runtime/state/reshard/reshard_spec.hpp"
 
 namespace penstock::detail {
 
 class FilePattern;
 class Lease;
-class Reach;
+class HealthProbe;
 
 // A type or a setting that a node has declared.
 struct StateSlot {
@@ -78,14 +78,14 @@ struct NodeForm {
   // Of a sink, for a job that starts afresh. It gets the sink's old state, or null.
   std::function<void(SavedState* old)> remove_output;
   std::function<void()> when_continued;  // for a node without a state: persist() has loaded a snapshot
-  std::shared_ptr<Reach> reach;          // of a connector
+  std::shared_ptr<HealthProbe> reach;    // of a connector
   // When the first of several shards began. It is set like `shard`, but only until this shard has its first snapshot.
   std::optional<std::chrono::system_clock::time_point> start_of_shards;
   bool is_exchanged = false;            // of a source: its elements reach an exchange between several shards
   bool is_only_in_first_shard = false;  // its elements come from an exchange without a key
   bool has_no_key = false;              // see declare_no_key()
   std::shared_ptr<KeySample> keys;      // of this run; null unless the node gets only a share of each input
-  Division division;
+  ReshardSpec reshard;
 };
 
 struct LoadedRow {
@@ -107,14 +107,14 @@ struct StateWork {
   bool is_describing() const { return mode == Mode::kDescribe; }
   bool is_saving() const { return mode == Mode::kSave; }
   // Saves a text that is not known yet. SavedState::text() loads it. At least one byte must come before it in its row.
-  LaterText later() const { return {snapshot, *out}; }
+  DeferredBytes later() const { return {snapshot, *out}; }
   // Calls `notice` on the node's loop when the snapshot is over. Requires is_saving().
-  void when_over(std::function<void(OpenSnapshot::Fate)> notice) const;
+  void when_over(std::function<void(OpenSnapshot::SnapshotResult)> notice) const;
   // Throws Error if the loaded bytes were invalid, or with `is_at_end` if some are left.
   void check_input(bool is_at_end) const;
   // Tells KeySamples about a key that is being saved or loaded.
   void note_key(std::string_view encoded) const;
-  // Gives the present row its key. Requires Division::placement.
+  // Gives the present row its key. Requires ReshardSpec::placement.
   void note_row_key(std::uint64_t hash);
 
   Mode mode;
@@ -124,7 +124,7 @@ struct StateWork {
   NodeChanges* changes = nullptr;  // also to describe
   StateBytes* out = nullptr;
   std::shared_ptr<OpenSnapshot> snapshot = {};
-  std::int64_t cut = 0;  // 0 for the snapshot that persist() itself takes
+  std::int64_t barrier = 0;  // 0 for the snapshot that persist() itself takes
 
   Decoder* in = nullptr;
   std::span<const LoadedRow> rows = {};  // sorted by key
@@ -137,7 +137,7 @@ struct StateWork {
   std::uint64_t next_rows = 0;
   bool has_values = false;
 
-  Inheritance* inheritance = nullptr;          // replaces `rows` while a new shard is loaded
+  ReshardInput* reshard_input = nullptr;       // replaces `rows` while a new shard is loaded
   std::optional<std::uint64_t> row_hash = {};  // of the present row
   bool is_foreign_row = false;
 };

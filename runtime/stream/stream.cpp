@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <functional>
 
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/waiter.hpp"
 #include "runtime/graph/cycle_end.hpp"

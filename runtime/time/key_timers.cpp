@@ -1,7 +1,7 @@
 #include "penstock/detail/time/key_timers.hpp"
 
 #include "penstock/detail/time/timed_node.hpp"
-#include "runtime/state/reshard/division.hpp"
+#include "runtime/state/reshard/reshard_spec.hpp"
 
 #include <algorithm>
 

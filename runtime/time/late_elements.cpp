@@ -12,7 +12,7 @@
 #include "penstock/log.hpp"
 #include "penstock/saved_state.hpp"
 #include "runtime/state/afresh.hpp"
-#include "runtime/state/reshard/division.hpp"
+#include "runtime/state/reshard/reshard_spec.hpp"
 #include "runtime/time/clock_facts.hpp"
 
 namespace penstock::detail {
@@ -139,7 +139,7 @@ void LateElements::finish() {
   if (const std::int64_t delay = account_->enough_delay(); delay > 0)
     text += ". A max_delay of " + text_of_delay(Duration(delay)) + " would have sufficed";
   text += ". " + account_->remedy(accessor_);
-  if (owner_.saving() != nullptr)
+  if (owner_.snapshotter() != nullptr)
     text += std::string(". The saved state is past these elements. To count them after that change, ") + kStartAfresh;
   log(LogLevel::kWarning, "stream", text);
 }

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "penstock/detail/graph/decoupled.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/time/watermark_maker.hpp"
 #include "penstock/log.hpp"
@@ -111,7 +111,7 @@ void WatermarkMaker::look_for_silence() {
 
   const auto look = std::make_shared<Look>(Look{now, wall_time()});
   // A watermark that follows the clock would make mail without an end.
-  look->is_behind = saving() != nullptr && saving()->graph().is_draining();
+  look->is_behind = snapshotter() != nullptr && snapshotter()->coordinator().is_draining();
   if (partitions != nullptr && !look->is_behind) look->caught_up = partitions->caught_up();
   Probe probe = probe_to(*this);
   probe.visit = [look, wait_for_batch = std::move(probe.visit)](NodeBase& node, Delivery& delivery) mutable {

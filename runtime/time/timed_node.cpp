@@ -4,7 +4,7 @@
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/input_end.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/log.hpp"
@@ -12,7 +12,7 @@
 #include "runtime/graph/errors/shortage.hpp"
 #include "runtime/graph/topology/topology.hpp"
 #include "runtime/state/afresh.hpp"
-#include "runtime/state/reshard/division.hpp"
+#include "runtime/state/reshard/reshard_spec.hpp"
 #include "runtime/time/clock_facts.hpp"
 
 namespace penstock::detail {
@@ -20,7 +20,7 @@ namespace {
 
 // The last snapshot waits for such a source, so it saves the windows of this node after their flush.
 bool ends_before_another_source(NodeBase& node) {
-  if (node.saving() == nullptr) return false;
+  if (node.snapshotter() == nullptr) return false;
   if (awaits_other_shards(node)) return true;
   return std::ranges::any_of(connected_nodes(node), [](const NodePtr& each) {
     return each->as_source() != nullptr && !has_passed_end(*each) && !only_feeds_tables(*each);
@@ -97,7 +97,7 @@ bool TimeFigures::may_flush(NodeBase& node) {
   const bool needs_whole_input = node.facts().needs_whole_input || awaits_backlog(node);
   const InputEnd end = input_end_of(node);
   if (end == InputEnd::kFailed || (end == InputEnd::kInterrupted && needs_whole_input)) {
-    const bool others_continue = node.saving() != nullptr && node.saving()->graph().is_replaced();
+    const bool others_continue = node.snapshotter() != nullptr && node.snapshotter()->coordinator().is_replaced();
     if (node.life()->tells_first(NodeLife::kWithholdsResults) && node.unflushed_elements() > 0 && !others_continue)
       log(LogLevel::kWarning, "stream",
           "'" + node.name() + "' does not emit its incomplete results, because " + text_of_end(end));

@@ -15,7 +15,7 @@ void warn_of_endless_input(NodeBase& node) {
   log(LogLevel::kWarning, "stream",
       "'" + node.name() + "' emits its totals at the end of the stream, but '" + live.front()->name() +
           "' is a live source, which may never end. " +
-          (node.saving() != nullptr ? "With persist(), a signal does not end it either. " : "") +
+          (node.snapshotter() != nullptr ? "With persist(), a signal does not end it either. " : "") +
           "For results while it runs, use tumbling() or keyed_accumulate()");
 }
 

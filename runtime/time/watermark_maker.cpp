@@ -73,7 +73,7 @@ void WatermarkMaker::report(NodeReport& report) const {
 
 void WatermarkMaker::saves(SavedState& saved) {
   saved.work().form.needs_no_name = true;
-  offer_heritage(saved, Heritage::kMerged);
+  offer_reshard_mode(saved, ReshardMode::kMerged);
   if (EventNanos newest = kUntimed; is_merging(saved) && !own_partitions_ && Decoder(*saved.work().in).read(newest))
     inherited_ = std::max(inherited_, newest);
   is_merging(saved) ? saved.watermark(newest_) : saved.numbers(newest_);
@@ -85,9 +85,9 @@ void WatermarkMaker::saves(SavedState& saved) {
   if (saved.is_loading() ? saved.has_more() : inherited_ > followed_)
     inherited_ = std::max(inherited_, static_cast<EventNanos>(saved.number(static_cast<std::uint64_t>(inherited_))));
   if (saved.is_loading()) inherited_ = saved.work().form.unless_too_late(inherited_);
-  if (!own_partitions_ || !is_merging(saved) || !saved.work().inheritance->is_last) return;
+  if (!own_partitions_ || !is_merging(saved) || !saved.work().reshard_input->is_last) return;
   // The partitions of a new shard may all be ahead of the slowest former shard, and get no further element soon.
-  const EventNanos slowest = own_partitions_->keep_restored(*saved.work().inheritance->own_partitions);
+  const EventNanos slowest = own_partitions_->keep_restored(*saved.work().reshard_input->own_partitions);
   if (slowest == kUntimed || before_end_ == kUntimed || backlog_) return;
   newest_ = std::max(newest_, slowest);
   before_end_ = std::max(before_end_, watermark_after(slowest, options_));

@@ -4,7 +4,7 @@
 
 #include "penstock/detail/graph/partitions.hpp"
 #include "penstock/detail/graph/source_control.hpp"
-#include "penstock/detail/graph/source_pace.hpp"
+#include "penstock/detail/graph/source_throttle.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -25,26 +25,26 @@ bool WatermarkPause::must_wait(std::size_t side) {
     return false;
   bool waits_for_partitions = false;
   for (const Source& source : sources_of(1 - side)) {
-    const SourcePace* const pace = source.pace.get();
+    const SourceThrottle* const throttle = source.throttle.get();
     if (source.life->closed()) continue;
-    if (pace == nullptr) return false;
-    const bool is_live = pace->kind() == SourcePace::Kind::kLive;
+    if (throttle == nullptr) return false;
+    const bool is_live = throttle->kind() == SourceThrottle::Kind::kLive;
     const bool catches_up = is_live ? has_partition_with_backlog(*source.life)
-                                    : pace->run() == SourcePace::Run::kRunning || pace->has_caught_up();
+                                    : throttle->run() == SourceThrottle::Run::kRunning || throttle->has_caught_up();
     if (!catches_up) return false;
     waits_for_partitions = waits_for_partitions || is_live;
   }
   // Partitions wait for each other by themselves (alignment.hpp).
   pausable_.clear();
   for (const Source& source : sources_of(side)) {
-    if (!source.pace || source.pace->kind() != SourcePace::Kind::kLive) continue;
-    if (!waits_for_partitions && has_partition_with_backlog(*source.life)) pausable_.push_back(source.pace.get());
+    if (!source.throttle || source.throttle->kind() != SourceThrottle::Kind::kLive) continue;
+    if (!waits_for_partitions && has_partition_with_backlog(*source.life)) pausable_.push_back(source.throttle.get());
   }
   return true;
 }
 
-bool WatermarkPause::may_pause(const SourcePace& source) const {
-  return source.kind() == SourcePace::Kind::kFinite || std::ranges::count(pausable_, &source) > 0;
+bool WatermarkPause::may_pause(const SourceThrottle& source) const {
+  return source.kind() == SourceThrottle::Kind::kFinite || std::ranges::count(pausable_, &source) > 0;
 }
 
 }  // namespace penstock::detail

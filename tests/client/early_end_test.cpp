@@ -205,7 +205,7 @@ TEST_F(EarlyEnd, ASnapshotFromBeforeTheEndKeepsItsElements) {
     if (!is_restart) {
       slow.emit(7);
       auto saved = std::async(std::launch::async, [&state] { state.copy_to("copy.db"); });
-      ASSERT_TRUE(becomes_true([&] { return first.outlet().node().saving()->last_cut() > 0; }));
+      ASSERT_TRUE(becomes_true([&] { return first.outlet().node().snapshotter()->last_barrier() > 0; }));
       direct.emit(1);
       door.open();
       saved.get();

@@ -10,7 +10,7 @@
 
 #include "penstock/reconnect.hpp"
 #include "runtime/connectors/kafka/event_fd.hpp"
-#include "runtime/state/reach.hpp"
+#include "runtime/state/health_probe.hpp"
 
 namespace penstock::kafka {
 
@@ -22,7 +22,7 @@ class Brokers {
 
   // `wake`: notified when a broker answers again.
   Brokers(std::string call, std::string addresses, ReconnectOptions options, std::shared_ptr<EventFd> wake,
-          std::shared_ptr<detail::Reach> reach)
+          std::shared_ptr<detail::HealthProbe> reach)
       : call_(std::move(call)),
         addresses_(std::move(addresses)),
         options_(std::move(options)),
@@ -53,7 +53,7 @@ class Brokers {
   const std::string addresses_;
   const ReconnectOptions options_;
   const std::shared_ptr<EventFd> wake_;
-  const std::shared_ptr<detail::Reach> reach_;
+  const std::shared_ptr<detail::HealthProbe> reach_;
   TimePoint last_failure_ = TimePoint::min();
   std::string reason_;                 // why the last connection failed
   std::atomic<bool> away_{false};      // set on the loop's thread, read on librdkafka's

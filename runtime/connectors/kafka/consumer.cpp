@@ -109,7 +109,7 @@ void Consumer::start_lookups(const SharedClient& lookups) {
   const Positions* const positions = context_.positions.get();
   const Share& share = *context_.share;
   if (!is_member() || assigned_.is_wanted()) {
-    const bool has_loaded_table = context_.table.exists() && !context_.node->pace()->has_caught_up();
+    const bool has_loaded_table = context_.table.exists() && !context_.node->throttle()->has_caught_up();
     PartitionFinder::Task task{.has_event_time = assigned_.is_wanted(),
                                .saved = positions != nullptr ? std::optional(positions->all()) : std::nullopt,
                                .shard = share.shard(),

@@ -24,7 +24,7 @@ using SetupPtr = std::shared_ptr<const ConsumerSetup>;
 struct Memory {
   std::shared_ptr<Positions> positions;
   std::shared_ptr<Share> share;
-  std::shared_ptr<detail::Reach> reach;
+  std::shared_ptr<detail::HealthProbe> reach;
   std::shared_ptr<TrackedOffsets> offsets = std::make_shared<TrackedOffsets>();
   std::shared_ptr<Fingerprints> fingerprints = std::make_shared<Fingerprints>();
   std::shared_ptr<TableState> table = std::make_shared<TableState>();
@@ -60,7 +60,7 @@ TableUse begin_table(detail::CoroutineNode& source, const ConsumerSetup& setup, 
                    "the table of '" + use.look_up +
                        "' lacks the earlier messages, because auto_offset_reset is \"latest\". For a complete table, "
                        "use \"earliest\"");
-  } else if (!use.reads_all && source.saving() == nullptr) {
+  } else if (!use.reads_all && source.snapshotter() == nullptr) {
     detail::notice(setup.options.reconnect, setup.call,
                    "the table of '" + use.look_up + "' lacks the messages that the group " + setup.options.group +
                        " has committed or gives to other members. Give the table a source of its own, with topics "
@@ -71,7 +71,7 @@ TableUse begin_table(detail::CoroutineNode& source, const ConsumerSetup& setup, 
 
 template <class T>
 std::shared_ptr<Consumer> join(const Emitter<T>& out, SetupPtr setup, const Memory& memory, const TableUse& table) {
-  auto positions = out.node().saving() != nullptr || table.reads_all ? memory.positions : nullptr;
+  auto positions = out.node().snapshotter() != nullptr || table.reads_all ? memory.positions : nullptr;
   const bool holds_whole_input = detail::output_of(out.node(), detail::kOnlyStreams).needs_whole_input;
   if (holds_whole_input) out.node().partitions()->want();  // a total holds its messages as a window does
   // Without event time, start() reads all messages after the last commit again.

@@ -261,7 +261,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   std::exception_ptr failure(const KafkaPayload& payload, rd_kafka_resp_err_t error) {
     if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return nullptr;
     if (is_fault_of(payload, error)) return refusals_.error_for(client_, payload, error);
-    if (is_abandoned()) return std::make_exception_ptr(Unavailable(message(detail::Reach::kAbandoned)));
+    if (is_abandoned()) return std::make_exception_ptr(Unavailable(message(detail::HealthProbe::kAbandoned)));
     const bool has_reason = (brokers_.away() || brokers_.refuses_login()) && !brokers_.reason().empty();
     return std::make_exception_ptr(
         Unavailable(message(has_reason ? text_of(error) + " (" + brokers_.reason() + ")" : text_of(error))));

@@ -183,7 +183,7 @@ class Subscriber final : public Events {
   }
 
   Subscription subscription_;
-  const std::shared_ptr<detail::Reach> reach_;
+  const std::shared_ptr<detail::HealthProbe> reach_;
   const int qos_;
   const bool has_session_;  // whether the broker keeps messages while the source is disconnected
   const ReconnectOptions reconnect_;

@@ -102,7 +102,7 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
     connection_->close();
     if (query_) query_->close();
   }
-  const std::shared_ptr<detail::Reach>& reach() const { return reach_; }
+  const std::shared_ptr<detail::HealthProbe>& reach() const { return reach_; }
 
  private:
   // Not reentrant, so that an element which is sent because another one has failed stays behind those that wait.
@@ -212,7 +212,7 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
     if (!reach_->is_abandoned()) return;
     loop_->post([self = shared_from_this()] {
       self->close();
-      self->refused(std::string(kToMqtt) + ": " + detail::Reach::kAbandoned);
+      self->refused(std::string(kToMqtt) + ": " + detail::HealthProbe::kAbandoned);
     });
   }
 
@@ -236,7 +236,7 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
   bool ending_ = false;
   const std::shared_ptr<Connection> connection_;
   std::shared_ptr<LimitsQuery> query_;
-  const std::shared_ptr<detail::Reach> reach_ =
+  const std::shared_ptr<detail::HealthProbe> reach_ =
       connectors::tcp_reach(kToMqtt, settings_.host, std::to_string(settings_.port));
   connectors::StallWatch stalls_;
 };

@@ -33,11 +33,13 @@ awaitable<void> wait(boost::asio::steady_timer& timer) {
 }
 
 // A standby connects too. A further connection could disturb a server that expects few, so that one comes first.
-std::shared_ptr<detail::Reach> reach_of(const Destination& to, const std::shared_ptr<std::atomic<bool>>& is_connected) {
-  return std::make_shared<detail::Reach>([is_connected, tcp = connectors::tcp_reach(to.subject, to.host, to.port)] {
-    if (!*is_connected) std::this_thread::sleep_for(std::chrono::milliseconds{500});
-    if (!*is_connected) tcp->probe();
-  });
+std::shared_ptr<detail::HealthProbe> reach_of(const Destination& to,
+                                              const std::shared_ptr<std::atomic<bool>>& is_connected) {
+  return std::make_shared<detail::HealthProbe>(
+      [is_connected, tcp = connectors::tcp_reach(to.subject, to.host, to.port)] {
+        if (!*is_connected) std::this_thread::sleep_for(std::chrono::milliseconds{500});
+        if (!*is_connected) tcp->probe();
+      });
 }
 
 }  // namespace
@@ -101,7 +103,7 @@ void Uplink::blame(std::exception_ptr refusal) {
 void Uplink::fail_if_replaced() {
   while (reach_->is_abandoned() && !abandoned_ && !outgoing_.empty()) {
     ++written_;
-    finish_first(std::make_exception_ptr(Unavailable(destination_.subject + ": " + detail::Reach::kAbandoned)));
+    finish_first(std::make_exception_ptr(Unavailable(destination_.subject + ": " + detail::HealthProbe::kAbandoned)));
   }
 }
 

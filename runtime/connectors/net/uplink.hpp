@@ -19,7 +19,7 @@
 #include "penstock/error.hpp"
 #include "penstock/reconnect.hpp"
 #include "runtime/connectors/stall_watch.hpp"
-#include "runtime/state/reach.hpp"
+#include "runtime/state/health_probe.hpp"
 
 namespace penstock::net {
 
@@ -49,7 +49,7 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   void finish();
   // Closes the connection now and drops the elements that were not sent. Any thread.
   void abandon();
-  const std::shared_ptr<detail::Reach>& reach() const { return reach_; }
+  const std::shared_ptr<detail::HealthProbe>& reach() const { return reach_; }
 
  protected:
   using Batch = std::vector<const std::string*>;
@@ -130,7 +130,7 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   bool finished_ = false;
   bool abandoned_ = false;
   const std::shared_ptr<std::atomic<bool>> is_connected_ = std::make_shared<std::atomic<bool>>(false);
-  const std::shared_ptr<detail::Reach> reach_;
+  const std::shared_ptr<detail::HealthProbe> reach_;
   connectors::StallWatch stalls_;
   boost::asio::steady_timer ticker_{executor_};  // while it is running
 };

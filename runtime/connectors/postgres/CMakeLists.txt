@@ -30,7 +30,7 @@ penstock_connector(postgres
   source/selection.cpp
   source/storage.cpp
   source/texts.cpp
-  state/census.cpp
+  state/copy_membership.cpp
   state/generations.cpp
   state/handover.cpp
   state/lock.cpp

@@ -20,13 +20,13 @@ namespace penstock::detail {
 
 struct PostgresSource {
   explicit PostgresSource(postgres::Query its_query)
-      : query(std::move(its_query)), reach(std::make_shared<Reach>([address = query.address] {
-          const auto end = std::chrono::steady_clock::now() + Reach::kLongestProbe;
+      : query(std::move(its_query)), reach(std::make_shared<HealthProbe>([address = query.address] {
+          const auto end = std::chrono::steady_clock::now() + HealthProbe::kLongestProbe;
           postgres::Connection(address, [end] { return std::chrono::steady_clock::now() > end; }).open();
         })) {}
 
   const postgres::Query query;
-  const std::shared_ptr<Reach> reach;
+  const std::shared_ptr<HealthProbe> reach;
   postgres::Progress progress;
   bool may_read_again = false;  // the progress is from an earlier run, and the source only fills tables of look_up()
 };
@@ -184,10 +184,10 @@ class QueryReader final : public detail::PostgresReader {
 
   void begin_result() {
     passed_ = {};
-    const Survey& survey = piece_.survey;
+    const TableInspection& survey = piece_.survey;
     if (only_refreshes()) node_.begin_refresh();
     if (!query_.has_position() || survey.is_unchanged) return;
-    if (!filter_ && survey.selection->plan().is_limited && (query_.repeats() || node_.saving() != nullptr)) {
+    if (!filter_ && survey.selection->plan().is_limited && (query_.repeats() || node_.snapshotter() != nullptr)) {
       warn_(Kind::kLimit,
             "may never read some rows, because the LIMIT or OFFSET of its query applies before the position does. "
             "Remove it: the source reads a large result piece by piece");

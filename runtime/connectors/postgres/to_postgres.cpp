@@ -7,7 +7,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "runtime/connectors/postgres/row_search.hpp"
 #include "runtime/formats/names.hpp"
-#include "runtime/state/reach.hpp"
+#include "runtime/state/health_probe.hpp"
 
 namespace penstock::postgres {
 namespace {
@@ -80,9 +80,9 @@ class TableWriter final : public detail::PostgresWriter {
     if (shipment.is_accepted() && !shipment.marker.empty()) marker_ = shipment.marker;
   }
 
-  std::shared_ptr<detail::Reach> make_reach() const override {
-    return std::make_shared<detail::Reach>([address = target_->address] {
-      const auto end = std::chrono::steady_clock::now() + detail::Reach::kLongestProbe;
+  std::shared_ptr<detail::HealthProbe> make_reach() const override {
+    return std::make_shared<detail::HealthProbe>([address = target_->address] {
+      const auto end = std::chrono::steady_clock::now() + detail::HealthProbe::kLongestProbe;
       Connection(address, [end] { return std::chrono::steady_clock::now() > end; }).open();
     });
   }

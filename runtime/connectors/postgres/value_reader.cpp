@@ -61,7 +61,7 @@ Refusal read_as_cell(const Shape& shape, std::string_view text, void* value) {
   }();
   if (shape.kind == Shape::Kind::kChar && text.find_first_not_of(' ', 1) == std::string_view::npos)
     text = text.substr(0, 1);  // char(n) pads it
-  detail::Habits habits;
+  detail::DialectEvidence habits;
   return detail::read_cell(text, shape, value, kSpelling, habits);
 }
 

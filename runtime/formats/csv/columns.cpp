@@ -162,7 +162,7 @@ CsvColumns::Mistake CsvColumns::mistake_of(const Bound& bound, const CsvCell& ce
           .why = text + " " + why + advice_for(cell.text, why, bound.optional != nullptr),
           .is_ambiguous = is_ambiguity(why),
           .may_be_fraction = why == kAmbiguousNumber && is_real && cell.text.find('.') != std::string_view::npos,
-          .is_searched = (bound.habits.shown & Habits::kSearched) != 0,
+          .is_searched = (bound.habits.shown & DialectEvidence::kSearched) != 0,
           .index = bound.column};
 }
 
@@ -187,7 +187,7 @@ Refusal CsvColumns::read_member(Bound& bound, const CsvCell& cell, char* to) {
 }
 
 // Reads the cell as if no other one had shown anything.
-Refusal CsvColumns::try_cell(const Bound& bound, const CsvRow& row, Habits& habits) const {
+Refusal CsvColumns::try_cell(const Bound& bound, const CsvRow& row, DialectEvidence& habits) const {
   if (is_text(*bound.shape) || bound.column >= row.cells.size()) return nullptr;
   const CsvCell& cell = row.cells[bound.column];
   const std::string_view text = text_of(cell, dialect_, settings_->options.guard_formulas, scratch_);
@@ -199,7 +199,7 @@ Refusal CsvColumns::try_cell(const Bound& bound, const CsvRow& row, Habits& habi
 
 bool CsvColumns::could_read(const CsvRow& row) const {
   return !check_length(row) && std::ranges::all_of(bound_, [&](const Bound& bound) {
-    Habits habits;
+    DialectEvidence habits;
     const Refusal why = try_cell(bound, row, habits);
     return why == nullptr || is_ambiguity(why);
   });
@@ -207,9 +207,9 @@ bool CsvColumns::could_read(const CsvRow& row) const {
 
 void CsvColumns::learn_from(const CsvRow& row) {
   for (Bound& bound : bound_) {
-    Habits habits;
+    DialectEvidence habits;
     try_cell(bound, row, habits);
-    bound.habits.shown |= habits.shown % Habits::kFirstCurrency;  // the first currency that is read stays
+    bound.habits.shown |= habits.shown % DialectEvidence::kFirstCurrency;  // the first currency that is read stays
     bound.years.add(habits.date);
   }
 }
@@ -217,9 +217,9 @@ void CsvColumns::learn_from(const CsvRow& row) {
 void CsvColumns::end_search(std::size_t column) {
   for (Bound& bound : bound_) {
     if (bound.column != column) continue;
-    const bool has_order = (bound.habits.shown & (Habits::kDayFirst | Habits::kMonthFirst)) != 0;
-    bound.habits.shown |= Habits::kSearched | (has_order ? 0 : bound.years.shown());
-    if ((bound.habits.shown & Habits::kYearMayLead) != 0)
+    const bool has_order = (bound.habits.shown & (DialectEvidence::kDayFirst | DialectEvidence::kMonthFirst)) != 0;
+    bound.habits.shown |= DialectEvidence::kSearched | (has_order ? 0 : bound.years.shown());
+    if ((bound.habits.shown & DialectEvidence::kYearMayLead) != 0)
       bound.spelling->warn("the dates in column " + quoted_start(names_[column]) +
                            " may begin with the year. Set the option date_order");
   }
@@ -235,7 +235,9 @@ void CsvColumns::begin_part() {
 }
 
 bool CsvColumns::expect_points() {
-  if ((shown_in_file() & (Habits::kPoint | Habits::kComma)) != 0 || std::exchange(expects_points_, true)) return false;
+  if ((shown_in_file() & (DialectEvidence::kPoint | DialectEvidence::kComma)) != 0 ||
+      std::exchange(expects_points_, true))
+    return false;
   reconsider();
   return true;
 }
@@ -263,7 +265,7 @@ void CsvColumns::set_learned(const Learned& learned) {
 
 void CsvColumns::reconsider() {
   ++changes_;
-  const FileHabits file{shown_in_file(), dialect_.separator, expects_points_};
+  const FileEvidence file{shown_in_file(), dialect_.separator, expects_points_};
   for (Bound& bound : bound_) {
     bound.habits.assumed = assumed_habits(bound.habits.shown, bound.shape->kind != Shape::Kind::kFloat, file);
   }

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/formats/csv/habits.hpp"
+#include "runtime/formats/csv/file_evidence.hpp"
 #include "runtime/formats/csv/plain_rows.hpp"
 #include "runtime/formats/csv/rows.hpp"
 #include "runtime/formats/csv/settings.hpp"
@@ -92,7 +92,7 @@ class CsvColumns {
     const Shape* optional;  // null unless the member is one
     const Spelling* spelling;
     std::size_t column;
-    Habits habits = {};
+    DialectEvidence habits = {};
     YearFinder years = {};
   };
 
@@ -101,7 +101,7 @@ class CsvColumns {
   const FolderValue* in_folder(const CsvMember& member) const;
   bool is_key_name(std::string_view text) const;
   bool is_nothing(const Bound& bound, const CsvCell& cell, std::string_view text) const;
-  Refusal try_cell(const Bound& bound, const CsvRow& row, Habits& habits) const;
+  Refusal try_cell(const Bound& bound, const CsvRow& row, DialectEvidence& habits) const;
   Mistake mistake_of(const Bound& bound, const CsvCell& cell, Refusal why);
   bool is_bound(const CsvMember& member) const;
   Refusal read_member(Bound& bound, const CsvCell& cell, char* to);

@@ -38,7 +38,7 @@ void* emplace_in(const Shape& optional, void* member) {
 // A cell that shows how the file spells its values must wait for its turn.
 bool CsvColumns::read_quietly(Bound& bound, std::string_view raw, char* to) {
   const HeldWarnings warnings;
-  const Habits before = bound.habits;
+  const DialectEvidence before = bound.habits;
   const bool is_read = read_member(bound, PlainRows::cell_of(raw, dialect_), to) == nullptr;
   return std::exchange(bound.habits, before).shown == before.shown && is_read && !warnings.has_any();
 }
@@ -88,7 +88,7 @@ std::size_t CsvColumns::read_column(Bound& bound, const PlainRows& rows, RecordS
   if (kind == Is::kFloat) {
     const bool has_points =
         spelling.decimal == '.' ||
-        (spelling.decimal == '\0' && (bound.habits.shown & bound.habits.assumed & Habits::kPoint) != 0);
+        (spelling.decimal == '\0' && (bound.habits.shown & bound.habits.assumed & DialectEvidence::kPoint) != 0);
     return read([has_points, is_double = shape.size == sizeof(double)](std::string_view text, void* to) {
       if (double value = 0; is_double && read_short_double(text, has_points, value)) return store_plain(value, to);
       return has_points && (is_double ? read_long_real<double>(text, to) : read_long_real<float>(text, to));

@@ -335,10 +335,10 @@ void Dataset::saves(SavedState& saved) {
     work.form.files.push_back({.path = pattern_.example(), .is_output = true});
   }
   if (saved.is_saving()) work.changes->position = place_of_root(work.form);
-  if (saved.is_saving() && work.cut == 0) begin_run(saved);
+  if (saved.is_saving() && work.barrier == 0) begin_run(saved);
   std::string layout = layout_;
   saved.text(layout);
-  if (!target_.is_whole_file) offer_heritage(saved, Heritage::kMerged);
+  if (!target_.is_whole_file) offer_reshard_mode(saved, ReshardMode::kMerged);
   if (!parts_.empty()) delay_reshard(saved, "has files to publish");
   is_merging(saved) ? drop_former_spool(saved, pattern_.root()) : spool_.saves(saved);
   numbers_.saves(saved);

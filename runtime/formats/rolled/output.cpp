@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "penstock/detail/graph/input_end.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/log.hpp"
 #include "runtime/files/truncation.hpp"
 #include "runtime/formats/rolled/dataset.hpp"
@@ -77,12 +77,12 @@ class Output final : public RolledOutput, CommittingSink {
     is_persisted_ = is_persisted_ || !work.is_describing();
     if (saved.is_saving()) {
       driver_.note_save(work);
-      if (work.cut > 0 && node_.saving()->graph().is_draining() && !files_.target().is_whole_file) {
+      if (work.barrier > 0 && node_.snapshotter()->coordinator().is_draining() && !files_.target().is_whole_file) {
         files_.close_all();
         driver_.step_soon();
       }
       gets_all_rows_again_ = phase().has_seen_last() && files_.is_unused_file() && gets_results_at_end(node_);
-      if (!attempt([this] { files_.flush(); })) work.snapshot->spoil(title() + " " + text_of_cause(driver_.cause()));
+      if (!attempt([this] { files_.flush(); })) work.snapshot->abort(title() + " " + text_of_cause(driver_.cause()));
     }
     has_flushed_ = saved.flag(has_flushed_) || has_flushed_;
     files_.saves(saved);
@@ -111,7 +111,7 @@ class Output final : public RolledOutput, CommittingSink {
  private:
   const CommitPhase& phase() const { return driver_.phase(); }
   std::string title() const { return "'" + node_.name() + "'"; }
-  bool has_lost_persist() const { return is_persisted_ && node_.saving() == nullptr; }
+  bool has_lost_persist() const { return is_persisted_ && node_.snapshotter() == nullptr; }
   bool is_interrupted() const { return node_.life()->is_interrupted(); }
   bool has_work() const { return files_.has_work() || !tokens_.empty(); }
   bool is_full() const {

@@ -12,7 +12,7 @@
 
 #include "penstock/detail/state/saved_table.hpp"
 #include "runtime/files/file_identity.hpp"
-#include "runtime/state/reshard/division.hpp"
+#include "runtime/state/reshard/reshard_spec.hpp"
 
 namespace penstock::detail::rolling {
 

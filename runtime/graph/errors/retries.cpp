@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "penstock/detail/graph/node.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"

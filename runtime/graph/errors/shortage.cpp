@@ -76,7 +76,7 @@ std::string text_of_cause(const std::exception_ptr& error) {
 bool ends_as_outage(const NodeBase& node, Cause cause, std::exception_ptr& error) {
   if (cause == Cause::kElement || cause == Cause::kOutage) return cause == Cause::kOutage;
   const ErrorPolicy::Kind policy = node.life()->error_kind();
-  if (node.saving() != nullptr || policy == ErrorPolicy::Kind::kRaise) {
+  if (node.snapshotter() != nullptr || policy == ErrorPolicy::Kind::kRaise) {
     if (cause == Cause::kFullNode) error = std::make_exception_ptr(Unavailable(text_of_cause(error)));
     return true;
   }

@@ -89,7 +89,7 @@ struct Sequencer::Input {
   std::unique_ptr<Pause> pause_for_watermarks;
 };
 
-struct Sequencer::Barrier {
+struct Sequencer::PendingAction {
   std::uint64_t last_arrival;
   std::size_t entries;  // that still have to pass
   Action action;
@@ -245,7 +245,7 @@ void Sequencer::take_action(NodeBase& from, Upstreams& inlet, Action action, Del
 
 void Sequencer::after_waiting(Action action, Delivery& delivery) {
   if (waiting_ == 0) return action(delivery);
-  barriers_.push_back({arrivals_, waiting_, std::move(action), delivery.hold()});
+  pending_actions_.push_back({arrivals_, waiting_, std::move(action), delivery.hold()});
 }
 
 void Sequencer::take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, absl::FunctionRef<Action()> later,
@@ -331,10 +331,10 @@ void Sequencer::pass_first(const InputPtr& input) {
   }
   --waiting_;
   regulate(*input);
-  for (Barrier& barrier : barriers_) barrier.entries -= arrival <= barrier.last_arrival ? 1 : 0;
-  while (!barriers_.empty() && barriers_.front().entries == 0) {
-    Barrier passed = std::move(barriers_.front());
-    barriers_.erase(barriers_.begin());
+  for (PendingAction& pending : pending_actions_) pending.entries -= arrival <= pending.last_arrival ? 1 : 0;
+  while (!pending_actions_.empty() && pending_actions_.front().entries == 0) {
+    PendingAction passed = std::move(pending_actions_.front());
+    pending_actions_.erase(pending_actions_.begin());
     passed.action(passed.delivery);
   }
 }

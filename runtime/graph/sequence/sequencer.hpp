@@ -74,7 +74,7 @@ class Sequencer {
  private:
   struct Entry;
   struct Input;
-  struct Barrier;
+  struct PendingAction;
   using InputPtr = std::shared_ptr<Input>;
   using Pass = absl::FunctionRef<void(Delivery&)>;
 
@@ -103,7 +103,7 @@ class Sequencer {
   std::atomic<std::size_t> waiting_elements_{0};
   std::vector<InputPtr> inputs_ PENSTOCK_GUARDED_BY(sequence_mutex());
   SequenceTrackers trackers_ PENSTOCK_GUARDED_BY(sequence_mutex());  // of the inputs, and of all queues before them
-  std::vector<Barrier> barriers_;
+  std::vector<PendingAction> pending_actions_;
   std::uint64_t arrivals_ = 0;
   bool is_passing_ = false;
   Loop::Timer refusal_;

@@ -36,7 +36,7 @@ std::vector<TableSource> sources_of_table(Upstreams& rows) {
   for (NodeBase* const node : nodes) {
     if (!neighbours_of(*node, Direction::kUp).empty()) continue;
     const auto* const source = node->as_source();
-    sources.push_back({node->name(), source != nullptr ? source->pace() : nullptr, obstacles[node]});
+    sources.push_back({node->name(), source != nullptr ? source->throttle() : nullptr, obstacles[node]});
   }
   return sources;
 }

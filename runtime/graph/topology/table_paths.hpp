@@ -6,13 +6,13 @@
 #include <vector>
 
 #include "penstock/detail/graph/node.hpp"
-#include "penstock/detail/graph/source_pace.hpp"
+#include "penstock/detail/graph/source_throttle.hpp"
 
 namespace penstock::detail {
 
 struct TableSource {
   std::string name;
-  std::shared_ptr<SourcePace> pace;  // null for a Stream that gets its elements from emit()
+  std::shared_ptr<SourceThrottle> throttle;  // null for a Stream that gets its elements from emit()
   // The name of a node after which a row may depend on several elements of the source. Empty if there is none.
   std::string obstacle;
 };

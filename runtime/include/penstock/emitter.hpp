@@ -109,7 +109,7 @@ class Emitter {
     });
   }
   // Whether the graph has persist().
-  bool is_persisted() const { return source_->saving() != nullptr; }
+  bool is_persisted() const { return source_->snapshotter() != nullptr; }
   // Lets a snapshot begin soon, for example because too many messages wait for one. Without persist(), it does nothing.
   void request_snapshot() const { source_->request_snapshot(); }
 

@@ -7,7 +7,7 @@
 
 #include "penstock/detail/graph/partitions.hpp"
 #include "penstock/detail/graph/source_control.hpp"
-#include "penstock/detail/graph/source_pace.hpp"
+#include "penstock/detail/graph/source_throttle.hpp"
 #include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
@@ -15,17 +15,17 @@ namespace {
 
 constexpr Duration kPatienceOfPause = std::chrono::seconds{1};
 
-std::shared_ptr<SourcePace> pace_of(NodeBase& node) {
+std::shared_ptr<SourceThrottle> throttle_of(NodeBase& node) {
   const auto* const source = node.as_source();
-  return source != nullptr ? source->pace() : nullptr;
+  return source != nullptr ? source->throttle() : nullptr;
 }
 
 // The backlog is at a server already, so it cannot depend on a paused source.
 bool awaits_backlog_of_partitions(NodeLife& life) {
   const NodePtr node = life.pin();
   const auto* const source = node->as_source();
-  return source != nullptr && source->is_running() && !source->is_finite() && source->pace() &&
-         !source->pace()->has_caught_up() && !source->pace()->is_paused() && source->partitions() &&
+  return source != nullptr && source->is_running() && !source->is_finite() && source->throttle() &&
+         !source->throttle()->has_caught_up() && !source->throttle()->is_paused() && source->partitions() &&
          !source->partitions()->have_read_backlog();
 }
 
@@ -64,14 +64,14 @@ void JoinPause::survey() {
     sources_[side].clear();
     for (const Shared<NodeLife>& root : input_of(*inputs_[side]).roots) {
       const NodePtr node = root->pin();
-      sources_[side].push_back({root, node ? pace_of(*node) : nullptr});
+      sources_[side].push_back({root, node ? throttle_of(*node) : nullptr});
       if (!seen.insert(root.get()).second) share_a_source_ = true;
     }
   }
   finite_sources_.clear();
   for (const NodePtr& node : join_.graph()->nodes()) {
-    if (auto pace = pace_of(*node); pace && pace->kind() != SourcePace::Kind::kLive)
-      finite_sources_.push_back(std::move(pace));
+    if (auto throttle = throttle_of(*node); throttle && throttle->kind() != SourceThrottle::Kind::kLive)
+      finite_sources_.push_back(std::move(throttle));
   }
 }
 
@@ -97,7 +97,7 @@ void JoinPause::pause_if_needed(std::size_t side) {
   watch_sources();
   if (!must_wait(side)) return;
   for (const Source& source : sources_of(side)) {
-    if (source.pace && may_pause(*source.pace)) paused_.emplace_back(source.pace)->pause();
+    if (source.throttle && may_pause(*source.throttle)) paused_.emplace_back(source.throttle)->pause();
   }
   if (paused_.empty()) return;
   paused_side_ = side;
@@ -115,9 +115,9 @@ std::uint64_t JoinPause::progress_of(std::size_t side) {
   std::uint64_t progress = counts_[side];
   bool is_paused = false;
   for (const Source& source : sources_of(side)) {
-    if (!source.pace) continue;
-    progress += source.pace->elements();
-    is_paused = is_paused || source.pace->is_paused();
+    if (!source.throttle) continue;
+    progress += source.throttle->elements();
+    is_paused = is_paused || source.throttle->is_paused();
   }
   if (!is_paused) return progress;
   for (const auto& source : finite_sources_) progress += source->elements();

@@ -37,10 +37,10 @@ Spread spread_of_root(const NodePlan& plan) {
 
 // These return the end of a sentence that begins with the node's name, or nothing.
 
-std::string problem_of_exchange(ExchangeNode& node, const Survey& survey) {
+std::string problem_of_exchange(ExchangeNode& node, const SnapshotPlan& graph_plan) {
   if (!node.life()->is_named()) return "keeps its mail under its name. Add .named(\"...\") to it";
   const auto is_namesake = [&](const NodePlan& other) { return other.node != &node && other.name == node.name(); };
-  if (std::ranges::any_of(survey.plans, is_namesake)) return "is the name of several nodes. Give each its own";
+  if (std::ranges::any_of(graph_plan.plans, is_namesake)) return "is the name of several nodes. Give each its own";
   if (node.element_signature() == "?")
     return "has elements that cannot be encoded. Use plain structs and standard containers, or see codec.hpp";
   if (is_in_cycle(node)) return "is in a cycle, which could never end. Move it before the cycle";
@@ -72,14 +72,14 @@ void warn_of_whole_input(const NodeBase& node) {
           "Divide that source, or let it bypass the exchange");
 }
 
-void activate_exchange(NodePlan& plan, ExchangeNode& node, const Survey& survey, std::size_t shards) {
+void activate_exchange(NodePlan& plan, ExchangeNode& node, const SnapshotPlan& graph_plan, std::size_t shards) {
   Exchange& exchange = node.activate(shards);
   plan.form.has_state = true;
   plan.form.slots = {{.signature = node.has_key() ? "key = yes" : "key = no", .is_setting = true}};
   std::string partials = "none";
   if (const std::vector<NodePtr> next = downstreams_of(node); next.size() == 1) {
-    const NodePlan& window = *std::ranges::find(survey.plans, next.front().get(), &NodePlan::node);
-    if (!window.is_meeting() && exchange.fold_for(*window.node, window.form.signature()))
+    const NodePlan& window = *std::ranges::find(graph_plan.plans, next.front().get(), &NodePlan::node);
+    if (!window.has_several_inputs() && exchange.fold_for(*window.node, window.form.signature()))
       partials = window.form.signature();
   }
   // If shards could change these one by one, no program could read all of their mail.
@@ -90,33 +90,33 @@ void activate_exchange(NodePlan& plan, ExchangeNode& node, const Survey& survey,
 }
 
 // Its mail has elements that the sources are past.
-void check_mail_is_readable(const std::string& subject, const FileNodeHeader& stored, const Survey& survey,
+void check_mail_is_readable(const std::string& subject, const FileNodeHeader& stored, const SnapshotPlan& graph_plan,
                             const PersistOptions& options) {
   const auto reads_it = [&](const NodePlan& plan) {
     const auto renames_it = [&](const Upgrade& each) { return each.from == stored.name && each.to == plan.name; };
     return exchange_of(*plan.node) != nullptr && plan.form.signature().starts_with(stored.signature) &&
            (plan.name == stored.name || std::ranges::any_of(options.upgrades, renames_it));
   };
-  if (std::ranges::any_of(survey.plans, reads_it)) return;
+  if (std::ranges::any_of(graph_plan.plans, reads_it)) return;
   throw Error(subject + ": the program could not read the mail of the exchange '" + stored.name +
               "'. That node is gone, or its elements or the nodes directly after it have changed. If it only has a new "
               "name, add renamed() to .upgrades. Otherwise run the old program in all shards, and empty the mail with "
               "`penstock state reshard --force` before you start this one");
 }
 
-void mark_exchanged_sources(Survey& survey) {
+void mark_exchanged_sources(SnapshotPlan& graph_plan) {
   const auto sends_mail = [](const NodePtr& node) { return exchange_of(*node) != nullptr; };
-  for (NodePlan& plan : survey.plans) {
+  for (NodePlan& plan : graph_plan.plans) {
     plan.form.is_exchanged = plan.is_root && std::ranges::any_of(nodes_after(*plan.node, kOnlyStreams), sends_mail);
   }
 }
 
 }  // namespace
 
-std::string find_exchanges(Survey& survey, std::vector<NodePlan*>& exchanges, bool warns) {
+std::string find_exchanges(SnapshotPlan& graph_plan, std::vector<NodePlan*>& exchanges, bool warns) {
   std::map<const NodeBase*, Spread> spreads;
   std::string problems;
-  for (NodePlan& plan : survey.plans) {
+  for (NodePlan& plan : graph_plan.plans) {
     std::vector<Spread> inputs(plan.inlets.size());
     Spread all = plan.is_root ? spread_of_root(plan) : 0;
     for (const NodePlan::Edge& edge : plan.edges) all |= inputs[edge.inlet] |= spreads[edge.from];
@@ -126,7 +126,7 @@ std::string find_exchanges(Survey& survey, std::vector<NodePlan*>& exchanges, bo
 
     auto* const node = as_exchange(*plan.node);
     if (node != nullptr && !(all == kInEachShard && ends_only_in_tables(*node))) {
-      problem = problem_of_exchange(*node, survey);
+      problem = problem_of_exchange(*node, graph_plan);
       if ((all & kInEachShard) != 0 && warns) warn_of_whole_input(*node);
       plan.name = node->name();
       plan.is_named_by_user = true;
@@ -139,9 +139,9 @@ std::string find_exchanges(Survey& survey, std::vector<NodePlan*>& exchanges, bo
   return problems;
 }
 
-std::string plan_exchanges(Survey& survey, std::size_t shards, bool is_on_server) {
+std::string plan_exchanges(SnapshotPlan& graph_plan, std::size_t shards, bool is_on_server) {
   std::vector<NodePlan*> exchanges;
-  std::string problems = find_exchanges(survey, exchanges, true);
+  std::string problems = find_exchanges(graph_plan, exchanges, true);
   if (exchanges.empty()) return problems;
 
   const std::string first = "\n" + exchanges.front()->title();
@@ -152,21 +152,21 @@ std::string plan_exchanges(Survey& survey, std::size_t shards, bool is_on_server
   }
   if (!problems.empty()) return problems;
   for (NodePlan* const plan : exchanges) {
-    activate_exchange(*plan, static_cast<ExchangeNode&>(*plan->node), survey, shards);
+    activate_exchange(*plan, static_cast<ExchangeNode&>(*plan->node), graph_plan, shards);
     if (plan->node->loop() != exchanges.front()->node->loop())
       problems += first + " and " + plan->title() + " run on different loops. Give their sources the same loop";
   }
-  mark_exchanged_sources(survey);
+  mark_exchanged_sources(graph_plan);
   return problems;
 }
 
-void check_exchanges_continue(const std::string& subject, const Survey& survey, const StoredState& stored,
+void check_exchanges_continue(const std::string& subject, const SnapshotPlan& graph_plan, const StoredState& stored,
                               const PersistOptions& options, bool starts_afresh) {
   for (const StoredNode& node : stored.nodes) {
     if (stored.number > 0 && node.header.kind == ExchangeNode::kKind)
-      check_mail_is_readable(subject, node.header, survey, options);
+      check_mail_is_readable(subject, node.header, graph_plan, options);
   }
-  for (const NodePlan& plan : survey.plans) {
+  for (const NodePlan& plan : graph_plan.plans) {
     if (exchange_of(*plan.node) == nullptr) continue;
     const auto node =
         std::ranges::find(stored.nodes, plan.name, [](const StoredNode& each) { return each.header.name; });
@@ -189,10 +189,10 @@ void check_exchanges_continue(const std::string& subject, const Survey& survey, 
 }
 
 // The store waits for the end of an outage, and its lease tells when that has come.
-void open_exchanges(const Survey& survey, StateStore& store, const PersistOptions& options) {
+void open_exchanges(const SnapshotPlan& graph_plan, StateStore& store, const PersistOptions& options) {
   constexpr int kMostFailures = 20;
   std::shared_ptr<MailReader> reader;
-  for (const NodePlan& plan : survey.plans) {
+  for (const NodePlan& plan : graph_plan.plans) {
     Exchange* const exchange = exchange_of(*plan.node);
     if (exchange == nullptr) continue;
     if (!reader) reader = std::make_shared<MailReader>(store.open_mailbox());

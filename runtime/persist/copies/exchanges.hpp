@@ -6,21 +6,21 @@
 #include <vector>
 
 #include "penstock/persist_options.hpp"
-#include "runtime/persist/survey.hpp"
+#include "runtime/persist/snapshot_plan.hpp"
 #include "runtime/state/state_store.hpp"
 
 namespace penstock::detail {
 
 // Call it with several shards, after the sources were divided. Returns a line for each problem.
-std::string plan_exchanges(Survey& survey, std::size_t shards, bool is_on_server);
+std::string plan_exchanges(SnapshotPlan& graph_plan, std::size_t shards, bool is_on_server);
 // Its first half, which changes no node. It adds the exchanges that would send mail.
-std::string find_exchanges(Survey& survey, std::vector<NodePlan*>& exchanges, bool warns);
+std::string find_exchanges(SnapshotPlan& graph_plan, std::vector<NodePlan*>& exchanges, bool warns);
 
 // Throws Error if the program would drop the state of an exchange. Call it before anything is changed.
-void check_exchanges_continue(const std::string& subject, const Survey& survey, const StoredState& stored,
+void check_exchanges_continue(const std::string& subject, const SnapshotPlan& graph_plan, const StoredState& stored,
                               const PersistOptions& options, bool starts_afresh);
 
 // Call it after the nodes were loaded. Throws Error.
-void open_exchanges(const Survey& survey, StateStore& store, const PersistOptions& options);
+void open_exchanges(const SnapshotPlan& graph_plan, StateStore& store, const PersistOptions& options);
 
 }  // namespace penstock::detail

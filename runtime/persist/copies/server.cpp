@@ -64,10 +64,10 @@ void check_state_name(const std::string& what, const std::string& name) {
   throw Error(what + " must be a text of at most " + std::to_string(kLongestName) + " bytes in UTF-8");
 }
 
-void check_can_move(const std::string& subject, const Survey& survey, const PersistOptions& options) {
+void check_can_move(const std::string& subject, const SnapshotPlan& graph_plan, const PersistOptions& options) {
   std::string problems;
   std::string files;
-  for (const NodePlan& plan : survey.plans) {
+  for (const NodePlan& plan : graph_plan.plans) {
     if (plan.node->facts().can_be_durable && plan.form.has_state) {
       problems += "\n" + plan.title() +
                   " is durable, and its journal needs a state file. Let another program receive the messages, and "
@@ -84,7 +84,7 @@ void check_can_move(const std::string& subject, const Survey& survey, const Pers
 
 std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std::string& address,
                                            const PersistOptions& options, const std::optional<Shard>& fixed,
-                                           const Survey& survey, StandbyMark& mark) {
+                                           const SnapshotPlan& graph_plan, StandbyMark& mark) {
   if (options.name.empty())
     throw Error(subject +
                 R"(: the state needs a name that all copies of the program share, such as {.name = "billing"})");
@@ -95,14 +95,14 @@ std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std
   StateClaim claim{subject, address, options.name, std::nullopt, fixed ? fixed->count : options.shards, timeout};
   if (fixed) claim.shard = static_cast<std::size_t>(fixed->index);
   claim.may_stand_by = !is_asked_to_start_afresh();  // a takeover would drop the state
-  claim.is_interrupted = [life = survey.plans.front().node->life()] { return life->is_interrupted(); };
-  for (const NodePlan& plan : survey.plans) {
+  claim.is_interrupted = [life = graph_plan.plans.front().node->life()] { return life->is_interrupted(); };
+  for (const NodePlan& plan : graph_plan.plans) {
     if (exchange_of(*plan.node) != nullptr) claim.has_exchange = true;
     if (plan.form.reach) claim.servers.push_back(plan.form.reach);
     if (plan.is_root && !plan.form.has_state) claim.servers_without_replay.push_back(plan.form.reach);
   }
   const Interrupts interrupts(end_standby);
-  StandbyCheck check(claim, survey, options, mark);
+  StandbyCheck check(claim, graph_plan, options, mark);
   claim.while_waiting = std::bind_front(&StandbyCheck::look, &check);
   return state_server().take(std::move(claim));
 }

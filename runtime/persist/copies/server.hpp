@@ -7,7 +7,7 @@
 
 #include "penstock/persist_options.hpp"
 #include "runtime/monitor/watch.hpp"
-#include "runtime/persist/survey.hpp"
+#include "runtime/persist/snapshot_plan.hpp"
 #include "runtime/state/state_store.hpp"
 
 namespace penstock::detail {
@@ -25,10 +25,10 @@ const StateServer& state_server();
 void replace_state_server(const StateServer* server);
 void check_state_name(const std::string& what, const std::string& name);
 // Refuses the nodes that another machine could not continue.
-void check_can_move(const std::string& subject, const Survey& survey, const PersistOptions& options);
+void check_can_move(const std::string& subject, const SnapshotPlan& graph_plan, const PersistOptions& options);
 // Takes any free shard, unless one is fixed. A signal exits the process.
 std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std::string& address,
                                            const PersistOptions& options, const std::optional<Shard>& fixed,
-                                           const Survey& survey, StandbyMark& mark);
+                                           const SnapshotPlan& graph_plan, StandbyMark& mark);
 
 }  // namespace penstock::detail

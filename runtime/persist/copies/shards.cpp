@@ -23,8 +23,8 @@ bool has_own_shard(const NodePlan& plan) { return plan.form.own_shard && plan.fo
 // Finds the nodes whose elements become output, and those that fill tables. Dead letters do not count.
 class SourceRoles {
  public:
-  explicit SourceRoles(const Survey& survey) {
-    for (const NodePlan& plan : survey.plans) {
+  explicit SourceRoles(const SnapshotPlan& graph_plan) {
+    for (const NodePlan& plan : graph_plan.plans) {
       if (plan.is_last) feed_output_.merge(feeders_of(*plan.node, 0));
       if (!plan.node->facts().has_table) continue;
       const Nodes elements = feeders_of(*plan.node, 0);
@@ -55,9 +55,9 @@ class SourceRoles {
   Nodes feed_table_;
 };
 
-std::optional<Shard> shard_of_sources(const std::string& subject, const Survey& survey, std::size_t shards) {
+std::optional<Shard> shard_of_sources(const std::string& subject, const SnapshotPlan& graph_plan, std::size_t shards) {
   std::optional<Shard> found;
-  for (const NodePlan& plan : survey.plans) {
+  for (const NodePlan& plan : graph_plan.plans) {
     if (!has_own_shard(plan)) continue;
     const Shard own = *plan.form.own_shard;
     own.check(subject.c_str());
@@ -73,11 +73,11 @@ std::optional<Shard> shard_of_sources(const std::string& subject, const Survey& 
 }
 
 // Returns a line for each problem.
-std::string mark_divided_sources(Survey& survey, const std::vector<std::string>& undivided) {
-  const SourceRoles roles(survey);
+std::string mark_divided_sources(SnapshotPlan& graph_plan, const std::vector<std::string>& undivided) {
+  const SourceRoles roles(graph_plan);
   std::set<std::string> unknown(undivided.begin(), undivided.end());
   std::string problems;
-  for (NodePlan& plan : survey.plans) {
+  for (NodePlan& plan : graph_plan.plans) {
     if (!plan.is_root || has_own_shard(plan)) continue;
     const std::string name = plan.is_named_by_user ? plan.name : plan.node->name();
     unknown.erase(name);
@@ -106,14 +106,14 @@ bool drops_by_the_clock(const NodePlan& plan) {
 
 // All shards rightly have the keys of an input that they read whole. And streams from the same sources may meet without a key,
 // because the branches of an element stay in its shard.
-void choose_compared_nodes(Survey& survey) {
+void choose_compared_nodes(SnapshotPlan& graph_plan) {
   using Sources = std::set<const NodeBase*>;
   std::map<const NodeBase*, Sources> divided;  // the divided sources that feed each node
-  for (const NodePlan& plan : survey.plans) {
+  for (const NodePlan& plan : graph_plan.plans) {
     if (!plan.form.takes_shard && !has_own_shard(plan)) continue;
     for (const NodePtr& node : nodes_after(*plan.node, {})) divided[node.get()].insert(plan.node);
   }
-  for (NodePlan& plan : survey.plans) {
+  for (NodePlan& plan : graph_plan.plans) {
     std::vector<Sources> inputs(plan.inlets.size());
     for (const NodePlan::Edge& edge : plan.edges)
       inputs[edge.inlet].insert(divided[edge.from].begin(), divided[edge.from].end());
@@ -126,9 +126,9 @@ void choose_compared_nodes(Survey& survey) {
 }
 
 // Equal copies have equal paths.
-std::string outputs_of_all_shards(const Survey& survey) {
+std::string outputs_of_all_shards(const SnapshotPlan& graph_plan) {
   std::string problems;
-  for (const NodePlan& plan : survey.plans) {
+  for (const NodePlan& plan : graph_plan.plans) {
     for (const FileUse& file : plan.form.files) {
       if (std::error_code unknown;
           !file.is_output || !plan.form.local_files.empty() || !std::filesystem::is_regular_file(file.path, unknown))
@@ -142,34 +142,35 @@ std::string outputs_of_all_shards(const Survey& survey) {
 
 }  // namespace
 
-std::optional<Shard> divide_sources(const std::string& subject, Survey& survey, const PersistOptions& options,
+std::optional<Shard> divide_sources(const std::string& subject, SnapshotPlan& graph_plan, const PersistOptions& options,
                                     bool is_on_server) {
   const std::size_t shards = options.shards.at_least(1, subject + ": shards");
-  const std::optional<Shard> fixed = shard_of_sources(subject, survey, shards);
+  const std::optional<Shard> fixed = shard_of_sources(subject, graph_plan, shards);
   if (!fixed && shards == 1) return Shard();
   if (!fixed && !is_on_server) {
     throw Error(subject +
                 ": the option shards needs a state in PostgreSQL. With state files, give the source of each copy "
                 "{.shard = {index, count}}");
   }
-  std::string problems = mark_divided_sources(survey, options.undivided) + (fixed ? "" : outputs_of_all_shards(survey));
-  if (problems.empty()) problems = plan_exchanges(survey, fixed ? std::size_t{fixed->count} : shards, is_on_server);
+  std::string problems =
+      mark_divided_sources(graph_plan, options.undivided) + (fixed ? "" : outputs_of_all_shards(graph_plan));
+  if (problems.empty()) problems = plan_exchanges(graph_plan, fixed ? std::size_t{fixed->count} : shards, is_on_server);
   if (!problems.empty()) throw Error(subject + ": the graph cannot be divided into shards." + problems);
-  if (is_on_server) choose_compared_nodes(survey);
+  if (is_on_server) choose_compared_nodes(graph_plan);
   return fixed;
 }
 
-std::string problems_with_more_shards(Survey survey, const PersistOptions& options) {
-  if (survey.plans.front().form.shard.count > 1) return "";
-  const std::string problems = mark_divided_sources(survey, options.undivided);
+std::string problems_with_more_shards(SnapshotPlan graph_plan, const PersistOptions& options) {
+  if (graph_plan.plans.front().form.shard.count > 1) return "";
+  const std::string problems = mark_divided_sources(graph_plan, options.undivided);
   std::vector<NodePlan*> exchanges;
-  return problems.empty() ? find_exchanges(survey, exchanges, false) : problems;
+  return problems.empty() ? find_exchanges(graph_plan, exchanges, false) : problems;
 }
 
-std::set<const NodeBase*> sources_of_whole_tables(const Survey& survey) {
-  const SourceRoles roles(survey);
+std::set<const NodeBase*> sources_of_whole_tables(const SnapshotPlan& graph_plan) {
+  const SourceRoles roles(graph_plan);
   std::set<const NodeBase*> sources;
-  for (const NodePlan& plan : survey.plans) {
+  for (const NodePlan& plan : graph_plan.plans) {
     if (plan.is_root && !has_own_shard(plan) && roles.feeds_table(plan) && !roles.feeds_output(plan))
       sources.insert(plan.node);
   }

@@ -6,19 +6,19 @@
 #include <string>
 
 #include "penstock/persist_options.hpp"
-#include "runtime/persist/survey.hpp"
+#include "runtime/persist/snapshot_plan.hpp"
 #include "runtime/state/state_store.hpp"
 
 namespace penstock::detail {
 
 // Returns the shard of the graph, or none if it takes any free one. Throws Error if shards would repeat or miss elements.
-std::optional<Shard> divide_sources(const std::string& subject, Survey& survey, const PersistOptions& options,
+std::optional<Shard> divide_sources(const std::string& subject, SnapshotPlan& graph_plan, const PersistOptions& options,
                                     bool is_on_server);
 
 // Returns a line for each reason why persist() would refuse the graph with several shards.
-std::string problems_with_more_shards(Survey survey, const PersistOptions& options);
+std::string problems_with_more_shards(SnapshotPlan graph_plan, const PersistOptions& options);
 // Each shard reads these whole.
-std::set<const NodeBase*> sources_of_whole_tables(const Survey& survey);
+std::set<const NodeBase*> sources_of_whole_tables(const SnapshotPlan& graph_plan);
 
 // Throws Error if the state is that of another shard.
 void check_same_shard(const std::string& subject, const Shard& shard, const StoredState& stored);

@@ -9,8 +9,8 @@
 
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/persist/copies/forked_call.hpp"
 #include "runtime/persist/copies/server.hpp"
-#include "runtime/persist/copies/trial.hpp"
 #include "runtime/persist/file_roles.hpp"
 #include "runtime/persist/loop_pause.hpp"
 #include "runtime/persist/restore.hpp"
@@ -83,22 +83,22 @@ std::string StandbyCheck::problem_of(const StateEntry& state, bool& is_misfit) t
   StoredState stored = state_server().peek(address_, state, [this] { return is_cancelled_.load(); });
   const auto lease = std::make_shared<Lease>();
   lease->lose("this copy is a standby");
-  Survey survey = survey_;
-  for (NodePlan& plan : survey.plans) {
+  SnapshotPlan graph_plan = survey_;
+  for (NodePlan& plan : graph_plan.plans) {
     plan.form.shard = state.shard;
     plan.form.lease = lease;
   }
-  match_spellings(survey, stored);
+  match_spellings(graph_plan, stored);
   std::optional<Restoration> restoration;
   try {
-    restoration.emplace(subject_, survey, options_, std::move(stored));
+    restoration.emplace(subject_, graph_plan, options_, std::move(stored));
   } catch (const Error& error) {
     is_misfit = true;
     return error.what() + (". This copy is a standby of " + state.holder +
                            ". If that runs another job, choose another .name than '" + state.name + "'");
   }
-  std::optional<LoopPause> pause(std::in_place, survey.plans.front().node->graph()->nodes());
-  Trial trial([&restoration] { restoration->load(may_try_to_load); });
+  std::optional<LoopPause> pause(std::in_place, graph_plan.plans.front().node->graph()->nodes());
+  ForkedCall trial([&restoration] { restoration->load(may_try_to_load); });
   pause.reset();
   return trial.problem(is_cancelled_);
 } catch (const std::exception& error) {

@@ -1,6 +1,6 @@
 // Finds out while a standby waits whether it could continue from the state. It changes neither the state nor any output.
 //
-// A node can be loaded only once, so a Trial loads it. Each state is checked again after a takeover, because another build may
+// A node can be loaded only once, so a ForkedCall loads it. Each state is checked again after a takeover, because another build may
 // have converted it.
 #pragma once
 
@@ -14,7 +14,7 @@
 
 #include "penstock/persist_options.hpp"
 #include "runtime/monitor/watch.hpp"
-#include "runtime/persist/survey.hpp"
+#include "runtime/persist/snapshot_plan.hpp"
 #include "runtime/state/state_store.hpp"
 
 namespace penstock::detail {
@@ -22,8 +22,9 @@ namespace penstock::detail {
 // It works on another thread, so that it delays no takeover. The survey must not change meanwhile.
 class StandbyCheck {
  public:
-  StandbyCheck(const StateClaim& claim, const Survey& survey, const PersistOptions& options, StandbyMark& mark)
-      : subject_(claim.subject), address_(claim.address), survey_(survey), options_(options), mark_(mark) {}
+  StandbyCheck(const StateClaim& claim, const SnapshotPlan& graph_plan, const PersistOptions& options,
+               StandbyMark& mark)
+      : subject_(claim.subject), address_(claim.address), survey_(graph_plan), options_(options), mark_(mark) {}
   ~StandbyCheck() { is_cancelled_ = true; }
   StandbyCheck(const StandbyCheck&) = delete;
   StandbyCheck& operator=(const StandbyCheck&) = delete;
@@ -47,7 +48,7 @@ class StandbyCheck {
 
   const std::string subject_;
   const std::string address_;
-  const Survey& survey_;
+  const SnapshotPlan& survey_;
   const PersistOptions& options_;
   StandbyMark& mark_;
   std::map<std::size_t, Finding> findings_;  // by shard

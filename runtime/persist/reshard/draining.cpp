@@ -1,11 +1,11 @@
-// The part of Snapshots that brings a shard to rest, so that the number of shards can change. See state/reshard/readiness.hpp.
+// The part of SnapshotCoordinatorImpl that brings a shard to rest, so that the number of shards can change. See state/reshard/readiness.hpp.
 #include <algorithm>
 #include <chrono>
 #include <memory>
 
 #include "penstock/detail/graph/source_control.hpp"
-#include "penstock/detail/graph/source_pace.hpp"
-#include "runtime/persist/snapshots.hpp"
+#include "penstock/detail/graph/source_throttle.hpp"
+#include "runtime/persist/snapshot_coordinator.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -15,7 +15,7 @@ constexpr Duration kPeriodOfDraining = std::chrono::milliseconds{20};
 
 }  // namespace
 
-void Snapshots::watch_drain_order() {
+void SnapshotCoordinatorImpl::watch_drain_order() {
   if (!drain_order_ || clock_ == nullptr) return;
   const std::weak_ptr<Loop> weak = clock_->context().domain->shared_loop();
   drain_order_->watch([this, life = clock_->life(), weak](bool must_drain) {
@@ -25,17 +25,17 @@ void Snapshots::watch_drain_order() {
 }
 
 // The source of a whole table goes on, because elements may wait for it.
-void Snapshots::set_draining(bool is_draining) {
+void SnapshotCoordinatorImpl::set_draining(bool is_draining) {
   is_draining_ = is_draining;
   for (const std::size_t root : roots_) {
     const auto* const source = plans_[root].node->as_source();
-    if (source == nullptr || !source->pace() || plans_[root].form.division.heritage == Heritage::kCopy) continue;
-    is_draining ? source->pace()->pause() : source->pace()->resume();
+    if (source == nullptr || !source->throttle() || plans_[root].form.reshard.mode == ReshardMode::kCopy) continue;
+    is_draining ? source->throttle()->pause() : source->throttle()->resume();
   }
   is_draining ? drain_further() : static_cast<void>(clock_->loop()->cancel(drain_timer_));
 }
 
-void Snapshots::drain_further() {
+void SnapshotCoordinatorImpl::drain_further() {
   {
     const MutexLock lock(mutex_);
     if (last_ || has_given_up_) return;

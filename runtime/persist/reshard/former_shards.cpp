@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "penstock/error.hpp"
-#include "runtime/persist/participant.hpp"
+#include "runtime/persist/node_snapshotter.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -27,7 +27,7 @@ std::vector<const StoredNode*> former_nodes(const StoredState& state, const File
 StoredState with_inherited_headers(StoredState state) {
   if (state.former.empty()) return state;
   for (const StoredNode& node : state.former.front()->nodes) {
-    if (node.header.heritage() == Heritage::kNothing || node.header.has_row_counts()) continue;
+    if (node.header.mode() == ReshardMode::kNothing || node.header.has_row_counts()) continue;
     FileNodeHeader& header = state.nodes.emplace_back().header = node.header;
     const auto has_rows = [](const StoredNode* each) { return !each->rows.empty(); };
     if (std::ranges::any_of(former_nodes(state, header), has_rows)) header.flags |= FileNodeHeader::kWasDivided;
@@ -37,27 +37,27 @@ StoredState with_inherited_headers(StoredState state) {
 
 bool inherit_node(NodePlan& plan, const FileNodeHeader& header, const StoredState& state,
                   std::set<std::string>& own_partitions,
-                  absl::FunctionRef<void(const StoredNode& former, Inheritance& inheritance)> load) {
-  const Heritage heritage = plan.form.division.heritage;
-  if (heritage != header.heritage())
+                  absl::FunctionRef<void(const StoredNode& former, ReshardInput& reshard_input)> load) {
+  const ReshardMode mode = plan.form.reshard.mode;
+  if (mode != header.mode())
     throw Error(
         "it follows other sources or exchanges than in the former shards. Start each new shard once with their graph");
-  if (heritage == Heritage::kOnlyFirst && plan.form.shard.index != 0) return false;
+  if (mode == ReshardMode::kOnlyFirst && plan.form.shard.index != 0) return false;
   std::vector<const StoredNode*> nodes = former_nodes(state, header);
-  if (heritage == Heritage::kOnlyFirst) nodes.resize(1);
+  if (mode == ReshardMode::kOnlyFirst) nodes.resize(1);
   std::string watermarks = nodes.front()->watermarks;
   for (const StoredNode* const node : nodes) watermarks = smaller_watermarks(watermarks, node->watermarks);
-  if (heritage == Heritage::kCopy) nodes.resize(1);
+  if (mode == ReshardMode::kCopy) nodes.resize(1);
 
-  Inheritance inheritance{.is_merging = heritage == Heritage::kKeys || heritage == Heritage::kMerged,
-                          .own_partitions = &own_partitions};
+  ReshardInput reshard_input{.is_merging = mode == ReshardMode::kKeys || mode == ReshardMode::kMerged,
+                             .own_partitions = &own_partitions};
   for (const StoredNode* const node : nodes) {
-    inheritance.next_watermark = 0;
-    inheritance.is_last = node == nodes.back();
-    if (inheritance.is_last) {
-      for (const StoredNode* const each : nodes) inheritance.rows.push_back(&each->rows);
+    reshard_input.next_watermark = 0;
+    reshard_input.is_last = node == nodes.back();
+    if (reshard_input.is_last) {
+      for (const StoredNode* const each : nodes) reshard_input.rows.push_back(&each->rows);
     }
-    load(*node, inheritance);
+    load(*node, reshard_input);
   }
   load_watermarks(plan, watermarks);
   return true;

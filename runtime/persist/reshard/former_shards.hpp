@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/functional/function_ref.h"
-#include "runtime/persist/survey.hpp"
+#include "runtime/persist/snapshot_plan.hpp"
 #include "runtime/state/state_store.hpp"
 
 namespace penstock::detail {
@@ -17,6 +17,6 @@ StoredState with_inherited_headers(StoredState state);
 // Throws Error.
 bool inherit_node(NodePlan& plan, const FileNodeHeader& header, const StoredState& state,
                   std::set<std::string>& own_partitions,
-                  absl::FunctionRef<void(const StoredNode& former, Inheritance& inheritance)> load);
+                  absl::FunctionRef<void(const StoredNode& former, ReshardInput& reshard_input)> load);
 
 }  // namespace penstock::detail

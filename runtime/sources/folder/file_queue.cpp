@@ -20,7 +20,7 @@ constexpr double kMostUnmeasuredRecords = 131'072;  // a usual row group stays w
 const ArrivedFile* FileQueue::front() { return !files_.empty() || add_file() ? &files_.front() : nullptr; }
 
 bool FileQueue::add_file() {
-  std::optional<ArrivedFile> file = files_.size() < kMostQueuedFiles ? arrivals_.take() : std::nullopt;
+  std::optional<ArrivedFile> file = files_.size() < kMostQueuedFiles ? discovery_.take() : std::nullopt;
   if (!file) return false;
   bytes_ += file->version.size;
   files_.push_back({*std::move(file)});
@@ -76,7 +76,7 @@ bool FileQueue::add_piece(const std::shared_ptr<Batch>& batch, Work& work, bool 
   if (submitted_ == files_.size() && !add_file()) return false;
   File& file = files_[submitted_];
   const bool is_first = submitted_ == 0;
-  if (!is_first && ledger_.find(file.name) != nullptr) return false;
+  if (!is_first && positions_.find(file.name) != nullptr) return false;
   std::optional<Split> piece;
   try {
     piece = next_piece(file, file.submitted == 0 && (is_untouched || !is_first), work.content);

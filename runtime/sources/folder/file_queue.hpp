@@ -15,7 +15,7 @@
 #include <optional>
 #include <vector>
 
-#include "runtime/sources/folder/arrivals.hpp"
+#include "runtime/sources/folder/file_discovery.hpp"
 
 namespace penstock::detail {
 
@@ -23,8 +23,8 @@ namespace penstock::detail {
 class FileQueue {
  public:
   // All must outlive it.
-  FileQueue(const FileSetup& setup, const FilePattern& pattern, const FileLedger& ledger, Arrivals& arrivals)
-      : setup_(setup), pattern_(pattern), ledger_(ledger), arrivals_(arrivals) {}
+  FileQueue(const FileSetup& setup, const FilePattern& pattern, const FilePositions& positions, FileDiscovery& arrivals)
+      : setup_(setup), pattern_(pattern), positions_(positions), discovery_(arrivals) {}
 
   // Returns null if no file is ready.
   const ArrivedFile* front();
@@ -75,8 +75,8 @@ class FileQueue {
 
   const FileSetup& setup_;
   const FilePattern& pattern_;
-  const FileLedger& ledger_;
-  Arrivals& arrivals_;
+  const FilePositions& positions_;
+  FileDiscovery& discovery_;
   std::deque<File> files_;
   std::size_t submitted_ = 0;  // so many of them get no more pieces
   std::uint64_t bytes_ = 0;

@@ -33,7 +33,7 @@ void FolderInput::check_options(const FileSetup& setup) {
 }
 
 FolderInput::FolderInput(FileSource& source, const FileSetup& setup)
-    : FileInput(source, setup), pattern_(pattern_of(setup)), shard_(setup.shard), ledger_(setup, pattern_) {}
+    : FileInput(source, setup), pattern_(pattern_of(setup)), shard_(setup.shard), positions_(setup, pattern_) {}
 
 Found FolderInput::next(void* element) {
   const RepeatedWarnings::Scope limited(warnings_);
@@ -55,7 +55,7 @@ asio::awaitable<void> FolderInput::emit() {
     co_await source_.emit_all(take);
     source_.show_progress();
     if (!setup_.watch) co_return;
-    source_.set_is_behind(arrivals_ && arrivals_->expects_more());
+    source_.set_is_behind(discovery_ && discovery_->expects_more());
     co_await wait_for(loop, setup_.poll_interval);
     source_.set_is_behind(true);
   }
@@ -65,7 +65,7 @@ void FolderInput::give_up() {
   note_position();
   current_.reset();
   queue_.reset();
-  arrivals_.reset();
+  discovery_.reset();
 }
 
 Found FolderInput::step(void* element) {
@@ -78,21 +78,22 @@ Found FolderInput::step(void* element) {
 
 // Returns false if no file is ready.
 bool FolderInput::begin_file() {
-  if (!arrivals_) {
-    arrivals_.emplace(setup_, pattern_, shard_, ledger_, *source_.loop());
-    queue_.emplace(setup_, pattern_, ledger_, *arrivals_);
-    done_bytes_ = arrivals_->earlier_bytes();
+  if (!discovery_) {
+    discovery_.emplace(setup_, pattern_, shard_, positions_, *source_.loop());
+    queue_.emplace(setup_, pattern_, positions_, *discovery_);
+    done_bytes_ = discovery_->earlier_bytes();
   }
-  arrivals_->look();
+  discovery_->look();
   const ArrivedFile* const next = queue_->front();
   if (next == nullptr) return false;
-  if (arrivals_->has_link(next->name)) {
+  if (discovery_->has_link(next->name)) {
     if (const auto refusal = refusal_of_link(source_, pattern_.path_of(next->name))) throw UnreadableFile(*refusal);
   }
   const auto file = FollowedFile::open(pattern_.path_of(next->name), true);
-  const FileLedger::File* const known = ledger_.find(next->name);
+  const FilePositions::File* const known = positions_.find(next->name);
   const std::uint64_t old_end = known != nullptr && known->is_finished() ? known->version.size : 0;
-  FileLedger::Row* const row = arrivals_->confirm(*next, file.get()) ? ledger_.begin(next->name, *file) : nullptr;
+  FilePositions::Row* const row =
+      discovery_->confirm(*next, file.get()) ? positions_.begin(next->name, *file) : nullptr;
   if (row == nullptr) {
     queue_->pop();
     return true;
@@ -151,7 +152,7 @@ void FolderInput::prepare_reader() {
   Current& now = *current_;
   try {
     if (!now.reader) {
-      const FileLedger::File& saved = **now.row;
+      const FilePositions::File& saved = **now.row;
       std::unique_ptr<FileReader> reader = open_reader(setup_, now.file);
       if (!saved.place.notes.empty()) reader->resume(saved.place.notes);
       queue_->set_groups(*reader);
@@ -170,11 +171,11 @@ void FolderInput::prepare_reader() {
 // The notes of a place can be long. A file seldom grows, and then its records are counted again.
 void FolderInput::finish_file() {
   const FollowedFile& file = *current_->file;
-  FileLedger::File& row = current_->row->change();
+  FilePositions::File& row = current_->row->change();
   if (file.status_now().modified != file.status().modified && sample_of_ends(file, row.version.size) != row.sample)
     throw UnreadableFile(setup_.subject_of(file.path()) +
                          ": the file was overwritten while it was read. Give new files new names");
-  row.stage = FileLedger::Stage::kFinished;
+  row.stage = FilePositions::Stage::kFinished;
   row.records = current_->records;
   row.place = {.records = row.records};
   done_bytes_ += row.version.size;
@@ -184,7 +185,7 @@ void FolderInput::finish_file() {
 
 void FolderInput::note_position() {
   if (!current_ || (*current_->row)->records == current_->records) return;
-  FileLedger::File& row = current_->row->change();
+  FilePositions::File& row = current_->row->change();
   if (auto place = current_->reader ? current_->reader->place() : std::nullopt) {
     row.place = *std::move(place);
     row.records = current_->read;
@@ -196,15 +197,15 @@ void FolderInput::note_position() {
 std::function<bool()> FolderInput::present_files() {
   return [this, since = source_.loop()->now(), left = std::optional<std::vector<std::string>>(),
           has_warned = false]() mutable {
-    if (!arrivals_ || arrivals_->looked_at() < since) return false;
+    if (!discovery_ || discovery_->looked_at() < since) return false;
     const std::string open = current_ ? (*current_->row)->name : "";
     if (!left) {
-      left = arrivals_->pending();
+      left = discovery_->pending();
       if (current_) left->push_back(open);
     }
-    while (!left->empty() && left->back() != open && !arrivals_->is_pending(left->back())) left->pop_back();
+    while (!left->empty() && left->back() != open && !discovery_->is_pending(left->back())) left->pop_back();
     if (left->empty()) return true;
-    if (arrivals_->is_settling(left->back()) && arrivals_->looked_at() - since > SettlingFiles::kStallWarning &&
+    if (discovery_->is_settling(left->back()) && discovery_->looked_at() - since > SettlingFiles::kStallWarning &&
         !std::exchange(has_warned, true)) {
       warn_of_input(setup_.subject_of(pattern_.path_of(left->back())) +
                     ": the file is still being written, and any_order keeps all windows open until it was read. To "
@@ -221,7 +222,7 @@ void FolderInput::note_lag() {
 
 FolderInput::Bytes FolderInput::bytes() const {
   if (!queue_) return {};
-  Bytes bytes{done_bytes_, done_bytes_ + queue_->bytes() + arrivals_->ready_bytes()};
+  Bytes bytes{done_bytes_, done_bytes_ + queue_->bytes() + discovery_->ready_bytes()};
   if (!current_) return bytes;
   if (const std::uint64_t all = queue_->all_records(); all > 0) {
     const double share = std::min(static_cast<double>(current_->records) / static_cast<double>(all), 1.0);
@@ -245,7 +246,7 @@ void FolderInput::saves(SavedState& saved) {
     work.changes->position =
         current_ ? current_->file->path() + ", " + std::to_string(current_->records) + " elements" : setup_.path;
   }
-  ledger_.saves(saved);
+  positions_.saves(saved);
 }
 
 }  // namespace penstock::detail

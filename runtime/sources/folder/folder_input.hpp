@@ -35,7 +35,7 @@ class FolderInput final : public FileInput {
  private:
   struct Current {
     std::shared_ptr<FollowedFile> file;
-    FileLedger::Row* row;
+    FilePositions::Row* row;
     std::uint64_t records;  // that were emitted
     std::unique_ptr<FileReader> reader = {};
     std::uint64_t read = 0;  // the records before the reader's position
@@ -60,8 +60,8 @@ class FolderInput final : public FileInput {
 
   const FilePattern pattern_;
   Shard shard_;
-  FileLedger ledger_;
-  std::optional<Arrivals> arrivals_;
+  FilePositions positions_;
+  std::optional<FileDiscovery> discovery_;
   std::optional<FileQueue> queue_;
   std::optional<Current> current_;
   std::uint64_t done_bytes_ = 0;

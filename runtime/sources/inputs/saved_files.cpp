@@ -225,7 +225,7 @@ void save_files(SavedState& saved, const FileSetup& setup, const std::vector<Ope
     if (one.bookmark.taken > 0) changes.position += " and " + std::to_string(one.bookmark.taken) + " elements";
     // After a loss of power, the input must not be shorter than the snapshot says. An error loses no rows, because a
     // restart refuses a shorter file. It must not fail the snapshot, because read-only file systems may refuse the call.
-    if (saved.work().cut > 0 || setup.from_end) saved.before_commit([file = file] { ::fdatasync(file->handle()); });
+    if (saved.work().barrier > 0 || setup.from_end) saved.before_commit([file = file] { ::fdatasync(file->handle()); });
   }
   std::string division = counts ? setup.make_parser()->division() : "";
   // A table is read again in each run, so its position does not say which rows earlier results have.

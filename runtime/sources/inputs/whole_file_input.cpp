@@ -37,7 +37,7 @@ class WholeFileInput final : public FileInput {
       co_await emit_to_end();
     }
     source_.show_progress();
-    if (source_.saving() == nullptr) file_.reset();
+    if (source_.snapshotter() == nullptr) file_.reset();
   }
 
   std::size_t peek(RecordBatch& batch) override { return content_->peek(batch); }
@@ -103,7 +103,7 @@ class WholeFileInput final : public FileInput {
                                               " bytes, because the file was truncated before they were read")));
     } else {
       // The last line may be unfinished, so the next run must read it again.
-      if (source_.saving() != nullptr && later_.empty()) source_.saving()->input_ends(nullptr);
+      if (source_.snapshotter() != nullptr && later_.empty()) source_.snapshotter()->input_ends(nullptr);
       content_->end();
       co_await emit_content();
     }

@@ -19,8 +19,8 @@ std::string checksum_of_nodes(const FileHeader& header) {
   std::uint64_t sum = 0;
   for (const FileNodeHeader& node : header.nodes) {
     if (node.id == 0 || node.has_row_counts()) continue;
-    const auto heritage = static_cast<std::uint64_t>(node.heritage());
-    sum += Checksum().add(node.name).add(node.kind).add(node.signature).add(heritage).all_bits();
+    const auto mode = static_cast<std::uint64_t>(node.mode());
+    sum += Checksum().add(node.name).add(node.kind).add(node.signature).add(mode).all_bits();
   }
   return std::to_string(sum);
 }

@@ -168,9 +168,9 @@ class GraphRun {
     const auto tokens = std::make_shared<std::vector<std::atomic<char>>>(emits);  // a node may keep a token for longer
     for (std::size_t i = 0; i < emits; ++i) {
       (*tokens)[i] = '?';
-      const auto note_fate = [tokens, i](bool is_done) { (*tokens)[i] = is_done ? '+' : '-'; };
+      const auto note_result = [tokens, i](bool is_done) { (*tokens)[i] = is_done ? '+' : '-'; };
       sources[first + source_at(i, sources.size() - first)].emit(item_at(i),
-                                                                 file ? Token() : Token::with_result(note_fate));
+                                                                 file ? Token() : Token::with_result(note_result));
       if (i == 40 && shape_.elements > 100 && !shape_.has_any(std::array{"debounce", "latest"}))
         ends.front().drain();  // the client learns that the tasks are short
     }

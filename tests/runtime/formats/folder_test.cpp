@@ -8,7 +8,7 @@
 #include <filesystem>
 
 #include "runtime/files/file_pattern.hpp"
-#include "runtime/sources/folder/file_ledger.hpp"
+#include "runtime/sources/folder/file_positions.hpp"
 #include "tests/runtime/formats/formats_case.hpp"
 
 namespace penstock::testing {
@@ -197,7 +197,7 @@ TEST_F(ManyFiles, AWatchReadsNoFileAgainThatComesBackOrGetsASecondName) {
 }
 
 TEST_F(ManyFiles, AWatchWarnsOfAFileThatItMayHaveForgotten) {
-  constexpr std::size_t kOthers = detail::FileLedger::kMostAbsent;
+  constexpr std::size_t kOthers = detail::FilePositions::kMostAbsent;
   put("in/a", "1\n");
   shell("touch -d yesterday in/a");
   for (std::size_t i = 0; i < kOthers; ++i) folder.write("in/b" + std::to_string(i), "2\n");

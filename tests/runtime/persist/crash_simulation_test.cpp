@@ -13,16 +13,17 @@ namespace {
 // Notes when a cut passes.
 class Stopwatch : public Operator<Stopwatch, Event, Nothing> {
  public:
-  Stopwatch(const NodeContext& context, Duration* last_cut) : Operator(context, "stopwatch"), last_cut_(last_cut) {}
+  Stopwatch(const NodeContext& context, Duration* last_barrier)
+      : Operator(context, "stopwatch"), last_barrier_(last_barrier) {}
   void receive(const Event& /*event*/, Delivery& /*delivery*/) {}
   void saves(SavedState& /*saved*/) override {}
   void mark_now(detail::Mark mark, Delivery& delivery) override {
-    if (mark.is_cut()) *last_cut_ = loop()->wall_time().time_since_epoch();
+    if (mark.is_cut()) *last_barrier_ = loop()->wall_time().time_since_epoch();
     Operator::mark_now(mark, delivery);
   }
 
  private:
-  Duration* last_cut_;
+  Duration* last_barrier_;
 };
 
 // Each family has its own seeds.
@@ -38,14 +39,14 @@ enum class Family : std::uint8_t {
 class RandomGraph {
  public:
   // A watched folder has the first `arrived` events.
-  RandomGraph(Family family, std::uint64_t seed, CommitBench& bench, std::int64_t arrived, Duration* last_cut)
+  RandomGraph(Family family, std::uint64_t seed, CommitBench& bench, std::int64_t arrived, Duration* last_barrier)
       : commits_(family == Family::kCommits), seed_(seed), arrived_(arrived), random_(seed), bench_(bench) {
     const std::vector<Step>& own = commits_ ? kCommitSteps : kSteps;
     const bool is_alone = seed < 3 * own.size();
     const Step& alone = own[seed % own.size()];
     follows_clock = is_alone ? (alone.traits & Step::kClock) != 0 : seed % 3 == 0;
     add_source();
-    if (follows_clock) sources.front().attach_sink<Stopwatch>(last_cut);
+    if (follows_clock) sources.front().attach_sink<Stopwatch>(last_barrier);
     if (is_alone) add(alone);
     for (std::size_t steps = is_alone ? 0 : 2 + pick(6); steps > 0;) {
       const std::vector<Step>& all = commits_ && (steps == 1 || pick(3) == 0) ? kCommitSteps : kSteps;
@@ -169,7 +170,7 @@ Outcome simulate(Family family, std::uint64_t seed, int crashes) {
   const std::string prefix = crashes > 0 ? "crashed" : "calm";
   Destinations destinations;
   Duration wall{};
-  Duration last_cut{};
+  Duration last_barrier{};
   Outcome outcome;
   std::vector<std::pair<std::string, Agreement>> outputs;
   for (int left = crashes; left >= 0; --left) {
@@ -177,7 +178,8 @@ Outcome simulate(Family family, std::uint64_t seed, int crashes) {
     VirtualLoop loop;
     loop.set_wall_time(std::chrono::system_clock::time_point(wall));
     CommitBench bench{{loop, prefix, sent}, destinations};
-    const RandomGraph graph(family, seed, bench, std::min(kEvents, kEvents + 8 - std::int64_t{8} * left), &last_cut);
+    const RandomGraph graph(family, seed, bench, std::min(kEvents, kEvents + 8 - std::int64_t{8} * left),
+                            &last_barrier);
     outputs = bench.outputs;
     outcome.steps = graph.steps_text;
     if (crashes > 0) graph.sources.front().persist("state.db", {.every = every});
@@ -191,7 +193,7 @@ Outcome simulate(Family family, std::uint64_t seed, int crashes) {
     std::uint64_t callbacks = family == Family::kCommits ? random() % 30 : 0;
     LoopRef(loop).get()->run_until([&] { return callbacks-- == 0; });
     outcome.crashes_after_snapshots += life > every ? 1 : 0;
-    wall = graph.follows_clock ? last_cut : wall + loop.elapsed() + std::chrono::milliseconds(random() % 30);
+    wall = graph.follows_clock ? last_barrier : wall + loop.elapsed() + std::chrono::milliseconds(random() % 30);
     for (const auto& [path, agreement] : outputs) std::ofstream(path, std::ios::app) << "half a li";
   }
   for (const auto& [path, agreement] : outputs) outcome.files.push_back(comparable(path, agreement));
@@ -244,7 +246,7 @@ TEST(CrashSimulation, AnElementBetweenTwoRoundsOfACycleIsSaved) {
     const Stream<int> all = in.union_with(back).named("all");
     all.sink_to_textfile("out").named("out");
     all.sink([&](int number) {
-      if (number == 2) in.pin()->loop()->post([&] { in.pin()->saving()->graph().begin_snapshot(); });
+      if (number == 2) in.pin()->loop()->post([&] { in.pin()->snapshotter()->coordinator().begin_snapshot(); });
     });
     all.filter([](int number) { return number > 0; }).map([](int number) { return number - 1; }).connect(back);
     in.persist("state.db", {.every = 1h});

@@ -103,11 +103,12 @@ TEST_F(Persist, SaveInsideTheGraphIsRefused) {
 TEST_F(Persist, ARangeWithoutALoopIsSavedWhileItRuns) {
   const auto numbers = from_iterable(std::views::iota(0L)).named("numbers");
   numbers.sink([node = numbers.pin().get()](long) {
-    if (node->saving()->graph().report().saved > 2) dynamic_cast<detail::SourceControl&>(*node).stop_source();
+    if (node->snapshotter()->coordinator().report().saved > 2)
+      dynamic_cast<detail::SourceControl&>(*node).stop_source();
   });
   numbers.persist("state.db", {.every = 1ms});
   numbers.start();
-  EXPECT_GT(numbers.pin()->saving()->graph().report().saved, 2);
+  EXPECT_GT(numbers.pin()->snapshotter()->coordinator().report().saved, 2);
 }
 
 TEST_F(Persist, ASecondRunOnAGrownFileGivesTheOutputOfOneRun) {

@@ -87,7 +87,7 @@ class ShardCopy {
     const auto saves = [place](SavedState& saved) {
       place->shard = saved.shard({});
       saved.index(place->next);
-      detail::offer_heritage(saved, detail::Heritage::kMerged);
+      detail::offer_reshard_mode(saved, detail::ReshardMode::kMerged);
       for (std::uint64_t& next : place->next_of_partition) saved.counter(next);
       if (detail::is_merging(saved)) place->next = 0;
     };

@@ -228,7 +228,7 @@ TEST_F(StateInPostgres, GivesEachCopyAFreeShardAndReportsTheOthers) {
   const Stream<long> last = divisible("c");
   EXPECT_TRUE(last.persist(db, {.name = "n", .shards = 3}).shard().index == 2);
   EXPECT_EQ(shares["a"] + " " + shares["b"] + " " + shares["c"], "0/3 1/3 2/3");
-  const detail::CopiesReport report = last.pin()->saving()->graph().report().copies.value();
+  const detail::CopiesReport report = last.pin()->snapshotter()->coordinator().report().copies.value();
   EXPECT_EQ(report.own, 2U);
   EXPECT_THAT(report.shards.at(1).holder, HasSubstr(":" + std::to_string(::getpid())));
   EXPECT_THAT(refusal_of([&] { divisible("a").persist(db, {.name = "n", .shards = 4}); }),

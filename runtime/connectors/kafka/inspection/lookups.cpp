@@ -73,15 +73,15 @@ Settings ask_for_settings(rd_kafka_t* client, const std::string& topic, Duration
   return settings;
 }
 
-std::shared_ptr<detail::Reach> make_reach(const char* call, const std::string& brokers, const Settings& users,
-                                          const KafkaTokenSource& oauth_token) {
-  return std::make_shared<detail::Reach>([call, brokers, users, oauth_token] {
+std::shared_ptr<detail::HealthProbe> make_reach(const char* call, const std::string& brokers, const Settings& users,
+                                                const KafkaTokenSource& oauth_token) {
+  return std::make_shared<detail::HealthProbe>([call, brokers, users, oauth_token] {
     Conf conf = Connection{call, brokers, {}, oauth_token}.configure({}, {}, users);
     rd_kafka_conf_set_log_cb(conf.get(), nullptr);
     const std::unique_ptr<rd_kafka_t, Destroy<rd_kafka_destroy>> client(
         make_client(call, RD_KAFKA_PRODUCER, std::move(conf)));
     Metadata ignored;
-    if (const auto failed = ask_for_metadata(client.get(), nullptr, detail::Reach::kLongestProbe, ignored))
+    if (const auto failed = ask_for_metadata(client.get(), nullptr, detail::HealthProbe::kLongestProbe, ignored))
       throw Unavailable(std::string(call) + ": no broker of " + brokers +
                         " answers and accepts the login: " + text_of(failed));
   });

@@ -11,7 +11,7 @@
 
 #include "runtime/connectors/kafka/configuration.hpp"
 #include "runtime/connectors/kafka/partitions/partition_key.hpp"
-#include "runtime/state/reach.hpp"
+#include "runtime/state/health_probe.hpp"
 
 namespace penstock::kafka {
 
@@ -39,8 +39,8 @@ TopicSize size_in(const rd_kafka_metadata_t& metadata, const std::string& topic)
 Settings ask_for_settings(rd_kafka_t* client, const std::string& topic, Duration timeout);
 
 // Only its probe blocks.
-std::shared_ptr<detail::Reach> make_reach(const char* call, const std::string& brokers, const Settings& users,
-                                          const KafkaTokenSource& oauth_token);
+std::shared_ptr<detail::HealthProbe> make_reach(const char* call, const std::string& brokers, const Settings& users,
+                                                const KafkaTokenSource& oauth_token);
 
 // `which`: RD_KAFKA_OFFSET_BEGINNING or RD_KAFKA_OFFSET_END. The result lacks the partitions that got no answer.
 std::map<PartitionKey, std::int64_t> ask_for_bounds(rd_kafka_t* client, const std::set<PartitionKey>& partitions,

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/log.hpp"
 #include "runtime/connectors/kafka/offsets/commit_marks.hpp"
@@ -63,7 +63,7 @@ void Positions::load(SavedState& saved) {
     if (next.partition < 0 || next.offset < 0) saved.work().check_input(false);
     if (has_moved_away(saved, next.partition)) continue;
     if (detail::is_merging(saved))
-      saved.work().inheritance->own_partitions->insert(name_of({next.topic, next.partition}));
+      saved.work().reshard_input->own_partitions->insert(name_of({next.topic, next.partition}));
     partitions_.insert_or_assign({next.topic, next.partition}, PartitionPosition(next.offset));
   }
   saved.work().when_accepted = [this] { warn_of_other_topics(); };
@@ -102,7 +102,7 @@ std::vector<Commit> Positions::all() const {
   return offsets;
 }
 
-std::string Positions::own_mark() const { return mark_of_run(&node_->saving()->graph()); }
+std::string Positions::own_mark() const { return mark_of_run(&node_->snapshotter()->coordinator()); }
 
 void Positions::start_at(const Commit& start) {
   if (!commits_ && is_persisted())
@@ -120,7 +120,7 @@ void Positions::expect(const std::string& topic, std::int32_t partition) {
 void Positions::save_new_starts() {
   if (!std::exchange(has_new_starts_, false) || setup_->reset_offset() != RD_KAFKA_OFFSET_END) return;
   if (!is_persisted()) return;
-  node_->loop()->post(node_->while_alive([node = node_] { node->saving()->graph().begin_snapshot(); }));
+  node_->loop()->post(node_->while_alive([node = node_] { node->snapshotter()->coordinator().begin_snapshot(); }));
 }
 
 PartitionPosition* Positions::find(const std::string& topic, std::int32_t partition) {

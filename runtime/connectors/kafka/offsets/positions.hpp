@@ -57,7 +57,7 @@ class Positions {
   // Begins a snapshot if there is a new offset that another run would not find again.
   void save_new_starts();
   bool is_empty() const { return partitions_.empty(); }
-  bool is_persisted() const { return node_ != nullptr && node_->saving() != nullptr; }
+  bool is_persisted() const { return node_ != nullptr && node_->snapshotter() != nullptr; }
   // Returns null for an unknown partition. The object lives as long as this one.
   PartitionPosition* find(const std::string& topic, std::int32_t partition);
 

@@ -35,7 +35,7 @@ bool has_moved_away(const SavedState& saved, std::int32_t partition) {
 }
 
 void Share::learn(SavedState& saved) {
-  detail::offer_heritage(saved, detail::Heritage::kMerged);
+  detail::offer_reshard_mode(saved, detail::ReshardMode::kMerged);
   shard_ = saved.shard(shard_);
   is_exchanged_ = saved.work().form.is_exchanged;
   has_other_shards_ = saved.shard().count > 1;

@@ -19,7 +19,8 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
   static constexpr int kMostFencesInARow = 5;
 
   // If `name` is empty, the sink derives one from the id in its state file.
-  ExactlyOnceSink(std::unique_ptr<Transactions> kafka, std::string name, std::shared_ptr<detail::Reach> reach = {})
+  ExactlyOnceSink(std::unique_ptr<Transactions> kafka, std::string name,
+                  std::shared_ptr<detail::HealthProbe> reach = {})
       : TransactionalSink<T>("to_kafka"), kafka_(std::move(kafka)), given_name_(std::move(name)) {
     this->set_reach(std::move(reach));
   }

@@ -81,13 +81,13 @@ class ClientTransactions final : public Transactions {
     begun_ = Clock::now();
     is_open_ = true;
     Sending sending{records, borders_};
-    for (std::size_t i = 0; i < records.size() && !sending.is_spoiled(); ++i) {
+    for (std::size_t i = 0; i < records.size() && !sending.is_aborted(); ++i) {
       if (sending.borders.contains(i)) wait_for_reports(sending, 0);
       produce(sending, i);
     }
     wait_for_reports(sending, 0);
     // The records behind a refused batch fail too, with errors that mean nothing.
-    if (sending.rejection.records.empty() && !sending.rejection.wants_smaller_batches && sending.is_spoiled())
+    if (sending.rejection.records.empty() && !sending.rejection.wants_smaller_batches && sending.is_aborted())
       fail("cannot write", sending.error, text_of(sending.error));
     return std::move(sending.rejection);
   }
@@ -126,7 +126,7 @@ class ClientTransactions final : public Transactions {
     Rejection rejection = {};
     rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;  // the first one after which librdkafka takes no records
 
-    bool is_spoiled() const { return error != RD_KAFKA_RESP_ERR_NO_ERROR; }
+    bool is_aborted() const { return error != RD_KAFKA_RESP_ERR_NO_ERROR; }
   };
 
   PartitionList place_of_marker() const {
@@ -152,7 +152,7 @@ class ClientTransactions final : public Transactions {
 
   void produce(Sending& sending, std::size_t index) {
     const detail::KafkaPayload& record = sending.records[index];
-    while (!sending.is_spoiled()) {
+    while (!sending.is_aborted()) {
       const auto error = hand_over(client_, setup_->topic, record, const_cast<detail::KafkaPayload*>(&record));
       if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return static_cast<void>(++sending.in_flight);
       if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL && sending.in_flight > 0) {
@@ -172,7 +172,7 @@ class ClientTransactions final : public Transactions {
       if (is_cancelled_() || Clock::now() >= deadline)
         fail("cannot write", RD_KAFKA_RESP_ERR__TIMED_OUT, "the brokers have not stored the records");
       // After a failed batch, librdkafka queues the later ones again, but does not send them.
-      if (sending.is_spoiled()) rd_kafka_purge(client_, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_NON_BLOCKING);
+      if (sending.is_aborted()) rd_kafka_purge(client_, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_NON_BLOCKING);
       const Event event(rd_kafka_queue_poll(events_.get(), kPollMs));
       if (!event) continue;
       note_reason(event.get());
@@ -194,7 +194,7 @@ class ClientTransactions final : public Transactions {
       failed.push_back(static_cast<std::size_t>(record - sending.records.data()));
     }
     if (failed.empty()) return;
-    if (!sending.is_spoiled() || is_of_fencing(error) || is_of_the_setup(error)) sending.error = error;
+    if (!sending.is_aborted() || is_of_fencing(error) || is_of_the_setup(error)) sending.error = error;
     if (failed.size() > 1 && (is_of_size(error) || is_of_contents(error))) return split(sending, failed, error);
     for (const std::size_t index : failed) {
       if (is_fault_of(sending.records[index], error)) refuse(sending, index, error);

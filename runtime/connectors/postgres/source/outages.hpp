@@ -5,13 +5,13 @@
 #include <string>
 
 #include "runtime/connectors/postgres/source/query.hpp"
-#include "runtime/state/reach.hpp"
+#include "runtime/state/health_probe.hpp"
 
 namespace penstock::postgres {
 
 class SourceOutages {
  public:
-  SourceOutages(const std::string& name, const Query& query, detail::Reach& reach)
+  SourceOutages(const std::string& name, const Query& query, detail::HealthProbe& reach)
       : subject_("'" + name + "' "), options_(query.options.reconnect), reach_(reach), backoff_(options_) {}
   ~SourceOutages() { reach_.set_in_outage(false); }
   SourceOutages(const SourceOutages&) = delete;
@@ -25,7 +25,7 @@ class SourceOutages {
  private:
   const std::string subject_;
   const ReconnectOptions& options_;
-  detail::Reach& reach_;
+  detail::HealthProbe& reach_;
   detail::Backoff backoff_;
   bool has_succeeded_ = false;
   std::optional<TimePoint> last_notice_;

@@ -54,7 +54,7 @@ void advance(Progress& progress, const ResultRow& row) {
   ++progress.position.rows;
 }
 
-PositionFilter::PositionFilter(const Query& query, Progress& progress, Survey survey, SourceWarnings& warn,
+PositionFilter::PositionFilter(const Query& query, Progress& progress, TableInspection survey, SourceWarnings& warn,
                                bool may_read_again)
     : query_(query),
       progress_(progress),

@@ -20,7 +20,8 @@ void advance(Progress& progress, const ResultRow& row);
 
 class PositionFilter {
  public:
-  PositionFilter(const Query& query, Progress& progress, Survey survey, SourceWarnings& warn, bool may_read_again);
+  PositionFilter(const Query& query, Progress& progress, TableInspection survey, SourceWarnings& warn,
+                 bool may_read_again);
 
   // Leaves only the new rows in the piece. Returns false if the source must read from the beginning.
   bool keep_new(Piece& piece);
@@ -37,7 +38,7 @@ class PositionFilter {
 
   const Query& query_;
   Progress& progress_;
-  const Survey survey_;
+  const TableInspection survey_;
   SourceWarnings& warn_;
   const bool may_read_again_;  // without harm
   const Origin before_;

@@ -27,7 +27,7 @@ struct RowRange {
 };
 
 // The findings of the cursor at the start of a result.
-struct Survey {
+struct TableInspection {
   std::shared_ptr<const Selection> selection;
   Storage storage = {};
   bool is_utf8 = true;                      // the database
@@ -39,7 +39,7 @@ struct Survey {
 
 struct Piece {
   std::vector<ResultRow> rows;
-  Survey survey;
+  TableInspection survey;
   bool is_last = false;
 };
 
@@ -73,7 +73,7 @@ class ResultCursor {
   detail::Mutex mutex_;
   Connection connection_ PENSTOCK_GUARDED_BY(mutex_);
   Conversions conversions_ PENSTOCK_GUARDED_BY(mutex_);
-  Survey survey_ PENSTOCK_GUARDED_BY(mutex_);
+  TableInspection survey_ PENSTOCK_GUARDED_BY(mutex_);
   std::optional<ResultRow> held_ PENSTOCK_GUARDED_BY(mutex_);  // until the next row shows whether its group ends
   std::string held_group_ PENSTOCK_GUARDED_BY(mutex_);
   int piece_rows_ PENSTOCK_GUARDED_BY(mutex_);

@@ -5,7 +5,7 @@
 
 #include "penstock/log.hpp"
 #include "runtime/connectors/postgres/state/tables.hpp"
-#include "runtime/state/reach.hpp"
+#include "runtime/state/health_probe.hpp"
 
 namespace penstock::postgres {
 namespace {
@@ -81,7 +81,9 @@ bool Handover::is_promised(StateSession& session, std::uint64_t id) {
 // The standby continues from a snapshot. So a source that cannot read again must be cut off itself, and a whole snapshot must
 // have followed its last element.
 std::string Handover::call_for_help(StateSession& session, std::uint64_t id, std::uint64_t saved) {
-  const auto works = [](const std::shared_ptr<detail::Reach>& server) { return !server || !server->is_in_outage(); };
+  const auto works = [](const std::shared_ptr<detail::HealthProbe>& server) {
+    return !server || !server->is_in_outage();
+  };
   Servers failing = claim_.servers;
   std::erase_if(failing, works);
   if (failing.empty() || std::ranges::any_of(claim_.servers_without_replay, works)) {

@@ -40,7 +40,7 @@ class Handover {
 
  private:
   using Clock = std::chrono::steady_clock;
-  using Servers = std::vector<std::shared_ptr<detail::Reach>>;
+  using Servers = std::vector<std::shared_ptr<detail::HealthProbe>>;
 
   // Keeps probing. Returns the result of a probe that has just ended: why it has failed, or an empty text.
   std::optional<std::string> probe(Servers servers);

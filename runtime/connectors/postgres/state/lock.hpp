@@ -19,7 +19,7 @@
 #include <thread>
 
 #include "absl/functional/function_ref.h"
-#include "runtime/connectors/postgres/state/census.hpp"
+#include "runtime/connectors/postgres/state/copy_membership.hpp"
 #include "runtime/connectors/postgres/state/handover.hpp"
 #include "runtime/state/lease.hpp"
 
@@ -82,7 +82,7 @@ class StateLock {
   detail::Mutex mutex_;  // for the members below, while the thread runs
   std::condition_variable closing_;
   StateSession session_;
-  Census census_{claim_};
+  CopyMembership census_{claim_};
   Handover handover_{claim_};
   std::string space_;  // of the lock: the OID that the table had
   // Of the last snapshot that this copy has sent.

@@ -46,7 +46,7 @@ namespace penstock {
 namespace detail {
 
 inline bool needs_order(const NodeBase& node, std::size_t max_keys) {
-  return max_keys != std::numeric_limits<std::size_t>::max() || node.saving() != nullptr;
+  return max_keys != std::numeric_limits<std::size_t>::max() || node.snapshotter() != nullptr;
 }
 
 template <class K, class F, class T, class Key, class State>

@@ -131,7 +131,7 @@ class KeyedStepNode
         [&] {
           return Slot{start_, now};
         },
-        expiry_.is_on() || this->saving() != nullptr);
+        expiry_.is_on() || this->snapshotter() != nullptr);
     slot.used = now;
     if (expiry_.is_on()) expiry_.watch(slots_.oldest().used);
     return run_step(function_, slot.state, value, context);

@@ -83,7 +83,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   }
 
   void mark_now(Mark mark, Delivery& delivery) override {
-    if (mark.is_cut()) return this->pass_down(mark, delivery);
+    if (mark.is_barrier()) return this->pass_down(mark, delivery);
     if (mark.is_end()) {
       if (std::exchange(armed_, false)) this->loop()->cancel(timer_);
       ended_ = true;

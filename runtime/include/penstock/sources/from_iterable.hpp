@@ -39,10 +39,10 @@
 #include <vector>
 
 #include "penstock/detail/graph/decoupled.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
-#include "penstock/detail/graph/source_pace.hpp"
 #include "penstock/detail/graph/source_progress.hpp"
+#include "penstock/detail/graph/source_throttle.hpp"
 #include "penstock/detail/graph/waiter.hpp"
 #include "penstock/detail/loop/coroutine.hpp"
 #include "penstock/detail/sources/range_digest.hpp"
@@ -68,7 +68,7 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
 
   void start_source() override {
     running_ = true;
-    pace_->set_run(SourcePace::Run::kRunning);
+    throttle_->set_run(SourceThrottle::Run::kRunning);
     if (!this->downstreams().anybody_listens()) return stop_source();
     if (loop() == nullptr) return emit_inline();
     graph()->announce(Graph::Change::kSources);
@@ -81,12 +81,12 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
   }
   void stop_source() override {
     running_ = false;
-    pace_->set_run(SourcePace::Run::kStopped);
+    throttle_->set_run(SourceThrottle::Run::kStopped);
     graph()->announce(Graph::Change::kSources);
   }
   bool is_running() const override { return running_ && !this->life()->refuses(); }
   bool is_finite() const override { return true; }
-  std::shared_ptr<SourcePace> pace() const override { return pace_; }
+  std::shared_ptr<SourceThrottle> throttle() const override { return throttle_; }
   const SourceProgress* progress() const override { return &progress_; }
 
   void saves(SavedState& saved) override {
@@ -134,7 +134,7 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
       auto error = wait(std::move(delivery), *this->life());
       if (error && first) graph()->report(std::move(error));
       if (!first) first = std::move(error);
-      if (saving() != nullptr) saving()->between_elements();
+      if (snapshotter() != nullptr) snapshotter()->between_elements();
     }
     stop_source();
     if (first) std::rethrow_exception(first);
@@ -156,11 +156,11 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
   void pump() {
     constexpr unsigned kInARow = 32;
     for (unsigned turn = 1; goes_on(); ++turn) {
-      if (saving() != nullptr && turn > 1 && (turn > kInARow || is_time_to_yield(*loop())))
+      if (snapshotter() != nullptr && turn > 1 && (turn > kInARow || is_time_to_yield(*loop())))
         return loop()->post(while_alive(method<&IterableNode::pump>(this)));
       const auto push = [this](Delivery& d) {
         step(d);
-        if (!exhausted_) pace_->after_element(d);
+        if (!exhausted_) throttle_->after_element(d);
       };
       const bool delivered = deliver(*this, {}, push, method<&IterableNode::pump>(this));
       if (!delivered) return;
@@ -175,11 +175,11 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
       const std::uint64_t index = index_++;
       progress_.set_done(index_);
       T element = take();
-      if (saving() != nullptr && next_to_compare(index) == index) digest_.add(element);
+      if (snapshotter() != nullptr && next_to_compare(index) == index) digest_.add(element);
       return this->push_down(std::move(element), delivery);
     }
     exhausted_ = true;
-    pace_->catch_up();
+    throttle_->catch_up();
     this->close();
     graph()->announce(Graph::Change::kSources);
     this->end_down(delivery);
@@ -215,7 +215,7 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
   std::optional<std::ranges::iterator_t<Range>> next_;
   std::uint64_t index_ = 0;  // of the next element
   RangeDigest digest_;       // of the elements before it
-  const std::shared_ptr<SourcePace> pace_ = std::make_shared<SourcePace>(SourcePace::Kind::kRange);
+  const std::shared_ptr<SourceThrottle> throttle_ = std::make_shared<SourceThrottle>(SourceThrottle::Kind::kRange);
   SourceProgress progress_;
   std::atomic<bool> running_{false};
   bool exhausted_ = false;

@@ -59,7 +59,7 @@
 
 namespace penstock {
 namespace detail {
-class Snapshots;
+class SnapshotCoordinatorImpl;
 }
 
 // A handle to the snapshots of a graph. Like every handle, it keeps the graph alive.
@@ -76,11 +76,11 @@ class Persistence {
 
  private:
   friend struct detail::PersistDoor;
-  Persistence(NodeHandle node, std::shared_ptr<detail::Snapshots> snapshots)
+  Persistence(NodeHandle node, std::shared_ptr<detail::SnapshotCoordinatorImpl> snapshots)
       : node_(std::move(node)), snapshots_(std::move(snapshots)) {}
 
   NodeHandle node_;
-  std::shared_ptr<detail::Snapshots> snapshots_;
+  std::shared_ptr<detail::SnapshotCoordinatorImpl> snapshots_;
 };
 
 // For PersistOptions::upgrades: the node `to` gets the state of the node `from`, with convert(old) for each value of type

@@ -33,7 +33,7 @@ class Cancellable {
   bool may_drop() const;
 
   std::atomic<OutletBase*> outlet_{nullptr};  // of the node, once it is marked
-  std::atomic<std::int64_t> last_needed_cut_{0};
+  std::atomic<std::int64_t> last_needed_barrier_{0};
   std::atomic<bool> has_stopped_source_{false};
 };
 

@@ -25,7 +25,7 @@ struct Mark {
   enum class Kind : std::uint8_t {
     kEnd,        // of the stream
     kWatermark,  // all elements before `time` have come: see runtime/graph/watermarks.cpp
-    kCut,        // of the snapshot whose number is in `time`: see runtime/persist/participant.hpp
+    kBarrier,    // of the snapshot whose number is in `time`: see runtime/persist/node_snapshotter.hpp
     kProbe,      // waits in one node, and is not passed on: see runtime/graph/probe.hpp
   };
 
@@ -33,7 +33,7 @@ struct Mark {
   EventNanos time = kUntimed;
 
   static Mark watermark(EventNanos time) { return {Kind::kWatermark, time}; }
-  static Mark cut(std::int64_t snapshot) { return {Kind::kCut, snapshot}; }
+  static Mark barrier(std::int64_t snapshot) { return {Kind::kBarrier, snapshot}; }
   static Mark probe() { return {Kind::kProbe, 0}; }
   // Nodes emit their elements for it as they do for the end, without waiting for a timer.
   static Mark hurrying_probe() { return {Kind::kProbe, 1}; }
@@ -41,7 +41,7 @@ struct Mark {
   bool is_probe() const { return kind == Kind::kProbe; }
   bool is_end() const { return kind == Kind::kEnd; }
   bool is_watermark() const { return kind == Kind::kWatermark; }
-  bool is_cut() const { return kind == Kind::kCut; }
+  bool is_barrier() const { return kind == Kind::kBarrier; }
 };
 
 inline constexpr Mark kEndMark{Mark::Kind::kEnd};

@@ -33,7 +33,7 @@ class Cancellable;
 class ElementObserver;
 class NodeMeter;
 class OutletBase;
-class Saving;
+class NodeSnapshotter;
 class SourceControl;
 struct NodeFiles;
 struct NodeReport;
@@ -119,9 +119,9 @@ class NodeBase {
   // Called on the node's thread when a signal ends run(), after the last snapshot. run() waits for the delivery.
   virtual void before_exit(Delivery&);
   // Null unless the graph is persisted.
-  Saving* saving() const { return saving_.load(std::memory_order_acquire); }
+  NodeSnapshotter* snapshotter() const { return snapshotter_.load(std::memory_order_acquire); }
   // Takes ownership.
-  void set_saving(Saving* saving) { saving_ = saving; }
+  void set_snapshotter(NodeSnapshotter* snapshotter) { snapshotter_ = snapshotter; }
   // Null unless somebody watches the node.
   NodeMeter* meter() const { return meter_.load(std::memory_order_acquire); }
   NodeMeter& need_meter() PENSTOCK_REQUIRES(shape_mutex());
@@ -231,10 +231,10 @@ class NodeBase {
   bool leads_back(NodeBase& errors);
 
   const Shared<NodeLife> life_;
-  std::atomic<Care*> care_{nullptr};              // owned; never replaced once created
-  std::atomic<NodeMeter*> meter_{nullptr};        // the same
-  std::atomic<Saving*> saving_{nullptr};          // the same
-  std::atomic<NodeSequence*> sequence_{nullptr};  // the same
+  std::atomic<Care*> care_{nullptr};                    // owned; never replaced once created
+  std::atomic<NodeMeter*> meter_{nullptr};              // the same
+  std::atomic<NodeSnapshotter*> snapshotter_{nullptr};  // the same
+  std::atomic<NodeSequence*> sequence_{nullptr};        // the same
   Owned<NodeFiles> declared_files_ PENSTOCK_GUARDED_BY(shape_mutex());
 };
 
@@ -305,7 +305,7 @@ inline constexpr ElementCalls kElementCalls = {
 void push_in_next_round(Upstreams& inlet, NodeBase& from, void* value, bool last, const ElementCalls& calls,
                         Delivery& delivery);
 // The same for a cut, which must not overtake such elements.
-void pass_in_next_round(Upstreams& inlet, NodeBase& from, Mark cut, Delivery& delivery);
+void pass_in_next_round(Upstreams& inlet, NodeBase& from, Mark barrier, Delivery& delivery);
 
 // The part of Outlet that does not depend on the element type.
 class OutletBase {

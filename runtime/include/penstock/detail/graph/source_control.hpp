@@ -8,7 +8,7 @@ namespace penstock::detail {
 
 class Delivery;
 class Partitions;
-class SourcePace;
+class SourceThrottle;
 class SourceProgress;
 
 // The input that a live source has at one moment.
@@ -39,7 +39,7 @@ class SourceControl {
   // Requires a source that is not finite. Call it on its thread.
   virtual PresentInput present_input() { return {}; }
   virtual bool has_failed() const { return false; }  // since the last start()
-  virtual std::shared_ptr<SourcePace> pace() const { return nullptr; }
+  virtual std::shared_ptr<SourceThrottle> throttle() const { return nullptr; }
   virtual const SourceProgress* progress() const { return nullptr; }
   // Null unless the source has partitions.
   virtual std::shared_ptr<Partitions> partitions() const { return nullptr; }

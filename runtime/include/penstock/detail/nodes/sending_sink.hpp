@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "penstock/detail/graph/decoupled.hpp"
-#include "penstock/detail/graph/saving.hpp"
-#include "penstock/detail/nodes/cut_confirmations.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
+#include "penstock/detail/nodes/barrier_confirmations.hpp"
 #include "penstock/nodes/sink.hpp"
 
 namespace penstock::detail {
@@ -41,7 +41,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
     T value;
     Stamp stamp;
     Retried retried;
-    std::uint64_t cuts_before = 0;
+    std::uint64_t barriers_before = 0;
   };
 
  public:
@@ -85,7 +85,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
   void receive(U&& value, Delivery& delivery) {
     auto item = std::make_unique<Item>(Flight(this->graph()), std::forward<U>(value), delivery.stamp());
     backlog_.entered();
-    item->cuts_before = cuts_.entered();
+    item->barriers_before = barriers_.entered();
     note_unwritten(*this, in_flight_ + waiting_.size() + 1);
     if (waiting_.empty() && may_send(*item)) return send_item(std::move(item));
     waiting_.push_back({std::move(item), delivery.hold()});
@@ -93,7 +93,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
 
   void mark_now(Mark mark, Delivery& delivery) override {
     if (mark.is_probe()) return backlog_.pass(*this, mark, delivery);
-    mark.is_cut() ? cuts_.pass(*this, mark) : Upstreams::mark_now(mark, delivery);
+    mark.is_barrier() ? barriers_.pass(*this, mark) : Upstreams::mark_now(mark, delivery);
   }
   void end_now(Delivery& delivery) override { backlog_.pass(*this, kEndMark, delivery); }
 
@@ -122,7 +122,8 @@ class SendingSink : public Operator<Derived, T, Nothing> {
 
   // saves() runs when the elements before a cut have arrived, and must not see an effect of later ones.
   bool may_send(const Item& item) const {
-    return in_flight_ < max_in_flight_ && !(cuts_.is_behind_cut(item.cuts_before) && this->saving()->has_state());
+    return in_flight_ < max_in_flight_ &&
+           !(barriers_.is_behind_barrier(item.barriers_before) && this->snapshotter()->has_state());
   }
 
   void send_item(std::unique_ptr<Item> item) {
@@ -166,13 +167,13 @@ class SendingSink : public Operator<Derived, T, Nothing> {
     if (sending_ != nullptr) return over_later(std::move(item), std::move(error));
     if (const auto pause = error ? this->pause_before_retry(error, item->retried) : std::nullopt)
       return send_again(std::move(item), *pause);
-    if (error && are_failures_saved() && cuts_.is_behind_cut(item->cuts_before))
-      return cuts_.after_cut(calls_over(std::move(item), std::move(error)));
+    if (error && are_failures_saved() && barriers_.is_behind_barrier(item->barriers_before))
+      return barriers_.after_barrier(calls_over(std::move(item), std::move(error)));
     --in_flight_;
     note_unwritten(*this, in_flight_ + waiting_.size());
     if (error) give_up_on(*item, std::move(error));
     item->stamp = {};
-    cuts_.left(*this, item->cuts_before);
+    barriers_.left(*this, item->barriers_before);
     item.reset();
     backlog_.left(*this);
     while (!waiting_.empty() && may_send(*waiting_.front().item)) {
@@ -208,7 +209,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
   const std::size_t max_in_flight_;
   std::size_t in_flight_ = 0;
   Sending* sending_ = nullptr;
-  CutConfirmations cuts_;
+  BarrierConfirmations barriers_;
   std::deque<Waiting> waiting_;  // one for each waiting emit()
   Backlog backlog_;              // elements leave in any order, so it serves only the end, which waits for all
 };

@@ -57,7 +57,7 @@ class TableLoad final : public JoinPause {
 
  private:
   bool must_wait(std::size_t side) override;
-  bool may_pause(const SourcePace& /*source*/) const override { return true; }
+  bool may_pause(const SourceThrottle& /*source*/) const override { return true; }
   void on_sources_changed() override;
 
   struct Sources;

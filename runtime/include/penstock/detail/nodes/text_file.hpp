@@ -24,7 +24,7 @@ class SavedState;
 namespace penstock::detail {
 
 class DiskFile;
-class OutputLedger;
+class OutputPosition;
 class Truncation;
 
 // A program that links persist() may have to keep the file as it is. There, truncation and the start text wait for the
@@ -89,8 +89,8 @@ class TextFile final : public BufferedOutput {
   bool has_started_ = false;
   std::shared_ptr<Truncation> truncation_;  // that still has to happen
   std::function<std::string(const std::string&)> start_text_;
-  std::shared_ptr<OutputLedger> ledger_;  // null unless it is persisted
-  std::int64_t last_cut_ = 0;
+  std::shared_ptr<OutputPosition> position_;  // null unless it is persisted
+  std::int64_t last_barrier_ = 0;
   bool has_warned_ = false;
   bool awaits_snapshot_ = false;  // persist() has begun, and has not accepted the file
 };

@@ -23,7 +23,7 @@ struct OutboxOptions;
 namespace penstock::detail {
 
 class Lease;
-class Reach;
+class HealthProbe;
 
 // See TransactionalSink.
 class Destination {
@@ -41,7 +41,7 @@ class Destination {
   // The id of the node in its state, also without markers. Empty unless another copy can take over.
   const std::string& id_among_copies() const { return id_among_copies_; }
   // Lets a standby take over if only this copy cannot reach the server. Call it in the constructor.
-  void set_reach(std::shared_ptr<Reach> reach) { reach_ = std::move(reach); }
+  void set_reach(std::shared_ptr<HealthProbe> reach) { reach_ = std::move(reach); }
 
  private:
   friend class Sender;
@@ -49,7 +49,7 @@ class Destination {
   std::atomic<bool> is_cancelled_{false};
   std::atomic<bool> is_attached_{false};
   std::shared_ptr<Lease> lease_;
-  std::shared_ptr<Reach> reach_;
+  std::shared_ptr<HealthProbe> reach_;
   Shard shard_;
   std::string id_among_copies_;
 };

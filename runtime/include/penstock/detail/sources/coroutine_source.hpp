@@ -12,10 +12,10 @@
 
 #include "absl/functional/any_invocable.h"
 #include "penstock/detail/graph/decoupled.hpp"
-#include "penstock/detail/graph/saving.hpp"
+#include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
-#include "penstock/detail/graph/source_pace.hpp"
 #include "penstock/detail/graph/source_progress.hpp"
+#include "penstock/detail/graph/source_throttle.hpp"
 #include "penstock/detail/sources/source_phase.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/emitter.hpp"
@@ -63,7 +63,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
   bool is_finite() const override;
   PresentInput present_input() override;
   bool has_failed() const override;
-  std::shared_ptr<SourcePace> pace() const override;
+  std::shared_ptr<SourceThrottle> throttle() const override;
   const SourceProgress* progress() const override;
   std::shared_ptr<Partitions> partitions() const override;
   bool ends_later(Delivery& delivery) override;
@@ -120,7 +120,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
   void begin_emit();
   bool has_settled(Delivery& delivery) {
     ++in_a_row_;
-    pace_->after_element(delivery);
+    throttle_->after_element(delivery);
     if (delivery.immediate_success()) [[likely]]
       return in_a_row_ % kInARow != 0;
     report_failure(delivery);  // now, because a source that was cancelled does not get to settle()
@@ -167,7 +167,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
 
   const bool finite_;
   const bool lists_input_;
-  const std::shared_ptr<SourcePace> pace_;
+  const std::shared_ptr<SourceThrottle> throttle_;
   const std::shared_ptr<Alarm> alarm_;  // null unless it winds down
   const std::function<void()> on_start_;
   const std::function<void()> on_stop_;

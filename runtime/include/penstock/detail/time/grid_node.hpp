@@ -344,7 +344,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   // The result has the tokens, whose callbacks may emit.
   Owned<NumberedValue> drop(Pane& pane) {
     auto dropped = panes_.extract(pane);
-    if (this->saving() != nullptr) {
+    if (this->snapshotter() != nullptr) {
       for (Entry& window : pane.windows) window.second.leave();
     }
     this->figures_.set_open(this->figures_.open() - pane.windows.size());

@@ -35,7 +35,7 @@ class WatermarkMaker : public NodeBase {
   void saves(SavedState& saved) override;
   void on_restored(Delivery& delivery) override;
 
-  // These let a shard without input follow the others: see runtime/exchange/quiet_clock.hpp.
+  // These let a shard without input follow the others: see runtime/exchange/idle_watermark.hpp.
   bool is_behind(EventNanos other) const { return watermark() < other; }
   // Whether it has had no element for idle_after, in a run that began at `start`.
   bool is_silent(TimePoint start) const;

@@ -16,9 +16,9 @@ class WatermarkPause final : public JoinPause {
 
  private:
   bool must_wait(std::size_t side) override;
-  bool may_pause(const SourcePace& source) const override;
+  bool may_pause(const SourceThrottle& source) const override;
 
-  std::vector<const SourcePace*> pausable_;  // from the last must_wait()
+  std::vector<const SourceThrottle*> pausable_;  // from the last must_wait()
 };
 
 }  // namespace penstock::detail

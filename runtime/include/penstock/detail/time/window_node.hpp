@@ -65,7 +65,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   // Saving merges the waiting parts. Their errors must not wait for a watermark, because no later run would repeat them.
   void mark_now(Mark mark, Delivery& delivery) override {
     Upstreams::mark_now(mark, delivery);
-    if (mark.is_cut()) report_errors_of_parts(delivery);
+    if (mark.is_barrier()) report_errors_of_parts(delivery);
   }
   [[gnu::noinline]] void flush(Delivery& delivery) {
     on_watermark(kEndOfTime, delivery);

@@ -24,7 +24,7 @@ namespace penstock::detail {
 
 class CoroutineNode;
 class Destination;
-class Reach;
+class HealthProbe;
 struct Shipment;
 
 struct PostgresSource;
@@ -54,7 +54,7 @@ class PostgresWriter {
 
   virtual std::string recover(const std::string& id) = 0;
   virtual void commit(const void* rows, std::size_t count, Shipment& shipment) = 0;
-  virtual std::shared_ptr<Reach> make_reach() const = 0;
+  virtual std::shared_ptr<HealthProbe> make_reach() const = 0;
 };
 
 // Use it on the loop.

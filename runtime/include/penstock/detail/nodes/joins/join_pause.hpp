@@ -16,7 +16,7 @@
 
 namespace penstock::detail {
 
-class SourcePace;
+class SourceThrottle;
 
 // Use it on the join's thread. Side 0 is the left input. It never pauses inputs that share a source.
 class JoinPause {
@@ -39,7 +39,7 @@ class JoinPause {
  protected:
   struct Source {
     Shared<NodeLife> life;
-    std::shared_ptr<SourcePace> pace;  // null for a Stream that gets its elements from emit()
+    std::shared_ptr<SourceThrottle> throttle;  // null for a Stream that gets its elements from emit()
   };
 
   // Valid until the next call.
@@ -57,7 +57,7 @@ class JoinPause {
   class Watcher;
 
   virtual bool must_wait(std::size_t side) = 0;
-  virtual bool may_pause(const SourcePace& source) const = 0;
+  virtual bool may_pause(const SourceThrottle& source) const = 0;
   virtual void on_sources_changed() { resume_unless_needed(); }
 
   void survey();
@@ -69,13 +69,13 @@ class JoinPause {
   std::array<std::uint64_t, 2> counts_{};  // since the last try to pause
   std::uint64_t lead_ = 4096;
   std::optional<std::size_t> paused_side_;
-  std::vector<std::shared_ptr<SourcePace>> paused_;
+  std::vector<std::shared_ptr<SourceThrottle>> paused_;
   Loop::Timer timer_;
   std::shared_ptr<Watcher> watcher_;
 
   ShapeWatch shape_;  // says when the members below are stale
   std::array<std::vector<Source>, 2> sources_;
-  std::vector<std::shared_ptr<SourcePace>> finite_sources_;  // of the whole graph
+  std::vector<std::shared_ptr<SourceThrottle>> finite_sources_;  // of the whole graph
   bool share_a_source_ = false;
 };
 

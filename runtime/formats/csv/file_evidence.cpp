@@ -1,0 +1,89 @@
+#include "runtime/formats/csv/file_evidence.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+namespace penstock::detail {
+namespace {
+
+constexpr unsigned kMarks = DialectEvidence::kPoint | DialectEvidence::kComma;
+constexpr unsigned kGroups = DialectEvidence::kPointGroups | DialectEvidence::kCommaGroups;
+constexpr unsigned kOrders = DialectEvidence::kDayFirst | DialectEvidence::kMonthFirst;
+
+unsigned one_of(unsigned both, unsigned shown) { return (shown & both) == both ? 0 : shown & both; }
+
+// Those of the rows before a repeated header, unless later rows have shown their own.
+unsigned earlier_habits(unsigned shown) {
+  return (shown / DialectEvidence::kEarlier) &
+         (((shown & kMarks) == 0 ? kMarks : 0) | ((shown & kOrders) == 0 ? kOrders : 0));
+}
+
+unsigned groups_beside(unsigned mark) {
+  return mark == DialectEvidence::kPoint   ? DialectEvidence::kCommaGroups
+         : mark == DialectEvidence::kComma ? DialectEvidence::kPointGroups
+                                           : 0;
+}
+
+// An integer has no fraction, so 12,426 has thousands. But the member may have the wrong type. So the mark must not be one that
+// the file suggests for fractions: a comma between semicolons, or a point between others.
+unsigned assumed_for_integers(unsigned shown, const FileEvidence& file) {
+  unsigned mark = one_of(kMarks, file.shown);
+  unsigned groups = mark != 0               ? groups_beside(mark)
+                    : file.separator == ',' ? DialectEvidence::kCommaGroups
+                    : file.separator == ';' ? shown & DialectEvidence::kPointGroups
+                                            : shown & DialectEvidence::kCommaGroups;
+  if ((shown & DialectEvidence::kPointFraction) != 0) groups &= ~DialectEvidence::kPointGroups;
+  if ((shown & DialectEvidence::kCommaFraction) != 0) groups &= ~DialectEvidence::kCommaGroups;
+  if ((shown & kGroups & ~groups) != 0) mark = 0;
+  return mark | groups;
+}
+
+// A column of nothing but 48.137 and the like may have fractions, whatever other columns do.
+unsigned assumed_for_reals(const FileEvidence& file) {
+  if ((file.shown & kMarks) == 0) return file.expects_points ? DialectEvidence::kPoint : 0;
+  const unsigned mark = one_of(kMarks, file.shown);
+  const bool may_group = mark == DialectEvidence::kPoint && file.separator == ',';
+  return mark | (may_group ? groups_beside(mark) : 0);
+}
+
+}  // namespace
+
+unsigned assumed_habits(unsigned shown, bool is_integer, const FileEvidence& file) {
+  const bool is_searched = (shown & DialectEvidence::kSearched) != 0;
+  if (is_searched) shown |= earlier_habits(shown);
+  unsigned assumed = DialectEvidence::kFirstCurrency | one_of(kMarks, shown) | groups_beside(one_of(kMarks, shown));
+  if ((shown & kMarks) == 0 && is_searched)
+    assumed |= is_integer ? assumed_for_integers(shown, file) : assumed_for_reals(file);
+  if ((shown & kOrders) != 0) return assumed | one_of(kOrders, shown);
+  if (!is_searched) return assumed | DialectEvidence::kYearMayLead;
+  return assumed | ((shown & DialectEvidence::kYearMayLead) == 0 ? one_of(kOrders, file.shown) : 0);
+}
+
+unsigned habits_for_next_part(unsigned shown) {
+  const unsigned known = (shown | earlier_habits(shown)) & (kMarks | kOrders);
+  return known * DialectEvidence::kEarlier + shown / DialectEvidence::kFirstCurrency * DialectEvidence::kFirstCurrency;
+}
+
+void YearFinder::add(const std::array<std::uint8_t, 3>& parts) {
+  if (parts[0] == 0 && parts[2] == 0) return;
+  is_year_last_ = is_year_last_ || parts[2] == 0;
+  const std::array<int, 3> date{parts[0], parts[1], parts[2]};
+  first_ = {std::min(first_.least, date[0]), std::max(first_.most, date[0])};
+  last_ = {std::min(last_.least, date[2]), std::max(last_.most, date[2])};
+  if (previous_[1] != 0) {
+    by_first_.add(date <=> previous_);
+    by_last_.add(std::tie(date[2], date[1], date[0]) <=> std::tie(previous_[2], previous_[1], previous_[0]));
+  }
+  previous_ = date;
+}
+
+unsigned YearFinder::shown() const {
+  if (is_year_last_ || last_.most == 0) return 0;
+  const int lead = by_first_.is_sorted() != by_last_.is_sorted()
+                       ? (by_last_.is_sorted() ? 1 : -1)
+                       : (first_.most - first_.least) - (last_.most - last_.least);
+  if (lead < 0 || first_.most > 31) return DialectEvidence::kYearMayLead;
+  return lead > 0 && first_.most > 12 ? DialectEvidence::kDayFirst : 0;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,98 @@
+// The interface between the nodes of a persisted graph and its snapshots. The component `persist` implements it.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <exception>
+#include <string>
+
+#include "penstock/detail/graph/mark.hpp"
+
+namespace penstock::detail {
+
+class Delivery;
+class NodeBase;
+class Upstreams;
+struct SnapshotReport;
+
+// The snapshots of one graph. Thread-safe.
+class SnapshotCoordinator {
+ public:
+  // Begins a snapshot. Call it between two elements.
+  virtual void begin_snapshot() = 0;
+  // The same, also after the last snapshot. A restart then no longer takes back what nodes have flushed at the end.
+  virtual void begin_further_snapshot() = 0;
+  // Whether a source has failed or a sink has stopped the sources, so that an end is not the end of the input.
+  virtual bool is_cut_short() const = 0;
+  virtual void set_cut_short(bool is_cut_short) = 0;
+  // Whether an exchange still expects mail from other shards.
+  virtual bool awaits_other_shards() const = 0;
+  // Whether other shards have taken the place of this one.
+  virtual bool is_replaced() const = 0;
+  // Whether a snapshot waits for nodes, and not only for the disk.
+  virtual bool waits_for_barriers() const = 0;
+  // Whether the sources are paused, because the number of shards is about to change.
+  virtual bool is_draining() const = 0;
+  // Takes a snapshot after the sources have stopped, and blocks until it is in the file. Throws Error.
+  virtual void save_before_exit() = 0;
+  // Adds to the last snapshot what nodes have learned since. The program may exit before its graph is destroyed.
+  virtual void amend_before_exit() = 0;
+  virtual SnapshotReport report() const = 0;
+  // PersistOptions::every.
+  virtual std::chrono::nanoseconds period() const = 0;
+
+ protected:
+  ~SnapshotCoordinator() = default;
+};
+
+// Call its functions where the node's elements pass.
+class NodeSnapshotter {
+ public:
+  // Whether the position of a source covers exactly the elements that it has emitted.
+  enum class Position : std::uint8_t {
+    kExact,
+    kPending,  // it soon will, so cuts wait
+    kLost,     // the source has stopped before that, so snapshots fail
+  };
+
+  virtual ~NodeSnapshotter() = default;
+  virtual SnapshotCoordinator& coordinator() = 0;
+
+  // Whether the node's saves() has anything to save.
+  virtual bool has_state() const = 0;
+  // Whether the node is an exchange between several shards, so that elements also enter the graph here.
+  virtual bool receives_mail() const = 0;
+
+  // Returns true for the first copy of the cut, which goes on to the node.
+  virtual bool barrier_enters(Upstreams& inlet, const NodeBase& from, Mark barrier) = 0;
+  // The node saves its state and passes the cut on.
+  virtual void barrier_leaves(Mark barrier) = 0;
+  // The number of the last cut that has left.
+  virtual std::int64_t last_barrier() const = 0;
+  // Returns false if the node must not get the element, because another copy of the program has taken over.
+  virtual bool element_enters(Upstreams& inlet, const NodeBase& from, void* element, Delivery& delivery) = 0;
+  virtual void watermark_enters(Upstreams& inlet, const NodeBase& from, EventNanos watermark) = 0;
+  // An element has bypassed the recording. The snapshots after the cut before it cannot be used, up to the last one
+  // that this node has passed on.
+  virtual void abort_since(std::int64_t barrier, const std::string& why) = 0;
+  // An element has failed because of an outage.
+  virtual void element_is_lost(const std::exception_ptr& error) = 0;
+  // Whether elements wait in the node for input that the sources have still to give, or that is in flight. If they do when the last
+  // source ends, the last snapshot waits for the end of this node. Otherwise each further run would emit them again.
+  virtual void set_awaits_input(bool awaits) = 0;
+
+  // ---- for sources ----
+  virtual void set_position(Position position) = 0;
+  // Lets a source without a loop take a snapshot that is due.
+  virtual void between_elements() = 0;
+  // Takes the last snapshot if all other sources have ended. The delivery, if there is one, waits for it.
+  virtual void input_ends(Delivery* delivery) = 0;
+};
+
+// Whether the graph of the node is persisted, and one of its exchanges still expects mail from other shards.
+bool awaits_other_shards(const NodeBase& member);
+
+// Throws Error if the node belongs to a persisted graph.
+void check_not_persisted(const NodeBase& node);
+
+}  // namespace penstock::detail

@@ -1,0 +1,63 @@
+// Shows joins how far a source is, and lets them pause it.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
+#include "penstock/detail/graph/delivery.hpp"
+#include "penstock/detail/mutex.hpp"
+
+namespace penstock::detail {
+
+struct TableVersion;
+
+// A pause holds the delivery of the source's next element, as a slow node would. So the source's position is exact, cuts pass,
+// and the queues after it run empty. Thread-safe.
+class SourceThrottle {
+ public:
+  enum class Kind : std::uint8_t { kRange, kFinite, kLive };
+  enum class Run : std::uint8_t { kNew, kRunning, kStopped, kFailed };
+
+  explicit SourceThrottle(Kind kind) : kind_(kind) {}
+
+  // ---- for the source ----
+  // Call it on the loop, after each element was pushed.
+  void after_element(Delivery& delivery) {
+    elements_.store(elements() + 1, std::memory_order_relaxed);
+    if (is_paused()) [[unlikely]]
+      hold(delivery);
+  }
+  // Only a running source waits.
+  void set_run(Run run);
+  // A finite source has come to its end, or a live one to the end of its backlog. Returns false if it had before.
+  bool catch_up() { return !has_caught_up_.exchange(true); }
+  // See runtime/sources/table_refresh.hpp.
+  void set_table(std::shared_ptr<const TableVersion> table);
+
+  // ---- for joins ----
+  // Null unless the source reads a whole table.
+  std::shared_ptr<const TableVersion> table();
+  Kind kind() const { return kind_; }
+  Run run() const { return run_; }
+  bool has_caught_up() const { return has_caught_up_; }
+  std::uint64_t elements() const { return elements_.load(std::memory_order_relaxed); }
+  bool is_paused() const { return pauses_.load(std::memory_order_relaxed) > 0; }
+  // The source goes on when each pause() has had its resume().
+  void pause() { ++pauses_; }
+  void resume();
+
+ private:
+  void hold(Delivery& delivery);
+
+  const Kind kind_;
+  std::atomic<Run> run_{Run::kNew};
+  std::atomic<bool> has_caught_up_{false};
+  std::atomic<int> pauses_{0};
+  std::atomic<std::uint64_t> elements_{0};
+  Mutex mutex_;
+  Delivery held_ PENSTOCK_GUARDED_BY(mutex_);
+  std::shared_ptr<const TableVersion> table_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,50 @@
+#include "penstock/detail/nodes/barrier_confirmations.hpp"
+
+#include <deque>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/graph/decoupled.hpp"
+
+namespace penstock::detail {
+
+struct BarrierConfirmations::Waiting {
+  struct Barrier {
+    Mark mark;
+    std::size_t unconfirmed;  // since the cut before it
+  };
+  std::deque<Barrier> barriers;
+  std::vector<absl::AnyInvocable<void()>> actions;
+};
+
+BarrierConfirmations::BarrierConfirmations() = default;
+BarrierConfirmations::~BarrierConfirmations() = default;
+
+void BarrierConfirmations::left(NodeBase& sink, std::uint64_t barriers_before) {
+  if (barriers_before == barriers_) return static_cast<void>(--after_last_);
+  --waiting_->barriers[barriers_before - passed_].unconfirmed;
+  pass_confirmed(sink);
+}
+
+void BarrierConfirmations::pass(NodeBase& sink, Mark barrier) {
+  if (!waiting_) waiting_.reset(new Waiting);
+  waiting_->barriers.push_back({barrier, std::exchange(after_last_, 0)});
+  ++barriers_;
+  pass_confirmed(sink);
+}
+
+void BarrierConfirmations::after_barrier(absl::AnyInvocable<void()> action) {
+  waiting_->actions.push_back(std::move(action));
+}
+
+void BarrierConfirmations::pass_confirmed(NodeBase& sink) {
+  while (!waiting_->barriers.empty() && waiting_->barriers.front().unconfirmed == 0) {
+    const Mark barrier = waiting_->barriers.front().mark;
+    waiting_->barriers.pop_front();
+    ++passed_;
+    run_on_behalf_of_nobody(sink, [&sink, barrier](Delivery& delivery) { sink.pass_down(barrier, delivery); });
+    for (auto& action : std::exchange(waiting_->actions, {})) sink.loop()->post(sink.while_alive(std::move(action)));
+  }
+}
+
+}  // namespace penstock::detail

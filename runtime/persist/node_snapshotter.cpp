@@ -1,0 +1,202 @@
+#include "runtime/persist/node_snapshotter.hpp"
+
+#include <algorithm>
+#include <map>
+#include <new>
+#include <utility>
+
+#include "penstock/detail/graph/cycles.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/error.hpp"
+#include "runtime/exchange/exchange.hpp"
+#include "runtime/graph/errors/shortage.hpp"
+#include "runtime/graph/passage.hpp"
+#include "runtime/persist/snapshot_coordinator.hpp"
+#include "runtime/state/lease.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// Those of the inlets, and those of the edges by their labels.
+using SavedWatermarks = std::pair<std::vector<EventNanos>, std::map<std::string, EventNanos>>;
+
+// Ends are not saved, because sources end again.
+EventNanos unless_ended(EventNanos watermark) { return watermark == kEndOfTime ? kUntimed : watermark; }
+
+}  // namespace
+
+std::string save_watermarks(const NodePlan& plan) {
+  if (std::ranges::none_of(plan.inlets, [](const Upstreams* inlet) { return InputTimes::existing(*inlet); })) return "";
+  SavedWatermarks all;
+  for (const Upstreams* const inlet : plan.inlets) {
+    const InputTimes* const times = InputTimes::existing(*inlet);
+    all.first.push_back(times != nullptr ? unless_ended(times->entered) : kUntimed);
+  }
+  for (const NodePlan::Edge& edge : plan.edges) {
+    if (const InputTimes* const times = InputTimes::existing(*plan.inlets[edge.inlet]))
+      all.second[edge.label] = unless_ended(times->watermark_of(*edge.from));
+  }
+  std::string bytes;
+  encode(all, bytes);
+  return bytes;
+}
+
+void load_watermarks(const NodePlan& plan, std::string_view bytes) {
+  if (bytes.empty()) return;
+  SavedWatermarks all;
+  if (!decode_error(bytes, all).empty() || all.first.size() != plan.inlets.size())
+    throw Error("its watermarks cannot be decoded");
+  for (const NodePlan::Edge& edge : plan.edges) {
+    if (const auto saved = all.second.find(edge.label); saved != all.second.end())
+      InputTimes::of(*plan.inlets[edge.inlet]).note(*edge.from, plan.form.unless_too_late(saved->second));
+  }
+  for (std::size_t i = 0; i < plan.inlets.size(); ++i) {
+    InputTimes& times = InputTimes::of(*plan.inlets[i]);
+    times.entered = times.arrived = plan.form.unless_too_late(all.first[i]);
+  }
+}
+
+std::string smaller_watermarks(std::string_view one, std::string_view other) {
+  if (one.empty() || other.empty()) return "";
+  SavedWatermarks all;
+  SavedWatermarks others;
+  if (!decode_error(one, all).empty() || !decode_error(other, others).empty() ||
+      all.first.size() != others.first.size())
+    throw Error("its watermarks cannot be decoded");
+  for (std::size_t i = 0; i < all.first.size(); ++i) all.first[i] = std::min(all.first[i], others.first[i]);
+  for (auto& [label, time] : all.second)
+    time = std::min(time, others.second.try_emplace(label, kUntimed).first->second);
+  std::string bytes;
+  encode(all, bytes);
+  return bytes;
+}
+
+NodeSnapshotterImpl::NodeSnapshotterImpl(std::shared_ptr<SnapshotCoordinatorImpl> snapshots, NodePlan& plan,
+                                         std::size_t index)
+    : snapshots_(std::move(snapshots)), plan_(plan), index_(index), edge_barriers_(plan.edges.size()) {}
+
+SnapshotCoordinator& NodeSnapshotterImpl::coordinator() { return *snapshots_; }
+
+std::size_t NodeSnapshotterImpl::edge_of(const Upstreams& inlet, const NodeBase& from) const {
+  const auto is_it = [&](const NodePlan::Edge& edge) {
+    return edge.from == &from && plan_.inlets[edge.inlet] == &inlet;
+  };
+  return static_cast<std::size_t>(std::ranges::find_if(plan_.edges, is_it) - plan_.edges.begin());
+}
+
+bool NodeSnapshotterImpl::enter(std::int64_t barrier) {
+  if (barrier <= entered_) return false;
+  entered_ = barrier;
+  snapshots_->counts().barrier_enters(index_, barrier);
+  for (const std::int64_t last : edge_barriers_) open_edges_ += last < barrier ? 1 : 0;
+  if (plan_.is_stored()) snapshots_->of(barrier)->nodes[index_].watermarks = save_watermarks(plan_);
+  return true;
+}
+
+bool NodeSnapshotterImpl::receives_mail() const { return exchange_of(*plan_.node) != nullptr; }
+
+bool NodeSnapshotterImpl::barrier_enters(Upstreams& inlet, const NodeBase& from, Mark barrier) {
+  std::int64_t& last = edge_barriers_[edge_of(inlet, from)];
+  if (last == barrier.time) return false;  // the same stream is connected twice
+  // The results of workers cannot be recorded. No row follows the end of a table, so the node can wait for the cut of its elements.
+  // In a cycle, that cut may have to come from this node.
+  const bool waits =
+      plan_.node->facts().sends_table && &inlet != plan_.inlets.front() && inlet.is_over() && !is_in_cycle(*plan_.node);
+  const bool is_first = !waits && enter(barrier.time);
+  last = barrier.time;
+  if (barrier.time <= entered_) --open_edges_;
+  snapshots_->of(barrier.time)->finish_part();
+  return is_first;
+}
+
+void NodeSnapshotterImpl::barrier_leaves(Mark barrier) {
+  const std::shared_ptr<Snapshot> snapshot = snapshots_->of(barrier.time);
+  if (position_ != Position::kExact)
+    snapshot->abort(plan_.title() +
+                    " has stopped between an element and its position. Call position() after the last emit() too");
+  if (plan_.form.has_state) snapshot->save_node(plan_, index_);
+  try {
+    snapshots_->counts().barrier_leaves(index_, *snapshot);
+  } catch (const std::bad_alloc&) {
+    snapshot->fail(cannot_save(plan_, std::current_exception()));
+  }
+  left_ = barrier.time;
+  snapshot->finish_part();
+}
+
+void NodeSnapshotterImpl::count_elements(std::uint64_t& counter) {
+  const MutexLock lock(shape_mutex());
+  Downstreams& downstreams = plan_.node->as_outlet()->downstreams();
+  if (downstreams.count() == 0) return;
+  counter_ = &counter;
+  counted_inlet_ = downstreams.inlets().front();
+  downstreams.show_to_saving();
+}
+
+bool NodeSnapshotterImpl::element_enters(Upstreams& inlet, const NodeBase& from, void* element, Delivery& delivery) {
+  if (const auto& sender = static_cast<const NodeSnapshotterImpl&>(*from.snapshotter());
+      sender.counted_inlet_ == &inlet)
+    ++*sender.counter_;
+  if (plan_.has_several_inputs() && open_edges_ > 0) record(edge_of(inlet, from), delivery.event_time(), element);
+  if (!plan_.is_fenced() || plan_.form.lease->is_held() || plan_.form.lease->wait()) return true;
+  delivery.token().mark_not_done();
+  if (!snapshots_->step_down()) delivery.fail(plan_.form.lease->error());
+  return false;
+}
+
+void NodeSnapshotterImpl::watermark_enters(Upstreams& inlet, const NodeBase& from, EventNanos watermark) {
+  if (plan_.has_several_inputs() && open_edges_ > 0 && plan_.is_stored() && watermark != kEndOfTime)
+    record(edge_of(inlet, from), watermark, nullptr);
+}
+
+void NodeSnapshotterImpl::record(std::size_t edge, EventNanos time, void* element) {
+  const NodePlan::Edge& from = plan_.edges[edge];
+  for (std::int64_t barrier = edge_barriers_[edge] + 1; barrier <= entered_; ++barrier) {
+    if (!plan_.recorded.slots.empty()) {
+      snapshots_->of(barrier)->record(plan_, index_, {element == nullptr, static_cast<std::uint32_t>(from.inlet), time},
+                                      element, from.label);
+    } else if (element != nullptr) {
+      snapshots_->of(barrier)->abort(
+          "a failure from '" + from.from->name() + "' was in flight to " + plan_.title() +
+          ", which several nodes feed. Give each its own dead-letter stream, or use dead_letter_file()");
+    }
+  }
+}
+
+void NodeSnapshotterImpl::abort_since(std::int64_t barrier, const std::string& why) {
+  for (std::int64_t open = barrier + 1; open <= left_; ++open) snapshots_->of(open)->abort(why);
+}
+
+// A source that reports a gap has nothing to deliver again.
+void NodeSnapshotterImpl::element_is_lost(const std::exception_ptr& error) {
+  if (!plan_.inlets.empty() || cause_of(error) == Cause::kNoMemory) snapshots_->give_up(plan_, error);
+}
+
+void NodeSnapshotterImpl::set_awaits_input(bool awaits) {
+  if (std::exchange(awaits_input_, awaits) != awaits) snapshots_->set_awaits_input(index_, awaits);
+}
+
+void NodeSnapshotterImpl::set_position(Position position) {
+  position_ = position;
+  start_barriers(wanted_);
+}
+
+void NodeSnapshotterImpl::between_elements() { snapshots_->take_if_due(); }
+
+void NodeSnapshotterImpl::input_ends(Delivery* delivery) {
+  if (position_ == Position::kPending) set_position(Position::kLost);
+  snapshots_->input_ends(index_, delivery);
+}
+
+void NodeSnapshotterImpl::start_barriers(std::int64_t last) {
+  wanted_ = std::max(wanted_, last);
+  while (entered_ < wanted_ && position_ != Position::kPending) {
+    const Mark barrier = Mark::barrier(entered_ + 1);
+    enter(barrier.time);
+    run_on_behalf_of_nobody(*plan_.node, [this, barrier](Delivery& delivery) {
+      plan_.inlets.empty() ? plan_.node->pass_down(barrier, delivery) : plan_.inlets.front()->arrive(barrier, delivery);
+    });
+  }
+}
+
+}  // namespace penstock::detail

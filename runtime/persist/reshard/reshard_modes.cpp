@@ -1,0 +1,158 @@
+#include "runtime/persist/reshard/reshard_modes.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "penstock/detail/exchange/exchange_node.hpp"
+#include "runtime/persist/copies/shards.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// Says which shard gets the elements of a stream.
+struct Distribution {
+  enum Kind : std::uint8_t { kUnknown, kToAll, kToFirst, kToOwner, kByInput };
+
+  void add(const Distribution& other) {
+    if (other.kind == kUnknown) return;
+    kind = kind == kUnknown || kind == other.kind ? other.kind : kByInput;
+    exchanges.insert(other.exchanges.begin(), other.exchanges.end());
+    is_direct = is_direct && other.is_direct;
+  }
+  bool operator==(const Distribution&) const = default;
+
+  Kind kind = kUnknown;
+  std::set<ExchangeNode*> exchanges = {};  // the last ones on its paths
+  bool is_direct = true;                   // no node has stored its elements since
+};
+
+class Distributions {
+ public:
+  // A cycle needs further rounds. They end, because a distribution only grows.
+  explicit Distributions(const SnapshotPlan& graph_plan) {
+    const std::set<const NodeBase*> whole = sources_of_whole_tables(graph_plan);
+    for (bool has_changed = true; std::exchange(has_changed, false);) {
+      for (const NodePlan& plan : graph_plan.plans) {
+        Distribution now = outputs_[plan.node];
+        if (plan.is_root) now.add({whole.contains(plan.node) ? Distribution::kToAll : Distribution::kByInput});
+        now.add(after(plan));
+        has_changed = std::exchange(outputs_[plan.node], now) != now || has_changed;
+      }
+    }
+  }
+
+  // Of one input, or else of all.
+  Distribution before(const NodePlan& plan, std::optional<std::size_t> inlet = {}) {
+    Distribution all = plan.is_root ? outputs_[plan.node] : Distribution();
+    for (const NodePlan::Edge& edge : plan.edges) {
+      if (inlet && edge.inlet != *inlet) continue;
+      all.add(outputs_[edge.from]);
+      all.is_direct = all.is_direct && !edge.closes_cycle;
+    }
+    return all;
+  }
+
+ private:
+  Distribution after(const NodePlan& plan) {
+    const NodeFacts facts = plan.node->facts();
+    Distribution distribution = facts.has_table ? before(plan, 0) : before(plan);
+    auto* const exchange = as_exchange(*plan.node);
+    if (exchange != nullptr && distribution.kind != Distribution::kToAll)
+      return {exchange->has_key() ? Distribution::kToOwner : Distribution::kToFirst, {exchange}};
+    distribution.is_direct = distribution.is_direct && facts.role == Role::kMap && !plan.form.has_state;
+    return distribution;
+  }
+
+  std::map<const NodeBase*, Distribution> outputs_;
+};
+
+// Returns the refusal, or nothing.
+std::string plan_keys(NodePlan& plan, const Distribution& input, const Readiness& last) {
+  ReshardSpec& reshard = plan.form.reshard;
+  if (input.kind != Distribution::kToOwner) {
+    return plan.title() +
+           " has keys, but no exchange decides their shards. Put exchange() by its key before each of its inputs";
+  }
+  if (plan.form.keys) {
+    for (const ExchangeNode* const exchange : input.exchanges) {
+      std::string& names = plan.form.keys->exchanges;
+      names += (names.empty() ? "the exchange '" : " and the exchange '") + exchange->name() + "'";
+    }
+  }
+  std::string refusal = refusal_of_stray_keys(plan.name);
+  const auto differs = [&](const ExchangeNode* each) {
+    const std::optional<std::uint64_t> hash = each->hash_of_empty_key();
+    return hash && *hash != reshard.key_hash(nullptr);
+  };
+  if (std::ranges::any_of(input.exchanges, differs)) return refusal;
+  reshard.mode = ReshardMode::kKeys;
+  reshard.placement = std::make_shared<KeyPlacement>();
+  if (plan.form.keys) {
+    plan.form.keys->check_passing = [placement = reshard.placement, hash = reshard.key_hash,
+                                     shard = plan.form.shard](const void* key) {
+      if (shard.index != shard_of_hash(hash(key), shard.count)) placement->has_stray_key = true;
+    };
+  }
+  if (plan.form.shard.count > 1) return "";
+  reshard.placement->is_direct = input.is_direct;
+  for (ExchangeNode* const exchange : input.exchanges) {
+    auto& seen = reshard.placement->routes.emplace_back(exchange->show_route())->seen;
+    if (!input.is_direct && seen.empty()) seen = std::vector<std::atomic<std::uint64_t>>(RoutedKeys::kWordsOfSeen);
+  }
+  reshard.placement->is_in_doubt = last.detail.find(refusal) != std::string::npos;
+  return "";
+}
+
+// The same.
+std::string plan_heritage(NodePlan& plan, Distributions& distributions, const Readiness& last) {
+  const NodeForm& form = plan.form;
+  ReshardSpec& reshard = plan.form.reshard;
+  const auto choose = [&reshard](ReshardMode mode) {
+    reshard.mode = mode;
+    return std::string();
+  };
+  const Distribution input = distributions.before(plan);
+  if (plan.is_last && reshard.offered == ReshardMode::kMerged) return choose(ReshardMode::kMerged);
+  if (std::ranges::any_of(form.files, &FileUse::is_output))
+    return plan.title() + " writes one file, which cannot move to other shards. Use a rolled output or a table";
+  if (!reshard.has_content || reshard.offered == ReshardMode::kNothing || plan.node->facts().role == Role::kBuffer)
+    return choose(ReshardMode::kNothing);
+  if (input.kind == Distribution::kToAll) return choose(ReshardMode::kCopy);
+  if (input.kind == Distribution::kToFirst) return choose(ReshardMode::kOnlyFirst);
+  if (plan.node->facts().has_table && distributions.before(plan, 1).kind == Distribution::kToAll) {
+    if (reshard.has_only_table) return choose(ReshardMode::kCopy);
+    return plan.title() + " keeps a whole table together with elements of its shard. Only look_up() can move with one";
+  }
+  if (reshard.offered == ReshardMode::kMerged) return choose(ReshardMode::kMerged);
+  if (reshard.offered == ReshardMode::kKeys) return plan_keys(plan, input, last);
+  if (reshard.has_only_table) return plan.title() + " has a share of a table. Let each shard read that table whole";
+  if (plan.is_root) return plan.title() + " cannot divide its position. Only from_kafka() and folders can";
+  return plan.title() + " has a state without a key. Give it a key, or put exchange() without a key before it";
+}
+
+}  // namespace
+
+ReshardLimits plan_heritages(SnapshotPlan& graph_plan, const PersistOptions& options, const Readiness& last) {
+  ReshardLimits limits{kMostShards, problems_with_more_shards(graph_plan, options)};
+  Distributions distributions(graph_plan);
+  for (NodePlan& plan : graph_plan.plans) {
+    if (as_exchange(*plan.node) != nullptr) limits.most_shards = kMostExchangingShards;
+    if (!plan.is_stored()) continue;
+    // Each shard is at another position of such a source, and the program may filter its elements by the shard.
+    const bool is_undivided = plan.is_root && plan.form.reshard.has_content &&
+                              std::ranges::count(options.undivided, plan.name) > 0 &&
+                              distributions.before(plan).kind != Distribution::kToAll;
+    const std::string refusal = is_undivided
+                                    ? plan.title() + " is in .undivided, so each shard has its own position in it"
+                                    : plan_heritage(plan, distributions, last);
+    if (!refusal.empty()) limits.refusal += "\n" + refusal;
+  }
+  return limits;
+}
+
+}  // namespace penstock::detail

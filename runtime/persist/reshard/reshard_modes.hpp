@@ -1,0 +1,22 @@
+// Decides from the shape of a graph how each node gets its state when the number of shards changes.
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+#include "penstock/persist_options.hpp"
+#include "runtime/persist/snapshot_plan.hpp"
+#include "runtime/state/state_store.hpp"
+
+namespace penstock::detail {
+
+// See the members of FileHeader.
+struct ReshardLimits {
+  std::size_t most_shards = 0;
+  std::string refusal = {};
+};
+
+// Sets the ReshardSpec of each node. `last` is that of the snapshot from which the run continues. The loops must be paused.
+ReshardLimits plan_heritages(SnapshotPlan& graph_plan, const PersistOptions& options, const Readiness& last);
+
+}  // namespace penstock::detail

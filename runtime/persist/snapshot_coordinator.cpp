@@ -1,0 +1,396 @@
+#include "runtime/persist/snapshot_coordinator.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/graph/waiter.hpp"
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "penstock/persist_options.hpp"
+#include "runtime/exchange/exchange.hpp"
+#include "runtime/graph/errors/shortage.hpp"
+#include "runtime/graph/topology/topology.hpp"
+#include "runtime/loop/interrupts.hpp"
+#include "runtime/persist/copies/server.hpp"
+#include "runtime/persist/node_snapshotter.hpp"
+#include "runtime/state/health_probe.hpp"
+#include "runtime/state/lease.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr unsigned kTicksUntilStuck = 10;
+// save() takes so many snapshots before it gives up, if they are skipped.
+constexpr int kMostAttempts = 20;
+
+// The snapshot or a timer ends it, whichever comes first.
+struct SaveWait {
+  enum State : std::uint8_t { kWaiting, kOver, kTooLate };
+
+  explicit SaveWait(Loop::Done wake) : done(std::move(wake)) {}
+  void end(State how, std::exception_ptr error) {
+    State waiting = kWaiting;
+    if (state.compare_exchange_strong(waiting, how)) std::exchange(done, nullptr)(std::move(error));
+  }
+
+  Loop::Done done;
+  std::atomic<State> state{kWaiting};
+};
+
+bool has_position(const NodePlan& plan) { return plan.is_named_by_user && plan.inlets.empty(); }
+
+// Whether the end of this node reaches a batch or a window without waiting for a table.
+bool flushes_with_its_end(NodeBase& node) {
+  const auto has_table = [](NodeBase& each) { return each.facts().has_table; };
+  return std::ranges::any_of(nodes_after(node, kOnlyStreams, has_table),
+                             [](const NodePtr& each) { return each->facts().role == Role::kWindow; });
+}
+
+// Calls `action` where the node's elements pass. Without a loop, that is the calling thread.
+void on_thread_of(NodeBase& node, Loop::Callback action) {
+  node.loop() != nullptr ? node.loop()->post(node.while_alive(std::move(action))) : action();
+}
+
+// Error handlers belong on the loop.
+std::function<void(std::exception_ptr)> reporter_for(NodeBase& node) {
+  return [graph = node.graph(), weak = std::weak_ptr(node.context().domain->shared_loop())](std::exception_ptr error) {
+    const std::shared_ptr<Loop> loop = weak.lock();
+    if (!loop) return graph->report(std::move(error));
+    loop->post([graph, error = std::move(error), flight = Flight(graph)] { graph->report(error); });
+  };
+}
+
+}  // namespace
+
+std::shared_ptr<SnapshotCoordinatorImpl> SnapshotCoordinatorImpl::start(
+    SnapshotPlan graph_plan, Replay replay, std::unique_ptr<StateStore> file, FileHeader header, const Snapshot& first,
+    const std::shared_ptr<CrashLoopDetector>& starts, Duration every) {
+  const std::shared_ptr<SnapshotCoordinatorImpl> self(new SnapshotCoordinatorImpl(std::move(graph_plan), every));
+  std::vector<NodePlan>& plans = self->plans_;
+  bool has_virtual_time = false;
+  for (std::size_t i = 0; i < plans.size(); ++i) {
+    if (plans[i].is_root) self->roots_.push_back(i);
+    self->parts_ += 1 + plans[i].edges.size();
+    has_virtual_time =
+        has_virtual_time || (plans[i].node->loop() != nullptr && plans[i].node->loop()->has_virtual_time());
+  }
+  NodeBase& root = *plans.front().node;
+  if (std::ranges::all_of(self->roots_, [&](std::size_t i) { return plans[i].node->loop() != nullptr; }))
+    self->clock_ = &root;
+  self->due_ = std::chrono::steady_clock::now() + every;
+  self->lease_ = file->lease();
+  self->drain_order_ = file->drain_order();
+  self->writer_ =
+      Writer::start(std::move(file), std::move(header), first, starts, !has_virtual_time, reporter_for(root));
+  {
+    const MutexLock own(self->mutex_);
+    self->open_.insert(self->roots_.begin(), self->roots_.end());
+    for (std::size_t i = 0; i < plans.size(); ++i) {
+      if (exchange_of(*plans[i].node) != nullptr) self->open_.insert(i);
+    }
+  }
+  {
+    const MutexLock lock(shape_mutex());
+    for (std::size_t i = 0; i < plans.size(); ++i)
+      plans[i].node->set_snapshotter(new NodeSnapshotterImpl(self, plans[i], i));
+    for (const NodePlan& plan : plans) {
+      for (const Upstreams* const inlet :
+           plan.has_several_inputs() || plan.is_fenced() ? plan.inlets : std::vector<Upstreams*>()) {
+        for (OutletBase* const from : inlet->from()) from->downstreams().show_to_saving();
+      }
+    }
+  }
+  if (self->clock_ == nullptr && every != PersistOptions().every && root.as_source() == nullptr) {
+    log(LogLevel::kWarning, "persist",
+        "the option every has no effect, because '" + root.name() +
+            "' has no loop. Call save() between emits, or give the stream a loop");
+  }
+  self->watch_lease();
+  self->explain_crashes(*starts, first);
+  self->replay_and_begin(std::move(replay));
+  self->watch_drain_order();
+  return self;
+}
+
+SnapshotCoordinatorImpl::~SnapshotCoordinatorImpl() {
+  if (lease_) lease_->hurry();
+  if (drain_order_) drain_order_->watch(nullptr);
+  if (writer_) writer_->stop();
+}
+
+NodeSnapshotterImpl& SnapshotCoordinatorImpl::participant(std::size_t index) const {
+  return static_cast<NodeSnapshotterImpl&>(*plans_[index].node->snapshotter());
+}
+
+void SnapshotCoordinatorImpl::explain_crashes(const CrashLoopDetector& starts, const Snapshot& first) {
+  std::string elements;
+  std::size_t source = 0;
+  for (const std::size_t root : roots_) {
+    const NodePlan& plan = plans_[root];
+    if (!has_position(plan)) continue;
+    if (std::uint64_t* const counter = starts.counter(source)) participant(root).count_elements(*counter);
+    const std::uint64_t emitted = starts.emitted_before(source++);
+    if (emitted == 0) continue;
+    const std::string& position = first.nodes[root].position;
+    elements += (elements.empty() ? "element " : " and element ") + std::to_string(emitted) + " of " + plan.title() +
+                ", counted from " + (position.empty() ? "its start" : "its position (" + position + ")");
+  }
+  if (elements.empty()) return;
+  log(LogLevel::kWarning, "persist",
+      "the last " + std::to_string(starts.crashes()) +
+          " runs have crashed or were killed at the same snapshot. The last one got as far as " + elements +
+          ". If that element, or an earlier one in a queue, crashes a function, correct the function or filter() the "
+          "element "
+          "out. "
+          "Or move the function after scatter(), where a crash fails only its element");
+}
+
+// One callback for each loop, so that no element of a cycle or of another loop gets in between. Recorded elements are older
+// than anything that the nodes before them emit, so the last nodes come first.
+void SnapshotCoordinatorImpl::replay_and_begin(Replay replay) {
+  std::map<Loop*, Replay> by_loop;
+  for (auto node = replay.rbegin(); node != replay.rend(); ++node)
+    by_loop[plans_[node->index].node->loop()].push_back(std::move(*node));
+  if (clock_ != nullptr) on_thread_of(*clock_, [this] { tick_later(); });
+  std::vector<Loop::Callback> here;
+  for (auto& [loop, nodes] : by_loop) {
+    NodeBase& any = *plans_[nodes.front().index].node;
+    auto run = [this, nodes = std::move(nodes), flight = Flight(any.graph())]() mutable {
+      const InlineEmit scope;
+      for (RestoredNode& node : nodes) node.resume(plans_[node.index]);
+    };
+    loop == nullptr || loop->on_loop_thread() ? static_cast<void>(here.emplace_back(std::move(run)))
+                                              : on_thread_of(any, std::move(run));
+  }
+  for (Loop::Callback& run : here) run();
+}
+
+std::shared_ptr<Snapshot> SnapshotCoordinatorImpl::take(Reason reason) {
+  std::shared_ptr<Snapshot> snapshot;
+  {
+    const MutexLock lock(mutex_);
+    if (last_ && reason != Reason::kFurther) return last_;
+    snapshot = writer_->open(plans_.size() + 1, parts_);  // the last node has the counts
+    snapshot->is_draining = is_draining_;
+    snapshot->is_periodic = reason == Reason::kPeriod;
+    snapshot->is_at_end = last_ || reason == Reason::kEnd;
+    if (snapshot->is_at_end) last_ = snapshot;
+  }
+  std::map<Loop*, std::vector<std::size_t>> by_loop;
+  for (const std::size_t root : roots_) by_loop[plans_[root].node->loop()].push_back(root);
+  for (auto& [loop, roots] : by_loop) {
+    NodeBase& any = *plans_[roots.front()].node;
+    Loop::Callback start = [this, roots = std::move(roots), barrier = snapshot->barrier] {
+      for (const std::size_t root : roots) participant(root).start_barriers(barrier);
+    };
+    loop != nullptr && loop->on_loop_thread() ? start() : on_thread_of(any, std::move(start));
+  }
+  return snapshot;
+}
+
+bool SnapshotCoordinatorImpl::is_replaced() const {
+  return lease_ && !lease_->loss().empty() && is_shard_replaced(lease_->error());
+}
+
+bool SnapshotCoordinatorImpl::awaits_other_shards() const {
+  return std::ranges::any_of(plans_, [](const NodePlan& plan) {
+    const Exchange* const exchange = exchange_of(*plan.node);
+    return exchange != nullptr && !exchange->has_ended();
+  });
+}
+
+bool SnapshotCoordinatorImpl::is_cut_short() const {
+  return is_cut_short_ || has_given_up_ || std::ranges::any_of(roots_, [this](std::size_t root) {
+           const auto* const source = plans_[root].node->as_source();
+           return source != nullptr && source->has_failed();
+         });
+}
+
+// The elements before a cut may wait in front of a join for those of a source that has stopped.
+void SnapshotCoordinatorImpl::save_before_exit() {
+  const auto is_join = [](const NodePlan& plan) { return plan.inlets.size() > 1; };
+  if (clock_ == nullptr || std::ranges::none_of(plans_, is_join)) return save();
+  if (save_within(kPatienceAfterSignal)) return;
+  log(LogLevel::kWarning, "persist", "the next run starts from an earlier snapshot, because " + problem());
+}
+
+bool SnapshotCoordinatorImpl::save_within(std::optional<Duration> limit) {
+  Loop* waited = nullptr;
+  for (const NodePlan& plan : plans_) {
+    Loop* const loop = plan.node->loop();
+    if (loop == nullptr ? InlineEmit::is_in_progress() : loop->on_loop_thread())
+      throw LoopError(
+          "save() was called inside a function of a stream, where it would wait for itself. Call it from outside");
+    if (loop != nullptr) loop->check_after_fork();
+    if (waited == nullptr) waited = loop;
+  }
+  for (int attempt = 1;; ++attempt) {
+    Waiter waiter;
+    const LoopWait waits(waited, "save()", "another thread", waiter);
+    const std::shared_ptr<Snapshot> snapshot = take(Reason::kAsked);
+    Loop::Done done = WakeUp(waiter);
+    if (waited != nullptr) done = waited->while_lasts(std::move(done));
+    const auto wait = std::make_shared<SaveWait>(std::move(done));
+    snapshot->when_over([wait](const Snapshot::Result& result) { wait->end(SaveWait::kOver, result.error); });
+    if (limit) {
+      on_thread_of(*clock_, [loop = clock_->loop(), weak = std::weak_ptr(wait), limit] {
+        loop->call_at(loop->now() + *limit, [weak] {
+          if (const auto late = weak.lock()) late->end(SaveWait::kTooLate, nullptr);
+        });
+      });
+    }
+    waiter.wait(waited, nullptr, *plans_.front().node->life());
+    if (wait->state == SaveWait::kTooLate) return false;
+    const std::string skipped = snapshot->result().skipped;
+    if (skipped.empty()) return true;
+    if (attempt == kMostAttempts) throw Error("save(): no snapshot is possible, because " + skipped);
+  }
+}
+
+void SnapshotCoordinatorImpl::copy_to(const std::string& path) {
+  if (is_server_address(path)) throw Error("copy_to() writes only files. Move the file with `penstock state copy`");
+  if (std::ranges::any_of(plans_, [](const NodePlan& plan) { return plan.form.is_exchanged; }))
+    throw Error(std::string("copy_to(): ") + kNoCopyOfOneShard);
+  save();
+  writer_->copy_to(path);
+}
+
+void SnapshotCoordinatorImpl::take_if_due() {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < due_.load() || writer_->oldest_open() != 0 || has_given_up_) return;
+  due_ = now + every_;
+  take(Reason::kPeriod);
+}
+
+void SnapshotCoordinatorImpl::set_awaits_input(std::size_t node, bool awaits) {
+  const MutexLock lock(mutex_);
+  awaiting_input_.erase(node);
+  if (awaits) awaiting_input_.insert(node);
+}
+
+void SnapshotCoordinatorImpl::input_ends(std::size_t node, Delivery* delivery) {
+  const NodePlan& plan = plans_[node];
+  const bool may_end_last = plan.is_root || plan.node->facts().has_table || exchange_of(*plan.node) != nullptr;
+  const bool flushes = may_end_last && flushes_with_its_end(*plan.node);
+  {
+    const MutexLock lock(mutex_);
+    const bool was_awaited = open_.erase(node) > 0 || plan.is_root;
+    // The source of a table may end later, but a snapshot after the flush would make the incomplete windows final.
+    if (flushes && !last_ &&
+        std::ranges::all_of(open_, [this](std::size_t i) { return plans_[i].form.may_read_again; })) {
+      open_.clear();
+    } else if (!was_awaited) {
+      return;
+    }
+    // The end goes on meanwhile, so it must reach no batch or window before that one node has ended.
+    if (open_.empty() && !last_ && awaiting_input_.size() == 1 && plan.form.may_read_again) open_ = awaiting_input_;
+    if (!open_.empty()) return;
+  }
+  const std::shared_ptr<Snapshot> last = take(Reason::kEnd);
+  participant(node).start_barriers(last->barrier);
+  if (clock_ != nullptr) on_thread_of(*clock_, [this] { clock_->loop()->cancel(timer_); });
+  if (delivery == nullptr) return;
+  last->when_over(
+      [held = delivery->hold(), is_reported = has_given_up_.load()](const Snapshot::Result& result) mutable {
+        if (result.error && !is_reported) held.fail(result.error);
+        if (result.error || result.skipped.empty()) return;
+        log(LogLevel::kWarning, "persist", "the next run starts from an earlier snapshot, because " + result.skipped);
+      });
+}
+
+// A later snapshot would skip the element for good. Without a position, only the program can emit it again.
+void SnapshotCoordinatorImpl::give_up(const NodePlan& plan, const std::exception_ptr& error) {
+  if (std::ranges::none_of(plans_, has_position) || has_given_up_.exchange(true)) return;
+  const std::string text =
+      "an element has failed in " + plan.title() + " because of an outage: " + text_of_cause(error) +
+      ". The sources stop. Fix the cause, and restart the program to continue from the last snapshot";
+  writer_->refuse_all(std::make_exception_ptr(Unavailable(text)));
+  log(LogLevel::kError, "persist", text);
+  stop_sources();
+}
+
+bool SnapshotCoordinatorImpl::stop_sources() {
+  bool are_all_sources = true;
+  for (const std::size_t root : roots_) {
+    auto* const source = plans_[root].node->as_source();
+    if (source != nullptr) source->stop_source();
+    are_all_sources = are_all_sources && source != nullptr;
+  }
+  return are_all_sources;
+}
+
+// Without a loop, the next element or save() notices the loss.
+void SnapshotCoordinatorImpl::watch_lease() {
+  const auto with_loop =
+      std::ranges::find_if(plans_, [](const NodePlan& plan) { return plan.node->loop() != nullptr; });
+  if (!lease_ || with_loop == plans_.end()) return;
+  NodeBase& node = *with_loop->node;
+  lease_->when_lost([this, life = node.life(), weak = std::weak_ptr(node.context().domain->shared_loop())] {
+    if (const std::shared_ptr<Loop> loop = weak.lock()) loop->post(WhileAlive(life, [this] { step_down(); }));
+  });
+}
+
+bool SnapshotCoordinatorImpl::step_down() {
+  if (!has_given_up_.exchange(true)) {
+    const std::exception_ptr error = lease_->error();
+    writer_->refuse_all(error);
+    plans_.front().node->graph()->report(error);
+    for (const NodePlan& plan : plans_) {
+      if (plan.form.reach) plan.form.reach->abandon();
+    }
+  }
+  return stop_sources();
+}
+
+void SnapshotCoordinatorImpl::tick_later() {
+  {
+    const MutexLock lock(mutex_);
+    if (last_) return;
+  }
+  Loop& loop = *clock_->loop();
+  timer_ = loop.call_at(loop.now() + every_, clock_->while_alive([this] { tick(); }));
+}
+
+void SnapshotCoordinatorImpl::tick() {
+  if (has_given_up_) return;
+  tick_later();
+  const std::uint64_t saved = writer_->report().saved;
+  if (saved_at_tick_.exchange(saved) != saved) ticks_without_snapshot_ = 0;
+  if (++ticks_without_snapshot_ == kTicksUntilStuck + 1) log(LogLevel::kWarning, "persist", problem());
+  if (writer_->oldest_open() == 0) take(Reason::kPeriod);
+}
+
+std::string SnapshotCoordinatorImpl::waits_for(std::int64_t barrier) const {
+  for (std::size_t i = 0; i < plans_.size(); ++i) {
+    if (participant(i).last_barrier() >= barrier) continue;
+    if (plans_[i].is_root && participant(i).entered() < barrier)
+      return "it waits for the position of " + plans_[i].title();
+    if (participant(i).entered() >= barrier) return "it waits for the elements in " + plans_[i].title();
+  }
+  return "it waits for workers or for the disk";
+}
+
+// With shape_mutex() or on a loop of the graph, so that the nodes exist.
+std::string SnapshotCoordinatorImpl::problem() const {
+  if (std::string doubt = lease_ ? lease_->problem() : ""; !doubt.empty()) return doubt;
+  const std::string failure = writer_->report().problem;
+  if (!failure.empty()) return "snapshots fail: " + failure;
+  const std::int64_t open = writer_->oldest_open();
+  const std::string skipped = writer_->last_skipped();
+  return "the snapshot is stuck: " + (skipped.empty() ? waits_for(open) : skipped);
+}
+
+SnapshotReport SnapshotCoordinatorImpl::report() const {
+  SnapshotReport report = writer_->report();
+  report.earlier_rows = counts_->earlier();
+  if (lease_) report.copies = lease_->report();
+  if (!report.problem.empty() || (lease_ && !lease_->is_held()) ||
+      (ticks_without_snapshot_ > kTicksUntilStuck && report.saved == saved_at_tick_))
+    report.problem = problem();
+  return report;
+}
+
+}  // namespace penstock::detail

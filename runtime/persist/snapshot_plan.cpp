@@ -1,0 +1,204 @@
+#include "runtime/persist/snapshot_plan.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <unordered_map>
+#include <utility>
+
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/sources/coroutine_source.hpp"
+#include "penstock/error.hpp"
+#include "runtime/graph/topology/topology.hpp"
+#include "runtime/persist/file_consumers.hpp"
+
+namespace penstock::detail {
+namespace {
+
+using PlanOf = std::unordered_map<const NodeBase*, std::size_t>;
+
+PlanOf indices_of(const std::vector<NodePlan>& plans) {
+  PlanOf index;
+  for (const NodePlan& plan : plans) index.emplace(plan.node, index.size());
+  return index;
+}
+
+NodePlan plan_with_edges(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
+  NodePlan plan{&node, node.inlets()};
+  auto* const outlet = node.as_outlet();
+  plan.is_last = outlet == nullptr || outlet->downstreams().count() == 0;
+  for (const GraphEdge& edge : edges_into(node)) {
+    const auto inlet = static_cast<std::size_t>(std::ranges::find(plan.inlets, &edge.inlet) - plan.inlets.begin());
+    const auto is_same = [&](const NodePlan::Edge& known) { return known.from == &edge.from && known.inlet == inlet; };
+    if (std::ranges::none_of(plan.edges, is_same)) plan.edges.push_back({&edge.from, inlet, !closes_no_cycle(edge)});
+  }
+  return plan;
+}
+
+std::vector<NodePlan> upstream_first(std::vector<NodePlan> plans) {
+  const PlanOf index = indices_of(plans);
+  std::vector<std::size_t> unplaced(plans.size());
+  std::vector<std::vector<std::size_t>> fed(plans.size());
+  std::set<std::size_t> ready;
+  for (std::size_t i = 0; i < plans.size(); ++i) {
+    for (const NodePlan::Edge& edge : plans[i].edges) {
+      if (edge.closes_cycle) continue;
+      ++unplaced[i];
+      fed[index.at(edge.from)].push_back(i);
+    }
+    if (unplaced[i] == 0) ready.insert(i);
+  }
+  std::vector<NodePlan> sorted;
+  while (!ready.empty()) {
+    const std::size_t next = ready.extract(ready.begin()).value();
+    sorted.push_back(std::move(plans[next]));
+    for (const std::size_t after : fed[next]) {
+      if (--unplaced[after] == 0) ready.insert(after);
+    }
+  }
+  return sorted;
+}
+
+// Cuts start at the nodes without an input. A cycle that none of them reaches gets a root of its own.
+void choose_roots(std::vector<NodePlan>& plans) {
+  const PlanOf index = indices_of(plans);
+  std::vector<bool> is_reached(plans.size());
+  const auto is_known = [&](NodeBase& node) -> bool { return is_reached[index.at(&node)]; };
+  for (const bool takes_any : {false, true}) {
+    for (std::size_t root = 0; root < plans.size(); ++root) {
+      if (is_reached[root] || (!takes_any && !plans[root].edges.empty())) continue;
+      plans[root].is_root = true;
+      for (const NodePtr& node : nodes_after(*plans[root].node, {}, is_known)) is_reached[index.at(node.get())] = true;
+    }
+  }
+}
+
+template <class Declare>
+void describe_with(NodeBase& node, NodeForm& form, Declare declare) {
+  NodeChanges ignored;
+  StateWork work{
+      .mode = StateWork::Mode::kDescribe, .node = node, .form = form, .changes = &ignored, .out = &ignored.state};
+  SavedState saved(work);
+  declare(saved);
+  form.reshard.has_content =
+      !ignored.state.bytes.empty() || work.next_rows > 0 || !std::ranges::all_of(form.slots, &StateSlot::is_setting);
+}
+
+void describe_node(NodePlan& plan) {
+  try {
+    describe_with(*plan.node, plan.form, [&](SavedState& saved) { plan.node->saves(saved); });
+  } catch (const UndeclaredState&) {
+    plan.form.is_declared = false;
+  }
+  if (!plan.has_several_inputs()) return;
+  if (std::ranges::any_of(plan.inlets, [](Upstreams* inlet) { return takes_failures(*inlet); })) return;
+  describe_with(*plan.node, plan.recorded, [&](SavedState& saved) {
+    for (Upstreams* const inlet : plan.inlets) {
+      const auto type = [inlet] {
+        const MutexLock lock(shape_mutex());
+        return inlet->recorded_type();
+      }();
+      saved.declare(type != nullptr ? type() : StoredType{&typeid(void)}, inlet);
+    }
+  });
+  std::erase_if(plan.recorded.slots, [](const StateSlot& slot) { return slot.is_setting; });
+}
+
+std::optional<std::string> users_name_of(NodeBase& node) {
+  if (node.life()->is_named()) return node.name();
+  for (const NodePtr& next : downstreams_of(node)) {
+    if (next->life()->names_upstream() && next->life()->is_named()) return next->name();
+  }
+  return std::nullopt;
+}
+
+// Numbers the texts that occur again.
+std::string made_unique(const std::string& text, std::map<std::string, int>& counts) {
+  const int count = ++counts[text];
+  return count == 1 ? text : text + " (" + std::to_string(count) + ")";
+}
+
+// Returns a line for each node that lacks a name.
+std::string give_names(std::vector<NodePlan>& plans) {
+  const PlanOf index = indices_of(plans);
+  std::vector<std::string> nearest(plans.size());  // the name of the node, or else of one before it
+  std::map<std::string, int> own_names;
+  std::string unnamed;
+  for (std::size_t i = 0; i < plans.size(); ++i) {
+    NodePlan& plan = plans[i];
+    const auto feeder = std::ranges::find(plan.edges, false, &NodePlan::Edge::closes_cycle);
+    const std::string before = feeder != plan.edges.end() ? nearest[index.at(feeder->from)] : "";
+    const std::string given = users_name_of(*plan.node).value_or("");
+    nearest[i] = given.empty() ? before : given;
+    if (!plan.form.has_state && plan.recorded.slots.empty()) continue;
+    plan.is_named_by_user = plan.form.shared_name.empty() && !given.empty();
+    if (!plan.form.shared_name.empty() || !given.empty()) {
+      plan.name = plan.is_named_by_user ? given : plan.form.shared_name;
+    } else if (plan.form.needs_no_name && plan.recorded.slots.empty()) {
+      plan.name = made_unique(plan.node->name() + (before.empty() ? "" : " after " + before), own_names);
+    } else {
+      unnamed += "\n  " + plan.node->name();
+      if (feeder != plan.edges.end()) unnamed += ", after '" + feeder->from->name() + "'";
+    }
+  }
+  for (NodePlan& plan : plans) {
+    std::map<std::string, int> labels;
+    for (NodePlan::Edge& edge : plan.edges)
+      edge.label = made_unique(std::to_string(edge.inlet) + " " + nearest[index.at(edge.from)], labels);
+  }
+  return unnamed;
+}
+
+std::string problem_of(const NodePlan& plan) {
+  if (!plan.form.is_declared)
+    return "is a custom node that does not say what it saves. Give it a function saves(), which may be empty: see "
+           "saved_state.hpp";
+  const ErrorPolicy::Retry retry = plan.node->retry();
+  if (plan.inlets.size() > 1 && std::max(retry.pause, retry.longest_outage_pause) > Duration::zero())
+    return "has several inputs, so it cannot retry after a pause. Remove the pause";
+  return plan.form.refusal.empty() ? plan.recorded.refusal : plan.form.refusal;
+}
+
+}  // namespace
+
+std::string NodePlan::title() const { return "'" + (is_stored() ? name : node->name()) + "'"; }
+
+void prepare_nodes(const std::string& subject, const std::vector<NodePtr>& nodes) {
+  for (const NodePtr& node : nodes) {
+    if (node->snapshotter() != nullptr)
+      throw Error(subject + ": the graph is persisted already. One call covers all of its nodes");
+    if (node->life()->is_half_loaded())
+      throw Error(subject + ": an earlier call has failed while it loaded '" + node->name() +
+                  "'. Build the graph again");
+    const auto* const source = node->as_source();
+    if (node->life()->closed() || (source != nullptr && source->is_running()))
+      throw Error(subject + ": '" + node->name() + "' has started already. Call persist() before start()");
+    if (dynamic_cast<CoroutineNode*>(node.get()) != nullptr) node->need_loop({});
+  }
+}
+
+SnapshotPlan::SnapshotPlan(const std::string& subject, const std::vector<NodePtr>& nodes) {
+  {
+    const MutexLock lock(shape_mutex());
+    for (const NodePtr& node : nodes) plans.push_back(plan_with_edges(*node));
+  }
+  plans = upstream_first(std::move(plans));
+  choose_roots(plans);
+  std::ranges::for_each(plans, describe_node);
+  survey_file_consumers(plans);
+
+  std::string problems;
+  if (const std::string unnamed = give_names(plans); !unnamed.empty())
+    problems = "\nThe state file knows nodes by their names. Add .named(\"...\") to each of these:" + unnamed;
+  std::map<std::string, const NodePlan*> by_name;
+  for (const NodePlan& plan : plans) {
+    if (const std::string problem = problem_of(plan); !problem.empty()) problems += "\n" + plan.title() + " " + problem;
+    if (!plan.is_stored()) continue;
+    const auto [first, is_new] = by_name.emplace(plan.name, &plan);
+    if (!is_new && (plan.form.shared_name.empty() || first->second->form.shared_name.empty()))
+      problems += "\nSeveral nodes have the name " + plan.title() + ". Give each its own";
+  }
+  if (!problems.empty()) throw Error(subject + ": the graph cannot be saved." + problems);
+}
+
+}  // namespace penstock::detail

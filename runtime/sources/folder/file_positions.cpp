@@ -1,0 +1,437 @@
+#include "runtime/sources/folder/file_positions.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "penstock/log.hpp"
+#include "runtime/files/checksum.hpp"
+#include "runtime/sources/content_digest.hpp"
+#include "runtime/sources/inputs/saved_files.hpp"
+#include "runtime/state/afresh.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::detail {
+namespace {
+
+void transfer_ledger_row(SavedState& saved, FilePositions::File& file) {
+  saved.text(file.name);
+  saved.numbers(file.version.inode, file.version.size, file.version.modified, file.version.born, file.sample,
+                file.stage, file.division, file.records, file.place.records);
+  saved.text(file.place.notes);
+  file.bad.saves(saved, file.digest != 0);
+  if (saved.is_loading() ? saved.has_more() : file.digest != 0) saved.numbers(file.digest);
+  saved.require(file.stage <= FilePositions::Stage::kGone && file.place.records <= file.records);
+}
+
+bool begins_as_before(const FilePositions::File& known, const FollowedFile& file) {
+  return file.status().size >= known.version.size && sample_of_ends(file, known.version.size) == known.sample;
+}
+
+}  // namespace
+
+FilePositions::FilePositions(const FileSetup& setup, const FilePattern& pattern)
+    : setup_(setup),
+      pattern_(pattern),
+      division_(setup.make_parser ? Checksum().add(setup.make_parser()->division()).value() : 0) {}
+
+const FilePositions::File* FilePositions::find(const std::string& name) const {
+  const auto row = rows_.find(name);
+  return row != rows_.end() ? &**row->second : nullptr;
+}
+
+void FilePositions::add_known(SeenFiles& seen) {
+  const std::uint64_t folder = stamp_of_target(pattern_.path_of("")).inode;
+  if (seen.empty() && folder != folder_) return;
+  folder_ = folder;
+  for (const auto& [name, row] : rows_) {
+    if (!seen.contains(name)) seen[name] = version_at(pattern_.path_of(name));
+  }
+}
+
+FilePositions::Row* FilePositions::put(std::unique_ptr<Row> row) {
+  if (names_.size() > 2 * (rows_.size() + kMostAbsent)) {
+    std::erase_if(names_, [this](const auto& each) {
+      const auto absent = absent_.find(each.second);
+      const auto present = rows_.find(each.second);
+      if (absent != absent_.end()) return absent->second.version.inode != each.first;
+      return present == rows_.end() || !present->second || (*present->second)->version.inode != each.first;
+    });
+  }
+  const File& file = **row;
+  // Another file may have the inode of one that is gone.
+  if (file.stage != Stage::kGone || !names_.contains(file.version.inode)) names_[file.version.inode] = file.name;
+  if (file.stage == Stage::kGone && file.digest != 0) gone_names_[file.digest] = file.name;
+  absent_.erase(file.name);
+  return (rows_[file.name] = std::move(row)).get();
+}
+
+std::string FilePositions::note_second_name(const std::string& name, const FileStamp& file) {
+  const auto known = names_.find(file.inode);
+  if (known == names_.end()) return "";
+  const std::string& first = known->second;
+  const File* const row = first != name ? find(first) : nullptr;
+  if (row == nullptr || row->version.inode != file.inode || !pattern_.matches(first)) return "";
+  if (version_at(pattern_.path_of(first)).value_or(FileStamp()).id() != file.id()) return "";
+  second_names_[file.inode].insert(name);
+  return first;
+}
+
+void FilePositions::follow(SeenFiles& seen) {
+  add_second_names(seen);
+  follow_replaced(seen);
+  follow_departures(seen);
+  for (const auto& [name, version] : seen) {
+    if (version && !absent_.empty() && !rows_.contains(name)) follow_return(name, *version);
+  }
+}
+
+// If a file loses the name under which it was read, that counts as a rename to another of its names.
+void FilePositions::add_second_names(SeenFiles& seen) {
+  if (second_names_.empty()) return;
+  for (const auto& [name, version] : seen) {
+    const File* const known = find(name);
+    if (known == nullptr || (version && version->inode == known->version.inode)) continue;
+    const auto others = second_names_.extract(known->version.inode);
+    if (!others) continue;
+    for (const std::string& other : others.mapped()) seen.try_emplace(other, version_at(pattern_.path_of(other)));
+  }
+}
+
+void FilePositions::note_absence(File file) {
+  const std::string name = departures_.emplace_back(file.name);
+  absent_[name] = std::move(file);
+  if (departures_.size() <= kMostAbsent) return;
+  if (const auto oldest = absent_.extract(departures_.front()))
+    newest_forgotten_ = std::max(newest_forgotten_, std::optional(oldest.mapped().version.modified));
+  departures_.pop_front();
+}
+
+// The eviction itself needs no warning, because most files never come back.
+void FilePositions::warn_if_maybe_forgotten(const File& file) {
+  if (!newest_forgotten_ || file.version.modified > *newest_forgotten_ || std::exchange(has_warned_of_age_, true))
+    return;
+  log(LogLevel::kWarning, "stream",
+      subject_of(file.name) + ": this old file is read as a new one. The source remembers only the last " +
+          std::to_string(kMostAbsent) +
+          " files that have left the folder. If it was here before those, its records come twice");
+}
+
+// A file that was on another file system has a new inode, but its old time.
+void FilePositions::follow_return(const std::string& name, const FileStamp& version) {
+  const auto old_name = names_.find(version.inode);
+  auto old = old_name != names_.end() ? absent_.find(old_name->second) : absent_.end();
+  if (old == absent_.end() || !was_renamed_to(old->second, name)) {
+    old = absent_.find(name);
+    const bool is_newly_written = std::cmp_equal(version.changed, version.modified);
+    if (old == absent_.end() || old->second.version.modified != version.modified || is_newly_written) return;
+    const auto file = FollowedFile::open(pattern_.path_of(name), true);
+    if (!file || !begins_as_before(old->second, *file)) return;
+  }
+  File file = std::move(absent_.extract(old).mapped());
+  file.name = name;
+  warn_of_input(subject_of(name) + ": the file has come back, and its " + std::to_string(file.records) +
+                " old records are not read again. To read them again, copy it to another name");
+  put(std::make_unique<Row>(table_, std::move(file)));
+}
+
+// A rotation renames several files at once, so all of them leave their names first.
+void FilePositions::follow_departures(const SeenFiles& seen) {
+  std::unordered_multimap<std::uint64_t, std::string> by_inode;
+  std::vector<std::string> left;
+  for (const auto& [name, version] : seen) {
+    const File* const known = find(name);
+    if (known == nullptr || (version && version->inode == known->version.inode)) continue;
+    by_inode.emplace(known->version.inode, name);
+    left.push_back(name);
+  }
+  if (left.empty()) return;
+  std::vector<std::pair<std::string, std::string>> renames;
+  for (const auto& [name, version] : seen) {
+    if (!version) continue;
+    const auto [first, end] = by_inode.equal_range(version->inode);
+    const auto is_it = [this, &to = name](const auto& each) { return was_renamed_to(*find(each.second), to); };
+    const auto old = std::find_if(first, end, is_it);
+    if (old == end) continue;
+    renames.emplace_back(old->second, name);
+    by_inode.erase(old);
+  }
+  Rows moved;
+  for (const auto& [from, to] : renames) moved[to] = std::move(rows_.extract(from).mapped());
+  std::vector<std::string> gone;
+  for (auto& [name, row] : moved) {
+    if (is_added_up_ && rows_.contains(name)) keep_overwritten(name, gone);
+    row->change().name = name;
+    if ((*row)->stage == Stage::kGone) row->change().stage = Stage::kFinished;
+    put(std::move(row));
+  }
+  for (const std::string& name : left) {
+    if (!rows_.contains(name)) continue;
+    if (!seen.at(name)) {  // otherwise begin() compares the file that has replaced it
+      std::unique_ptr<Row> row = std::move(rows_.extract(name).mapped());
+      if (follow_compression(row)) continue;
+      if (!(*row)->is_finished()) {
+        note_loss(std::move(row));
+      } else if (is_added_up_ && (*row)->records > 0) {
+        if ((*row)->stage != Stage::kGone) {
+          gone.push_back(name);
+          row->change().stage = Stage::kGone;
+        }
+        put(std::move(row));
+      } else {
+        note_absence(**row);
+      }
+    }
+    warn_of_archives(name, seen);
+  }
+  warn_of_gone_files(gone);
+}
+
+// Another known file has been renamed to this name. The old one may come back, so it gets a name that no file can have.
+void FilePositions::keep_overwritten(const std::string& name, std::vector<std::string>& gone) {
+  std::unique_ptr<Row> row = std::move(rows_.extract(name).mapped());
+  File& file = row->change();
+  for (int copy = 1; file.name == name || rows_.contains(file.name); ++copy)
+    file.name = name + "/(overwritten " + std::to_string(copy) + ")";
+  if (std::exchange(file.stage, Stage::kGone) != Stage::kGone) gone.push_back(file.name);
+  put(std::move(row));
+}
+
+// A file that comes back from a backup has another inode.
+void FilePositions::warn_if_restored(const File& file) const {
+  const auto same = gone_names_.find(file.digest);
+  if (same == gone_names_.end()) return;
+  warn_of_input(subject_of(file.name) + ": the file has the same content as '" + same->second +
+                "', which has left the folder. If it is a copy, its records count twice. Then " + kStartAfresh);
+}
+
+void FilePositions::warn_of_gone_files(const std::vector<std::string>& names) const {
+  if (names.empty()) return;
+  std::uint64_t records = 0;
+  for (const std::string& name : names) records += find(name)->records;
+  const std::string files =
+      names.size() == 1 ? "the file has left the folder, but its "
+                        : "the file and " + std::to_string(names.size() - 1) + " more have left the folder, but their ";
+  log(LogLevel::kWarning, "persist",
+      subject_of(names.front()) + ": " + files + std::to_string(records) +
+          " records stay in the results. If these were wrong, " + kStartAfresh);
+}
+
+// Nothing proves that such a file has the old records, and skipping them by mistake would lose data.
+void FilePositions::warn_of_archives(const std::string& old, const SeenFiles& seen) const {
+  for (auto next = seen.upper_bound(old); next != seen.end() && next->first.starts_with(old); ++next) {
+    const auto& [name, version] = *next;
+    if (!version || rows_.contains(name) || !(name.ends_with(".gz") || name.ends_with(".zst"))) continue;
+    log(LogLevel::kWarning, "stream",
+        subject_of(name) + ": it is read as a new file. If it was made from '" + old + "', those records come twice");
+  }
+}
+
+// After a file was compressed, another one may have taken its name, and even its inode.
+void FilePositions::follow_replaced(const SeenFiles& seen) {
+  for (const auto& [name, version] : seen) {
+    const File* const known = find(name);
+    if (known == nullptr || !version || version->modified == known->version.modified) continue;
+    if (follow_compression(rows_.at(name))) rows_.erase(name);
+  }
+}
+
+// A new file may get the inode of a deleted one, and within a tick of the clock also its times.
+bool FilePositions::was_renamed_to(const File& known, const std::string& name) const {
+  const auto file = FollowedFile::open(pattern_.path_of(name), true);
+  if (!file || (known.version.generation != 0 && generation_of_open(file->handle()) != known.version.generation))
+    return false;
+  return (known.version.born != 0 ? file->status().born == known.version.born : file->status() == known.version) &&
+         begins_as_before(known, *file);
+}
+
+// gzip, zstd and their opposites keep the time of a file.
+bool FilePositions::follow_compression(std::unique_ptr<Row>& row) {
+  const std::string old = (*row)->name;
+  for (const std::string ending : {".gz", ".zst"}) {
+    const std::string name = old.ends_with(ending) ? old.substr(0, old.size() - ending.size()) : old + ending;
+    const auto version = rows_.contains(name) ? std::nullopt : version_at(pattern_.path_of(name));
+    if (!version || version->modified != (*row)->version.modified || !pattern_.matches(name)) continue;
+    const auto file = FollowedFile::open(pattern_.path_of(name), true);
+    if (!file) continue;
+    File& known = row->change();
+    known.name = name;
+    known.version = *version;
+    known.sample = sample_of_ends(*file, version->size);
+    known.place = {.records = known.records};
+    known.bad = {};
+    known.digest = 0;
+    put(std::move(row));
+    return true;
+  }
+  return false;
+}
+
+void FilePositions::note_loss(std::unique_ptr<Row> row) {
+  const std::string name = (*row)->name;
+  if ((*row)->is_begun()) {
+    log(LogLevel::kWarning, "stream",
+        subject_of(name) + ": the file is gone after " + std::to_string((*row)->records) +
+            " of its records were read. To get the others, put it back");
+    const auto is_lost = [](const auto& each) { return (*each.second)->stage == Stage::kLost; };
+    if (std::cmp_greater_equal(std::ranges::count_if(rows_, is_lost), kMostLost))
+      rows_.erase(std::ranges::find_if(rows_, is_lost));
+    row->change().stage = Stage::kLost;
+  }
+  rows_[name] = std::move(row);
+}
+
+FilePositions::Row* FilePositions::begin(const std::string& name, const FollowedFile& file) {
+  const File* const known = find(name);
+  File now = known != nullptr ? *known : File{.name = name};
+  const bool is_wanted = known == nullptr || has_news(now, file);
+  now.version = file.status();
+  if (known == nullptr) warn_if_maybe_forgotten(now);
+  if (setup_.watch) now.version.generation = generation_of_open(file.handle());  // it is not saved
+  now.sample = sample_of_ends(file, now.version.size);
+  if (now.stage == Stage::kGone) now.stage = Stage::kFinished;
+  if (is_wanted) {
+    // Each change of a file in columns also changes its footer, which is in the sample.
+    now.digest = is_added_up_ && !setup_.make_reader ? ContentDigest().of(file, now.version.size) : 0;
+    if (known == nullptr) warn_if_restored(now);
+    now.stage = Stage::kBegun;
+    now.division = division_;
+    ++begun_;
+    if (unsaved_) unsaved_->add({begun_, name});
+  }
+  Row* const row = put(std::make_unique<Row>(table_, std::move(now)));
+  return is_wanted ? row : nullptr;
+}
+
+// Moves `known` back to the start if the file is another one.
+bool FilePositions::has_news(File& known, const FollowedFile& file) const {
+  const FileStamp now = file.status();
+  const std::string subject = subject_of(known.name);
+  const std::string records = std::to_string(known.records);
+  if (!begins_as_before(known, file) || known.bad.has_changed(file) ||
+      (known.digest != 0 && known.digest != ContentDigest().of(file, known.version.size))) {
+    if (is_added_up_ && known.records > 0 && known.bad.is_empty()) {
+      throw UnreadableFile(subject + ": the file has changed after it was read, and its records would count twice. " +
+                           "If all of them are new, give the file another name. If you have corrected it, " +
+                           kStartAfresh);
+    }
+    if (known.records > known.bad.raised() && (is_added_up_ || known.bad.is_corrected_in(file))) {
+      throw UnreadableFile(
+          subject +
+          ": the file has changed after it was read, and its unchanged records would count twice. Move it "
+          "away, and put only the records that have not counted into a file with a new name. Or " +
+          kStartAfresh);
+    }
+    if (known.records > 0 && known.is_begun()) {
+      throw UnreadableFile(
+          subject + ": the file was replaced after " + records +
+          " of its records were read. Put the old file "
+          "back, or give the new one another name to read it from the start. If it has the same records, " +
+          kStartAfresh);
+    }
+    if (known.records > known.bad.raised())
+      warn_of_input(subject + ": the file was replaced, and is read from the start. The " + records +
+                    " records of the old one stay in the results. To remove them, " + kStartAfresh);
+    known.bad = {};
+    known.records = 0;
+    known.place = {};
+    return true;
+  }
+  if (known.is_finished() && now.size == known.version.size) {
+    if (now.modified != known.version.modified && known.digest == 0)
+      warn_of_input(subject +
+                    ": the file was written again, but is skipped because it has the same size, start and end. If all "
+                    "of its records are "
+                    "new, copy it to another name. If you have corrected some, " +
+                    kStartAfresh);
+    return false;
+  }
+  if (known.place.records > 0 && known.division != division_) {
+    throw UnreadableFile(
+        subject +
+        ": it finds its position by counting records, but options such as separator, quote or skip_rows "
+        "have changed. Use the old options until this file has been read, or " +
+        kStartAfresh);
+  }
+  warn_if_maybe_corrected(known, now);
+  return true;
+}
+
+// Most files that grow are logs. So without totals, only a finite job doubts a file, if that has taken the place of the old one.
+void FilePositions::warn_if_maybe_corrected(const File& known, const FileStamp& now) const {
+  if (known.digest != 0 || known.records == 0 || now.modified == known.version.modified) return;
+  if (!is_added_up_ && (setup_.watch || now.inode == known.version.inode)) return;
+  warn_of_input(subject_of(known.name) + ": the file was written again, and only the records after the first " +
+                std::to_string(known.records) + " are read. If you have corrected earlier ones, " + kStartAfresh);
+}
+
+bool FilePositions::is_in_shard(std::string_view name, Shard shard) const {
+  return shard_of_file(setup_.shard_by_folder ? name.substr(0, name.find('/')) : name, shard.count) == shard.index;
+}
+
+void FilePositions::saves(SavedState& saved) {
+  offer_reshard_mode(saved, ReshardMode::kMerged);
+  // A path that did not exist was taken for one file, whose state is longer.
+  if (saved.is_loading() && saved.work().in->left() > sizeof begun_ + sizeof folder_) {
+    load_no_files(saved);
+  } else {
+    saved.counter(begun_);
+    saved.numbers(folder_);
+  }
+  const auto write = [&](File& file) { transfer_ledger_row(saved, file); };
+  const auto read = [&] {
+    File file;
+    transfer_ledger_row(saved, file);
+    if (is_merging(saved) && file.is_begun()) file.stage = Stage::kInherited;
+    // Two shards know a file that was compressed into the share of another one.
+    const File* const known = find(file.name);
+    const bool is_wanted =
+        is_merging(saved) ? is_in_shard(file.name, saved.shard()) && (known == nullptr || known->records < file.records)
+                          : known == nullptr;
+    if (is_wanted) put(std::make_unique<Row>(table_, std::move(file)));
+  };
+  table_.saves(saved, rows_.size(), write, read, is_merging(saved) ? EqualKeys::kMerge : EqualKeys::kRefuse);
+  if (saved.work().is_describing()) is_added_up_ = !setup_.watch && feeds_totals(saved.work().node);
+  if (saved.is_loading()) {
+    has_loaded_ = true;
+    warn_of_bad_records();
+  }
+  if (saved.is_saving()) keep_journal(saved);
+}
+
+void FilePositions::warn_of_bad_records() const {
+  std::uint64_t records = 0;
+  const std::string* first = nullptr;
+  for (const auto& [name, row] : rows_) {
+    if (std::error_code gone; (*row)->bad.raised() == 0 || !std::filesystem::exists(pattern_.path_of(name), gone))
+      continue;
+    records += (*row)->bad.raised();
+    if (first == nullptr || name < *first) first = &name;
+  }
+  if (first == nullptr) return;
+  log(LogLevel::kWarning, "persist",
+      setup_.subject() + ": the results lack " + std::to_string(records) +
+          " of its records, which have failed in earlier runs, first in '" + pattern_.path_of(*first) +
+          "'. After you have corrected the file or the program, " + kStartAfresh);
+}
+
+// No snapshot knows the files that were begun after the last one.
+void FilePositions::keep_journal(SavedState& saved) {
+  if (!unsaved_) {
+    const std::filesystem::path journal = UnsavedFiles::journal_of(saved.work());
+    std::vector<UnsavedFiles::File> lost = UnsavedFiles::read_journal(journal);
+    std::erase_if(lost, [this](const auto& file) {
+      return file.number <= begun_ || FileStamp::of_regular(pattern_.path_of(file.name));
+    });
+    if (has_loaded_ && !lost.empty()) {
+      log(LogLevel::kWarning, "persist",
+          setup_.subject() + " has lost the records of '" + pattern_.path_of(lost.front().name) + "'" +
+              (lost.size() > 1 ? " and " + std::to_string(lost.size() - 1) + " more" : "") +
+              ". These files were read after the last snapshot, and are gone. Put them back");
+    }
+    unsaved_ = std::make_shared<UnsavedFiles>(pattern_.path_of(""), journal, Disposal(), nullptr);
+  }
+  saved.after_commit([unsaved = unsaved_, begun = begun_] { unsaved->committed(begun); });
+}
+
+}  // namespace penstock::detail

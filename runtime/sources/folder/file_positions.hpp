@@ -1,0 +1,124 @@
+// The files that a source has read or begun, as long as they exist or their records are in a total. docs/state-file.md has the format.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+#include "penstock/detail/state/saved_table.hpp"
+#include "runtime/files/file_pattern.hpp"
+#include "runtime/files/file_version.hpp"
+#include "runtime/sources/folder/bad_records.hpp"
+#include "runtime/sources/folder/file_reader.hpp"
+#include "runtime/sources/folder/unsaved_files.hpp"
+
+namespace penstock::detail {
+
+// Names with their present files. A name without a file has no version.
+using SeenFiles = std::map<std::string, std::optional<FileStamp>>;
+
+// Not thread-safe. Throws FileError.
+class FilePositions {
+ public:
+  // So many files that have vanished in the middle are remembered, in case they come back.
+  static constexpr std::size_t kMostLost = 16;
+  // The same for finished files whose records are in no total. They are not saved.
+  static constexpr std::size_t kMostAbsent = 10'000;
+
+  enum class Stage : std::uint8_t {
+    kBegun = 0,
+    kFinished = 1,
+    kLost = 2,
+    kInherited = 3,  // a former shard has begun it. That one may have been ahead, so the file does not come first.
+    kGone = 4,       // it was finished and has left the folder, but its records are in a total
+  };
+  struct File {
+    bool is_begun() const { return stage == Stage::kBegun || stage == Stage::kInherited; }
+    bool is_finished() const { return stage == Stage::kFinished || stage == Stage::kGone; }
+
+    std::string name;
+    FileStamp version;
+    std::uint64_t sample = 0;
+    Stage stage = Stage::kBegun;
+    std::uint64_t division = 0;  // a checksum of FileParser::division()
+    std::uint64_t records = 0;   // that were emitted
+    FileReader::Place place;     // after them
+    BadRecords bad = {};
+    std::uint64_t digest = 0;  // of all bytes, if it is known: see ContentDigest
+  };
+  using Row = SavedTable<File>::Row;
+
+  // Both must outlive it.
+  FilePositions(const FileSetup& setup, const FilePattern& pattern);
+
+  // Returns null for an unknown name.
+  const File* find(const std::string& name) const;
+  bool has_read_any() const { return begun_ > 0; }
+
+  // Call it with all files that match. Adds the other known names, unless the folder seems not to be mounted.
+  void add_known(SeenFiles& seen);
+  // Follows the known files among these to their new names, and forgets those that are gone. It may add their other names.
+  void follow(SeenFiles& seen);
+
+  // Returns false if the file is certainly new.
+  bool knows(const FileStamp& file) const { return names_.contains(file.inode); }
+  // Returns the other name under which the file is read, or an empty text.
+  std::string note_second_name(const std::string& name, const FileStamp& file);
+
+  // Returns where to continue, or null if the file has nothing new. The row is valid until the next follow(). Throws
+  // UnreadableFile if records would be repeated or lost.
+  Row* begin(const std::string& name, const FollowedFile& file);
+
+  void saves(SavedState& saved);
+  bool is_in_shard(std::string_view name, Shard shard) const;
+
+ private:
+  using Rows = std::unordered_map<std::string, std::unique_ptr<Row>>;
+
+  std::string subject_of(const std::string& name) const { return setup_.subject_of(pattern_.path_of(name)); }
+  Row* put(std::unique_ptr<Row> row);
+  void add_second_names(SeenFiles& seen);
+  void follow_departures(const SeenFiles& seen);
+  void note_absence(File file);
+  void warn_if_maybe_forgotten(const File& file);
+  void follow_return(const std::string& name, const FileStamp& version);
+  void follow_replaced(const SeenFiles& seen);
+  bool was_renamed_to(const File& known, const std::string& name) const;
+  bool follow_compression(std::unique_ptr<Row>& row);
+  void warn_of_archives(const std::string& old, const SeenFiles& seen) const;
+  void keep_overwritten(const std::string& name, std::vector<std::string>& gone);
+  void warn_if_restored(const File& file) const;
+  void warn_of_gone_files(const std::vector<std::string>& names) const;
+  void note_loss(std::unique_ptr<Row> row);
+  bool has_news(File& known, const FollowedFile& file) const;
+  void warn_if_maybe_corrected(const File& known, const FileStamp& now) const;
+  void warn_of_bad_records() const;
+  void keep_journal(SavedState& saved);
+
+  const FileSetup& setup_;
+  const FilePattern& pattern_;
+  const std::uint64_t division_;
+  SavedTable<File> table_;
+  Rows rows_;
+  std::unordered_map<std::string, File> absent_;
+  std::deque<std::string> departures_;                    // the names of these, oldest first
+  std::unordered_map<std::uint64_t, std::string> names_;  // in rows_ or absent_, by inode. Some are out of date.
+  std::unordered_map<std::uint64_t, std::set<std::string>> second_names_;  // by inode
+  std::unordered_map<std::uint64_t, std::string> gone_names_;              // by digest
+  std::uint64_t begun_ = 0;                                                // files, in all runs
+  std::uint64_t folder_ = 0;                                               // its inode, when it last had files
+  std::optional<decltype(FileStamp::modified)> newest_forgotten_;          // of the files that absent_ has evicted
+  bool has_warned_of_age_ = false;
+  bool has_loaded_ = false;
+  bool is_added_up_ = false;  // a finite job keeps the records of earlier runs in totals or open windows
+  std::shared_ptr<UnsavedFiles> unsaved_;
+};
+
+}  // namespace penstock::detail

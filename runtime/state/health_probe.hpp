@@ -1,0 +1,36 @@
+// Whether a connector reaches its server. A copy that does not gives its shard to a standby that does.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <utility>
+
+namespace penstock::detail {
+
+// A connector puts it into NodeForm::reach when it is described. Thread-safe.
+class HealthProbe {
+ public:
+  static constexpr std::chrono::seconds kLongestProbe{3};
+
+  // `probe` logs in on a connection of its own, changes nothing on the server, and throws if that fails or takes longer than
+  // kLongestProbe. It runs on any thread, also before the node starts and after it was destroyed.
+  explicit HealthProbe(std::function<void()> probe) : probe_(std::move(probe)) {}
+
+  // Any outage may count, because the probes of both copies decide.
+  void set_in_outage(bool is_in_outage) { is_in_outage_ = is_in_outage; }
+  bool is_in_outage() const { return is_in_outage_; }
+  void probe() const { probe_(); }
+
+  // This copy has lost its state. A sink then fails its elements with kAbandoned instead of reconnecting, so that the program ends.
+  void abandon() { is_abandoned_ = true; }
+  bool is_abandoned() const { return is_abandoned_; }
+  static constexpr const char* kAbandoned = "the server is unreachable, and this copy no longer runs the stream";
+
+ private:
+  const std::function<void()> probe_;
+  std::atomic<bool> is_in_outage_{false};
+  std::atomic<bool> is_abandoned_{false};
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,93 @@
+// Keeps an output file in step with the snapshots.
+//
+// Several sinks may write one file, and a cut reaches them at different times. The file's length is taken at the first of
+// them. The lines that the others write until the cut reaches them too are saved in the snapshot.
+//
+// A finite job with totals or any_order writes all of its lines after its last snapshot. So its restart cuts the file back only
+// when it has new lines, and a run that fails leaves the old results alone.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "penstock/detail/mutex.hpp"
+#include "penstock/saved_state.hpp"
+#include "runtime/files/disk_file.hpp"
+#include "runtime/state/output_place.hpp"
+
+namespace penstock::detail {
+
+class Lease;
+struct NodeForm;
+
+// Thread-safe.
+class OutputPosition : public std::enable_shared_from_this<OutputPosition> {
+ public:
+  // Returns the ledger of this open file, and counts one more sink of it.
+  static std::shared_ptr<OutputPosition> join(StateWork& work, const std::shared_ptr<DiskFile>& file,
+                                              const std::string& path);
+  OutputPosition(std::shared_ptr<DiskFile> file, std::string path, const NodeForm& form);
+  ~OutputPosition();  // logs a warning if the file has fewer lines than before the restart
+  OutputPosition(const OutputPosition&) = delete;
+  OutputPosition& operator=(const OutputPosition&) = delete;
+
+  // Writes all bytes or none, for a sink that this cut has passed last. Throws DiskError.
+  void write(std::string_view bytes, std::int64_t last_barrier);
+  // Call it once for each sink and cut.
+  void save(SavedState& saved);
+  // Throws Error if the file does not fit. Returns false if the state is that of another file, which was empty.
+  bool load(SavedState& saved);
+  // Cuts the file back to the loaded snapshot, unless that was done.
+  void roll_back();
+  // Lets roll_back() replace the content by this text. Returns false if the file must be truncated now.
+  bool truncate_later(std::string start);
+  // Whether a sink has saved this state for the file that `path` leads to now.
+  static bool is_state_of(std::string_view state, const std::string& path, StateWork work);
+
+ private:
+  struct AtBarrier {
+    std::uint64_t length = 0;
+    std::string end;   // the last bytes before `length`
+    std::string rest;  // to be appended
+    std::size_t sinks = 0;
+  };
+
+  struct Saved {
+    void saves(SavedState& saved);
+
+    std::string path;  // as the program has spelled it
+    AtBarrier barrier;
+    OutputPlace place;
+  };
+
+  bool has_written_it(const Saved& then) const;
+  std::uint64_t size() const { return file_->size(); }
+  std::string bytes_before(std::uint64_t length) const;
+  std::uint64_t lines_after(std::uint64_t length) const;
+  void roll_back_locked() PENSTOCK_REQUIRES(mutex_);
+  void write_all(std::string_view bytes) PENSTOCK_REQUIRES(mutex_);
+  void take_back(std::size_t bytes) PENSTOCK_REQUIRES(mutex_);
+  void sync();
+
+  const std::string path_;
+  const std::string absolute_;
+  const OutputPlace place_;
+  const std::shared_ptr<Lease> lease_;
+  const std::shared_ptr<DiskFile> file_;
+  std::optional<DiskFile> reader_;  // none if the program may only write the file
+  Mutex mutex_;
+  std::size_t sinks_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  std::map<std::int64_t, AtBarrier> barriers_ PENSTOCK_GUARDED_BY(mutex_);
+  AtBarrier loaded_ PENSTOCK_GUARDED_BY(mutex_);  // has no sinks once the file is cut back
+  bool waits_for_lines_ PENSTOCK_GUARDED_BY(mutex_) = true;
+  std::uint64_t owed_lines_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // that the restart has cut off, less those written since
+  std::string damage_ PENSTOCK_GUARDED_BY(mutex_);            // why no further snapshot may rely on the file
+  bool is_folder_synced_ = false;                             // for the writer's thread
+};
+
+}  // namespace penstock::detail
