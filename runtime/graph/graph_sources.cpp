@@ -36,4 +36,25 @@ void StoppedSources::start_again(Graph& graph) {
   }
 }
 
+JointStart::JointStart(const std::vector<NodePtr>& nodes) {
+  std::vector<std::shared_ptr<SourceThrottle>> throttles;
+  for (const NodePtr& node : nodes) {
+    const SourceControl* const source = node->as_source();
+    if (source == nullptr || source->is_running()) continue;
+    auto throttle = source->throttle();
+    if (throttle && throttle->kind() != SourceThrottle::Kind::kRange) {
+      throttles.push_back(std::move(throttle));
+    } else if (node->loop() == nullptr) {
+      return;  // such a source emits all of its elements within start(), and the others must not wait for that
+    }
+  }
+  if (throttles.size() < 2) return;
+  paused_ = std::move(throttles);
+  for (const auto& throttle : paused_) throttle->pause();
+}
+
+JointStart::~JointStart() {
+  for (const auto& throttle : paused_) throttle->resume();
+}
+
 }  // namespace penstock::detail

@@ -16,6 +16,7 @@
 #include "penstock/log.hpp"
 #include "runtime/graph/errors/error_origins.hpp"
 #include "runtime/graph/errors/shortage.hpp"
+#include "runtime/graph/graph_sources.hpp"
 #include "runtime/graph/topology/topology.hpp"
 #include "runtime/graph/unflushed.hpp"
 #include "runtime/loop/interrupts.hpp"
@@ -74,9 +75,7 @@ class Runner {
   }
 
   int run_with_progress() {
-    std::vector<NodePtr> nodes;
-    for (const Start& source : sources_) nodes.push_back(source.node);
-    const JobProgress progress(std::move(nodes));
+    const JobProgress progress(source_nodes());
     return run();
   }
 
@@ -86,9 +85,12 @@ class Runner {
     take_error_count();
     std::uint64_t errors = 0;  // start() of a source without a loop throws its first error, and reports only the others
     const Interrupts interrupts([this](int signal) { interrupt(signal); });
-    for (const Start& source : sources_) {
-      source.node->graph()->watch_for(Graph::Change::kSources, bell_);
-      if (signal_ == 0 && !attempt([&] { source.control->start_source(); })) ++errors;
+    {
+      const JointStart together(source_nodes());
+      for (const Start& source : sources_) {
+        source.node->graph()->watch_for(Graph::Change::kSources, bell_);
+        if (signal_ == 0 && !attempt([&] { source.control->start_source(); })) ++errors;
+      }
     }
     wait_for_sources();
     for (const Start& source : sources_) source.control->stop_source();
@@ -129,6 +131,13 @@ class Runner {
     NodePtr node;
     SourceControl* control;  // null for a Stream
   };
+
+  std::vector<NodePtr> source_nodes() const {
+    std::vector<NodePtr> nodes;
+    nodes.reserve(sources_.size());
+    for (const Start& source : sources_) nodes.push_back(source.node);
+    return nodes;
+  }
 
   // A join would wait in vain for an input whose source nobody starts.
   void add_other_inputs(const std::vector<NodePtr>& sources) {
@@ -211,6 +220,7 @@ class Runner {
 
   // A persisted graph keeps its incomplete batches and windows for the next run.
   void save_all() {
+    set_interrupted(true);  // the last snapshot depends on this, and the thread of the signal may not have set it yet
     std::map<SnapshotCoordinator*, const Start*> graphs;
     for (const Start& source : sources_) {
       if (source.node->snapshotter() == nullptr) continue;

@@ -7,6 +7,7 @@
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/waiter.hpp"
 #include "runtime/graph/cycle_end.hpp"
+#include "runtime/graph/graph_sources.hpp"
 #include "runtime/graph/topology/topology.hpp"
 #include "runtime/stream/async_call.hpp"
 
@@ -266,7 +267,9 @@ std::vector<NodeHandle> NodeHandle::downstreams() const {
 }
 
 void NodeHandle::start() const {
-  for (const auto& node : with_all_upstream(pin())) {
+  const Nodes nodes = with_all_upstream(pin());
+  const detail::JointStart together(nodes);
+  for (const auto& node : nodes) {
     if (auto* source = node->as_source()) source->start_source();
   }
 }

@@ -103,10 +103,9 @@ struct KafkaBacklog : KafkaCase {
   }
   void join(const Stream<int>& left, const Stream<int>& right) {
     const auto key = [](int time) { return time; };
-    left.interval_join(right, 0s, 0s, {.max_elements = 3 * kMost})
-        .by(key, key)
-        .named("pairs")
-        .sink([this](const std::pair<int, int>& /*pair*/) { ++counted; });
+    const auto pairs = left.interval_join(right, 0s, 0s, {.max_elements = 3 * kMost}).by(key, key).named("pairs");
+    pairs.sink([this](const std::pair<int, int>& /*pair*/) { ++counted; });
+    running.insert(running.begin(), pairs);  // a join waits only for running sources, so one call must start both
   }
   void expect_count(std::size_t due) {
     eventually([&] { return counted >= due || errors.size() > 0; });

@@ -1,5 +1,7 @@
 // Tests how a join in event time pauses the file that is ahead.
 #include <algorithm>
+#include <functional>
+#include <memory>
 #include <string>
 
 #include "tests/runtime/event_time/time_case.hpp"
@@ -81,6 +83,30 @@ TEST_F(JoinPause, DoesNotWaitForEmitOrATailOrASourceThatIsNotRunning) {
   EXPECT_EQ(read_fast, kLines);
   tail.stop();
   loop.run_pending();
+}
+
+TEST_F(JoinPause, KeepsTheFirstSourceBackWhileTheSecondOneStarts) {
+  const auto slow = file("slow");
+  int read_before_second = -1;
+  // The loop runs while the second source starts, as the thread of a loop would.
+  struct SlowStart : detail::GraphWatcher {
+    void wake() override {
+      if (++calls == 2) at_second_start();
+    }
+    int calls = 0;
+    std::function<void()> at_second_start;
+  };
+  const auto watcher = std::make_shared<SlowStart>();
+  watcher->at_second_start = [&] {
+    loop.run_pending();
+    read_before_second = read_fast;
+  };
+  const auto joined = join(events_of(fast, read_fast), events_of(slow, read_slow));
+  joined.pin()->graph()->watch_for(detail::Graph::Change::kSources, watcher);
+  joined.start();
+  EXPECT_EQ(read_before_second, 1);
+  joined.drain();
+  EXPECT_EQ(pairs, kLines);
 }
 
 TEST_F(JoinPause, EndsWhenTheOtherSourceStopsOrEnds) {

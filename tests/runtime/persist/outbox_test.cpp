@@ -4,14 +4,18 @@
 #include <algorithm>
 #include <csignal>
 #include <filesystem>
+#include <future>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <numeric>
 #include <random>
 #include <stdexcept>
 #include <string>
+#include <thread>
 #include <vector>
 
+#include "penstock/detail/loop/loop_threads.hpp"
 #include "penstock/transactional_sink.hpp"
 #include "runtime/monitor/watch.hpp"
 #include "tests/runtime/persist/support.hpp"
@@ -335,6 +339,36 @@ TEST_F(Outbox, NeedsNoMarkerAfterASignal) {
   for (const long last : {9, 29}) {
     const auto body = [last](Emitter<long> out) -> asio::awaitable<void> {
       for (long x = out.position_or(0L); x <= last; out.position(++x)) co_await out.emit(x);
+      std::raise(SIGINT);
+      co_await out.pause(1h);
+    };
+    const auto in = from_coroutine<long>(body, {.loop = LoopThread()}).named("in");
+    write(in, {.markers_expire = true});
+    in.persist("state.db", {.every = 1h});
+    EXPECT_EQ(run(in), 0);
+    database.markers.clear();
+  }
+  EXPECT_EQ(database.rows, up_to(30));
+}
+
+TEST_F(Outbox, NeedsNoMarkerAfterASignalWhoseThreadIsSlow) {
+  // Holds the thread of the signal up after it has woken run(), until the rows are in the database.
+  struct SlowSignal : detail::GraphWatcher {
+    void wake() override {
+      if (std::this_thread::get_id() != main_thread && detail::blocked_loop() == nullptr) committed.wait_for(10s);
+    }
+    std::thread::id main_thread = std::this_thread::get_id();
+    std::shared_future<void> committed;
+  };
+  for (const long last : {9, 29}) {
+    std::promise<void> commit;
+    std::once_flag once;
+    database.after_commit = [&] { std::call_once(once, [&] { commit.set_value(); }); };
+    const auto watcher = std::make_shared<SlowSignal>();
+    watcher->committed = commit.get_future().share();
+    const auto body = [last, watcher](Emitter<long> out) -> asio::awaitable<void> {
+      for (long x = out.position_or(0L); x <= last; out.position(++x)) co_await out.emit(x);
+      out.node().graph()->watch_for(detail::Graph::Change::kSources, watcher);
       std::raise(SIGINT);
       co_await out.pause(1h);
     };
