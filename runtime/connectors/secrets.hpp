@@ -1,4 +1,4 @@
-// Keeps passwords and tokens out of messages.
+// Keeps passwords and tokens out of the errors and log lines of the connectors.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,8 @@
 
 namespace penstock::connectors {
 
-// Messages show addresses, so an address must not be a URL with a login or a query. `subject` is "to_tcp(): host".
+// Throws Error if the address is a URL with a login or a query, because messages show addresses. `subject`, such as
+// "to_tcp(): host", begins the error.
 inline void check_has_no_login(const std::string& subject, std::string_view address) {
   if (address.find_first_of("@?") == std::string_view::npos) return;
   throw Error(subject + " must not contain '@' or '?'; remove the user name, the password and the query");

@@ -1,4 +1,5 @@
-// Notices that a server keeps the connection of a sink open, but confirms no element.
+// Notices that a server keeps the connection of a sink open, but confirms no element. Such a stall causes no error, so
+// without a notice the stream would seem to hang.
 #pragma once
 
 #include <chrono>
@@ -11,7 +12,8 @@
 
 namespace penstock::connectors {
 
-// It costs an element neither a timer nor a look at the clock. Use it on the loop's thread.
+// Measures how long elements have waited since the last note_progress(). Only look() reads the clock, so an element
+// costs neither a timer nor a look at the clock. Use it on the loop's thread.
 class StallWatch {
  public:
   static constexpr std::chrono::seconds kPatience{10};
@@ -20,7 +22,7 @@ class StallWatch {
     since_.reset();
     is_told_ = false;
   }
-  // Call it regularly. It gives one notice for each stall.
+  // Call it regularly. It gives one notice for each stall that lasts kPatience.
   void look(bool is_waiting, const ReconnectOptions& options, std::string_view subject) {
     if (!is_waiting) return note_progress();
     const auto now = std::chrono::steady_clock::now();

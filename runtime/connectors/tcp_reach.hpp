@@ -1,4 +1,6 @@
-// The HealthProbe of a server that a probe cannot log in to, because that could end the session of the active copy.
+// Makes a HealthProbe that only opens a TCP connection. A standby uses probes to check that it reaches the servers of
+// its connectors. This kind is for a server that a probe cannot log in to, because that could end the session of the
+// active copy.
 #pragma once
 
 #include <netdb.h>
@@ -15,7 +17,8 @@
 
 namespace penstock::connectors {
 
-// Its probe only connects. `subject` begins its errors.
+// Returns a probe that throws Unavailable unless an address of the host accepts a connection. `subject` begins its
+// errors.
 inline std::shared_ptr<detail::HealthProbe> tcp_reach(const std::string& subject, const std::string& host,
                                                       const std::string& port) {
   return std::make_shared<detail::HealthProbe>([=] {

@@ -1,4 +1,6 @@
-// Makes a source that emits the messages of a Journal.
+// Makes a source with the option `durable`, which writes each message to a Journal on the disk before it confirms the
+// message to its sender. The servers of net/ and from_mqtt() use it, because their peers cannot resend a confirmed
+// message after a crash.
 #pragma once
 
 #include <functional>
@@ -13,10 +15,11 @@
 
 namespace penstock::connectors {
 
+// Creates the Receiver that appends the messages of the network to the journal.
 template <class T>
 using OpenReceiver = std::function<std::unique_ptr<Receiver>(Emitter<T> out, Journal& journal)>;
 
-// Returns the bytes for Journal::append().
+// Encodes an element as a message for Journal::append().
 template <class T>
 std::string message_of(const T& element) {
   std::string bytes;
@@ -24,8 +27,9 @@ std::string message_of(const T& element) {
   return bytes;
 }
 
-// Each start() calls `open` on the loop. With `starts_behind`, the receiver must call Emitter::set_caught_up(). persist()
-// calls `when_loaded` if the source continues an earlier run.
+// Returns a source that decodes and emits the messages of its journal. Each start() calls `open` on the loop. With
+// `starts_behind`, the receiver must call Emitter::set_caught_up(). persist() calls `when_loaded` if the source
+// continues an earlier run.
 template <class T>
 Source<T> make_durable_source(const char* kind, const LoopRef& loop, Journal::AfterFailure after_failure,
                               OpenReceiver<T> open, bool starts_behind = false,

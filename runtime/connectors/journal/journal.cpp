@@ -19,7 +19,8 @@
 
 namespace penstock::connectors {
 
-// The state of one run(). It lives in the coroutine, so that it is destroyed with the loop.
+// Holds the state of one call of run(). It lives in the coroutine, so that it is destroyed with the loop. Journal::run_
+// points to it while it exists.
 struct Journal::Run {
   Run(Journal& of, Host source)
       : journal(of), host(std::move(source)), wake(host.loop->executor(), asio::steady_timer::time_point::max()) {
@@ -38,7 +39,7 @@ struct Journal::Run {
   const Host host;
   asio::steady_timer wake;
   std::deque<Entry> queue;       // includes the entries that are being written; the receiver limits it
-  std::optional<Flight> flight;  // drain() waits for confirmed messages
+  std::optional<Flight> flight;  // makes drain() wait for confirmed messages
   std::exception_ptr error;
   detail::Backoff backoff{ReconnectOptions{.longest_pause = detail::kLongestDiskPause}};
   bool is_writing = false;
@@ -65,7 +66,8 @@ void Journal::load(const std::string& state_file) {
   for (const std::string& message : backlog_) written_bytes_ += weight_of(message);
 }
 
-// The files change on the thread that writes the snapshot. So the journal is short already when save() returns.
+// Takes part in a snapshot. The files change on the thread that writes the snapshot. So the journal is short already
+// when the user's call of save() returns.
 void Journal::save(SavedState& saved) {
   if (!std::exchange(has_saved_, true)) {
     const std::filesystem::path journals = detail::folder_of_journals(saved.state_file());
@@ -106,11 +108,12 @@ asio::awaitable<void> Journal::run(Host host, Open open, Emit emit) {
   std::rethrow_exception(cause);
 }
 
-// It ends only with an exception.
+// Emits the backlog, and waits for further messages. This coroutine ends only with an exception.
 asio::awaitable<void> Journal::emit_all(Run& run, Receiver& receiver, const Emit& emit) {
   const asio::cancellation_state state = co_await asio::this_coro::cancellation_state;
   for (;;) {
-    // In both cases, emit() would throw before the element leaves, but after the position has moved.
+    // If the source is cancelled or closed, emit() would throw before the element leaves, but after the position has
+    // moved.
     if (state.cancelled() != asio::cancellation_type::none || run.host.is_closed())
       throw std::system_error(asio::error::operation_aborted);
     if (has_backlog()) {
@@ -145,7 +148,8 @@ void Journal::append(std::vector<std::string> messages, Written written) {
   write_next();
 }
 
-// A source that stops ignores the limit, because it has read these messages already.
+// Starts one write for the queued entries that fit under kMostBytes. A source that stops ignores that limit, because it
+// has read these messages already.
 void Journal::write_next() {
   if (run_ == nullptr || run_->is_writing || (run_->is_pausing && !run_->is_finishing)) return;
   const auto messages = std::make_shared<std::vector<std::string>>();
@@ -170,6 +174,7 @@ void Journal::write_next() {
       });
 }
 
+// Handles the result of a write that had the first `entries` entries of the queue.
 void Journal::wrote(std::vector<std::string> messages, std::size_t entries, const std::exception_ptr& error) {
   Run& run = *run_;
   run.is_writing = false;
@@ -194,6 +199,7 @@ void Journal::wrote(std::vector<std::string> messages, std::size_t entries, cons
   run.wake.cancel();
 }
 
+// Puts the messages of a failed write back into their entries, and writes them again after a pause.
 void Journal::retry_later(std::vector<std::string> messages, std::size_t entries) {
   auto next = messages.begin();
   for (std::size_t i = 0; i < entries; ++i) {

@@ -1,7 +1,8 @@
-// Keeps the messages of a durable source from their arrival until a snapshot has them.
+// Keeps the messages of a source with the option `durable` on the disk, from their arrival until a snapshot includes
+// them. So the source can confirm a message to its sender at once, and still emit it again after a crash.
 //
-// It confirms messages when its JournalFiles have synced them. It is compiled into the library of tls/, which net and
-// mqtt share.
+// The journal confirms messages when its JournalFiles have synced them. It is compiled into the library of tls/, which
+// net and mqtt share.
 #pragma once
 
 #include <asio/awaitable.hpp>
@@ -23,8 +24,8 @@
 
 namespace penstock::connectors {
 
-// The network side of a durable source, from start() to stop(). It appends messages to the journal. Its destructor closes
-// the connections.
+// A Receiver is the network side of a durable source, from start() to stop(). It appends messages to the journal, and
+// its destructor closes the connections. The journal calls it on the loop's thread.
 class Receiver {
  public:
   Receiver() = default;
@@ -34,34 +35,36 @@ class Receiver {
 
   // Stops receiving, and calls done() after its last append(). It can still confirm messages afterwards.
   virtual void finish(std::function<void()> done) = 0;
-  // The source has emitted all that the journal has.
+  // The journal calls this when the source has emitted all stored messages.
   virtual void caught_up() {}
 };
 
-// A message is first written, then confirmed and emitted. The position of the source is the number of the next message to
-// emit. It is always exact, so a cut never waits for the source, and a full journal cannot hold up the snapshot that empties
-// it. Use it on the loop's thread.
+// Queues the messages of a Receiver, writes them on a separate thread, and emits them in order. A message is first
+// written, then confirmed and emitted. The position of the source is the number of the next message to emit. The
+// position is always exact, so a snapshot's barrier never waits for the source, and a full journal cannot hold up the
+// snapshot that empties it. Use it on the loop's thread.
 class Journal : public std::enable_shared_from_this<Journal> {
  public:
-  // append() waits while so many bytes are not in a snapshot. They are also in memory until they are emitted.
+  // append() waits while this many bytes are not in a snapshot. Messages also stay in memory until they are emitted.
   static constexpr std::uint64_t kMostBytes = std::uint64_t{64} << 20U;
-  // A snapshot begins whenever so many bytes were emitted since the last one.
+  // A snapshot begins whenever this many bytes were emitted since the last one.
   static constexpr std::uint64_t kSnapshotBytes = kMostBytes / 4;
-  // Each message counts with so many further bytes.
+  // Each message counts with this many further bytes towards the limits above.
   static constexpr std::uint64_t kBytesPerMessage = 64;
 
-  // How append() treats a disk that is full or fails.
+  // Says how append() treats a disk that is full or fails.
   enum class AfterFailure : std::uint8_t {
-    kRefuse,  // the sender can be told to try again
-    kRetry,   // until the source stops
+    kRefuse,  // reports the error to the receiver, which can tell the sender to try again
+    kRetry,   // repeats the write until it succeeds or the source stops
   };
-  // Gets null if the messages are on the disk.
+  // The callback of append() gets null if the messages are on the disk, and otherwise the error.
   using Written = absl::AnyInvocable<void(const std::exception_ptr& error)>;
   using Open = std::function<std::unique_ptr<Receiver>()>;
-  // Throws Error at once if the bytes are invalid. The element leaves when the result is awaited.
+  // Decodes a message, and throws Error at once if the bytes are invalid. The element is emitted when the result is
+  // awaited.
   using Emit = std::function<asio::awaitable<void>(const std::string& message)>;
 
-  // The parts of an Emitter that do not depend on the type of its elements.
+  // Holds the parts of the source's Emitter that do not depend on the type of its elements.
   struct Host {
     std::string name;
     bool is_persisted;
@@ -76,17 +79,18 @@ class Journal : public std::enable_shared_from_this<Journal> {
 
   // ---- for the source ----
   void saves(SavedState& saved);
-  // The coroutine of the source. When it is cancelled, it emits nothing more, but completes each append().
+  // Runs as the coroutine of the source. When it is cancelled, it emits nothing more, but completes each append().
   asio::awaitable<void> run(Host host, Open open, Emit emit);
 
   // ---- for the receiver ----
-  // All calls that arrive during one write share the next sync.
+  // Writes the messages, and then calls `written`. All calls that arrive during one write share the next sync.
   void append(std::vector<std::string> messages, Written written);
-  // Makes run() throw when it has emitted the messages so far.
+  // Makes run() throw the error after it has emitted the messages that are stored already.
   void fail(std::exception_ptr error);
   bool has_backlog() const { return !backlog_.empty(); }
 
  private:
+  // An entry holds the arguments of one call of append().
   struct Entry {
     std::vector<std::string> messages;
     Written written;
@@ -109,10 +113,10 @@ class Journal : public std::enable_shared_from_this<Journal> {
   bool has_saved_ = false;
   std::shared_ptr<JournalFiles> files_;
   std::deque<std::string> backlog_;  // on the disk, but not emitted
-  // These totals count from persist() on.
+  // The following totals count from the call of persist() on.
   std::uint64_t written_bytes_ = 0;
   std::uint64_t emitted_bytes_ = 0;
-  std::uint64_t cut_bytes_ = 0;    // emitted when the last snapshot began
+  std::uint64_t cut_bytes_ = 0;    // emitted when the last snapshot began or was requested
   std::uint64_t saved_bytes_ = 0;  // in a snapshot on the disk
   Run* run_ = nullptr;
   const BlockingThreads thread_;

@@ -21,6 +21,7 @@
 namespace penstock::connectors {
 namespace {
 
+// The following constants describe the file "head". Those that end in At are the offsets of its fields.
 constexpr std::string_view kJournalMagic = "PensJrnl";
 constexpr std::size_t kFormatAt = 8;
 constexpr std::size_t kIdAt = 16;
@@ -50,6 +51,7 @@ Number number_at(std::string_view bytes, std::size_t at) {
   return number;
 }
 
+// Returns the number of the first message of each segment file, in ascending order.
 std::deque<std::uint64_t> segments_in(const std::filesystem::path& folder) {
   std::deque<std::uint64_t> numbers;
   for (const auto& entry : std::filesystem::directory_iterator(folder)) {
@@ -208,7 +210,8 @@ void JournalFiles::append(std::span<const std::string> messages) try {
   fail(error);
 }
 
-// After a failed sync, the system may never write these pages. So the next attempt uses a new file.
+// Gives up the last segment after a failed write. After a failed sync, the system may never write the pages of that
+// file. So the next attempt uses a new file.
 void JournalFiles::abandon_last_file() {
   try {
     if (last_file_) last_file_->truncate(last_bytes_);

@@ -1,4 +1,5 @@
-// The files of a journal: numbered messages on the disk. docs/state-file.md describes the format.
+// Stores the numbered messages of a Journal in a folder beside the state file, so that they survive a crash.
+// docs/state-file.md describes the format.
 #pragma once
 
 #include <cstdint>
@@ -13,21 +14,24 @@
 
 namespace penstock::connectors {
 
-// Thread-safe. All functions block. The lock of the state file keeps other programs away.
+// Owns the folder of one journal. The messages are in segment files, each named after the number of its first message.
+// The file "head" records which numbers must exist, so that damage is noticed. The lock of the state file keeps other
+// programs away. The class is thread-safe, and its functions block.
 class JournalFiles {
  public:
   static constexpr std::uint64_t kFormat = 1;
-  // A file gets no further messages beyond this size, so that a snapshot can remove it.
+  // A segment gets no further messages beyond this size, so that a snapshot can remove it.
   static constexpr std::uint64_t kSegmentBytes = std::uint64_t{4} << 20U;
 
   static std::string new_id();
 
-  // The name of the folder is the id. It touches no file yet.
+  // The name of the folder is the id of the journal. The constructor touches no file.
   explicit JournalFiles(std::filesystem::path folder);
 
   // Returns the messages from the number `position` on, and changes no file. Throws Error if any of them is missing.
   std::deque<std::string> read(std::uint64_t position);
-  // Prepares for append(). After read(), it drops an incomplete write. Otherwise it creates the journal. Throws Unavailable.
+  // Prepares for append(). After read(), it drops an incomplete write. Otherwise it creates the journal. Throws
+  // Unavailable.
   void open();
   // Returns when the messages are on the disk. If it throws Unavailable, none of them has got a number.
   void append(std::span<const std::string> messages);
@@ -35,6 +39,7 @@ class JournalFiles {
   void release(std::uint64_t position) noexcept;
 
  private:
+  // Holds the two numbers that the file "head" records.
   struct Head {
     std::uint64_t released = 0;  // the position of the last snapshot
     std::uint64_t end = 0;       // the number of the next message
@@ -45,7 +50,7 @@ class JournalFiles {
   std::uint32_t checksum_of(std::uint64_t number, std::string_view message) const;
   [[noreturn]] void refuse(const std::string& problem) const;
   [[noreturn]] void fail(const detail::DiskError& error) const;
-  // For errors that put no confirmed message at risk. It logs only the first until release() works again.
+  // Logs an error that puts no confirmed message at risk. It logs only the first one until release() works again.
   void warn(const detail::DiskError& error) PENSTOCK_REQUIRES(mutex_);
   void abandon_last_file() PENSTOCK_REQUIRES(mutex_);
   void write_head() PENSTOCK_REQUIRES(mutex_);

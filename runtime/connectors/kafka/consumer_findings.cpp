@@ -1,4 +1,6 @@
-// Handles the findings of the PartitionFinder and the Inspector of a consumer.
+// Implements the functions of Consumer (consumer.hpp) that act on the findings of its two background threads. The
+// PartitionFinder reports which partitions exist. The Inspector reports where they end, whether a topic was replaced,
+// and whether another program reads them too. These functions run on the loop's thread.
 #include <cstddef>
 #include <exception>
 #include <string>
@@ -22,9 +24,12 @@ void Consumer::take_from_finder() {
   messages_ready_->notify();
 }
 
-// The messages of known partitions move the watermark, so they must not overtake the news of an added partition.
+// Returns true while the PartitionFinder is overdue, and the consumer then takes no messages. The messages of known
+// partitions move the watermark, so they must not overtake the news of an added partition.
 bool Consumer::may_lack_a_partition() const { return assigned_.is_wanted() && context_.loop->now() > next_look_ends_; }
 
+// Makes the watermark wait for the partitions that the group will probably assign to this consumer, and no longer for
+// those that it has lost. Warns once if the group has another member.
 void Consumer::follow_membership() {
   for (const auto& [key, deadline] : membership_.expected()) assigned_.assign(key);
   if (!membership_.is_settled()) return;
@@ -57,6 +62,7 @@ void Consumer::take_from_inspector() {
   compare_next_messages();
 }
 
+// Passes the ends of the partitions on to AssignedPartitions, and withdraws them when they expire.
 void Consumer::confirm_ends(const Inspector::Ends& ends) {
   if (context_.loop->now() >= ends.valid_until) return;
   assigned_.confirm(ends.offsets);
@@ -66,7 +72,8 @@ void Consumer::confirm_ends(const Inspector::Ends& ends) {
   });
 }
 
-// Each comparison makes a broker send a batch of messages again, so a round has only a few.
+// Asks the Inspector to check that some partitions still have the messages that were read. Each comparison makes a
+// broker send a batch of messages again, so a round has only a few.
 void Consumer::compare_next_messages() {
   constexpr std::size_t kMostInARound = 4;
   if (open_comparisons_ > 0 || failure_ || context_.loop->now() < next_comparisons_) return;
@@ -77,7 +84,8 @@ void Consumer::compare_next_messages() {
   }
 }
 
-// The source cannot tell which messages of the new topic it has emitted, so it cannot read exactly the others.
+// Fails the source, because its topic was created again while it was reading. The source cannot tell which messages of
+// the new topic it has emitted, so it cannot read exactly the others.
 void Consumer::stop_in_replaced_topic(const PartitionKey& key) {
   if (failure_) return;
   if (!context_.positions) fingerprints_.keep_only({});  // otherwise the next start() would fail again

@@ -1,5 +1,6 @@
-// The consumer of a persisted graph or of a shard assigns partitions to itself, because the state of a key cannot follow its
-// partition to another member of the group.
+// Implements the functions of Consumer (consumer.hpp) for a source that does not join its group: one in a persisted
+// graph, a shard, or one that only feeds tables. Such a consumer assigns partitions to itself, because the state of a
+// key cannot follow its partition to another member of the group. These functions run on the loop's thread.
 #include <exception>
 #include <string>
 #include <utility>
@@ -14,6 +15,8 @@
 
 namespace penstock::kafka {
 
+// Starts the partitions that the PartitionFinder has found, and reports its notices and problems. A partition with
+// remembered messages waits until the Inspector has checked that the brokers still have them.
 void Consumer::assign_found(const PartitionFinder::Findings& found) {
   if (found.reloads_table) {
     fingerprints_.keep_only({});
@@ -46,7 +49,8 @@ void Consumer::assign_found(const PartitionFinder::Findings& found) {
   }
 }
 
-// If the comparison has failed, the consumer meets the same error and reports it. The comparison is repeated later.
+// Starts the partitions that have waited for a comparison of their remembered messages. If a comparison has failed, the
+// consumer meets the same error and reports it. The comparison is repeated later.
 void Consumer::start_compared(const std::vector<Comparison>& compared) {
   std::vector<Commit> starts;
   for (const Comparison& done : compared) {

@@ -1,4 +1,5 @@
-// The tables and watermarks that wait for a consumer.
+// Implements the functions of Consumer (consumer.hpp) that serve the nodes which wait for it: a look_up() waits for its
+// table, and an event_time() for the partition that holds its watermark back. These functions run on the loop's thread.
 #include <chrono>
 #include <string>
 #include <utility>
@@ -10,7 +11,8 @@
 
 namespace penstock::kafka {
 
-// It runs between two messages, so those that count as read have been emitted.
+// Tells look_up() when the table is loaded, and notes when the table was last up to date. It runs between two messages,
+// so the messages that count as read have been emitted.
 void Consumer::look_at_table() {
   if (context_.table_state->lacks_a_row) {
     throw Unavailable(std::string(setup_->call) +
@@ -28,10 +30,12 @@ void Consumer::look_at_table() {
     context_.table_state->current_at = detail::nanos_of(std::chrono::system_clock::now());
 }
 
+// Gives a notice for each watermark or table that has waited long for a partition.
 void Consumer::tell_of_long_waits() {
   using Cause = AssignedPartitions::Holdup::Cause;
   LongWaits::Waits waits;
-  // Brokers tells of an outage. And a stream that takes no messages is itself the reason why a partition does not move.
+  // The class Brokers already reports an outage. And a stream that takes no messages is itself the reason why a
+  // partition does not move. So a partition is blamed only if neither is the case.
   const bool is_certain = (std::exchange(was_out_of_messages_, false) || is_out_of_messages_) && !brokers_->away();
   for (const detail::HeldWatermark& held : detail::held_watermarks_after(*context_.node)) {
     const auto holdup = assigned_.holdup_of(held.partition);

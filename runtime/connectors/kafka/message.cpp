@@ -28,6 +28,7 @@ std::vector<KafkaHeader> headers_of(const rd_kafka_message_t& message) {
   return headers;
 }
 
+// Warns of a timestamp that a time_point cannot hold, at most once a minute in the whole process.
 void warn_of_timestamp(const KafkaMessage& message, std::int64_t timestamp) {
   static std::atomic<std::chrono::steady_clock::time_point> next_warning{};
   const auto now = std::chrono::steady_clock::now();

@@ -26,7 +26,8 @@ struct TokenSupply {
   KafkaTokenSource source;
 };
 
-// The opaque pointer of a client has another use. This is never destroyed, because clients may end on detached threads.
+// Maps each client to its function for tokens, because the opaque pointer of a client has another use. The one instance
+// is never destroyed, because clients may end on detached threads.
 struct TokenSupplies {
   detail::Mutex mutex;
   std::map<const rd_kafka_t*, TokenSupply> all PENSTOCK_GUARDED_BY(mutex);
@@ -43,6 +44,7 @@ bool setting_is(const rd_kafka_conf_t* conf, const char* key, const char* wanted
   return rd_kafka_conf_get(conf, key, text.data(), &size) == RD_KAFKA_CONF_OK && ::strcasecmp(text.data(), wanted) == 0;
 }
 
+// Calls the user's function on a further thread, so that this one can warn if the call takes long.
 KafkaToken fetch_token(const TokenSupply& supply) {
   std::future<KafkaToken> token = std::async(std::launch::async, supply.source);
   if (token.wait_for(kSlowTokenCall) == std::future_status::timeout) {
@@ -66,6 +68,7 @@ std::string set_token(rd_kafka_t* client, const KafkaToken& token) {
                                              : std::string("oauth_token has returned an unusable token: ") + why.data();
 }
 
+// librdkafka calls this on a background thread when the client needs a new token.
 void refresh_token(rd_kafka_t* client, const char* /*config*/, void* /*opaque*/) {
   detail::UniqueLock lock(token_supplies().mutex);
   const TokenSupply supply = token_supplies().all.at(client);
@@ -81,7 +84,7 @@ void refresh_token(rd_kafka_t* client, const char* /*config*/, void* /*opaque*/)
   if (!failure.empty()) rd_kafka_oauthbearer_set_token_failure(client, failure.c_str());
 }
 
-// The thread that calls refresh_token() has ended by now.
+// librdkafka calls this when it destroys a client. The thread that calls refresh_token() has ended by then.
 rd_kafka_resp_err_t forget_supply(rd_kafka_t* client, void* /*opaque*/) {
   detail::UniqueLock lock(token_supplies().mutex);
   const auto ended = token_supplies().all.extract(client);

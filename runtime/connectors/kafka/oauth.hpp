@@ -1,4 +1,5 @@
-// Gives the clients of librdkafka their tokens for SASL/OAUTHBEARER.
+// Gives the clients of librdkafka their tokens for SASL/OAUTHBEARER, by calling the user's option oauth_token. Call
+// ask_for_tokens() before a client is created, and serve_tokens() afterwards.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -12,7 +13,7 @@ void check_token_source(const char* call, const rd_kafka_conf_t* conf, const Kaf
 
 // Prepares the client that is created from `conf` for serve_tokens().
 void ask_for_tokens(rd_kafka_conf_t* conf);
-// From now on, a thread of the client calls the function whenever it needs a token. So nothing has to poll the client.
+// Makes a thread of the client call `source` whenever it needs a token. So nothing has to poll the client.
 void serve_tokens(const char* call, rd_kafka_t* client, KafkaTokenSource source);
 
 }  // namespace penstock::kafka

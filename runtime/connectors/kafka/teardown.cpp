@@ -13,10 +13,11 @@ namespace {
 constexpr const char* kTeardownInterceptor = "penstock-teardown";
 constexpr auto kSettleTimeout = std::chrono::seconds{1};
 
-// The clients whose coordinator has a connection, or still handles its end.
+// Lists the clients whose thread for the group coordinator has a connection, or still handles the end of one.
+// destroy_consumer() waits until its client has left this list. The class is thread-safe.
 class BusyCoordinators {
  public:
-  // It is never destroyed, because clients may end on detached threads.
+  // The one instance is never destroyed, because clients may end on detached threads.
   static BusyCoordinators& all() {
     static auto* const instance = new BusyCoordinators;
     return *instance;
@@ -39,7 +40,8 @@ class BusyCoordinators {
 
 thread_local bool is_thread_of_coordinator = false;
 
-// The thread enters the state DOWN before it asks for metadata, and leaves it afterwards.
+// librdkafka calls this when the state of a broker changes. The coordinator's thread enters the state DOWN before it
+// asks for metadata, and leaves that state afterwards.
 rd_kafka_resp_err_t on_broker_state(rd_kafka_t* client, int32_t /*id*/, const char* /*protocol*/, const char* name,
                                     int /*port*/, const char* state, void* /*opaque*/) {
   if (std::string_view(name) != "GroupCoordinator") return RD_KAFKA_RESP_ERR_NO_ERROR;

@@ -13,7 +13,7 @@
 namespace penstock::mqtt {
 namespace {
 
-// The state that a source keeps from one start() to the next.
+// Holds the state that a source keeps from one start() to the next.
 struct DurableSession {
   Subscription subscription;
   Settings settings;
@@ -21,8 +21,9 @@ struct DurableSession {
   std::size_t max_waiting_bytes;
 };
 
-// libmosquitto can only send all of its queued acknowledgements at once. So this reads what has arrived, stops reading,
-// stores that batch, and then acknowledges it.
+// Moves the messages of one Connection into the journal, in batches. libmosquitto can only send all of its queued
+// acknowledgements at once. So this class reads what has arrived, stops reading, stores that batch, and then
+// acknowledges it. At most one batch is being stored at a time. Use it on the loop's thread.
 class Batches final : public Events, public std::enable_shared_from_this<Batches> {
  public:
   Batches(Emitter<MqttMessage> out, connectors::Journal& journal, DurableSession& session)
@@ -39,6 +40,7 @@ class Batches final : public Events, public std::enable_shared_from_this<Batches
     if (!is_storing_) close();
   }
   void close() { connection_->close(); }
+  // Tells the stream whether the source is caught up, which needs a subscription and no waiting message.
   void note_backlog() const {
     out_.set_caught_up(connection_->connected() && session_.subscription.is_confirmed() && batch_.empty() &&
                        !is_storing_ && !journal_.has_backlog());
@@ -92,6 +94,8 @@ class Batches final : public Events, public std::enable_shared_from_this<Batches
   bool is_finishing_ = false;
 };
 
+// Serves as the Receiver of the journal from start() to stop(). It opens and closes the Batches, which are a separate
+// object because the connection and the loop refer to them through weak pointers.
 class DurableSubscriber final : public connectors::Receiver {
  public:
   explicit DurableSubscriber(std::shared_ptr<Batches> batches) : batches_(std::move(batches)) { batches_->open(); }

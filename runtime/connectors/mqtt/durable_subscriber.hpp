@@ -1,4 +1,5 @@
-// from_mqtt() with the option durable.
+// Implements from_mqtt() with the option `durable`. The source acknowledges a message to the broker only after its
+// journal (journal.hpp) has the message on the disk, so a crash loses none.
 #pragma once
 
 #include <string>
@@ -8,7 +9,7 @@
 
 namespace penstock::mqtt {
 
-// Throws Error if messages could be lost with these options.
+// Returns the source. Throws Error if messages could be lost with these options.
 Source<MqttMessage> make_durable_subscriber(std::vector<std::string> filters, const FromMqttOptions& options);
 
 }  // namespace penstock::mqtt

@@ -1,5 +1,5 @@
-// The limits of a broker. It closes the connection of a client that exceeds one. MQTT 3.1.1 gives no reason for that,
-// but a broker names its limits to a client that connects with MQTT 5.
+// Checks a message of to_mqtt() against the limits of the broker, which closes the connection of a client that exceeds
+// one. MQTT 3.1.1 gives no reason for that, but a broker names its limits to a client that connects with MQTT 5.
 #pragma once
 
 #include <cstddef>
@@ -13,14 +13,15 @@
 
 namespace penstock::mqtt {
 
-// The defaults apply if the broker names no limit.
+// Holds the largest packet, the highest QoS, and whether the broker retains messages. The defaults apply if the broker
+// names no limit.
 struct Limits {
   std::uint32_t packet_bytes = std::numeric_limits<std::uint32_t>::max();
   std::uint8_t qos = 2;
   std::uint8_t retains = 1;
 };
 
-// The size of a PUBLISH packet: MQTT 3.1.1, sections 2.2.3 and 3.3.
+// Returns the size of a PUBLISH packet, according to sections 2.2.3 and 3.3 of MQTT 3.1.1.
 inline std::size_t packet_bytes(std::string_view topic, std::string_view payload, int qos) {
   const std::size_t rest = 2 + topic.size() + (qos > 0 ? 2 : 0) + payload.size();
   std::size_t header = 2;
@@ -28,7 +29,8 @@ inline std::size_t packet_bytes(std::string_view topic, std::string_view payload
   return header + rest;
 }
 
-// Returns why the broker refuses a message, or null. Only the size is a fault of the message.
+// Returns why the broker refuses a message, or null. Only the size is a fault of the message, so the other reasons
+// count as outages.
 inline std::exception_ptr refusal(const Limits& limits, std::size_t bytes, int qos, bool retained) {
   if (bytes > limits.packet_bytes) {
     return std::make_exception_ptr(Error("to_mqtt(): the message has " + std::to_string(bytes) +

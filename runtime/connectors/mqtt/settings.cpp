@@ -1,4 +1,5 @@
-// Checks the Settings of a Connection.
+// Checks the Settings of an MQTT Connection (connection.hpp). So from_mqtt() and to_mqtt() throw Error for an invalid
+// option when they are called, instead of failing to connect later.
 #include <chrono>
 #include <string>
 

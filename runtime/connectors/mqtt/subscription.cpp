@@ -5,7 +5,8 @@
 
 namespace penstock::mqtt {
 
-// A session begins at the login, so it may lack the subscription. If it has it, subscribing would repeat all retained messages.
+// A session begins at the login, so it may lack the subscription. If the session has the subscription, subscribing
+// again would repeat all retained messages.
 void Subscription::connected(Connection& connection, bool session_present) {
   is_confirmed_ = is_confirmed_ && session_present;
   if (!is_confirmed_) connection.subscribe(filters_, qos_);

@@ -1,4 +1,5 @@
-// Subscribes when a connection needs it, and checks the answers of the broker.
+// Subscribes a from_mqtt() to its filters when a connection needs that, and checks the answers of the broker. The
+// sources with and without the option `durable` share this code.
 #pragma once
 
 #include <string>
@@ -9,7 +10,9 @@
 
 namespace penstock::mqtt {
 
-// It lasts from one start() to the next. Use it on the loop's thread.
+// Remembers whether the broker's session has the subscription. It complains if the broker has lost the session or
+// grants a lower QoS, and refuses the connection if a filter is not permitted. The object lasts from one start() to the
+// next. Use it on the loop's thread.
 class Subscription {
  public:
   Subscription(std::vector<std::string> filters, const FromMqttOptions& options)
@@ -19,7 +22,7 @@ class Subscription {
   void expect_session() { expects_session_ = true; }
   bool is_confirmed() const { return is_confirmed_; }
 
-  // For the Events of the same names.
+  // Call these two functions from the functions of Events that have the same names.
   void connected(Connection& connection, bool session_present);
   void subscribed(Connection& connection, const std::vector<int>& granted);
 
@@ -29,7 +32,7 @@ class Subscription {
   int qos_;
   bool expects_session_ = false;
   bool is_confirmed_ = false;
-  std::vector<int> granted_;  // the last answer
+  std::vector<int> granted_;  // the QoS of each filter in the broker's last answer
 };
 
 }  // namespace penstock::mqtt

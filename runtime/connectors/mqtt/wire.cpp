@@ -16,15 +16,16 @@
 namespace penstock::mqtt {
 namespace {
 
-// libmosquitto creates a connection of OpenSSL and begins its handshake in one call, so we cannot attach data to it.
+// This tells on_event() which Wire is in run(). libmosquitto creates a connection of OpenSSL and begins its handshake
+// in one call, so no data can be attached to that connection.
 thread_local Wire* running_wire = nullptr;
 
 SSL* ssl_of(mosquitto* client) { return static_cast<SSL*>(mosquitto_ssl_get(client)); }
 
 }  // namespace
 
-// A write raises SIGPIPE if the broker has closed the connection. Up to release 2.0.14, mosquitto_new() ignores the signal
-// even if the program has a handler. Later releases leave it alone, although OpenSSL still raises it.
+// A write raises SIGPIPE if the broker has closed the connection. Up to release 2.0.14, mosquitto_new() ignores the
+// signal even if the program has a handler. Later releases leave it alone, although OpenSSL still raises it.
 mosquitto* Wire::new_client(const char* id, bool clean_session, void* object) {
   static std::mutex mutex;  // otherwise a thread could take the change of libmosquitto for the program's choice
   const std::scoped_lock lock(mutex);
@@ -68,6 +69,8 @@ int Wire::run(absl::FunctionRef<int()> call) {
   return is_vague ? MOSQ_ERR_CONN_LOST : error;
 }
 
+// OpenSSL calls this during a connection. It installs the certificates when the handshake starts, and records why TLS
+// fails.
 void Wire::on_event(const SSL* ssl, int where, int value) {
   Wire* const self = running_wire;
   if (self == nullptr) return;

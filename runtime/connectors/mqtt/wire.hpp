@@ -1,4 +1,5 @@
-// The bytes between libmosquitto and the broker, with or without TLS.
+// Handles the transport between libmosquitto and the broker, with or without TLS. It makes libmosquitto use the same
+// TlsContext as the other connectors.
 #pragma once
 
 #include <openssl/types.h>
@@ -16,31 +17,33 @@ struct mosquitto;
 
 namespace penstock::mqtt {
 
-// libmosquitto runs TLS, but with our certificates and rules. By itself, it would expect the IP address that we give it
-// in the certificate, and would not tell why a handshake has failed.
+// Wraps the calls of libmosquitto that use the socket. libmosquitto runs TLS, but with Penstock's certificates and
+// rules. By itself, it would look in the certificate for the IP address that it is given, and would not tell why a
+// handshake has failed. The class is not thread-safe.
 class Wire {
  public:
   // `tls` is null for plain text.
   explicit Wire(std::shared_ptr<connectors::TlsContext> tls) : tls_(std::move(tls)) {}
 
-  // Like mosquitto_new(), but keeps the program's handler for SIGPIPE.
+  // Creates a client like mosquitto_new(), but keeps the program's handler for SIGPIPE.
   static mosquitto* new_client(const char* id, bool clean_session, void* object);
-  // Call it for each new client. Throws Error if libmosquitto was built without TLS.
+  // Prepares a new client for TLS, if that is used. Throws Error if libmosquitto was built without TLS.
   void set_up(mosquitto* client) const;
   // Runs a function of libmosquitto that connects, reads or writes. Returns its error code. A failure of TLS becomes
   // a lost connection.
   int run(absl::FunctionRef<int()> call);
 
-  // Why TLS has failed since forget_problem(). Empty if it has not.
+  // Returns why TLS has failed since forget_problem(), or an empty text if it has not.
   const std::string& problem() const { return problem_; }
   void forget_problem() { problem_.clear(); }
 
-  // During the TLS handshake, call mosquitto_loop_read() also when the socket is writable.
+  // Returns whether the TLS handshake is in progress. During it, call mosquitto_loop_read() also when the socket is
+  // writable.
   static bool shakes_hands(mosquitto* client);
   static bool wants_write(mosquitto* client);
-  // Whether decrypted bytes wait. The socket does not show them.
+  // Returns whether decrypted bytes wait. The socket does not show them.
   static bool has_decrypted(mosquitto* client);
-  // Like send(), for a short packet between those of libmosquitto.
+  // Sends a short packet between those of libmosquitto. The result and errno are those of the system call send().
   static ssize_t send(mosquitto* client, int socket, std::span<const unsigned char> packet);
 
  private:

@@ -12,7 +12,7 @@
 namespace penstock::net {
 namespace {
 
-// Empty if the header has another scheme.
+// Returns the token in the value of the header, or an empty text if the header has another scheme.
 std::string_view bearer_token_in(std::string_view authorization) {
   constexpr std::string_view kScheme = "Bearer ";
   if (authorization.size() < kScheme.size() || strncasecmp(authorization.data(), kScheme.data(), kScheme.size()) != 0) {
@@ -34,7 +34,7 @@ void check_bearer_token(const char* call, std::string_view token) {
   throw Error(std::string(call) + "(): bearer_token must be printable ASCII, without spaces and line breaks");
 }
 
-// Compares digests, because they have the same length.
+// It compares the digests of the tokens, because these always have the same length.
 bool is_authorized(std::string_view authorization, std::string_view token) {
   if (token.empty()) return true;
   Digest given;

@@ -16,9 +16,9 @@ namespace errors = boost::asio::error;
 using boost::system::error_code;
 
 constexpr std::size_t kBytesPerWrite = 64 * 1024;
-// Reading can produce answers, which a peer may never read.
+// This limits the unsent output, because reading with TLS can produce answers, which a peer may never read.
 constexpr std::size_t kMaxOutputBytes = 4 * kBytesPerWrite;
-// How long a client waits for a refusal if the server does not confirm its certificate with a ticket.
+// A client waits this long for a refusal if the server does not confirm the client's certificate with a ticket.
 constexpr auto kRefusalTimeout = std::chrono::seconds{2};
 
 error_code protocol_error() { return make_error_code(boost::system::errc::protocol_error); }
@@ -46,7 +46,8 @@ boost::asio::awaitable<void> Channel::shake_hands() {
   }
 }
 
-// A server says nothing about a client that only disconnects, because health checks do that.
+// Sets problem_ after a failed handshake. A server says nothing about a client that only disconnects, because health
+// checks do that.
 void Channel::explain_handshake(error_code error) {
   if (!problem().empty()) return;
   if (role_ == Role::server) {
@@ -134,7 +135,8 @@ void Channel::receive(error_code& error) {
   if (size > 0) session_->receive({bytes.data(), size});
 }
 
-// Returns the size, or 0 and an error if these are the first bytes and only one side uses TLS.
+// Checks the first bytes of the peer. Returns `size`, or closes the socket and returns 0 with an error if they show
+// that only one side uses TLS.
 std::size_t Channel::inspect(const void* data, std::size_t size, error_code& error) {
   if (size == 0 || std::exchange(inspected_, true)) return size;
   const std::string_view bytes(static_cast<const char*>(data), size);
@@ -213,6 +215,7 @@ void Channel::flush() {
   flush_then(0, [this](error_code, std::size_t) { flushing_ = false; });
 }
 
+// Sends all encrypted output, waiting for the socket if necessary, and then reports `bytes` as written.
 void Channel::flush_then(std::size_t bytes, Done done) {
   if (send_output()) {
     return boost::asio::post(
@@ -228,7 +231,8 @@ void Channel::flush_then(std::size_t bytes, Done done) {
 
 // ---- closing ----
 
-// During the handshake, the end follows when it is complete. The client may already have sent data then.
+// If the handshake is still in progress, the sending side ends when it is complete. The client may already have sent
+// data by then.
 void Channel::end_writing() {
   ending_ = true;
   if (tls_) return end_session();

@@ -1,4 +1,5 @@
-// A TCP connection with or without TLS. Both are one type, so the templates of Beast are compiled only once.
+// Provides a TCP connection with or without TLS to the connectors for TCP, HTTP and WebSocket. Both kinds are one type,
+// so the templates of Beast are compiled only once.
 #pragma once
 
 #include "runtime/connectors/net/boost_asio.hpp"
@@ -25,7 +26,8 @@ namespace penstock::net {
 
 using boost::asio::ip::tcp;
 
-// An asynchronous stream for Asio and Beast. Use it on the loop's thread only, where it also calls the handlers.
+// A Channel is an asynchronous stream for Asio and Beast. It owns the socket, and with TLS passes the bytes through a
+// TlsSession. A shared_ptr must own it. Use it on the loop's thread only, where it also calls the handlers.
 //
 // It does not use asio::ssl::stream, which cannot end its sending side and continue to read. A source must do that at
 // stop(), or it would lose the data in flight.
@@ -37,10 +39,11 @@ class Channel : public std::enable_shared_from_this<Channel> {
   // `tls` is null for plain text.
   Channel(tcp::socket socket, Role role, std::shared_ptr<connectors::TlsContext> tls);
 
-  // Call it when the socket is connected, before any read or write. Throws boost::system::system_error.
+  // Runs the TLS handshake, if TLS is used. Always call it when the socket is connected, before any read or write.
+  // Throws boost::system::system_error.
   boost::asio::awaitable<void> shake_hands();
-  // For a client whose protocol has no answers: waits until the server has accepted the client's certificate. It may
-  // drop data of the server. Throws boost::system::system_error.
+  // Waits until the server has accepted the client's certificate. It is for a client whose protocol has no answers,
+  // because it may drop data of the server. Throws boost::system::system_error.
   boost::asio::awaitable<void> wait_until_accepted();
 
   template <class Buffers, class Token>
@@ -79,12 +82,13 @@ class Channel : public std::enable_shared_from_this<Channel> {
   // Closes the connection after this time.
   void expires_after(Duration time);
   void expires_never();
-  // From now on, only a read reports that the peer has closed the connection. Writes seem to succeed.
+  // After this call, only a read reports that the peer has closed the connection. Writes seem to succeed.
   void read_to_the_end() { reads_to_the_end_ = true; }
 
-  // Why TLS has failed, or that only one side uses it. Empty for all other failures.
+  // Returns why TLS has failed, or that only one side uses it. The text is empty for all other failures.
   std::string problem() const;
-  // As TlsSession::distrust(). Empty during the handshake.
+  // Returns why a server would now refuse the client's certificate: see TlsSession::distrust(). The text is empty
+  // during the handshake.
   std::string distrust(SSL_CTX* current) { return established_ ? session_->distrust(current) : ""; }
   bool uses_tls() const { return tls_ != nullptr; }
   tcp::socket& socket() { return socket_; }

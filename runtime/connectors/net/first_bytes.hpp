@@ -1,4 +1,5 @@
-// Recognises from the first bytes of a peer that only one side of a connection uses TLS.
+// Recognises from the first bytes of a peer that only one side of a connection uses TLS. So the user gets a message
+// that names this mistake, instead of garbled elements or an obscure error.
 #pragma once
 
 #include <optional>
@@ -8,6 +9,7 @@
 
 namespace penstock::net {
 
+// Describes such a mistake. `problem` is the text for this side's user.
 struct Mismatch {
   const char* problem;
   std::string_view answer = {};  // tells the peer, in a form that it may understand
@@ -17,7 +19,8 @@ struct Mismatch {
 inline constexpr char kAlertRecord = 21;
 inline constexpr char kHandshakeRecord = 22;
 
-// Checks the lengths too, so that binary data of a plain client is not mistaken for it.
+// Returns whether the bytes begin a TLS handshake. It checks the lengths too, so that the binary data of a plain client
+// is not mistaken for one.
 inline bool is_client_hello(std::string_view bytes) {
   if (bytes.size() < 10 || bytes[0] != kHandshakeRecord || bytes[1] != 3) return false;
   const auto length_at = [bytes](std::size_t at) {
@@ -31,7 +34,7 @@ inline bool is_fatal_alert(std::string_view bytes) {
   return bytes.size() >= 7 && bytes[0] == kAlertRecord && bytes[1] == 3 && bytes.substr(3, 3) == "\0\2\2"sv;
 }
 
-// `bytes` must not be empty.
+// This function and mismatch_at_client() return nothing if both sides agree. `bytes` must not be empty.
 inline std::optional<Mismatch> mismatch_at_server(std::string_view bytes, bool uses_tls) {
   using namespace std::string_view_literals;
   if (!uses_tls) {

@@ -10,7 +10,7 @@ namespace {
 
 // With the defaults of Linux, the buffers of sender and receiver hold up to 10 MiB.
 constexpr std::size_t kMaxBytesAfterStop = std::size_t{16} << 20;
-constexpr std::size_t kBytesPerPiece = 32;  // so that empty messages count too
+constexpr std::size_t kBytesPerPiece = 32;  // added to each piece, so that empty messages count too
 
 }  // namespace
 
@@ -43,7 +43,7 @@ void ReadingConnection::finish() {
   say_goodbye();
 }
 
-// Reads then return the data that has arrived, and after that the end.
+// After the shutdown, reads return the data that has arrived, and then the end.
 void ReadingConnection::stop_waiting() {
   boost::system::error_code ignored;
   channel_->socket().shutdown(tcp::socket::shutdown_both, ignored);
@@ -60,7 +60,8 @@ boost::asio::awaitable<bool> ReadingConnection::keep(std::string piece, std::siz
   co_return false;
 }
 
-// All pieces share a sync. Until then, the peer gets no answer, because an answer confirms them.
+// Posts all pieces of a durable source as one letter, so that they share a sync of the journal. Until then, the peer
+// gets no answer, because an answer confirms the pieces.
 void ReadingConnection::store_all() {
   if (bytes_ == 0) return channel_->release_writes();
   channel_->hold_writes();
@@ -78,6 +79,7 @@ void ReadingConnection::store_all() {
   post_->put(std::move(letter));
 }
 
+// Posts the next piece that has elements or errors, unless the mailbox still has a letter of this connection.
 void ReadingConnection::post_next() {
   if (post_->is_durable()) return store_all();
   if (finishing_ && reading_) return;  // the time for reading is short, and a slow function would use it up

@@ -1,4 +1,5 @@
-// A connection whose peer gets no acknowledgements. So everything that has arrived is delivered, even after a stop().
+// Provides the base of the connections of from_tcp() and from_websocket(), whose peers send without waiting for an
+// answer to each element. So everything that has arrived is delivered, even after a stop().
 #pragma once
 
 #include "runtime/connectors/net/server_source.hpp"
@@ -11,10 +12,12 @@
 
 namespace penstock::net {
 
-// Stores the pieces of data that a derived class reads, and passes one at a time to the mailbox.
+// Stores the pieces of data that a derived class reads, and passes them to the source's Mailbox as letters. A letter
+// holds the elements and errors of one piece, or of all waiting pieces if the source is durable. At most one letter of
+// a connection is in the mailbox, and reading pauses while too many bytes wait. Use it on the loop's thread.
 class ReadingConnection : public Connection, public std::enable_shared_from_this<ReadingConnection> {
  public:
-  // `subject` begins messages: "from_tcp(): 10.0.0.5:41234".
+  // `subject`, such as "from_tcp(): 10.0.0.5:41234", begins messages.
   ReadingConnection(std::shared_ptr<Channel> channel, std::string subject, Post<std::string> post);
 
   boost::asio::awaitable<void> serve() final;
@@ -32,7 +35,7 @@ class ReadingConnection : public Connection, public std::enable_shared_from_this
   // Tells the peer to stop sending, without ending read().
   virtual void say_goodbye() = 0;
   virtual void hang_up() = 0;
-  // Whether the peer sends elements again if the connection ends before they are confirmed.
+  // Returns whether the peer sends elements again if the connection ends before they are confirmed.
   virtual bool peer_resends() const { return false; }
 
   // Stores a piece, and waits until at most `ahead` bytes are undelivered. Returns whether to read more.
@@ -52,7 +55,7 @@ class ReadingConnection : public Connection, public std::enable_shared_from_this
   const Post<std::string> post_;
   boost::asio::steady_timer wake_;
   std::deque<std::string> pieces_;
-  std::size_t bytes_ = 0;  // of the pieces, and of the letter in the mailbox
+  std::size_t bytes_ = 0;  // the size of the pieces, and of the letter in the mailbox
   std::size_t bytes_after_stop_ = 0;
   bool posted_ = false;  // whether the mailbox has a letter of this connection
   bool reading_ = true;

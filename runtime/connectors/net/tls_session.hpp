@@ -1,4 +1,5 @@
-// The TLS protocol of one connection, without input and output: the caller moves the encrypted bytes.
+// Runs the TLS protocol of one connection, without input and output. The caller, a Channel, moves the encrypted bytes,
+// and so keeps control of its socket.
 #pragma once
 
 #include <cstddef>
@@ -11,6 +12,8 @@
 
 namespace penstock::net {
 
+// Wraps one connection of OpenSSL that reads from and writes to memory. No function waits for the peer. Once the
+// session has failed, has_ended() stays true and problem() has the reason. The class is not thread-safe.
 class TlsSession {
  public:
   explicit TlsSession(std::shared_ptr<connectors::TlsContext> context);
@@ -31,14 +34,16 @@ class TlsSession {
   // Tells the peer that nothing more follows. Reading remains possible.
   void end_writing();
 
-  // Whether the peer has ended its side, or the session has failed.
+  // Returns whether the peer has ended its side, or the session has failed.
   bool has_ended() const { return ended_; }
-  // Why the session has failed. Empty if it has not.
+  // Returns why the session has failed, or an empty text if it has not.
   const std::string& problem() const { return problem_; }
-  // In TLS 1.3, the handshake of a client is complete before the server has checked the client's certificate.
+  // Returns whether the server may still refuse this client. In TLS 1.3, the handshake of a client is complete before
+  // the server has checked the client's certificate.
   bool may_be_refused() const;
-  // For a server, after the handshake: returns why it would now refuse the client's certificate, or an empty string.
-  // `current` is from TlsContext::current(). It is fast unless that has changed or a date has passed.
+  // Returns why a server would now refuse the client's certificate, or an empty string. Call it after the handshake.
+  // `current` is from TlsContext::current(). The check is fast unless that context has changed or a certificate has
+  // expired.
   std::string distrust(SSL_CTX* current);
 
  private:
@@ -47,7 +52,7 @@ class TlsSession {
 
   const std::shared_ptr<connectors::TlsContext> context_;
   const connectors::Ssl ssl_;
-  connectors::SslContext verifier_;  // that has last accepted the client
+  connectors::SslContext verifier_;  // the context that has last accepted the client
   std::time_t trusted_until_ = 0;
   std::string problem_;
   bool ended_ = false;

@@ -1,9 +1,11 @@
-// How to_websocket() and from_websocket() agree on the meaning of a pong.
+// Names the header with which to_websocket() and from_websocket() agree on the meaning of a pong. With it, a pong
+// confirms that the earlier messages were delivered.
 #pragma once
 
 namespace penstock::net {
 
-// A header of the handshake. It asks the server to answer a ping only after it has delivered all earlier messages.
+// The client sends this header and value in the handshake. They ask the server to answer a ping only after it has
+// delivered all earlier messages.
 inline constexpr const char* kPongHeader = "Penstock-Pong";
 inline constexpr const char* kPongAfterDelivery = "after-delivery";
 

@@ -8,7 +8,8 @@
 namespace penstock::postgres {
 namespace {
 
-// Lists of columns are passed as JSON. A trigger may fill in a required column.
+// This query gets the facts for describe(). The queries here take lists of columns as JSON. No column counts as
+// required if the table has a trigger, because that may fill it in.
 constexpr const char* kBaseQuery = R"(
   WITH tree AS (SELECT * FROM pg_class WHERE oid IN (SELECT $1::regclass UNION SELECT relid FROM pg_partition_tree($1::regclass)))
   SELECT $1::regclass::oid, (
@@ -20,7 +21,8 @@ constexpr const char* kBaseQuery = R"(
     EXISTS (SELECT FROM pg_constraint WHERE conrelid IN (SELECT oid FROM tree) AND confrelid IN (SELECT oid FROM tree))
   FROM tree)";
 
-// The plan of an INSERT has an expression for each column of the table behind a view.
+// This query finds the table behind a view in the plan of an INSERT, which has an expression for each column of that
+// table.
 constexpr const char* kViewQuery = R"(
   SELECT attname, attrelid::regclass, substring(expression FROM 'given\.field_(\d+)')
   FROM (SELECT $1::json -> 0 -> 'Plan' AS plan WHERE json_array_length($1::json) = 1) AS one,
@@ -31,14 +33,16 @@ constexpr const char* kViewQuery = R"(
     AND nspname = plan ->> 'Schema' AND relname = plan ->> 'Relation Name' AND has_schema_privilege(n.oid, 'USAGE')
     AND attnum = number AND expression NOT LIKE 'NULL::%')";
 
-// Servers before version 15 lack the column.
+// This query serves matches_null(). It reads indnullsnotdistinct through JSON, because servers before version 15 lack
+// that column.
 constexpr const char* kNullKeyQuery = R"(
   SELECT EXISTS (SELECT FROM pg_index i, LATERAL (SELECT jsonb_agg(attname) AS names FROM pg_attribute
       WHERE attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])) AS key
     WHERE indrelid = $1 AND indpred IS NULL AND indexprs IS NULL AND to_jsonb(i) ->> 'indnullsnotdistinct' = 'true'
       AND names @> $2::jsonb AND names <@ $2::jsonb))";
 
-// Whether no value of a row reaches the columns of a violated constraint: directly, as a generated value, or through a trigger.
+// This query is true if no value of a row reaches the columns of a violated constraint: directly, as a generated value,
+// or through a trigger.
 constexpr const char* kConstraintQuery = R"(
   SELECT bool_and(NOT $2::jsonb ? attname AND attgenerated = '' AND NOT EXISTS (
     SELECT FROM pg_trigger t JOIN pg_proc p ON p.oid = tgfoid
@@ -50,7 +54,7 @@ constexpr const char* kConstraintQuery = R"(
       UNION SELECT unnest(indkey::int2[]) FROM pg_index JOIN pg_class i ON i.oid = indexrelid
       WHERE indrelid = c.oid AND i.relname = $6 AND indpred IS NULL AND indexprs IS NULL)))";
 
-// Whether a sequence has outgrown the column that it fills.
+// This query is true if a sequence has outgrown the column that it fills.
 constexpr const char* kOverflowQuery = R"(
   SELECT bool_or(CASE WHEN has_sequence_privilege(seqrelid, 'USAGE, SELECT')
                  THEN pg_sequence_last_value(seqrelid) >= 2 ^ (8 * attlen - 1) END)
@@ -58,7 +62,8 @@ constexpr const char* kOverflowQuery = R"(
     JOIN pg_depend ON classid = 'pg_attrdef'::regclass AND objid = d.oid JOIN pg_sequence ON seqrelid = refobjid
   WHERE attrelid = $1 AND NOT $2::jsonb ? attname AND attlen IN (2, 4))";
 
-// The first column by which a table is partitioned, its type, and the lower bounds of the partitions if they are single values.
+// This query returns the first column by which a table is partitioned, its type, and the lower bounds of the partitions
+// if they are single values.
 constexpr const char* kPartitionQuery = R"sql(
   SELECT attname, format_type(atttypid, -1), (
     SELECT string_agg('(' || bound || ')::' || format_type(atttypid, -1), ', ')
@@ -79,7 +84,8 @@ bool is_true(Connection& connection, const std::string& query, const Texts&... p
   return cell_of(connection.ask(query, std::array{parameters.c_str()...}), 0, 0) == "t";
 }
 
-// Nobody is going to create a partition for NULL, or for a time before the oldest one.
+// Returns whether the row's partition key is NULL, or lies before the oldest partition. Nobody is going to create a
+// partition for such a row, so the row is at fault.
 bool precedes_partitions(Connection& connection, const BaseTable& table, const ServerError& error,
                          BaseTable::ValueOf value_of) {
   const Result key =

@@ -7,7 +7,8 @@
 namespace penstock::postgres {
 namespace {
 
-// `output` is the function that prints the type. The categories are under "pg_type" in PostgreSQL's manual.
+// Classifies a type by `output`, the name of the function that prints it, or else by its category. The categories are
+// under "pg_type" in PostgreSQL's manual.
 ColumnType::Family family_of(std::string_view output, char category) {
   using enum ColumnType::Family;
   static constexpr auto kByOutput = std::to_array<std::pair<std::string_view, ColumnType::Family>>({

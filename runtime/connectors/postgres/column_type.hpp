@@ -1,4 +1,5 @@
-// Describes the types of PostgreSQL, as the server's catalog has them.
+// Describes the type of a column as the server's catalog has it. conversion.hpp uses that to decide how a member is
+// written and read.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +10,8 @@
 
 namespace penstock::postgres {
 
-// A domain is described as its base type.
+// Describes one type, including the types of its items or attributes. Types that are converted alike have the same
+// family. A domain is described as its base type.
 struct ColumnType {
   enum class Family : std::uint8_t {
     kBool,
@@ -35,14 +37,15 @@ struct ColumnType {
   };
 
   Family family = Family::kUnknown;
-  std::string name;                // for SQL
+  std::string name;                // as SQL writes it
   int modifier = -1;               // such as a precision
-  int bytes = -1;                  // if the size is fixed
+  int bytes = -1;                  // the size of a value if that is fixed
   char delimiter = ',';            // between such values in an array
   std::vector<ColumnType> parts;   // the item of an array, or the attributes of a composite type
-  std::vector<std::string> names;  // of these attributes, or the labels of an enum
+  std::vector<std::string> names;  // the attributes of a composite type, or the labels of an enum
 };
 
+// Asks the server about a type. Throws Unavailable if the type has just been dropped.
 ColumnType describe_type(Connection& connection, Oid type, int modifier);
 
 }  // namespace penstock::postgres

@@ -26,7 +26,8 @@ constexpr const char* kPoolAdvice =
     "one connection for its state, one for its exchanges, one for each source or sink in PostgreSQL, and "
     "one more at its start";
 
-// Behind a pooler, only the statement identifies the process. The statements of others may have secrets, so they stay out.
+// This query finds out what a session waits for, and who blocks it. Behind a pooler, only the statement identifies the
+// process. The statements of other sessions may have secrets, so the result leaves them out.
 constexpr const char* kWaitQuery = R"(
   SELECT own.wait_event, (
     SELECT string_agg(CASE WHEN id = 0 THEN 'a prepared transaction' ELSE format('process %s (%s)', id, concat_ws(', ',
@@ -47,7 +48,8 @@ bool has_class(std::string_view code, std::initializer_list<std::string_view> cl
   return std::ranges::any_of(classes, [code](std::string_view each) { return code.starts_with(each); });
 }
 
-// A password with @ or / ends up in the host, the port or the database, which messages show.
+// Returns whether a URL has an unescaped @ or / in its login. A part of such a password ends up in the host, the port
+// or the database, which messages show.
 bool has_misplaced_login(std::string_view text) {
   if (!text.starts_with("postgres://") && !text.starts_with("postgresql://")) return false;
   text.remove_prefix(text.find("://") + 3);
@@ -96,8 +98,9 @@ std::vector<std::string> first_column_of(const Result& result) {
 
 std::string ServerError::field(int which) const { return field_of_error(result_.get(), which); }
 
-// The classes are in appendix A of PostgreSQL's manual. P0 is raised by triggers. Some faults of a row have the code of a wrong
-// setup: row security, a trigger's own code, and the syntax of values for text search, ltree and hstore.
+// The classes of error codes are in appendix A of PostgreSQL's manual. P0 is raised by triggers. Some faults of a row
+// have the code of a wrong setup: row security, a trigger's own code, and the syntax of values for text search, ltree
+// and hstore.
 bool ServerError::is_of_row() const {
   return has_class(code(), {"21", "22", "23", "27", "44", "54", "P0"}) ||
          has_class(field(PG_DIAG_SOURCE_FUNCTION), {"ExecWithCheckOptions", "exec_stmt_raise", "prssyntaxerror"}) ||
@@ -149,7 +152,8 @@ void Connection::connect(std::vector<Host> hosts) {
   check(PQsetnonblocking(link_.get(), 1) == 0 ? 1 : 0);
 }
 
-// Later keywords replace earlier ones, unless they are empty. Keep-alives and the timeout find a server that has vanished.
+// For libpq, later keywords replace earlier ones unless they are empty, so the user's string overrides the keys before
+// "dbname". Keep-alives and the timeout find a server that has vanished.
 void Connection::start_connecting(const std::vector<Host>& hosts) {
   constexpr std::array<const char*, 12> kKeys{"fallback_application_name",
                                               "keepalives_idle",
@@ -183,7 +187,7 @@ void Connection::start_connecting(const std::vector<Host>& hosts) {
       link_.get(), [](void* /*unused*/, const char* /*notice*/) {}, nullptr);
 }
 
-// Returns false if a host has used up its time.
+// Waits until the login is complete. Returns false if a host has used up its time.
 bool Connection::finish_connecting() {
   const std::chrono::seconds patience = connect_timeout(link_.get());
   Host host;
@@ -201,7 +205,8 @@ bool Connection::finish_connecting() {
   return true;
 }
 
-// After the first login, a refusal may be temporary, as during a change of the password.
+// Throws Error if the first login is refused, and otherwise Unavailable. After the first login, a refusal may be
+// temporary, as during a change of the password.
 void Connection::fail_to_connect() {
   const std::string why = PQerrorMessage(link_.get());
   const auto says = [&why](const char* text) { return why.find(text) != std::string::npos; };
@@ -252,7 +257,8 @@ void Connection::wait_for_server(short events) {
               message("it has waited " + std::to_string(waited.count()) + " s for " + cause));
 }
 
-// Asks on a second connection, but only until the first one can continue. Returns an empty text if there is nothing to report.
+// Finds out why the current statement takes long. It asks on a second connection, but only until the first one can
+// continue. Returns an empty text if there is nothing to report.
 std::string Connection::cause_of_wait(short events) {
   const bool is_very_long = Clock::now() - started_ >= kBetweenInquiries;
   const auto is_over = [this, events] {
@@ -298,6 +304,7 @@ Result Connection::next_result() {
   return Result(PQgetResult(link_.get()));
 }
 
+// Reads all results of the current statements. Returns the last one, or throws the first error.
 Result Connection::last_result() {
   Result last;
   Result failed;
@@ -318,7 +325,8 @@ void Connection::throw_error_of(Result result) {
   if (code.empty()) fail(PQresultErrorMessage(result.get()));
   const std::string detail = field(PG_DIAG_MESSAGE_DETAIL);
   const std::string text = field(PG_DIAG_MESSAGE_PRIMARY) + " (" + code + ")" + (detail.empty() ? "" : ". " + detail);
-  // The stop before a wraparound and a full table have the same code as a row that is too large.
+  // The server's stop before a wraparound of transaction ids, and a full table, have the same code as a row that is too
+  // large.
   const bool is_full = code == "54000" && has_class(field(PG_DIAG_SOURCE_FUNCTION),
                                                     {"GetNewTransactionId", "GetNewMultiXactId", "mdextend"});
   const bool is_outage = is_full || has_class(code, {"08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03"});

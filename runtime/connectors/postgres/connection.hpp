@@ -1,7 +1,8 @@
-// A connection to PostgreSQL, whose calls block until they are done or cancelled.
+// Wraps a connection of libpq, so that its calls block until they are done but can be cancelled. to_postgres(),
+// from_postgres() and the state of persist() all talk to the server through it.
 //
-// It tells outages from other errors, and logs the cause of a long wait. The sink matches members with columns in a Table,
-// and halves a refused statement under savepoints to find its bad rows. The source reads with a ResultCursor.
+// It tells outages from other errors, and logs the cause of a long wait. The sink matches members with columns in a
+// Table, and halves a refused statement under savepoints to find its bad rows. The source reads with a ResultCursor.
 #pragma once
 
 #include <libpq-fe.h>
@@ -22,16 +23,17 @@
 
 namespace penstock::postgres {
 
-// A connection string that has been checked. `subject` begins all messages.
+// Holds a connection string that has been checked. `subject` begins all messages.
 struct Address {
-  // Throws Error, which does not show the text.
+  // Throws Error if the connection string is invalid. The error does not show the string, which may have a password.
   Address(std::string its_subject, std::string its_text);
 
   std::string subject;
   std::string text;
   std::string password;
   bool needs_primary = false;
-  // For a session with a lock, how long the server may be unreachable. It needs a primary, and survives failed statements.
+  // This is set for a session with a lock, and says how long the server may be unreachable. Such a session needs a
+  // primary, and survives failed statements.
   std::optional<std::chrono::milliseconds> lock_timeout;
 };
 
@@ -54,26 +56,28 @@ Number number_of(const Result& result, int row, int column) {
 
 std::vector<std::string> first_column_of(const Result& result);
 
-// An error of a statement, which is not an outage.
+// Reports that the server has refused a statement, for a reason that is not an outage.
 class ServerError : public Error {
  public:
   ServerError(const std::string& message, Result result) : Error(message), result_(std::move(result)) {}
-  // A part of the server's report, such as PG_DIAG_TABLE_NAME. It is empty if the report lacks it.
+  // Returns a part of the server's report, such as PG_DIAG_TABLE_NAME, or an empty text if the report lacks it.
   std::string field(int which) const;
   std::string code() const { return field(PG_DIAG_SQLSTATE); }
-  // Whether the values of a row may have caused it.
+  // Returns whether the values of a row may have caused the error.
   bool is_of_row() const;
-  // Whether another session has just created the same thing.
+  // Returns whether another session has just created the same thing.
   bool is_duplicate() const;
 
  private:
   std::shared_ptr<const PGresult> result_;
 };
 
-// A name for SQL. Throws Error if it has a NUL.
+// Quotes a name for SQL. Throws Error if the name has a NUL.
 std::string quoted_name(std::string_view name);
 
-// The functions throw Unavailable for an outage, and close the connection then. Not thread-safe.
+// Owns one connection to the server. While a function waits, it polls `is_cancelled`, and treats true like an outage.
+// The functions throw Unavailable for an outage, and close the connection then. They throw ServerError if the server
+// refuses a statement. The class is not thread-safe.
 class Connection {
  public:
   Connection(Address address, std::function<bool()> is_cancelled)
@@ -81,11 +85,12 @@ class Connection {
 
   // Makes sure that there is a connection without an open transaction. Throws Error if the first login is refused.
   void open();
-  // Opens, and runs the first statements of a transaction. It is no outage if the server has closed an idle connection.
+  // Connects if necessary, and runs the first statements of a transaction. It is no outage if the server has closed an
+  // idle connection.
   void begin(const std::string& statements);
   void close() { link_.reset(); }
   int socket() const { return PQsocket(link_.get()); }
-  // The id of the server's process. A pooler makes one up.
+  // Returns the id of the server's process as it was announced at the login. A pooler makes one up.
   int announced_process() const { return PQbackendPID(link_.get()); }
 
   // Runs several statements.
@@ -95,6 +100,7 @@ class Connection {
   // Runs COPY FROM STDIN. fill() appends to the text, and returns false for the last piece.
   void copy(const std::string& statement, absl::FunctionRef<bool(std::string&)> fill);
 
+  // Returns the text as one line of limited length, with the subject before it and without the password.
   std::string message(std::string_view text) const;
 
  private:
@@ -104,7 +110,7 @@ class Connection {
 
   using Clock = std::chrono::steady_clock;
 
-  // Without hosts, it takes those of the address.
+  // Tries the hosts in turn. If `hosts` is empty, it takes those of the address.
   void connect(std::vector<Host> hosts = {});
   void start_connecting(const std::vector<Host>& hosts);
   bool finish_connecting();
@@ -124,7 +130,7 @@ class Connection {
   const std::function<bool()> is_cancelled_;
   std::unique_ptr<PGconn, Finish> link_;
   bool has_logged_in_ = false;
-  // Of the current statement:
+  // The following members describe the current statement.
   std::string first_words_;
   Clock::time_point started_;
   Clock::time_point next_inquiry_;

@@ -14,7 +14,8 @@
 namespace penstock::postgres {
 namespace {
 
-// Makes the conversion of one column in one direction.
+// Makes the Conversion between one member and its column, for either writing or reading. It walks the member's Shape
+// and the column's type together, and throws an Error that names both if they do not fit.
 class ConversionPlanner {
  public:
   ConversionPlanner(Connection& connection, Conversions& all, bool writes, const Field& field,

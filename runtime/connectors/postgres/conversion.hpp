@@ -1,4 +1,5 @@
-// Decides whether a member fits the type of its column, and how its values are converted.
+// Decides whether a member of a struct fits the type of its column, and how its values are converted. That happens
+// before any row is converted, so a mismatch is one error, and write_value() and read_value() only follow the plan.
 #pragma once
 
 #include <atomic>
@@ -15,7 +16,7 @@
 
 namespace penstock::postgres {
 
-// A warning that is logged only once. Thread-safe.
+// Holds a warning that is logged only once. The class is thread-safe.
 class SingleWarning {
  public:
   explicit SingleWarning(std::string text) : text_(std::move(text)) {}
@@ -27,13 +28,13 @@ class SingleWarning {
   std::atomic<bool> is_logged_ = false;
 };
 
-// Converts a member, or a part of one.
+// A Conversion is the plan for one member, or for a part of one, such as the item of a list.
 struct Conversion {
   enum class Form : std::uint8_t {
     kCell,  // as in CSV
     kString,
     kJson,
-    kNumber,  // which may be rounded, or must have no exponent
+    kNumber,  // a number that may be rounded, or must have no exponent
     kTime,
     kInterval,
     kLabel,
@@ -42,33 +43,36 @@ struct Conversion {
   };
 
   const detail::Shape* shape = nullptr;  // null for an attribute without a member
-  std::ptrdiff_t offset = 0;             // in its struct
+  std::ptrdiff_t offset = 0;             // of the member in its struct
   Form form = Form::kCell;
   ColumnType::Family family = ColumnType::Family::kUnknown;
-  std::vector<Conversion> parts;  // as in ColumnType
+  std::vector<Conversion> parts;  // one for each of ColumnType::parts
   bool is_dimension = false;      // an inner list of an array
   char delimiter = ',';
   char decimal_mark = '.';
   std::map<std::int64_t, std::string> labels;
 
-  // The column keeps only this much of a value:
+  // The next three members say how much of a value the column keeps. Losing more logs the warning `rounding`.
   std::optional<int> scale;     // digits after the decimal mark
   std::int64_t resolution = 1;  // in nanoseconds
   std::size_t most_bytes = SIZE_MAX;
   std::shared_ptr<SingleWarning> rounding;
 };
 
-// Gives fields their conversions. The functions throw Error if no value of the member could keep its meaning.
+// Gives fields their conversions, and remembers the built-in types and the warnings of one source or sink. The
+// functions may ask the server, and throw Error if no value of the member could keep its meaning. The class is not
+// thread-safe.
 class Conversions {
  public:
   explicit Conversions(Connection& connection) : connection_(connection) {}
 
-  // Returns the type.
+  // Sets the field's conversion for write_value(), and returns the type of the column.
   ColumnType for_writing(Field& field, Oid type, int modifier, const std::string& column);
-  // Returns the SQL that selects `expression` for read_value(). Form::kInterval needs the intervalstyle "postgres".
+  // Sets the field's conversion, and returns the SQL that selects `expression` for read_value(). Form::kInterval needs
+  // the intervalstyle "postgres".
   std::string for_reading(Field& field, Oid type, const std::string& column, const std::string& expression);
 
-  // Returns the same warning for the same text.
+  // Returns the same object for the same text, so that each text is logged only once.
   std::shared_ptr<SingleWarning> warning(const std::string& text);
 
  private:

@@ -1,4 +1,8 @@
-// Decides which rows from_postgres() emits, and where it continues.
+// Implements from_postgres(): decides which rows it emits, and where it continues after an outage or a restart.
+//
+// With the option position, a PositionFilter chooses the new rows. With only refresh, the node compares the digests of
+// the rows with those of the last result. Otherwise the source skips as many rows as it has emitted. The folder source/
+// has the parts.
 #include <asio/error.hpp>
 #include <asio/this_coro.hpp>
 #include <atomic>
@@ -18,6 +22,7 @@
 
 namespace penstock::detail {
 
+// Holds the data of one from_postgres() that outlives stop(): its query, its HealthProbe and its progress.
 struct PostgresSource {
   explicit PostgresSource(postgres::Query its_query)
       : query(std::move(its_query)), reach(std::make_shared<HealthProbe>([address = query.address] {
@@ -36,7 +41,7 @@ struct PostgresSource {
 namespace penstock::postgres {
 namespace {
 
-// The element of a dead letter: a JSON object with the whole text of each cell.
+// Returns the element of a dead letter, which is a JSON object with the whole text of each cell.
 std::string record_of(const std::vector<Field>& fields, const Cells& cells) {
   std::string record;
   for (std::size_t i = 0; i < fields.size(); ++i) {
@@ -47,7 +52,8 @@ std::string record_of(const std::vector<Field>& fields, const Cells& cells) {
   return record + "}";
 }
 
-// Reads a result that was complete only if its tables are other ones, or were filled again.
+// Returns whether a result that was read completely has other rows now. It reads the result again only if its tables
+// are other ones, or were filled again.
 bool has_other_result(ResultCursor& cursor, Origin& origin) {
   const Storage old = origin.storage;
   const Storage now = cursor.storage();
@@ -61,6 +67,9 @@ bool has_other_result(ResultCursor& cursor, Origin& origin) {
   return content != origin.content;
 }
 
+// Reads for one source from start() to stop(). Its functions run on the loop's thread, and only the blocking calls of
+// the ResultCursor run on thread_. The Progress moves in take(), one row at a time, so it never includes a row that was
+// only fetched.
 class QueryReader final : public detail::PostgresReader {
   using Kind = SourceWarnings::Kind;
 
@@ -137,7 +146,8 @@ class QueryReader final : public detail::PostgresReader {
     detail::announce_whole_table(node_);
   }
 
-  // An incomplete result without a position needs no check here, because drop_emitted() compares its rows.
+  // Checks that the saved progress fits the present query and options. It rewinds, warns or throws if it does not. An
+  // incomplete result without a position needs no check here, because drop_emitted() compares its rows.
   void adopt_progress() {
     Position& position = progress_.position;
     const bool has_other_query = progress_.origin.query != 0 && progress_.origin.query != query_.digest;
@@ -162,6 +172,7 @@ class QueryReader final : public detail::PostgresReader {
     progress_.origin.query = query_.digest;
   }
 
+  // Warns if the source emits nothing because it has read its whole result, although the table has other rows now.
   asio::awaitable<void> check_complete_result() {
     if (progress_.origin.query != query_.digest || progress_.origin.storage.tables == 0) co_return;
     const auto origin = std::make_shared<Origin>(progress_.origin);
@@ -197,6 +208,7 @@ class QueryReader final : public detail::PostgresReader {
     filter_ = std::make_unique<PositionFilter>(query_, progress_, survey, warn_, may_read_again_);
   }
 
+  // Removes the rows that must not be emitted from the fetched piece, and returns the step for the others.
   Step after_piece() {
     if (only_refreshes()) {
       passed_.rows += piece_.rows.size();
@@ -222,6 +234,7 @@ class QueryReader final : public detail::PostgresReader {
     passed_.content += digest_of(row.cells).summand();
   }
 
+  // Skips the rows that were emitted before, for a query without a position. Throws Unavailable if they have changed.
   void drop_emitted() {
     const Position& position = progress_.position;
     auto first = piece_.rows.begin();
@@ -260,6 +273,8 @@ class QueryReader final : public detail::PostgresReader {
     detail::report_when_over(node_, std::move(delivery));
   }
 
+  // Sums up the rows of the current result that were emitted or skipped. `digest` depends on their order, and `content`
+  // does not.
   struct Passed {
     std::uint64_t rows = 0;
     std::uint64_t digest = 0;
@@ -276,11 +291,11 @@ class QueryReader final : public detail::PostgresReader {
   SourceOutages outages_;
   Piece piece_;
   bool is_in_result_ = false;
-  std::unique_ptr<PositionFilter> filter_;  // of this result
-  Passed passed_;                           // the same
+  std::unique_ptr<PositionFilter> filter_;  // for the current result
+  Passed passed_;                           // in the current result
   std::atomic<bool> is_cancelled_{false};
   ResultCursor cursor_;
-  BlockingThreads thread_;  // destroyed first
+  BlockingThreads thread_;  // declared last, so that it is destroyed first
 };
 
 }  // namespace

@@ -1,4 +1,5 @@
-// The hosts of a connection. libpq moves on from a silent host only in its blocking calls, which cannot be cancelled.
+// Lists the hosts of a connection, so that Connection can move on from a silent host to the next one. libpq does that
+// only in its blocking calls, which cannot be cancelled.
 #pragma once
 
 #include <libpq-fe.h>
@@ -9,7 +10,7 @@
 
 namespace penstock::postgres {
 
-// The options host, hostaddr and port of libpq.
+// Holds the options host, hostaddr and port of libpq.
 struct Host {
   bool operator==(const Host&) const = default;
 
@@ -18,14 +19,15 @@ struct Host {
   std::string port;
 };
 
-// The host that libpq tries, or has reached.
+// Returns the host that libpq is trying, or has reached.
 Host current_host(PGconn* link);
-// The hosts that libpq would try after the current one, beginning with the further addresses of its name.
+// Returns the hosts that libpq would try after the current one, beginning with the further addresses of its name.
 std::vector<Host> further_hosts(PGconn* link);
-// Joins each option with commas.
+// Joins each option of the hosts with commas, which is how libpq takes several hosts.
 Host as_lists(const std::vector<Host>& hosts);
 
-// The time for each host, from the connection string, the service file or the environment. 0 means unlimited.
+// Returns the time limit for each host, from the connection string, the service file or the environment. 0 means
+// unlimited.
 std::chrono::seconds connect_timeout(PGconn* link);
 
 }  // namespace penstock::postgres

@@ -1,5 +1,7 @@
-// The search halves the batch, so each row is judged after all good rows before it. A row that may only lack another row is a
-// suspect. Suspects first wait for the other sinks, and are then tried again after the rest of the batch.
+// Finds the bad rows of a batch that the server has rejected.
+//
+// The search halves the batch, so each row is judged after all good rows before it. A row that may only lack another
+// row is a suspect. Suspects first wait for the other sinks, and are then tried again after the rest of the batch.
 #include "runtime/connectors/postgres/row_search.hpp"
 
 #include <algorithm>
@@ -12,20 +14,23 @@
 namespace penstock::postgres {
 namespace {
 
-// The most consecutive rows that are tried as a group, such as the lines of a booking that must balance.
+// At most this many consecutive rows are tried as a group, such as the lines of a booking that must balance.
 constexpr std::size_t kLargestGroup = 8;
-// The most rows that are written to tell suspects apart.
+// At most this many rows are written to tell suspects apart.
 constexpr std::size_t kMostRetriedRows = 2'000'000;
-// More rows before the oldest partition, in one batch, are no stragglers.
+// A stray row has no partition, because its key is NULL or before the oldest one. If a batch has more than this many, a
+// partition is probably missing, which counts as an outage.
 constexpr std::size_t kMostStrayRows = 9;
 
 bool violates_foreign_key(const ServerError& error) { return error.code() == "23503" || error.code() == "23001"; }
 bool collides(const ServerError& error) { return error.code() == "23505" || error.code() == "23P01"; }
-// A trigger may look into any table.
+// Returns whether a row may succeed after another sink has written its rows. A trigger may look into any table.
 bool may_need_other_table(const ServerError& error) {
   return violates_foreign_key(error) || error.code().starts_with("P0");
 }
 
+// Holds the state of one search. It runs on the sink's thread within the open transaction, where the rows of each
+// successful attempt stay written.
 class RowSearch {
  public:
   RowSearch(Connection& connection, const Table& table, RowWriter& writer, detail::Shipment& shipment)
@@ -63,6 +68,7 @@ class RowSearch {
     suspects_.erase(index);
   }
 
+  // Writes the rows, and if the server rejects them, each half in turn, down to single rows.
   void halve(std::vector<std::size_t> indices) {
     const bool is_first_attempt = shipment_.patience == detail::Shipment::Patience::kFirstAttempt;
     std::erase_if(indices, [this](std::size_t index) { return postponed_keys_.contains(writer_.key_of(index)); });
@@ -76,6 +82,7 @@ class RowSearch {
     halve({middle, indices.end()});
   }
 
+  // Decides whether a row that was rejected alone is postponed, becomes a suspect, or is refused.
   void judge(std::size_t index, const RowWriter::Rejection& rejection) {
     const ServerError& error = rejection.error;
     if (!error.is_of_row() && !writer_.has_invalid_value(index)) throw Error(error.what());
@@ -92,7 +99,8 @@ class RowSearch {
     }
   }
 
-  // The answer is the same for all rows that violate one constraint.
+  // Throws if the table has caused the error. The answer is the same for all rows that violate one constraint, so the
+  // server is asked only once for each.
   void check_table(std::size_t index, const ServerError& error) {
     const std::string rule = error.field(PG_DIAG_CONSTRAINT_NAME) + '\0' + error.field(PG_DIAG_COLUMN_NAME);
     if (writer_.deletes(index) || (rule.size() > 1 && !checked_rules_.insert(rule).second)) return;
@@ -106,7 +114,8 @@ class RowSearch {
       throw Unavailable(message + " Create that partition, or a default partition");
   }
 
-  // The rows of one key keep their order.
+  // Also postpones the rows that follow a postponed row with the same key, because the rows of one key keep their
+  // order.
   void postpone_later_rows_of_keys() {
     const std::unordered_set<std::size_t> rows(shipment_.postponed.begin(), shipment_.postponed.end());
     std::unordered_set<std::size_t> keys;
@@ -116,7 +125,8 @@ class RowSearch {
     }
   }
 
-  // Also refuses the suspects that no later row can help.
+  // Forgets each suspect that a later row with its key has replaced, or refuses it if it is a deletion. It also refuses
+  // the suspects that no later row can help.
   void drop_replaced_suspects() {
     if (suspects_.empty()) return;
     std::unordered_map<std::size_t, std::size_t> last_written;
@@ -133,6 +143,7 @@ class RowSearch {
     }
   }
 
+  // Tries each suspect again, first alone, and then together with the next suspects if that can help.
   void retry_in_groups() {
     const std::vector<std::size_t> all = suspects();
     for (Indices rest = all; !rest.empty(); rest = rest.subspan(1)) {
@@ -149,7 +160,8 @@ class RowSearch {
     drop_replaced_suspects();
   }
 
-  // The server's message names the value at fault. So a row is guilty if it gets the same message alone as with all others.
+  // Refuses suspects until the remaining ones can be written. The server's message names the value at fault. So a row
+  // is guilty if it gets the same message alone as with all others.
   void blame_by_message() {
     for (std::size_t retried = 0; !suspects_.empty(); retried += suspects_.size()) {
       const std::vector<std::size_t> all = suspects();
@@ -170,7 +182,7 @@ class RowSearch {
   std::map<std::size_t, Suspect> suspects_;
   std::unordered_set<std::size_t> postponed_keys_;
   std::unordered_set<std::string> checked_rules_;
-  std::vector<std::string> stray_rows_;  // their messages
+  std::vector<std::string> stray_rows_;  // the error message of each stray row
 };
 
 }  // namespace

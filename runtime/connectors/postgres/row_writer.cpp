@@ -35,6 +35,8 @@ RowWriter::RowWriter(Connection& connection, const Table& table, const detail::R
   if (!table.key().empty()) find_keys(deleted);
 }
 
+// Fills keys_ and deletes_. A row with a NULL in its key matches no other row unless the index has NULLS NOT DISTINCT.
+// Such a row is appended, or refused if it is a deletion or a restart may repeat it.
 void RowWriter::find_keys(const detail::RowPredicate& deleted) {
   keys_ = remaining();
   deletes_.resize(rows_.count);
@@ -111,7 +113,8 @@ std::optional<RowWriter::Rejection> RowWriter::attempt(Indices indices) {
   }
 }
 
-// The types of extensions raise any code. EXPLAIN parses the values, and writes nothing.
+// The code of an error does not tell, because the types of extensions raise any code. EXPLAIN parses the values, and
+// writes nothing.
 bool RowWriter::has_invalid_value(std::size_t index) {
   connection_.run("SAVEPOINT part");
   bool is_invalid = false;
@@ -125,7 +128,7 @@ bool RowWriter::has_invalid_value(std::size_t index) {
   return is_invalid;
 }
 
-// One statement cannot change a row twice.
+// Keeps only the last row of each key, because one statement cannot change a row twice.
 std::vector<std::size_t> RowWriter::last_of_each_key(Indices indices) const {
   std::vector<std::size_t> last;
   std::unordered_set<std::size_t> seen(indices.size());
@@ -136,7 +139,7 @@ std::vector<std::size_t> RowWriter::last_of_each_key(Indices indices) const {
   return last;
 }
 
-// A deletion may cascade, so no upsert moves past one.
+// Sends each run of upserts or deletions separately. A deletion may cascade, so no upsert moves past one.
 void RowWriter::write(Indices indices) {
   if (table_.takes_copy()) return copy(indices);
   for (auto begin = indices.begin(); begin != indices.end();) {
@@ -165,7 +168,7 @@ void RowWriter::copy(Indices indices) {
   });
 }
 
-// The rows are all deletions, or none is.
+// Sends the rows as INSERT or DELETE statements that begin with `prefix`. The rows are all deletions, or none is.
 void RowWriter::send(Indices indices, const char* prefix) {
   const bool are_deleted = deletes(indices.front());
   const std::vector<std::size_t>& fields = are_deleted ? table_.key() : all_fields_;

@@ -1,4 +1,5 @@
-// Sends rows of one transaction of to_postgres() as COPY, INSERT and DELETE.
+// Sends the rows of one transaction of to_postgres() as COPY, INSERT and DELETE. It can try any subset of them under a
+// savepoint, which the search for bad rows (row_search.hpp) needs.
 #pragma once
 
 #include <cstddef>
@@ -12,12 +13,14 @@
 
 namespace penstock::postgres {
 
-// In ascending order.
+// These are indices of rows, in ascending order.
 using Indices = std::span<const std::size_t>;
 
-// It refuses the rows that it cannot encode, and leaves them out.
+// Encodes and writes the rows of one transaction, which must be open. A row that cannot be encoded is refused in the
+// Shipment and left out. Use it on the sink's thread, which it blocks.
 class RowWriter {
  public:
+  // Points to an array of the user's structs.
   struct Rows {
     const char* first;
     std::size_t count;
@@ -31,19 +34,19 @@ class RowWriter {
   RowWriter(Connection& connection, const Table& table, const detail::RowPredicate& deleted, Rows rows,
             detail::Shipment& shipment);
 
-  // The rows that have not been refused.
+  // Returns the indices of the rows that have not been refused.
   std::vector<std::size_t> remaining() const;
-  // Rows with the same key have the same number.
+  // Returns a number that is the same for rows with the same key.
   std::size_t key_of(std::size_t index) const { return keys_.empty() ? index : keys_[index]; }
   bool deletes(std::size_t index) const { return !deletes_.empty() && deletes_[index]; }
   bool appends_null_key() const { return appends_null_key_; }
   std::optional<std::string> value_of(std::size_t index, std::size_t field) const;
 
-  // Writes all of these rows and checks the constraints, or writes none.
+  // Writes all of these rows and checks the constraints, or writes none and returns the server's error.
   std::optional<Rejection> attempt(Indices indices);
-  // Encodes all rows without sending them.
+  // Encodes all rows without sending them, so that those which cannot be encoded are refused.
   void check_encoding();
-  // Whether the server cannot even parse a value of this row.
+  // Returns whether the server cannot even parse a value of this row.
   bool has_invalid_value(std::size_t index);
 
  private:
@@ -60,7 +63,7 @@ class RowWriter {
   const Rows rows_;
   detail::Shipment& shipment_;
   std::vector<std::size_t> all_fields_;
-  // For each row, if there is a key:
+  // The next two vectors have an entry for each row if the sink has a key, and are empty otherwise.
   std::vector<std::size_t> keys_;
   std::vector<bool> deletes_;
   bool appends_null_key_ = false;

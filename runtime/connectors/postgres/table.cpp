@@ -30,7 +30,8 @@ std::string types_in(const Result& columns) {
 
 void add_to_list(std::string& list, const std::string& item) { list += (list.empty() ? "" : ", ") + item; }
 
-// The member that marks a deletion needs no column. For a function, that can be any one member.
+// Returns the member that marks a deletion if it has no column, because it needs none. Otherwise it returns null. If
+// the predicate is a function, that can be any one member.
 const detail::MemberShape* mark_of_deletion(const detail::RowPredicate& deleted, const detail::Shape& row,
                                             const std::vector<std::string>& columns) {
   if (!deleted.test) return nullptr;
@@ -42,7 +43,8 @@ const detail::MemberShape* mark_of_deletion(const detail::RowPredicate& deleted,
   return nullptr;
 }
 
-// A key must be rounded as it was when its row was written. A text must not be cut, which would find another row.
+// Returns the cast with which a DELETE compares a key. A key must be rounded as it was when its row was written. A text
+// must not be truncated, which would find another row.
 std::string cast_for_key(const ColumnType& type) {
   using enum ColumnType::Family;
   const ColumnType::Family family = type.family == kArray ? type.parts.front().family : type.family;

@@ -1,4 +1,5 @@
-// The table of a to_postgres(): how the members match its columns, and the statements that write to it.
+// Describes the table of a to_postgres(): how the members of a row match its columns, and the statements that write to
+// it. So a mismatch is found before any row is sent.
 #pragma once
 
 #include <cstddef>
@@ -12,6 +13,7 @@
 
 namespace penstock::detail {
 
+// Holds the checked arguments of one to_postgres().
 struct PostgresTarget {
   postgres::Address address;
   std::string table;
@@ -23,6 +25,8 @@ struct PostgresTarget {
 
 namespace penstock::postgres {
 
+// Holds the columns and statements as they were when the constructor asked the server. The object does not change, so
+// the sink makes a new one when the table may have changed. Use it on the sink's thread.
 class Table {
  public:
   // Asks the server. Throws Error if no row of this shape could be written.
@@ -30,24 +34,25 @@ class Table {
         const detail::Shape& row);
 
   const std::vector<Field>& fields() const { return fields_; }
-  // The indices of the fields of the key.
+  // Returns the indices of the fields that form the key.
   const std::vector<std::size_t>& key() const { return key_; }
-  // Whether the index of the key has NULLS NOT DISTINCT.
+  // Returns whether the index of the key has NULLS NOT DISTINCT.
   bool key_matches_null() const { return key_matches_null_; }
-  // Quoted.
+  // Returns the quoted name of the table's schema.
   const std::string& schema() const { return schema_; }
   const BaseTable& base() const { return base_; }
 
-  // False for upserts, views, and tables with rules or row security.
+  // Returns whether COPY can write the rows. It cannot for upserts, views, and tables with rules or row security.
   bool takes_copy() const { return takes_copy_ && key_.empty(); }
   std::string copy_statement() const { return "COPY " + name_ + " (" + list_ + ") FROM STDIN"; }
-  // Has a parameter for each field of each row.
+  // Returns an INSERT with a parameter for each field of each row.
   std::string insert_statement(std::size_t rows) const;
-  // Has a parameter for each field of each row's key.
+  // Returns a DELETE with a parameter for each field of each row's key.
   std::string delete_statement(std::size_t rows) const;
   // Throws ServerError if the statements lack a permission or a unique index. It runs no trigger.
   void check_statements(Connection& connection) const;
-  // False after a migration. The new type of a column may accept the old text with another meaning.
+  // Returns false after a migration has changed the types of the columns. The new type of a column may accept the old
+  // text with another meaning.
   bool has_same_types(Connection& connection) const;
 
  private:
@@ -55,14 +60,14 @@ class Table {
   void choose_key(const detail::PostgresTarget& target);
 
   std::vector<Field> fields_;
-  // For each field:
+  // The next two vectors have an entry for each field.
   std::vector<std::string> columns_;
   std::vector<std::string> casts_;
 
   std::vector<std::size_t> key_;
   std::string schema_;
   std::string name_;
-  std::string list_;  // of the columns
+  std::string list_;  // the quoted columns, with commas
   std::string on_conflict_;
   std::string types_;
   BaseTable base_;

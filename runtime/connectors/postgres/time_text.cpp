@@ -25,7 +25,7 @@ std::int64_t take_integer(std::string_view& text) {
   return number;
 }
 
-// Takes "-01:02:03.5". Each part is optional.
+// Parses and removes a text such as "-01:02:03.5" at the beginning of `text`. Each part is optional.
 detail::WideInteger take_clock(std::string_view& text) {
   const bool is_negative = !take_prefix(text, "+") && take_prefix(text, "-");
   detail::WideInteger length = detail::WideInteger{take_integer(text)} * kHourNanoseconds;

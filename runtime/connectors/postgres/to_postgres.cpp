@@ -1,4 +1,5 @@
-// The transactions of to_postgres().
+// Implements the transactions of to_postgres(). With persist(), a transaction writes a batch of rows together with a
+// marker in the table penstock_markers. After a crash, the marker tells whether the batch has arrived.
 #include <array>
 #include <chrono>
 #include <utility>
@@ -12,7 +13,8 @@
 namespace penstock::postgres {
 namespace {
 
-// The targets of all sinks of this process.
+// Lists the tables of all to_postgres() sinks in this process, so that a sink can warn if its deletions cascade to the
+// table of another one. The class is thread-safe.
 class LiveTargets {
  public:
   static LiveTargets& all() {
@@ -39,6 +41,9 @@ class LiveTargets {
   std::vector<std::weak_ptr<const detail::PostgresTarget>> targets_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
+// Writes the batches of one sink on its own connection. It first tries a whole batch. If that fails, it describes the
+// table again and searches for the bad rows. A transaction commits only if no row was refused or postponed. recover()
+// and commit() block, and run on the sink's thread.
 class TableWriter final : public detail::PostgresWriter {
  public:
   TableWriter(std::shared_ptr<const detail::PostgresTarget> target, const detail::Shape& row,
@@ -48,7 +53,8 @@ class TableWriter final : public detail::PostgresWriter {
         sink_(sink),
         connection_(target_->address, [&sink] { return sink.is_cancelled(); }) {}
 
-  // A transaction whose connection has broken may still lock the marker.
+  // Connects, and returns the last committed marker. It first ends the sink's earlier transactions, because one whose
+  // connection has broken may still lock the marker.
   std::string recover(const std::string& id) override {
     connection_.open();
     id_ = id;
@@ -90,6 +96,7 @@ class TableWriter final : public detail::PostgresWriter {
  private:
   void warn_once(const std::string& text) { conversions_.warning(text)->log(); }
 
+  // Reads the table's description again. It throws if the rows cannot be written, and warns if they could be lost.
   void describe_table() {
     auto table = std::make_unique<Table>(connection_, conversions_, *target_, row_);
     if (table_ && table->fields().size() < table_->fields().size())
@@ -118,7 +125,8 @@ class TableWriter final : public detail::PostgresWriter {
     table_ = std::move(table);
   }
 
-  // A restore of the whole database replaces both tables, and then the marker tells its age.
+  // Warns if the marker belongs to rows that went to another table. A restore of the whole database needs no warning:
+  // it replaces both tables, and then the marker tells its age.
   void compare_table() {
     const Result known = connection_.ask(
         "WITH earlier AS (SELECT marker FROM " + markers_ + " WHERE id = $1), latest AS (INSERT INTO " + markers_ +
@@ -190,7 +198,8 @@ class TableWriter final : public detail::PostgresWriter {
     }
   }
 
-  // It comes first, and only one transaction can replace a marker. So one that the server runs late cannot commit.
+  // Replacing the marker comes first in a transaction, and only one transaction can replace a given marker. So a
+  // transaction that the server runs late cannot commit.
   void replace_marker(const std::string& marker) {
     const Result changed =
         connection_.ask("UPDATE " + markers_ + " SET marker = $3 WHERE id = $1 AND marker = $2 " +
@@ -206,7 +215,7 @@ class TableWriter final : public detail::PostgresWriter {
   Connection connection_;
   Conversions conversions_{connection_};
   std::unique_ptr<Table> table_;
-  std::string markers_;  // the name of their table
+  std::string markers_;  // the name of the table of markers
   std::string id_;
   std::string marker_;
 };

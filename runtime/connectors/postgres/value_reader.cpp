@@ -1,4 +1,6 @@
-// read_value().
+// Implements read_value() of values.hpp, which parses the text of a cell into a member for from_postgres(). It follows
+// the field's Conversion. Arrays and composite types arrive as JSON, which the server makes with to_json(). A function
+// that returns a Refusal returns null on success, and otherwise the reason.
 #include <charconv>
 #include <chrono>
 #include <cmath>
@@ -17,7 +19,8 @@ using detail::Refusal;
 using detail::Shape;
 using detail::WideInteger;
 
-// The text is "\x" and two hex digits for each byte. Abseil has no decoder that suits both its old and new versions.
+// Decodes a bytea, whose text is "\x" and two hex digits for each byte. Abseil has no decoder that suits both its old
+// and new versions.
 std::string read_bytea(std::string_view text) {
   std::string bytes;
   for (std::size_t i = 2; i + 2 <= text.size(); i += 2) {
@@ -28,7 +31,7 @@ std::string read_bytea(std::string_view text) {
   return bytes;
 }
 
-// The values in an array or object that the server has made.
+// Returns the values in a JSON array or object that the server has made.
 std::vector<std::string_view> parts_of_json(std::string_view json) {
   std::vector<std::string_view> parts;
   std::size_t begin = 1;
@@ -82,7 +85,7 @@ Refusal read_as_number(const Conversion& how, const Shape& shape, std::string_vi
   return nullptr;
 }
 
-// Rounds down.
+// Converts nanoseconds to ticks. It rounds down, and logs the conversion's warning if that loses something.
 WideInteger ticks_in(WideInteger nanoseconds, std::int64_t tick, const Conversion& how) {
   const WideInteger rest = nanoseconds % tick;
   if (rest != 0) how.rounding->log();
@@ -170,7 +173,8 @@ void read_from_text(const Conversion& how, const Shape& shape, std::optional<std
     throw Error(detail::quoted_start(content) + " " + why);
 }
 
-// The server puts the text of a value into a string, unless JSON has its type.
+// Reads a value from the result of to_json(). The server puts the text of a value into a string, unless JSON has its
+// type.
 void read_from_json(const Conversion& how, std::string_view json, void* value) {
   const Shape& shape = plain_shape(*how.shape);
   const bool is_document = how.family == ColumnType::Family::kJson;

@@ -1,4 +1,5 @@
-// write_value().
+// Implements write_value() of values.hpp, which prints a member as the text that PostgreSQL parses for its column.
+// to_postgres() sends these texts with COPY or as parameters.
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -15,11 +16,13 @@
 namespace penstock::postgres {
 namespace {
 
+// Appends the text of one member to a string, as its Conversion says. It throws Error for a value that PostgreSQL
+// cannot store, and logs the conversion's warning if the column will round a value.
 class ValueWriter {
  public:
   ValueWriter(std::string_view member, std::string& out) : member_(member), out_(out) {}
 
-  // Returns false for NULL.
+  // Appends the value. Returns false, and appends nothing, for NULL.
   bool write(const Conversion& how, const detail::Shape& shape, const void* value) {
     if (shape.kind == Is::kOptional) {
       bool has_value = false;
@@ -68,7 +71,7 @@ class ValueWriter {
     }
   }
 
-  // libpq would cut a parameter at a NUL without a message.
+  // Appends a text after checking it, because libpq would truncate a parameter at a NUL without a message.
   void write_text(const Conversion& how, std::string_view text) {
     const bool has_nul = text.find('\0') != std::string_view::npos;
     if (how.family != Family::kBytes && (has_nul || !detail::is_utf8(text))) {
@@ -145,6 +148,8 @@ class ValueWriter {
     out_ += label->second;
   }
 
+  // Appends an item of an array or an attribute of a composite type, in quotes unless it is an inner list. Returns
+  // false for NULL.
   bool write_part(const Conversion& part, const void* value) {
     if (part.is_dimension) return write(part, *part.shape, value);
     std::string text;

@@ -22,7 +22,7 @@
 namespace penstock::connectors {
 namespace {
 
-// A file, and the option that names it.
+// Pairs a readable file with the option that names it, so that each error can mention both.
 class PemFile {
  public:
   // Throws Error if the file cannot be read.
@@ -93,7 +93,8 @@ void copy_identity(SSL_CTX* from, SSL_CTX* to) {
   }
 }
 
-// Takes the certificate and the key from `previous`, unless it is null.
+// Makes a context from the files in the settings. It takes the certificate and the key from `previous` instead, unless
+// that is null.
 SslContext load(const TlsContext::Settings& settings, SSL_CTX* previous = nullptr) {
   ERR_clear_error();
   SslContext context = blank_context();
@@ -129,6 +130,7 @@ std::string versions_of(const TlsContext::Settings& settings) {
   return version_of(settings.authority_file) + version_of(settings.certificate_file) + version_of(settings.key_file);
 }
 
+// Makes a client check that the certificate is for this name or IP address. Returns false if OpenSSL refuses that.
 bool expect_host(SSL* ssl, std::string name) {
   // The extension SNI must have neither an IP address nor a final dot: RFC 6066, section 3.
   if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name.c_str()) == 1) return true;
@@ -143,12 +145,14 @@ bool offer_protocol(SSL* ssl, const std::string& name) {
   return SSL_set_alpn_protos(ssl, list.data(), static_cast<unsigned>(list.size())) == 0;  // 0 means success here
 }
 
+// Returns a warning if other users can read the key, or an empty text.
 std::string exposure_of(const TlsContext::Settings& settings) {
   const std::string warning = detail::key_file_warning(settings.key_file);
   return warning.empty() ? "" : settings.call + ": " + warning;
 }
 
-// OpenSSL accepts the mark at the beginning of a file. Elsewhere, it skips the next certificate without an error.
+// Returns a warning if a file has a byte order mark after its first line, or an empty text. OpenSSL accepts such a mark
+// at the beginning of a file. Elsewhere, it skips the next certificate without an error.
 std::string misplaced_mark_in(const TlsContext::Settings& settings, bool only_authorities = false) {
   for (const std::string& path : {settings.authority_file, only_authorities ? "" : settings.certificate_file}) {
     std::ifstream file(path);

@@ -1,4 +1,5 @@
-// The certificates and the rules for the TLS connections of one connector.
+// Loads the certificates and sets the rules for the TLS connections of one connector. The connectors for TCP, HTTP,
+// WebSocket and MQTT share this code, so their option `tls` behaves alike.
 #pragma once
 
 #include <openssl/types.h>
@@ -24,9 +25,12 @@ SslContext blank_context();
 
 bool asks_for_tls(const TlsClientOptions& options);
 
-// Thread-safe.
+// Owns the OpenSSL context from which a connector makes its connections. It reads the files again when they change, so
+// a certificate can be renewed without a restart. If the new files are unusable, it warns and keeps the previous ones.
+// The class is thread-safe.
 class TlsContext {
  public:
+  // Holds the checked options of a client or a server.
   struct Settings {
     std::string call;  // begins messages: "to_tcp()"
     bool is_server = false;
@@ -38,7 +42,7 @@ class TlsContext {
     std::string alpn;
   };
 
-  // These return null if the options do not ask for TLS. They throw Error for invalid options and files.
+  // These two functions return null if the options do not ask for TLS. They throw Error for invalid options and files.
   static std::shared_ptr<TlsContext> of_client(std::string call, const TlsClientOptions& options,
                                                const std::string& host);
   static std::shared_ptr<TlsContext> of_server(std::string call, const TlsServerOptions& options);
@@ -54,15 +58,15 @@ class TlsContext {
   SslContext current();
 
  private:
-  // Returns a warning, or an empty string.
+  // Loads the files, and uses them if they work. Returns a warning, or an empty string.
   std::string reload() PENSTOCK_REQUIRES(mutex_);
-  // Keeps the certificate and the key. Returns false if the authorities cannot be used.
+  // Loads only the authorities, and keeps the certificate and the key. Returns false if the authorities cannot be used.
   bool reload_authorities() PENSTOCK_REQUIRES(mutex_);
 
   const Settings settings_;
   detail::Mutex mutex_;
-  std::string versions_ PENSTOCK_GUARDED_BY(mutex_);           // of the files, when they were last read
-  std::string authority_version_ PENSTOCK_GUARDED_BY(mutex_);  // of the file in use
+  std::string versions_ PENSTOCK_GUARDED_BY(mutex_);           // version_of() all files, when they were last read
+  std::string authority_version_ PENSTOCK_GUARDED_BY(mutex_);  // version_of() the authorities in use
   bool has_mark_ PENSTOCK_GUARDED_BY(mutex_) = false;          // a file in use has a misplaced byte order mark
   SslContext context_ PENSTOCK_GUARDED_BY(mutex_);
   std::string problem_ PENSTOCK_GUARDED_BY(mutex_);  // why the files were not used

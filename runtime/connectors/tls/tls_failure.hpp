@@ -1,4 +1,5 @@
-// Says why a TLS connection has failed, and what to do.
+// Turns the error codes and alerts of OpenSSL into messages that say why a TLS connection has failed, and what the user
+// can do about it.
 #pragma once
 
 #include <openssl/types.h>
@@ -18,7 +19,8 @@ inline constexpr const char* kSilentInHandshake =
 // Returns the first entry in this thread's error queue of OpenSSL.
 std::string openssl_reason();
 
-// Call it immediately after an operation has failed with SSL_ERROR_SSL.
+// Explains an operation that has failed with SSL_ERROR_SSL. Call it immediately afterwards, because it reads the error
+// queue.
 std::string explain_failure(const TlsContext::Settings& settings, const SSL* ssl);
 
 // Explains an error code of X509_verify_cert().

@@ -12,7 +12,7 @@
 namespace penstock::connectors {
 namespace {
 
-// Begins with the connector's own certificate.
+// Returns the connector's own certificate, followed by the rest of its chain.
 std::vector<X509*> own_chain(SSL_CTX* context) {
   std::vector<X509*> chain{SSL_CTX_get0_certificate(context)};
   STACK_OF(X509)* others = nullptr;
@@ -25,7 +25,7 @@ bool has_issuer_of(X509* certificate, const std::vector<X509*>& chain) {
   return std::ranges::any_of(chain, [&](X509* each) { return X509_check_issued(each, certificate) == X509_V_OK; });
 }
 
-// OpenSSL loads kinds of keys that no handshake can use, so this makes a handshake in memory.
+// OpenSSL loads kinds of keys that no handshake can use, so this function tries a handshake in memory.
 bool can_shake_hands(SSL_CTX* context) {
   const Ssl client(SSL_new(context));
   const Ssl server(SSL_new(context));
@@ -44,6 +44,7 @@ bool can_shake_hands(SSL_CTX* context) {
   return false;
 }
 
+// Returns why peers would refuse the context's certificate, or an empty text.
 std::string flaw_of(SSL_CTX* context, bool is_server) {
   X509* const own = SSL_CTX_get0_certificate(context);
   if (X509_cmp_current_time(X509_get0_notBefore(own)) > 0) return "is not valid yet";

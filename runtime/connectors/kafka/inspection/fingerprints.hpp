@@ -1,5 +1,7 @@
-// Remembers two messages of each partition. If the brokers later have other messages at their offsets, the topic was
-// created again, and the offsets of the source mean nothing in it.
+// Notices that a topic was deleted and created again, because the offsets of a source mean nothing in the new topic.
+//
+// The source remembers the fingerprints (offset and checksum) of two messages of each partition. If the brokers later
+// have other messages at these offsets, the topic was replaced.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +19,8 @@ struct KafkaMessage;
 
 namespace penstock::kafka {
 
-// Covers the timestamp, the sizes, and the first 256 bytes of the key and of the value. State files depend on it.
+// Returns a checksum of the timestamp, the sizes, and the first 256 bytes of the key and of the value. State files
+// store it, so it must not change.
 std::uint64_t checksum_of(const KafkaMessage& message);
 
 struct Fingerprint {
@@ -27,7 +30,8 @@ struct Fingerprint {
   friend bool operator==(const Fingerprint&, const Fingerprint&) = default;
 };
 
-// A request to compare messages with those that the brokers have now.
+// A Comparison asks whether the brokers still have some messages of a partition. A MessageComparer fills in `result`
+// and `beginning`.
 struct Comparison {
   enum class Result : std::uint8_t {
     kNoDifference,  // also if retention or compaction has deleted the messages
@@ -38,33 +42,38 @@ struct Comparison {
 
   PartitionKey partition;
   std::vector<Fingerprint> messages;  // not empty
-  Fingerprint newest;                 // when the request was made
+  Fingerprint newest;                 // the last message that was read when the request was made
   bool is_before_start = false;       // the partition is not being read yet
   Result result = Result::kFailed;
-  std::int64_t beginning = 0;  // of the partition, for kDifferent and kShorter
+  std::int64_t beginning = 0;  // the first offset of the partition, for kDifferent and kShorter
 };
 
-// A consumer does not notice if a topic is replaced between two fetches, so its last message may be from the new topic
+// Keeps two fingerprints for each partition: the last message that was read, and an earlier one, the reference. A
+// consumer does not notice if a topic is replaced between two fetches, so its last message may be from the new topic
 // already. That message therefore becomes the reference only after the previous reference was found again.
 //
-// It outlives stop(). Use it on the loop's thread.
+// The object outlives stop(). Use it on the loop's thread.
 class Fingerprints {
  public:
   void note(const PartitionKey& partition, Fingerprint message);
-  // The group has assigned the partition. If other members have read on, they were responsible for it meanwhile.
+  // Call it when the group assigns the partition. If other members have read further, they were responsible for the
+  // partition meanwhile, so a gap in the offsets replaces the reference.
   void may_jump(const PartitionKey& partition);
   void forget(const PartitionKey& partition) { all_.erase(partition); }
   void keep_only(const std::set<PartitionKey>& partitions);
 
   bool knows(const PartitionKey& partition) const { return all_.contains(partition); }
-  // For a partition that it knows.
+  // Returns a comparison of both remembered messages, to run before reading resumes. knows(partition) must be true.
   Comparison before_start(const PartitionKey& partition) const;
-  // Returns comparisons for up to `most` of those partitions that have had messages since their last one, in turn.
+  // Returns comparisons for up to `most` of the partitions that have had messages since their last comparison. The
+  // partitions take turns.
   std::vector<Comparison> next_comparisons(const std::set<PartitionKey>& partitions, std::size_t most);
-  // Takes the result of one of these. Returns true if the source has continued in another topic.
+  // Takes the result of a comparison from next_comparisons(). Returns true if the source has continued in another
+  // topic.
   bool is_replaced(const Comparison& done);
 
-  // Saves a count, and then the topic, the number and both fingerprints of each partition. Older files lack all of this.
+  // Saves a count, and then the topic, the number and both fingerprints of each partition. Older state files lack all
+  // of this.
   void saves(SavedState& saved);
 
  private:

@@ -14,7 +14,7 @@ namespace {
 constexpr Duration kInspectionTimeout = std::chrono::seconds{3};
 constexpr Duration kLifeOfEnds = std::chrono::milliseconds{1500};
 constexpr Duration kLongestGrace = std::chrono::seconds{10};
-// A poll cannot be interrupted, so this delays stop().
+// A poll of the MessageComparer cannot be interrupted, so stop() can take this much longer.
 constexpr Duration kComparerPatience = std::chrono::milliseconds{20};
 
 }  // namespace
@@ -75,15 +75,17 @@ void Inspector::run() {
     if (!partitions.empty() && has_event_time_ && !thread_.is_stopping()) look_at_ends(partitions);
     next_round = now() + interval_;
     wake_->notify();
-    // This uses the pause between two rounds. A slow broker can still delay the next one, by a second for each request.
+    // Measuring the lag uses the pause between two rounds. A slow broker can still delay the next round, by a second
+    // for each request.
     const auto is_stopping = [this] { return thread_.is_stopping(); };
     if (lag_->is_due() && !is_stopping()) lag_->measure(consumer_, client_.get(), partitions, is_stopping);
   }
   lag_->forget();
 }
 
-// After an outage, the producers also have to reconnect before they write what they have stored. So the end counts
-// again only after as much time as the outage has taken, up to the longest pause between two attempts.
+// Asks where the partitions end. After an outage, the producers also have to reconnect before they write what they have
+// stored. So an end counts again only after as much time as the outage has taken, up to the longest pause between two
+// attempts.
 void Inspector::look_at_ends(const std::set<PartitionKey>& partitions) {
   const TimePoint asked = std::chrono::steady_clock::now();
   Ends ends{ask_for_bounds(client_.get(), partitions, RD_KAFKA_OFFSET_END, kInspectionTimeout), {}};
@@ -103,6 +105,7 @@ void Inspector::look_at_ends(const std::set<PartitionKey>& partitions) {
   findings_.ends = std::move(ends);
 }
 
+// Reads the group's commits, and looks in their metadata for signs of another copy of the program.
 void Inspector::look_at_commits(const std::set<PartitionKey>& partitions) {
   const PartitionList list = list_of(partitions, RD_KAFKA_OFFSET_INVALID);
   if (rd_kafka_committed(client_.get(), list.get(), timeout_in_ms(kInspectionTimeout)) != RD_KAFKA_RESP_ERR_NO_ERROR)

@@ -1,5 +1,6 @@
 // Asks the brokers about the partitions that a consumer reads: where they end, whether they still have the same
-// messages, and whether another copy of the program commits offsets for them.
+// messages, and whether another copy of the program commits offsets for them. Fetching messages tells none of this
+// reliably.
 #pragma once
 
 #include <cstdint>
@@ -21,29 +22,33 @@
 
 namespace penstock::kafka {
 
-// It has a thread, because these requests of librdkafka block.
+// Repeats its questions in rounds on a thread of its own, because these requests of librdkafka block. The Consumer
+// calls the public functions on the loop's thread, and collects the answers with take().
 class Inspector {
  public:
+  // Holds the end offsets that the leaders have reported. They count as current only until `valid_until`.
   struct Ends {
     std::map<PartitionKey, std::int64_t> offsets;  // lacks the partitions whose end is not known
     TimePoint valid_until;
   };
+  // Holds the answers since the last take().
   struct Findings {
     std::optional<Ends> ends;  // only with event time
     std::vector<Comparison> compared;
     bool has_other_copy = false;  // true only once
   };
 
-  // `wake`: notified after each round. It
-  // measures the `lag` of `consumer`, which must outlive it.
+  // The inspector notifies `wake` after each round and each comparison. It also measures the `lag` of `consumer`, which
+  // must outlive the inspector.
   Inspector(SharedClient client, const ConsumerSetup& setup, bool has_event_time, OtherCopies copies,
             std::shared_ptr<EventFd> wake, rd_kafka_t* consumer, std::shared_ptr<Lag> lag);
 
+  // Sets the partitions that the next rounds ask about.
   void watch(std::set<PartitionKey> partitions);
-  // Ask again for a partition only after take() has returned the result.
+  // Queues a comparison. Ask again for the same partition only after take() has returned the result.
   void compare(Comparison comparison);
   Findings take();
-  // Sends no further request. Returns false if one is still in flight after this time.
+  // Stops sending requests. Returns false if one is still in flight after `patience`.
   bool stop(Duration patience) { return thread_.stop(patience); }
 
  private:
@@ -60,9 +65,9 @@ class Inspector {
   const Duration interval_;
   const Duration longest_grace_;
 
-  // These belong to the thread.
-  std::map<PartitionKey, TimePoint> unknown_since_;  // the end of these partitions
-  std::map<PartitionKey, TimePoint> trusted_from_;
+  // The next three members belong to the thread.
+  std::map<PartitionKey, TimePoint> unknown_since_;  // since when the end of a partition is unknown
+  std::map<PartitionKey, TimePoint> trusted_from_;   // when the end counts again after an outage
   bool has_seen_copy_ = false;
 
   detail::Mutex mutex_;

@@ -13,7 +13,7 @@ namespace {
 constexpr Duration kLagPeriod = std::chrono::milliseconds{900};
 constexpr Duration kLagTimeout = std::chrono::seconds{1};  // of a request
 
-// Leaves out partitions without an offset.
+// Converts the list to a map, without the partitions that have an error or no offset.
 Lag::Offsets known_offsets_in(const PartitionList& list) {
   Lag::Offsets offsets;
   each(list.get(), [&](const rd_kafka_topic_partition_t& part) {
@@ -85,8 +85,9 @@ void Lag::forget() {
   messages_.clear();
 }
 
-// librdkafka has no position before the first message of a partition. Without a start or a commit, the partition stays
-// out of `positions` and so begins at 0. Returns false if the commits are not known.
+// Adds the positions that librdkafka lacks, because it has none before the first message of a partition. Without a
+// start or a commit, the partition stays out of `positions` and so begins at 0, or with "latest" begins at its end.
+// Returns false if the commits are not known.
 bool Lag::add_starts(rd_kafka_t* lookups, const Offsets& ends, Offsets& positions) {
   std::set<PartitionKey> unknown;
   {

@@ -1,4 +1,5 @@
-// The lag of a consumer: how many offsets lie between its positions and the ends of its partitions.
+// Measures the lag of a consumer for the dashboard: how many offsets lie between its positions and the ends of its
+// partitions.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -16,27 +17,29 @@
 
 namespace penstock::kafka {
 
-// It asks the brokers for the ends. The ends that librdkafka remembers stand still while the stream is slow, because it
-// then fetches nothing. Thread-safe.
+// Keeps the latest lag of each partition. The Inspector's thread measures it, and reports read it. It asks the brokers
+// for the ends, because the ends that librdkafka remembers stand still while a slow stream makes it fetch nothing. The
+// class is thread-safe.
 class Lag {
  public:
   using Offsets = std::map<PartitionKey, std::int64_t>;
 
-  // `reset_offset` is as in ConsumerSetup.
+  // `reset_offset` is the result of ConsumerSetup::reset_offset().
   explicit Lag(std::int64_t reset_offset) : reset_offset_(reset_offset) {}
 
-  // For a consumer that chooses its own start, instead of the commit of its group.
+  // Notes the first offset of a consumer that chooses its own start, instead of the commit of its group.
   void starts_at(const PartitionKey& partition, std::int64_t offset);
-  // Whether a dashboard wants a new figure. Other programs send no requests for it.
+  // Returns whether a dashboard wants a new figure. A program without a dashboard sends no requests for the lag.
   bool is_due() const;
-  // Blocks. `lookups` sends the requests. A partition whose leader does not answer keeps its last figure.
+  // Asks the brokers through the client `lookups`, and blocks meanwhile. A partition whose leader does not answer keeps
+  // its last figure.
   void measure(rd_kafka_t* consumer, rd_kafka_t* lookups, const std::set<PartitionKey>& partitions,
                const std::function<bool()>& is_stopping);
-  // Call it when the consumer stops.
+  // Drops all figures. Call it when the consumer stops.
   void forget();
-  // Adds nothing unless a partition has a figure.
+  // Puts the total lag into the report, unless no partition has a figure. The first call turns the measuring on.
   void add_to(detail::NodeReport& report);
-  // The messages that the source has taken from librdkafka, but holds back. Any thread.
+  // Sets the number of messages that the source has taken from librdkafka, but holds back. They count as lag.
   void set_read_ahead(std::uint64_t messages) { read_ahead_.store(messages, std::memory_order_relaxed); }
 
  private:
@@ -46,10 +49,10 @@ class Lag {
   std::atomic<std::uint64_t> read_ahead_{0};
   std::atomic<bool> is_wanted_{false};
   mutable detail::Mutex mutex_;
-  Offsets starts_ PENSTOCK_GUARDED_BY(mutex_);  // until the consumer has a position
+  Offsets starts_ PENSTOCK_GUARDED_BY(mutex_);  // used until the consumer has a position
   Offsets messages_ PENSTOCK_GUARDED_BY(mutex_);
   TimePoint measured_ PENSTOCK_GUARDED_BY(mutex_) = TimePoint::min();
-  std::uint64_t held_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // read_ahead_ at that time
+  std::uint64_t held_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // read_ahead_ at the time of measured_
 };
 
 }  // namespace penstock::kafka

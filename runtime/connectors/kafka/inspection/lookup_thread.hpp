@@ -1,4 +1,5 @@
-// A thread for the requests of librdkafka that block.
+// Provides a thread for the requests of librdkafka that block, so that they do not hold up the loop. The Inspector and
+// the PartitionFinder each have one.
 #pragma once
 
 #include <condition_variable>
@@ -10,7 +11,8 @@
 
 namespace penstock::kafka {
 
-// Declare it after the members that its function uses.
+// Runs one function that sleeps in pause() between its requests. Other threads can wake or stop it. The destructor
+// joins the thread, so declare the object after the members that the function uses.
 class LookupThread {
  public:
   LookupThread() = default;
@@ -18,14 +20,14 @@ class LookupThread {
   LookupThread(const LookupThread&) = delete;
   LookupThread& operator=(const LookupThread&) = delete;
 
-  // The function must return when pause() returns false.
+  // Starts the thread. The function must return when pause() returns false.
   void start(std::function<void()> function);
-  // Returns false if the function still runs after this time.
+  // Asks the function to return. Returns false if it still runs after `patience`.
   bool stop(Duration patience);
   // Ends the current or the next pause early.
   void wake();
 
-  // For the function. Returns false after stop().
+  // The thread's function calls this to sleep. Returns false after stop().
   bool pause(Duration time);
   bool is_stopping();
 

@@ -15,15 +15,15 @@ SharedClient make_lookup_client(const ConsumerSetup& setup) {
   ConsumerSetup own = setup;
   own.options.auto_offset_reset = "error";
   Conf conf = own.configure();
-  // It reads single messages, and only from leaders, because a follower may lack the last one.
+  // This client reads single messages, and only from leaders, because a follower may lack the last one.
   Settings settings = {{"enable.partition.eof", "true"},
                        {"max.partition.fetch.bytes", "16384"},
                        {"fetch.wait.max.ms", "10"},
                        {"fetch.min.bytes", "1"},
                        {"client.rack", ""}};
-  // Otherwise a partition would seem to end at an open transaction, although messages wait after it.
+  // With read_committed, a partition would seem to end at an open transaction, although messages wait after it.
   settings["isolation.level"] = "read_uncommitted";
-  // After an outage, it should know of new partitions before the consumer gets messages.
+  // After an outage, this client should know of new partitions before the consumer gets messages.
   constexpr long kLongestPauseMs = 1000;
   for (const char* key : {"reconnect.backoff.ms", "reconnect.backoff.max.ms"})
     settings[key] = std::to_string(std::min(number_of(conf, key), kLongestPauseMs));

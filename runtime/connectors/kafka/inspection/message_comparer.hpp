@@ -1,4 +1,5 @@
-// Reads single messages again, and compares them with their fingerprints.
+// Reads single messages again, and compares them with the fingerprints that the source remembers (fingerprints.hpp). A
+// difference shows that the topic was created again.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -11,13 +12,14 @@
 
 namespace penstock::kafka {
 
-// Use it on one thread, which it may block. A comparison stays open while the leader of its partition does not answer.
+// Carries out the comparisons of an Inspector, at most one for each partition at a time. A comparison stays open while
+// the leader of its partition does not answer. Use it on one thread, which it may block.
 class MessageComparer {
  public:
-  // `client`: from make_lookup_client(). Nothing else may read its messages.
+  // `client` comes from make_lookup_client(). Nothing else may read its messages.
   explicit MessageComparer(rd_kafka_t* client) : client_(client) {}
 
-  // A partition has one comparison at a time.
+  // Starts a comparison. Its partition must have no other open one.
   void begin(Comparison comparison);
   bool is_busy() const { return !open_.empty(); }
   // Waits for one answer, and returns the comparison that it completes. It also discards the events of the client.
@@ -26,12 +28,12 @@ class MessageComparer {
  private:
   struct Open {
     Comparison comparison;
-    std::size_t next = 0;  // of its messages
+    std::size_t next = 0;  // the index of the message that is being fetched
   };
 
   void fetch(const Open& open);
   void stop_fetching(const PartitionKey& partition);
-  // Returns nothing if the message must be fetched again.
+  // Compares the broker's answer with the wanted message. Returns nothing if the message must be fetched again.
   std::optional<Comparison::Result> judge(Open& open, const rd_kafka_message_t& answer);
   std::optional<std::int64_t> bound_of(const PartitionKey& partition, std::int64_t which);
 

@@ -37,8 +37,8 @@ std::string_view mark_in(const rd_kafka_topic_partition_t& commit) {
   return text.starts_with(kMarkBegins) ? text : std::string_view();
 }
 
-// The first mark may be from an earlier run. A copy that was replaced sees the marks of its successor, and may still deliver a
-// commit that it had queued. Only a program that goes on changes its mark again.
+// The first mark may be from an earlier run. A copy that was replaced sees the marks of its successor, and may still
+// deliver a commit that it had queued. Only a program that keeps running changes its mark again.
 bool OtherCopies::is_proof(const PartitionKey& partition, std::string_view mark) {
   if (lease_ && !lease_->is_held()) return false;
   Marks& seen = seen_.try_emplace(partition, Marks{std::string(mark)}).first->second;

@@ -1,5 +1,7 @@
-// The commits of snapshots have a mark in their metadata: "penstock snapshot RUN NUMBER". It tells them from the commits
-// of members and tools, and from those of another copy of the program.
+// Labels the offsets that a persisted source commits to its group, so that a source can tell who has made a commit.
+//
+// The commit of a snapshot has a mark in its metadata: "penstock snapshot RUN NUMBER". The mark distinguishes it from
+// the commits of group members and tools, and from those of another copy of the program.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -16,24 +18,26 @@
 
 namespace penstock::kafka {
 
-// The beginning of the marks of one graph. Every other graph gets another one, also in another process.
+// Returns the beginning of the marks of one graph. Every other graph gets another one, also in another process.
 std::string mark_of_run(const void* graph);
 
+// Gives each commit the mark that consists of `run`, which is from mark_of_run(), and `number`.
 void set_marks(rd_kafka_topic_partition_list_t& commits, const std::string& run, std::uint64_t number);
 
-// Empty unless a snapshot has made this commit.
+// Returns the mark of a commit, which is empty unless a snapshot has made the commit.
 std::string_view mark_in(const rd_kafka_topic_partition_t& commit);
 
-// Concludes from the marks that another program reads the same partitions.
+// Concludes from the marks that another program reads the same partitions, so that each message is processed twice. A
+// default-constructed object watches nothing. It is not thread-safe, and only the Inspector's thread feeds it.
 class OtherCopies {
  public:
   OtherCopies() = default;
-  // `own_run`: from mark_of_run(). `lease` is null unless another copy can take over.
+  // `own_run` comes from mark_of_run(). `lease` is null unless another copy can take over.
   OtherCopies(std::string own_run, std::shared_ptr<detail::Lease> lease)
       : own_run_(std::move(own_run)), lease_(std::move(lease)) {}
 
   bool are_watched() const { return !own_run_.empty(); }
-  // Takes the mark that the partition has now.
+  // Takes the mark that the partition has now, and returns whether it proves that another copy is running.
   bool is_proof(const PartitionKey& partition, std::string_view mark);
 
  private:
@@ -47,12 +51,12 @@ class OtherCopies {
   std::map<PartitionKey, Marks> seen_;
 };
 
-// Ends the notices about several members or copies.
+// This advice ends the notices about several members or copies.
 inline constexpr const char* kAdviceOnShards =
     "To use several processes, divide the input into shards: give each "
     "process its own .shard = {index, count}, or set .shards in persist()";
 
-// The text that a commit carries, whether it is such a mark or not.
+// These two functions write and read the metadata of a commit, whether it is a mark or another text.
 void set_metadata(rd_kafka_topic_partition_t& commit, std::string_view text);
 std::string_view metadata_of(const rd_kafka_topic_partition_t& commit);
 

@@ -16,7 +16,7 @@ namespace penstock::kafka {
 
 GroupCommits::GroupCommits(const char* call, Conf conf, std::string run)
     : call_(call), conf_(std::move(conf)), run_(std::move(run)) {
-  // The consumer reports the errors of connections.
+  // This client asks only for the answers to commits, because the consumer reports the errors of connections.
   rd_kafka_conf_set_events(conf_.get(), RD_KAFKA_EVENT_OFFSET_COMMIT);
 }
 
@@ -74,7 +74,8 @@ void GroupCommits::note(Problem outcome) {
   if (is_new && outcome != RD_KAFKA_RESP_ERR_NO_ERROR && !is_of_the_connection(outcome)) problem_ = outcome;
 }
 
-// librdkafka waits for outstanding answers, up to session.timeout.ms. The caller must not wait for that.
+// Destroying a client waits for outstanding answers, up to session.timeout.ms. The caller must not wait for that, so a
+// detached thread destroys a client that has commits in flight.
 void GroupCommits::disconnect() {
   if (client_ == nullptr) return;
   take_answers(Duration::zero());

@@ -1,4 +1,5 @@
-// Commits the offsets of snapshots to the consumer group, for tools that show the lag.
+// Commits the offsets of snapshots to the consumer group, for tools that show the lag. A persisted source itself
+// continues from the offsets in its snapshot.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -14,25 +15,26 @@
 
 namespace penstock::kafka {
 
-// It has a client of its own, because the last snapshot comes after the consumer has stopped. Only one thread at a time
-// may send. No function throws: a commit that failed is repeated with the next snapshot.
+// Sends the commits of one source. It has a client of its own, because the last snapshot comes after the consumer has
+// stopped. Only one thread at a time may send. No function throws: a commit that failed is repeated with the next
+// snapshot.
 class GroupCommits {
  public:
   using Problem = rd_kafka_resp_err_t;
 
-  // `run`: from mark_of_run().
+  // `run` comes from mark_of_run() in commit_marks.hpp.
   GroupCommits(const char* call, Conf conf, std::string run);
   ~GroupCommits() { disconnect(); }
   GroupCommits(const GroupCommits&) = delete;
   GroupCommits& operator=(const GroupCommits&) = delete;
 
-  // Does not wait for the answer.
+  // Sends a commit without waiting for the answer.
   void send(const std::vector<Commit>& offsets);
-  // For a source that has stopped, so the program may exit next. Waits for the answer and disconnects. Further calls
-  // with the same offsets do nothing.
+  // Sends the commit of a source that has stopped. The program may exit next, so this waits for the answer and
+  // disconnects. Further calls with the same offsets do nothing.
   void send_last(const std::vector<Commit>& offsets, Duration patience);
 
-  // Returns why commits fail, once for each new reason. Lost connections do not count. Any thread.
+  // Returns why commits fail, once for each new reason. Lost connections do not count. Any thread may call it.
   Problem take_problem() { return problem_.exchange(RD_KAFKA_RESP_ERR_NO_ERROR); }
 
  private:
@@ -51,7 +53,7 @@ class GroupCommits {
   rd_kafka_t* client_ = nullptr;
   Queue answers_;
   std::size_t in_flight_ = 0;
-  std::vector<Commit> last_;  // of send_last(), until the next send()
+  std::vector<Commit> last_;  // the offsets of send_last(), until the next send()
   Problem outcome_ = RD_KAFKA_RESP_ERR_NO_ERROR;
   std::atomic<Problem> problem_{RD_KAFKA_RESP_ERR_NO_ERROR};
 };

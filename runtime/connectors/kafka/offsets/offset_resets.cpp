@@ -12,13 +12,14 @@
 namespace penstock::kafka {
 namespace {
 
+// Describes one reset. `offset` is the offset that the consumer wanted, and that the partition does not have.
 struct Reset {
   std::string topic;
   std::int32_t partition = 0;
   std::int64_t offset = 0;
 };
 
-// Reads "[thrd:main]: TOPIC [PARTITION]: offset reset (at offset OFFSET...".
+// Parses a line of the log that has the form "[thrd:main]: TOPIC [PARTITION]: offset reset (at offset OFFSET...".
 std::optional<Reset> reset_of(const std::string& line) {
   const std::size_t words = line.find("]: offset reset (at offset ");
   const std::size_t bracket = line.rfind(" [", words);
@@ -53,7 +54,7 @@ void OffsetResets::watch(const Conf& conf, const Settings& users, bool goes_to_e
   rd_kafka_conf_set_log_cb(conf.get(), &OffsetResets::on_log);
 }
 
-// Runs on a thread of librdkafka.
+// This callback runs on a thread of librdkafka.
 void OffsetResets::on_log(const rd_kafka_t* client, int level, const char* facility, const char* line) {
   if (client == nullptr) return;
   auto* const self = static_cast<OffsetResets*>(rd_kafka_opaque(client));
@@ -94,7 +95,7 @@ std::vector<std::string> OffsetResets::take_notices(rd_kafka_t* client) {
   return texts;
 }
 
-// The messages that were fetched before the reset come first.
+// The messages that were fetched before the reset arrive first, so offsets before the missing one prove nothing.
 bool OffsetResets::has_jumped_to(const PartitionKey& partition, std::int64_t offset, bool is_end) {
   if (!has_jumps_) return false;
   const detail::MutexLock lock(mutex_);

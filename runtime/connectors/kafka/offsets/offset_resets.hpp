@@ -1,4 +1,5 @@
-// Notices when a consumer skips messages, because its offset no longer exists. librdkafka reports that only in its log.
+// Notices when librdkafka resets a consumer's offset because that offset no longer exists, which can skip messages.
+// librdkafka reports that only in its log, so this class reads the log.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -17,14 +18,15 @@
 
 namespace penstock::kafka {
 
-// Belongs to one client of librdkafka and must outlive it.
+// Collects the resets of one client of librdkafka, and must outlive that client. librdkafka's threads add the lines of
+// the log under a lock, and the Consumer asks for the results on the loop's thread.
 class OffsetResets {
  public:
-  // `wake`: notified when take_notices() has something to return.
+  // `wake` is notified when take_notices() has something to return.
   explicit OffsetResets(std::shared_ptr<EventFd> wake) : wake_(std::move(wake)) {}
 
-  // Reads the log of the client that is created from `conf`. It is still printed if `users` asks for that.
-  // `goes_to_end`: whether a reset moves that client to the end of the partition.
+  // Reads the log of the client that is created from `conf`. The log is still printed if the user's settings, `users`,
+  // ask for that. `goes_to_end` says whether a reset moves that client to the end of the partition.
   void watch(const Conf& conf, const Settings& users, bool goes_to_end);
 
   // Returns a sentence for each reset since the last call. Asks the broker for the first offset of these partitions,

@@ -19,7 +19,7 @@ void transfer(SavedState& saved, Commit& next) {
   saved.numbers(next.partition, next.offset);
 }
 
-// "orders [0] 17, orders [1] 4"
+// Returns a text such as "orders [0] 17, orders [1] 4".
 std::string summary_of(const std::vector<Commit>& offsets) {
   constexpr std::size_t kMostShown = 8;
   std::string text;
@@ -69,7 +69,8 @@ void Positions::load(SavedState& saved) {
   saved.work().when_accepted = [this] { warn_of_other_topics(); };
 }
 
-// The program may have moved to a new topic on purpose.
+// Warns if the saved offsets are all from other topics. That is no error, because the program may have moved to a new
+// topic on purpose.
 void Positions::warn_of_other_topics() const {
   const auto is_read = [this](const auto& entry) { return std::ranges::count(setup_->topics, entry.first.first) > 0; };
   if (partitions_.empty() || std::ranges::any_of(partitions_, is_read)) return;
@@ -80,6 +81,7 @@ void Positions::warn_of_other_topics() const {
                   "file or name");
 }
 
+// Arranges that the offsets are committed to the group once the snapshot is saved.
 void Positions::commit_after(SavedState& saved, std::vector<Commit> offsets) const {
   std::erase_if(offsets, [this](const Commit& next) { return std::ranges::count(setup_->topics, next.topic) == 0; });
   std::erase_if(offsets, [this](const Commit& next) {  // these partitions may not exist

@@ -1,4 +1,5 @@
-// The position of a source in a persisted graph, or of one that only feeds tables: the next offset of each partition.
+// Keeps the next offset of each partition for a source that does not rely on the commits of its group. That is a source
+// in a persisted graph, whose snapshots save these offsets, or one that only feeds tables.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +19,8 @@
 
 namespace penstock::kafka {
 
-// Messages are taken from librdkafka and emitted in the same order. A batch holds them in between.
+// Tracks how far one partition has been emitted. Messages are taken from librdkafka and emitted in the same order. A
+// batch holds them in between, and next() does not pass a held message. Use it on the loop's thread.
 class PartitionPosition {
  public:
   explicit PartitionPosition(std::int64_t next) : next_(next) {}
@@ -31,7 +33,8 @@ class PartitionPosition {
     read_ = offset + 1;
   }
   void emitted(std::int64_t offset) { next_ = --held_ == 0 ? read_ : offset + 1; }
-  // The end may be beyond the last message, because of transaction markers or deleted messages.
+  // Moves to the end of the partition, which may be beyond the last message because of transaction markers or deleted
+  // messages.
   void reached_end(std::int64_t offset) { (held_ == 0 ? next_ : read_) = offset; }
 
  private:
@@ -40,7 +43,8 @@ class PartitionPosition {
   std::size_t held_ = 0;
 };
 
-// It outlives stop(). Use it on the loop's thread.
+// Holds the PartitionPosition of all partitions of a source, and saves them. After each snapshot, it also commits them
+// to the group. The object outlives stop(). Use it on the loop's thread.
 class Positions {
  public:
   explicit Positions(std::shared_ptr<const ConsumerSetup> setup) : setup_(std::move(setup)) {}
@@ -48,20 +52,22 @@ class Positions {
   // Saves a count, and then the topic, the number and the next offset of each partition.
   void saves(SavedState& saved);
 
-  // Includes topics that the source no longer reads, because a later version of the program may read them again.
+  // Returns the next offset of each partition. That includes topics that the source no longer reads, because a later
+  // version of the program may read them again.
   std::vector<Commit> all() const;
-  // The source begins to read a partition at this offset.
+  // Notes that the source begins to read a partition at this offset.
   void start_at(const Commit& start);
-  // The partition does not exist yet. A later run reads all of it, instead of taking its topic for a new one.
+  // Notes a partition that does not exist yet. A later run then reads all of it, instead of taking its topic for a new
+  // one.
   void expect(const std::string& topic, std::int32_t partition);
-  // Begins a snapshot if there is a new offset that another run would not find again.
+  // Begins a snapshot if there is a new offset that another run would not find again, as with "latest".
   void save_new_starts();
   bool is_empty() const { return partitions_.empty(); }
   bool is_persisted() const { return node_ != nullptr && node_->snapshotter() != nullptr; }
-  // Returns null for an unknown partition. The object lives as long as this one.
+  // Returns null for an unknown partition. The result stays valid as long as this object exists.
   PartitionPosition* find(const std::string& topic, std::int32_t partition);
 
-  // The beginning of the marks that the commits of these snapshots have.
+  // Returns the beginning of the marks (commit_marks.hpp) that the commits of this graph's snapshots have.
   std::string own_mark() const;
   const std::shared_ptr<detail::Lease>& lease() const { return lease_; }
   // A snapshot does not wait for its commit if the brokers did not answer at the end of the last run.

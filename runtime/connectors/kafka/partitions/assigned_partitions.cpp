@@ -121,6 +121,7 @@ AssignedPartitions::Assigned* AssignedPartitions::find(const PartitionKey& key) 
   return found != all_.end() ? &found->second : nullptr;
 }
 
+// Derives from the offsets of a partition whether it is caught up and has a backlog, and tells the list.
 void AssignedPartitions::publish(Assigned& partition) {
   const bool is_caught_up =
       !partition.is_held && partition.confirmed != kUnknown && partition.reached >= partition.confirmed;
@@ -129,8 +130,9 @@ void AssignedPartitions::publish(Assigned& partition) {
   const bool has_read_backlog = !partition.is_held && partition.first_end != kUnknown &&
                                 (is_caught_up || std::max(partition.next, partition.reached) >= partition.first_end);
   if (has_read_backlog && !std::exchange(partition.has_read_backlog, true)) list_->end_backlog(partition.id);
-  // The last offset may be the marker of a transaction, and a live stream must not wait for the fetch that tells.
-  // The first backlog waits, because the other partitions could emit all of theirs before a last message comes.
+  // The last offset may be the marker of a transaction, and a live stream must not wait for the fetch that shows this.
+  // The first backlog does wait, because the other partitions could emit all of their backlogs before a last message
+  // comes.
   const std::int64_t markers = partition.has_read_backlog ? 1 : 0;
   const bool has_more = partition.last_end == kUnknown || partition.next + markers < partition.last_end;
   partition.pace->has_backlog.store(partition.reached == kUnknown && has_more, std::memory_order_relaxed);

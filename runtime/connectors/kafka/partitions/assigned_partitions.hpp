@@ -1,4 +1,5 @@
 // Tells the event_time() nodes after a source which partitions its consumer reads, and which of them are caught up.
+// They need that to decide which partitions the watermark must wait for.
 #pragma once
 
 #include <cstdint>
@@ -13,10 +14,11 @@
 
 namespace penstock::kafka {
 
-// A partition is caught up if the source has emitted all messages before its end, and its leader has confirmed that end
-// recently. librdkafka reports an end only once, and says nothing if a leader is silent.
+// Keeps the source's detail::Partitions, the list that event_time() reads, in line with the consumer. A partition is
+// caught up if the source has emitted all messages before its end, and its leader has confirmed that end recently. The
+// confirmation is needed because librdkafka reports an end only once, and says nothing if a leader is silent.
 //
-// Use it on the loop's thread. It does nothing unless the list is wanted when it is created.
+// Use it on the loop's thread. It does nothing unless the list is wanted when this object is created.
 class AssignedPartitions {
  public:
   explicit AssignedPartitions(const std::shared_ptr<detail::Partitions>& list);
@@ -26,28 +28,33 @@ class AssignedPartitions {
 
   bool is_wanted() const { return list_ != nullptr; }
 
-  // In between, a placeholder keeps other sources from moving the watermark.
+  // From await_assignment() until assignment_done(), a placeholder in the list keeps other sources from moving the
+  // watermark.
   void await_assignment();
   void assignment_done();
 
   void assign(const PartitionKey& key);
-  // The partition keeps its id, and so its watermark, in case the rebalance brings it back.
+  // Notes that the group has taken the partition away. It keeps its id, and so its watermark, in case the rebalance
+  // brings it back.
   void revoke(const PartitionKey& key);
   void remove_unless(const std::function<bool(const PartitionKey&)>& stays);
 
-  // Returns the id of the partition, or 0. `is_held`: the message waits in a batch until release_held().
+  // Notes a message, and returns the id of its partition, or 0 if that is not assigned. `is_held` says that the message
+  // waits in a batch until release_held().
   std::uint64_t note_message(const PartitionKey& key, std::int64_t offset, bool is_held);
   void release_held();
   void note_end(const PartitionKey& key, std::int64_t offset);
-  // The ends that the leaders report now. The other partitions are not caught up.
+  // Takes the ends that the leaders report now. A partition that is missing from `ends` is not caught up.
   void confirm(const std::map<PartitionKey, std::int64_t>& ends);
 
-  // Null unless the partition is assigned.
+  // Returns the object through which the partition's progress in event time is shared, or null unless it is assigned.
   std::shared_ptr<detail::PartitionPace> pace_of(const PartitionKey& key);
-  // Whether the source has read up to the ends that the leaders have confirmed.
+  // Returns whether the source has read up to the ends that the leaders have confirmed.
   bool is_current() const;
 
-  // Why a partition gives no messages.
+  // A Holdup says why a partition gives no messages: it is caught up (kSilence), its next messages follow an open
+  // transaction (kTransaction), its leader does not confirm its end (kLeader), or the source still waits for its
+  // partitions (kUnassigned).
   struct Holdup {
     enum class Cause : std::uint8_t { kSilence, kTransaction, kLeader, kUnassigned };
     std::string partition;
@@ -56,20 +63,22 @@ class AssignedPartitions {
 
     friend bool operator==(const Holdup&, const Holdup&) = default;
   };
-  // These return nothing for a partition of another source, or one whose messages are being fetched.
+  // holdup_of() explains the wait for a named partition, and holdup_of_backlog() the wait for the messages that existed
+  // at the start. Both return nothing for a partition of another source, or one whose messages are being fetched.
   std::optional<Holdup> holdup_of(const std::string& partition) const;
   std::optional<Holdup> holdup_of_backlog() const;
 
  private:
   static constexpr std::int64_t kUnknown = -1;
 
+  // Holds the offsets and flags of one partition. Its backlog is the messages before `first_end`.
   struct Assigned {
     std::uint64_t id = 0;
-    std::int64_t reached = kUnknown;  // the end that the consumer has reached, until the next message
-    std::int64_t confirmed = kUnknown;
+    std::int64_t reached = kUnknown;    // the end that the consumer has reached, until the next message
+    std::int64_t confirmed = kUnknown;  // the end that the leader reports now
     std::int64_t next = kUnknown;       // the offset after the last message
-    std::int64_t first_end = kUnknown;  // the first one that was confirmed
-    std::int64_t last_end = kUnknown;   // that was confirmed or reached
+    std::int64_t first_end = kUnknown;  // the first end that was confirmed
+    std::int64_t last_end = kUnknown;   // the latest end that was confirmed or reached
     std::shared_ptr<detail::PartitionPace> pace;
     bool has_read_backlog = false;
     bool is_held = false;

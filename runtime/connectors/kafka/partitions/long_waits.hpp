@@ -1,4 +1,5 @@
-// Names the partition that a watermark or a table has been waiting for.
+// Writes the notices that name the partition for which a watermark or a table has been waiting, and why. Without them,
+// such a stream would seem to hang.
 #pragma once
 
 #include <map>
@@ -11,7 +12,8 @@
 
 namespace penstock::kafka {
 
-// Each wait gets one notice, and each node at most one in five minutes for the same cause. It reads no clock.
+// Remembers since when each wait has lasted. Each wait gets one notice, and each node at most one in five minutes for
+// the same cause. The class reads no clock, and is not thread-safe.
 class LongWaits {
  public:
   using Waits = std::map<std::string, AssignedPartitions::Holdup>;  // by the subject of the notice

@@ -1,5 +1,5 @@
-// Concludes from the partitions that a consumer did not get whether its group has other members. It uses no clock, no
-// thread and no network.
+// Concludes from the partitions that a consumer did not get whether its group has other members. The consumer warns of
+// that, because windows and watermarks cannot move with a partition.
 #pragma once
 
 #include <chrono>
@@ -13,20 +13,22 @@
 
 namespace penstock::kafka {
 
-// A partition that was added while the consumer runs proves nothing at first, because the group needs a rebalance to
-// assign it. Meanwhile it is expected.
+// Compares the partitions that exist with those that the group has assigned. A partition that was added while the
+// consumer runs proves nothing at first, because the group needs a rebalance to assign it. Meanwhile that partition
+// counts as expected. The class uses no clock, no thread and no network, and is not thread-safe.
 class Membership {
  public:
   static constexpr Duration kLongestWait = std::chrono::minutes{1};
 
   void rebalance_begins() { is_settled_ = false; }
   void rebalance_ends(const std::set<PartitionKey>& assigned);
-  // `sizes`: the number of partitions that topics have now. 0 if a topic is missing.
+  // Takes the number of partitions that each topic has now. The number is 0 if a topic is missing.
   void listed(const std::map<std::string, std::int32_t>& sizes, const std::set<PartitionKey>& assigned, TimePoint now);
 
+  // is_settled() is true between rebalances, and is_shared() if the group seems to have another member.
   bool is_settled() const { return is_settled_; }
   bool is_shared() const { return is_shared_; }
-  // The new partitions that the consumer will probably get, and until when.
+  // Returns the new partitions that the consumer will probably get, each with the time at which it stops waiting.
   const std::map<PartitionKey, TimePoint>& expected() const { return expected_; }
 
  private:

@@ -82,7 +82,8 @@ void PartitionFinder::run() {
     const auto failed = list_topics();
     if (thread_.is_stopping()) return;
     const bool must_retry = is_temporary(failed) || !(is_member_ ? report_sizes() : find_starts());
-    // If the brokers answer only the consumer, it must not wait for each timeout of this thread.
+    // The consumer pauses after next_look_ends. If the brokers answer only the consumer, it must not wait for each
+    // timeout of this thread.
     const Duration next_lookup = failed != RD_KAFKA_RESP_ERR_NO_ERROR ? kLookupTimeout : kUsualLookup;
     publish({.next_look_ends = std::chrono::steady_clock::now() + interval_ + next_lookup});
     retry_pause = std::min(retry_pause, interval_);
@@ -109,7 +110,8 @@ rd_kafka_resp_err_t PartitionFinder::list_topics() {
   return failed;
 }
 
-// Returns false if it must be repeated soon.
+// Runs a round for a member of a group: publishes the sizes of the topics, and triggers a rebalance if one has grown.
+// Returns false if the round must be repeated soon.
 bool PartitionFinder::report_sizes() {
   Findings news;
   news.sizes.emplace();
@@ -129,7 +131,8 @@ bool PartitionFinder::report_sizes() {
   return true;
 }
 
-// Returns false if it must be repeated soon.
+// Runs a round for a consumer that does not join its group: publishes the starts of the partitions that it does not
+// read yet. Returns false if the round must be repeated soon.
 bool PartitionFinder::find_starts() {
   if (task_.table_time > 0) check_age_of_table();
   bool is_complete = true;
@@ -156,6 +159,7 @@ bool PartitionFinder::find_starts() {
   return !must_retry;
 }
 
+// Returns true for a topic that was known and has been missing for less than Brokers::kLongestStart.
 bool PartitionFinder::may_come_back(Topic& topic, rd_kafka_resp_err_t error) {
   if (!is_of_a_missing_topic(error) || (topic.started.empty() && topic.offsets.empty())) {
     topic.missing_since.reset();
@@ -166,7 +170,8 @@ bool PartitionFinder::may_come_back(Topic& topic, rd_kafka_resp_err_t error) {
   return now - *topic.missing_since < Brokers::kLongestStart;
 }
 
-// It runs once, before any partition starts.
+// Checks whether tombstones may have expired since a saved table was up to date. If so, it gives a notice, and makes
+// the source read the whole table again where that is possible. The check runs once, before any partition starts.
 void PartitionFinder::check_age_of_table() {
   if (std::ranges::all_of(topics_, [](const auto& entry) { return entry.second.size.partitions == 0; })) return;
   const detail::EventNanos time = std::exchange(task_.table_time, 0);
@@ -192,8 +197,8 @@ void PartitionFinder::check_age_of_table() {
        .reloads_table = reloads});
 }
 
-// The partitions of a new topic start together or not at all. Otherwise the next run would take the rest for partitions
-// that were added later.
+// Finds and publishes the starts of a topic's partitions. The partitions of a new topic start together or not at all.
+// Otherwise the next run would take the rest for partitions that were added later.
 rd_kafka_resp_err_t PartitionFinder::look_at(const std::string& name, Topic& topic) {
   const TopicSize size = ask_for_size(client_, name);  // so that the consumer's client knows the partitions
   if (size.error != RD_KAFKA_RESP_ERR_NO_ERROR) return size.error;
@@ -227,6 +232,7 @@ rd_kafka_resp_err_t PartitionFinder::look_at(const std::string& name, Topic& top
   return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
+// Replaces the logical offsets in `added.starts` by real ones. Only a new topic uses the commits of the group.
 rd_kafka_resp_err_t PartitionFinder::find_offsets(Findings& added, bool is_new_topic) {
   if (is_new_topic) {
     if (const auto failed = take_commits(added)) return failed;
@@ -250,8 +256,9 @@ rd_kafka_resp_err_t PartitionFinder::find_offsets(Findings& added, bool is_new_t
   return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
-// The commit of a snapshot belongs to the state in that snapshot, which this program does not have. But with "latest"
-// or "error", ignoring the commit would read fewer messages, and not more.
+// Sets each start to the group's commit, or else to auto_offset_reset. With "earliest", it ignores the commit of a
+// snapshot, because that belongs to a state which this program does not have. With "latest" or "error", ignoring such a
+// commit would read fewer messages, and not more.
 rd_kafka_resp_err_t PartitionFinder::take_commits(Findings& added) {
   const PartitionList list = list_of(added.starts);
   if (const auto failed = rd_kafka_committed(client_, list.get(), timeout_in_ms(kLookupTimeout))) return failed;

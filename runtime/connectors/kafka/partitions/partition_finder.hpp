@@ -1,5 +1,5 @@
-// Watches how many partitions the topics of a consumer have. For a consumer that does not join its group, it also finds
-// their first offsets.
+// Watches how many partitions the topics of a consumer have, so that the source soon notices an added partition. For a
+// consumer that does not join its group, it also finds the offset at which each partition starts.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -22,48 +22,54 @@
 
 namespace penstock::kafka {
 
-// It has a thread, because these requests of librdkafka block. It repeats failed ones. Destroy it before the consumer's
-// client.
+// Asks the brokers regularly on a thread of its own, because these requests of librdkafka block, and repeats the
+// requests that fail. The Consumer collects the results with take() on the loop's thread. Destroy the finder before the
+// consumer's client.
 class PartitionFinder {
  public:
   struct Problem {
     rd_kafka_resp_err_t error;
     std::string text;
   };
+  // Holds the results since the last take().
   struct Findings {
     std::vector<Commit> starts;     // each partition occurs only once in the life of the finder
     std::vector<Problem> problems;  // a topic has a further one only if its error changes
     std::vector<std::string> notices;
     std::optional<bool> is_complete;  // each partition has its start, or its topic has a problem
-    std::optional<std::map<std::string, std::int32_t>> sizes;  // of the topics
-    std::optional<TimePoint> next_look_ends;                   // if all goes well
+    std::optional<std::map<std::string, std::int32_t>> sizes;  // the number of partitions of each topic
+    std::optional<TimePoint> next_look_ends;                   // when the next round should be over
     bool reloads_table = false;                                // the saved offsets no longer count
   };
 
+  // Describes the source for which the finder works.
   struct Task {
     bool has_event_time = false;
     std::optional<std::vector<Commit>> saved;  // the known offsets, or nothing if the group keeps them
     Shard shard;
     std::int64_t start_of_shards = 0;
-    bool is_read_by_all = false;  // see Share
+    bool is_read_by_all = false;  // see Share::is_read_by_all()
     TableUse table;
     detail::EventNanos table_time = 0;  // when a loaded table was up to date, or 0
   };
 
-  // `wake`: notified when take() has something to return.
+  // `client` is the consumer's own client, and `lookups` comes from make_lookup_client(). `wake` is notified when
+  // take() has something to return.
   PartitionFinder(rd_kafka_t* client, SharedClient lookups, const ConsumerSetup& setup, Task task,
                   std::shared_ptr<EventFd> wake);
 
-  // The group has assigned these partitions. Their topics are watched too, because they may match a pattern.
+  // Call it when the group has assigned these partitions. Their topics are watched too, because they may match a
+  // pattern.
   void assigned(const std::set<PartitionKey>& partitions);
   Findings take();
-  // Sends no further request. Returns false if one is still in flight after this time.
+  // Stops sending requests. Returns false if one is still in flight after `patience`.
   bool stop(Duration patience) { return thread_.stop(patience); }
 
  private:
+  // Holds what the thread knows about one topic.
   struct Topic {
-    bool is_named = false;  // by the program
-    TopicHandle handle;     // of lookups_
+    bool is_named = false;  // the program names it, instead of a pattern
+    TopicHandle handle;     // belongs to the client lookups_
     TopicSize size;
     bool was_empty = false;                        // it has had no partition for this shard
     std::optional<std::int32_t> told;              // the size that the consumer's client knows

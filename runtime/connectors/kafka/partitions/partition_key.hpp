@@ -1,4 +1,4 @@
-// Identifies a partition.
+// Identifies a partition of a Kafka topic, as a key of maps and in messages.
 #pragma once
 
 #include <cstdint>
@@ -7,10 +7,10 @@
 
 namespace penstock::kafka {
 
-// The topic and the number.
+// A key is the name of the topic and the number of the partition.
 using PartitionKey = std::pair<std::string, std::int32_t>;
 
-// "orders [0]"
+// Returns a name such as "orders [0]".
 inline std::string name_of(const PartitionKey& key) { return key.first + " [" + std::to_string(key.second) + "]"; }
 
 }  // namespace penstock::kafka

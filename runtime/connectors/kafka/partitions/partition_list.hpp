@@ -1,4 +1,4 @@
-// Converts offsets to the lists of librdkafka.
+// Builds and reads the lists of partitions and offsets that most requests of librdkafka take.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -28,6 +28,7 @@ inline PartitionList list_of(const std::set<PartitionKey>& partitions, std::int6
   return list;
 }
 
+// Calls the function for each entry of the list, which may be null.
 template <class F>
 void each(const rd_kafka_topic_partition_list_t* list, F function) {
   for (int i = 0; list != nullptr && i < list->cnt; ++i) function(list->elems[i]);

@@ -1,4 +1,6 @@
-// Holds the messages of the partitions that are ahead in event time, until the Alignment gives them a turn.
+// Holds back the messages of the partitions that are ahead in event time, so that windows and joins do not store a
+// whole backlog. detail::Alignment decides when a partition gets a turn, which is a number of messages that it may
+// emit.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +18,7 @@
 
 namespace penstock::kafka {
 
-// A message, or the end of a partition at the offset of `message`.
+// Holds a message, or the end of a partition at the offset of `message`.
 struct Fetched {
   KafkaMessage message;
   bool is_end = false;
@@ -24,29 +26,32 @@ struct Fetched {
   PartitionKey key() const { return {message.topic, message.partition}; }
 };
 
-// librdkafka has one queue for all partitions, and drops the messages of a partition that it pauses. That would be too slow for each
-// turn, so it pauses only a partition that has filled its share of the memory here. Use it on the loop's thread.
+// Queues the messages of each partition in their order until that partition has a turn. librdkafka has one queue for
+// all partitions, and drops the fetched messages of a partition that it pauses. That would be too slow for each turn,
+// so this class pauses only a partition that has filled its share of the memory. Use it on the loop's thread.
 class ReadAhead {
  public:
   using PauseFetching = std::function<void(const PartitionKey& partition, bool is_paused)>;
 
-  // It holds nothing if `sources` is empty. `most_bytes` is for all partitions.
+  // The object holds nothing back if `sources` is empty. `most_bytes` is the limit for all partitions together.
   ReadAhead(std::vector<std::shared_ptr<detail::Partitions>> sources, std::size_t most_bytes, Loop& loop,
             PauseFetching pause);
 
   void assign(const PartitionKey& partition, std::shared_ptr<detail::PartitionPace> pace);
-  // Drops its messages.
+  // Forgets the partition, and drops its held messages.
   void revoke(const PartitionKey& partition);
 
-  // Returns the argument, unless it must wait.
+  // Returns the message if it may be emitted now. Otherwise it queues the message for release(), and returns nothing.
   std::optional<Fetched> pass(Fetched fetched);
-  // Returns a message that need not wait any longer. `looks_again`: the other partitions may have moved meanwhile.
+  // Returns a message that need not wait any longer. Set `looks_again` if the other partitions may have moved
+  // meanwhile, so that the turns are given out again.
   std::optional<Fetched> release(bool looks_again);
 
   bool holds(const PartitionKey& partition) const;
   std::size_t size() const { return size_; }
 
  private:
+  // A lane is the queue of one partition.
   struct Lane {
     std::shared_ptr<detail::PartitionPace> pace;
     std::deque<Fetched> held;
@@ -65,10 +70,10 @@ class ReadAhead {
   Loop& loop_;
   const PauseFetching pause_;
   std::map<PartitionKey, Lane> lanes_;
-  std::vector<Lane*> ready_;  // those with messages and a turn
+  std::vector<Lane*> ready_;  // the lanes with messages and a turn
   std::size_t size_ = 0;
-  std::uint64_t until_look_ = 0;  // calls of release()
-  bool has_emitted_ = false;      // since the last look
+  std::uint64_t until_look_ = 0;  // calls of release() until the next give_turns()
+  bool has_emitted_ = false;      // since the last give_turns()
 };
 
 }  // namespace penstock::kafka

@@ -39,12 +39,13 @@ rd_kafka_resp_err_t commit_common_start(rd_kafka_t* client, const CommonStart& s
                                         std::vector<std::string>& notices) {
   std::set<PartitionKey> all;
   for (std::int32_t number = 0; number < start.partitions; ++number) all.emplace(start.topic, number);
-  // The ends come before the commits. So if two shards start together, neither commits a start after messages that the other has read.
+  // The ends are read before the commits. So if two shards start together, neither commits a start after messages that
+  // the other has read.
   auto starts = ask_for_bounds(client, all, RD_KAFKA_OFFSET_END, timeout);
   const PartitionList commits = list_of(all, RD_KAFKA_OFFSET_INVALID);
   if (const auto failed = rd_kafka_committed(client, commits.get(), timeout_in_ms(timeout))) return failed;
   std::set<PartitionKey> open;
-  bool are_added = false;  // since the first shard has started
+  bool are_added = false;  // the open partitions were added after the first shard started
   for (const rd_kafka_topic_partition_t& commit : std::span(commits->elems, static_cast<std::size_t>(commits->cnt))) {
     if (commit.err != RD_KAFKA_RESP_ERR_NO_ERROR) return commit.err;
     if (commit.offset < 0) open.emplace(commit.topic, commit.partition);

@@ -15,7 +15,8 @@ std::string place_of_message(const KafkaMessage& message) {
          name_of({message.topic, message.partition});
 }
 
-// Producers choose hash % partitions. The shard of that is hash % shards if the shards divide the partitions.
+// Returns whether a key has the same shard in topics with these two numbers of partitions. Producers choose the
+// partition hash % partitions. Its shard is hash % shards if the number of shards divides that of the partitions.
 bool keeps_keys_in_shard(std::int32_t one, std::int32_t other, std::size_t shards) {
   return one == other || (static_cast<std::size_t>(one) % shards == 0 && static_cast<std::size_t>(other) % shards == 0);
 }

@@ -1,4 +1,5 @@
-// The partitions that a source reads, and the signs that keys do not follow them.
+// Decides which partitions a shard reads: those whose number modulo the count of shards is its index. A state for each
+// key is right only if all messages of a key reach one shard, so this file also looks for signs that they do not.
 #pragma once
 
 #include <cstddef>
@@ -15,13 +16,15 @@
 
 namespace penstock::kafka {
 
-// The numbers of the shard's partitions, in a topic that has so many.
+// Returns the numbers of the partitions that the shard reads, in a topic that has `partitions` of them.
 std::vector<std::int32_t> partitions_of(Shard shard, std::int32_t partitions);
 
-// Whether saves() loads the state of a former shard, and the partition has moved to another one than this.
+// Returns whether saves() is loading the state of a former shard after a reshard, and the partition now belongs to
+// another shard than this one.
 bool has_moved_away(const SavedState& saved, std::int32_t partition);
 
-// It outlives stop(). Use it on the loop's thread. Each check returns a warning only once, and otherwise an empty text.
+// Describes a source's share of the partitions, and checks that keys stay within it. Each check returns a warning only
+// once, and otherwise an empty text. The object outlives stop(). Use it on the loop's thread.
 class Share {
  public:
   explicit Share(Shard own) : shard_(own) {}
@@ -33,22 +36,24 @@ class Share {
   Shard shard() const { return shard_; }
   bool is_whole() const { return shard_.count == 1; }
 
-  // Whether the other shards of the graph read the same partitions.
+  // Returns whether the other shards of the graph read the same partitions.
   bool is_read_by_all() const { return is_whole() && has_other_shards_; }
-  // When the first shard began, in milliseconds since 1970. 0 if that is unknown.
+  // Returns when the first shard began, in milliseconds since 1970, or 0 if that is unknown.
   std::int64_t start() const { return start_; }
 
+  // Warns of a message without a key, or of a key that was seen in another partition.
   std::string check_key(const KafkaMessage& message);
+  // Warns if this number of partitions leaves the shard idle, or can put equal keys into different shards.
   std::string check_size(const std::string& topic, std::int32_t partitions);
 
  private:
   static constexpr std::size_t kRememberedKeys = 4096;
 
   struct SeenKey {
-    std::size_t hash = SIZE_MAX;  // with its topic
+    std::size_t hash = SIZE_MAX;  // of the key and its topic
     std::int32_t partition = 0;
   };
-  // The sources of a persisted graph share them, because a join may follow.
+  // Holds the number of partitions of each topic. The sources of a persisted graph share it, because a join may follow.
   struct Sizes {
     detail::Mutex mutex;
     std::map<std::string, std::int32_t> of_topic PENSTOCK_GUARDED_BY(mutex);
@@ -56,9 +61,9 @@ class Share {
 
   Shard shard_;
   std::shared_ptr<Sizes> sizes_ = std::make_shared<Sizes>();
-  std::map<std::string, std::int32_t> last_sizes_;  // also of earlier runs
+  std::map<std::string, std::int32_t> last_sizes_;  // the sizes of the topics, also from earlier runs
   std::int64_t start_ = 0;
-  bool is_exchanged_ = false;  // so keys need not follow the partitions
+  bool is_exchanged_ = false;  // an exchange follows, so keys need not follow the partitions
   bool has_other_shards_ = false;
   std::vector<SeenKey> seen_;
   bool has_seen_no_key_ = false;

@@ -10,13 +10,13 @@
 namespace penstock::detail {
 namespace {
 
-// A sink with a transactional_id. It lives as long as its node.
+// Records that a sink uses a transactional_id. The claim lives as long as the sink's node.
 struct IdClaim {
   std::shared_ptr<const KafkaSinkSetup> setup;
   Shared<NodeLife> sink;
 };
 
-// Returns the other claims of this process.
+// Adds a claim to the list of this process, and returns the other claims in that list.
 std::vector<std::shared_ptr<const IdClaim>> register_claim(const std::shared_ptr<const IdClaim>& claim) {
   static Mutex mutex;
   static std::vector<std::weak_ptr<const IdClaim>> all;
@@ -40,7 +40,8 @@ NodeBase& newest_node_after(NodeBase& feeder) {
   return *std::ranges::max(downstreams_of(feeder), {}, [](const NodePtr& node) { return node->life()->id(); });
 }
 
-// Two sinks with one id would fence each other. Another graph may be the successor of this one.
+// Destroys the sink and throws Error if its graph has another sink with the same id, because the two would fence each
+// other. A sink in another graph is allowed, because that graph may be the successor of this one.
 void refuse_shared_id(const std::shared_ptr<const IdClaim>& claim, NodeBase& sink) {
   const KafkaSinkOptions& own = claim->setup->options;
   for (const auto& other : register_claim(claim)) {

@@ -1,4 +1,5 @@
-// The sink behind to_kafka() with .exactly_once.
+// Implements to_kafka() with the option exactly_once. The outbox hands this sink the rows of a snapshot, and the sink
+// commits them in one Kafka transaction, together with a marker. After a crash, the marker tells whether they arrived.
 #pragma once
 
 #include <memory>
@@ -11,14 +12,17 @@
 
 namespace penstock::kafka {
 
+// Turns each commit() of the outbox into calls of Transactions. It sends a refused batch again in smaller parts, until
+// it knows the records that are at fault. Kafka fences a client, which means that it refuses its writes, when another
+// client takes its transactional id. recover() and commit() block, and run on the sink's thread.
 template <class T>
 class ExactlyOnceSink final : public TransactionalSink<T> {
  public:
-  // A fenced sink takes its name back, because the cause may be a timeout, or a program that the outbox has refused
-  // since. The limit ends a duel of two programs in which neither can commit.
+  // A fenced sink takes its transactional id back, because the cause may be a timeout, or a program that the outbox has
+  // refused since. This limit ends a duel of two programs in which neither can commit.
   static constexpr int kMostFencesInARow = 5;
 
-  // If `name` is empty, the sink derives one from the id in its state file.
+  // `name` is the transactional id. If it is empty, the sink derives one from the id in its state file.
   ExactlyOnceSink(std::unique_ptr<Transactions> kafka, std::string name,
                   std::shared_ptr<detail::HealthProbe> reach = {})
       : TransactionalSink<T>("to_kafka"), kafka_(std::move(kafka)), given_name_(std::move(name)) {
@@ -53,14 +57,16 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
   }
 
  private:
-  // The marker is final only after init(), which ends the transaction of an earlier client.
+  // Makes a new client, and returns the committed marker. The marker is final only after init(), which ends the
+  // transaction of an earlier client.
   std::string start_anew() {
     this->check_in_charge();  // init() would fence the copy that has taken over
     kafka_->init(name_, [this] { return this->is_cancelled(); });
     return kafka_->read_marker();
   }
 
-  // After a failure, librdkafka must release the rows.
+  // Runs the calls, and abandons the transaction if they throw, because librdkafka must then release the rows. It turns
+  // Fenced into an outage, up to kMostFencesInARow.
   template <class F>
   void guarded(const F& calls) {
     try {
@@ -81,7 +87,7 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
   const std::unique_ptr<Transactions> kafka_;
   const std::string given_name_;
   std::string name_;
-  std::string marker_;  // that the brokers have
+  std::string marker_;  // the marker that the brokers have
   int fences_ = 0;      // since the last commit
 };
 

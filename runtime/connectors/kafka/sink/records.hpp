@@ -1,4 +1,5 @@
-// Hands records to librdkafka, and tells what its errors mean for them.
+// Hands records to librdkafka, and tells what its errors mean for them. to_kafka() needs this both with and without
+// transactions.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -10,19 +11,20 @@
 
 namespace penstock::kafka {
 
-// Queues the record. Its delivery report has `opaque`. librdkafka does not copy the value, which must stay valid until
-// then.
+// Queues the record in the client. Its delivery report will carry `opaque`. librdkafka does not copy the value, which
+// must stay valid until that report.
 rd_kafka_resp_err_t hand_over(rd_kafka_t* client, const std::string& topic, const detail::KafkaPayload& payload,
                               void* opaque);
 
-// About the number of bytes that the record takes in a batch.
+// Estimates the number of bytes that the record takes in a batch.
 std::size_t size_in_batch(const detail::KafkaPayload& payload);
 
-// Whether a broker refuses a whole batch with this error because of its size, or because of one of its records.
+// These two functions return whether a broker refuses a whole batch with this error because of the batch's size, or
+// because of the contents of one of its records.
 bool is_of_size(rd_kafka_resp_err_t error);
 bool is_of_contents(rd_kafka_resp_err_t error);
 
-// Whether a record that failed alone with this error is at fault.
+// Returns whether a record that failed alone with this error is at fault.
 bool is_fault_of(const detail::KafkaPayload& payload, rd_kafka_resp_err_t error);
 
 }  // namespace penstock::kafka

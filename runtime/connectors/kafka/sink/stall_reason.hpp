@@ -1,4 +1,5 @@
-// Explains why the brokers store nothing for a producer. librdkafka repeats such requests without reporting their errors.
+// Explains why the brokers store nothing for a producer. librdkafka repeats such requests without reporting their
+// errors.
 #pragma once
 
 #include <librdkafka/rdkafka.h>

@@ -20,6 +20,7 @@ bool is_of_fencing(rd_kafka_resp_err_t error) {
          error == RD_KAFKA_RESP_ERR_INVALID_PRODUCER_EPOCH;
 }
 
+// Returns whether the error comes from settings or permissions, so that waiting does not help.
 bool is_of_the_setup(rd_kafka_resp_err_t error) {
   return error == RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED ||
          error == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED ||
@@ -30,7 +31,9 @@ bool is_of_the_setup(rd_kafka_resp_err_t error) {
          error == RD_KAFKA_RESP_ERR_UNSUPPORTED_VERSION || error == RD_KAFKA_RESP_ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT;
 }
 
-// The marker is the metadata of the group's offset for partition 0 of the topic. The offset itself means nothing.
+// Implements Transactions with a producer of librdkafka, which each init() replaces. Kafka commits a group's offsets
+// atomically with the records. So the marker is the metadata of an offset for partition 0 of the topic, in a group that
+// is named like the transactional id. The offset itself means nothing. The class is not thread-safe.
 class ClientTransactions final : public Transactions {
  public:
   explicit ClientTransactions(std::shared_ptr<const detail::KafkaSinkSetup> setup) : setup_(std::move(setup)) {}
@@ -86,7 +89,7 @@ class ClientTransactions final : public Transactions {
       produce(sending, i);
     }
     wait_for_reports(sending, 0);
-    // The records behind a refused batch fail too, with errors that mean nothing.
+    // The records after a refused batch fail too, with errors that mean nothing.
     if (sending.rejection.records.empty() && !sending.rejection.wants_smaller_batches && sending.is_aborted())
       fail("cannot write", sending.error, text_of(sending.error));
     return std::move(sending.rejection);
@@ -118,7 +121,7 @@ class ClientTransactions final : public Transactions {
   static constexpr long kLongestTimeoutMs = 900'000;  // the default of the brokers' transaction.max.timeout.ms
   static constexpr std::size_t kPartsOfRefusedBatch = 16;
 
-  // One call of send().
+  // Holds the state of one call of send().
   struct Sending {
     std::span<const detail::KafkaPayload> records;
     std::set<std::size_t> borders;
@@ -135,7 +138,8 @@ class ClientTransactions final : public Transactions {
     return list;
   }
 
-  // Waits in short calls, so that the program can end.
+  // Repeats a call that times out, for up to kAnswerPatience, and throws if it fails. Each call is short, so that the
+  // program can end.
   template <class Call>
   void repeat(const char* what, const Call& call) {
     const auto deadline = Clock::now() + kAnswerPatience;
@@ -182,7 +186,7 @@ class ClientTransactions final : public Transactions {
     }
   }
 
-  // An event has the reports of one batch.
+  // Notes the delivery reports of an event, which all belong to one batch.
   void take_reports(Sending& sending, rd_kafka_event_t* event) {
     std::vector<std::size_t> failed;
     auto error = RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -201,7 +205,8 @@ class ClientTransactions final : public Transactions {
     }
   }
 
-  // Half of a batch that was too large is still more than half of the limit, so that size can stay.
+  // Prepares smaller batches for the next attempt. Half of a batch that was too large is still more than half of the
+  // broker's limit, so that size can stay for later transactions. A batch with a bad record is divided at borders_.
   void split(Sending& sending, const std::vector<std::size_t>& batch, rd_kafka_resp_err_t error) {
     sending.rejection.wants_smaller_batches = true;
     if (is_of_size(error)) {
@@ -241,7 +246,8 @@ class ClientTransactions final : public Transactions {
 
   std::string message(const std::string& text) const { return "to_kafka(\"" + setup_->topic + "\"): " + text; }
 
-  // The records must stay valid until librdkafka no longer uses them. An open transaction would hold up the readers.
+  // Drops the client. It first purges the records, because they must stay valid until librdkafka no longer uses them.
+  // It also aborts an open transaction, which would hold up the readers.
   void disconnect() {
     if (client_ == nullptr) return;
     rd_kafka_purge(client_, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
@@ -265,7 +271,7 @@ class ClientTransactions final : public Transactions {
   Queue events_;
   std::string reason_;             // the last error of the client, such as a refused login
   long batch_bytes_ = 0;           // batch.size of the next client; 0 before the first
-  long timeout_ms_ = 0;            // its transaction.timeout.ms
+  long timeout_ms_ = 0;            // transaction.timeout.ms of the next client
   std::set<std::size_t> borders_;  // the records with these indexes share no batch with earlier ones
   bool is_open_ = false;
   Clock::time_point begun_;

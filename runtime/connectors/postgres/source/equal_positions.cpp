@@ -5,7 +5,8 @@
 namespace penstock::postgres {
 namespace {
 
-// Replaces the key 0 of a deleted row. The row is recognised if it comes back, but no other row is its update.
+// This value replaces the key 0 in the mark of a deleted row. The row is recognised if it comes back, but no other row
+// is its update.
 constexpr std::uint64_t kKeyOfDeleted = 1;
 
 }  // namespace

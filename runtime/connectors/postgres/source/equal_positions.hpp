@@ -1,4 +1,5 @@
-// Finds out which of the rows at the position are new.
+// Finds out which rows are new among those that have the same value in the position column as the last emitted row.
+// from_postgres() reads these rows again, because more rows with that value may have been added.
 #pragma once
 
 #include <cstddef>
@@ -11,8 +12,10 @@
 
 namespace penstock::postgres {
 
-// A row that differs from all emitted ones is new, unless an emitted row with its key is missing. Then it was updated. Rows without
-// a key all count as having the same one, which can leave a doubt.
+// Compares such rows of one result with the RowMarks, which are the digests of the emitted ones. A row that differs
+// from all emitted ones is new, unless an emitted row with its key is missing. In that case it was updated. Rows
+// without a key all count as having the same one, which can leave a doubt. Call add() for each row and then finish(),
+// on the loop's thread.
 class EqualPositions {
  public:
   struct Outcome {
@@ -23,9 +26,9 @@ class EqualPositions {
 
   EqualPositions(Progress& progress, std::uint64_t key_columns);
 
-  // Returns whether the row was emitted as it is.
+  // Takes the next row, and returns whether it was emitted as it is.
   bool add(const ResultRow& row);
-  // Brings the marks up to date, except for the added rows.
+  // Sorts the unknown rows into added and updated ones. It also brings the marks up to date, except for the added rows.
   Outcome finish();
 
  private:
@@ -33,7 +36,7 @@ class EqualPositions {
 
   Progress& progress_;
   const bool has_same_keys_;
-  std::unordered_map<std::uint64_t, std::size_t> missing_;  // by identity
+  std::unordered_map<std::uint64_t, std::size_t> missing_;  // counts the marks not found yet, by identity_of()
   std::vector<RowMark> found_;
   std::vector<ResultRow> unknown_;
 };

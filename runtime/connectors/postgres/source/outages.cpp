@@ -12,7 +12,8 @@ namespace {
 constexpr std::chrono::seconds kLongestRebuild{10};
 constexpr std::chrono::minutes kBetweenOutageNotices{1};
 
-// A table, a column, a function, a permission or a schema is missing, or a materialised view has no data yet.
+// Returns whether a table, a column, a function, a permission or a schema is missing, or a materialised view has no
+// data yet.
 bool may_be_rebuilt(const Error& error) {
   const auto* const answer = dynamic_cast<const ServerError*>(&error);
   return answer != nullptr &&

@@ -9,6 +9,10 @@
 
 namespace penstock::postgres {
 
+// Tracks the failures of one source between two successful reads. The source waits for the end of any outage. After it
+// has read once, it also waits 10 s for a missing table or the like, which a migration may be rebuilding. The class
+// gives at most one notice a minute during a failure, and keeps the HealthProbe up to date. Use it on the loop's
+// thread.
 class SourceOutages {
  public:
   SourceOutages(const std::string& name, const Query& query, detail::HealthProbe& reach)
@@ -17,8 +21,8 @@ class SourceOutages {
   SourceOutages(const SourceOutages&) = delete;
   SourceOutages& operator=(const SourceOutages&) = delete;
 
-  // Returns the pause before the next attempt. Throws Unavailable if waiting does not help: no row is at fault, so no error
-  // policy may skip the failure.
+  // Returns the pause before the next attempt. Throws Unavailable if waiting does not help: no row is at fault, so no
+  // error policy may skip the failure.
   Duration failed(const Error& error, TimePoint now);
   void succeeded();
 

@@ -12,7 +12,7 @@ namespace {
 
 using Warning = SourceWarnings::Kind;
 
-// A refresh counts a larger group before it reads that group again.
+// If the group at the position has more rows than this, a refresh counts them before it reads them again.
 constexpr std::uint64_t kMostUncountedRows = 1000;
 
 void add_to(RowGroup& group, const ResultRow& row) {
@@ -22,7 +22,7 @@ void add_to(RowGroup& group, const ResultRow& row) {
   group.bytes += kRowOverhead + bytes_of(row.cells);
 }
 
-// The user of such a column expects each version of a row.
+// Returns whether the name suggests a time of the last change. The user of such a column expects each version of a row.
 bool names_time_of_change(const std::string& column) {
   const std::string name = absl::AsciiStrToLower(column);
   return std::ranges::any_of(std::array{"updat", "modif", "changed", "edited"},
@@ -87,7 +87,8 @@ bool PositionFilter::keep_new(Piece& piece) {
   return true;
 }
 
-// Equal positions may have different texts, such as 1.0 and 1.00, so any row of a group may be the one with the known text.
+// Adds a row at or before the position to its group. Equal positions may have different texts, such as 1.0 and 1.00, so
+// any row of a group may be the one with the known text.
 void PositionFilter::compare(const ResultRow& row) {
   has_old_rows_ = true;
   if (row.begins_group) {
@@ -102,6 +103,7 @@ void PositionFilter::compare(const ResultRow& row) {
   if (row.ends_group) compare_group(is_at_position);
 }
 
+// Counts the group that has just ended as the same, changed or late.
 void PositionFilter::compare_group(bool is_at_position) {
   if (is_at_position) {
     emitted_.position = group_.position;
@@ -120,6 +122,8 @@ void PositionFilter::compare_group(bool is_at_position) {
   is_newest_same_ = is_same;
 }
 
+// Draws the conclusions after all rows up to the position were compared, and puts the new rows at the position into
+// `added`. Returns false if the source must read from the beginning.
 bool PositionFilter::finish_old_rows(std::vector<ResultRow>& added) {
   is_past_old_rows_ = true;
   if (may_read_again_ && is_comparable_ && looks_replaced()) return false;
@@ -160,7 +164,8 @@ bool PositionFilter::finish_old_rows(std::vector<ResultRow>& added) {
   return true;
 }
 
-// A wrong answer would emit rows twice. So the table must be the same one, with a restarted sequence and without any known row.
+// Returns whether the table was emptied and its positions have started again. A wrong yes would emit rows twice. So the
+// table must be the same one, with a restarted sequence and without any known row.
 bool PositionFilter::has_started_again() const {
   const Storage& old = before_.storage;
   const Storage& now = survey_.storage;
@@ -174,6 +179,7 @@ bool PositionFilter::has_started_again() const {
          now.updates == old.updates && now.deletes == old.deletes && now.inserts > old.inserts;
 }
 
+// Returns whether the rows up to the position differ in a way that updates and deletes do not explain.
 bool PositionFilter::looks_replaced() const {
   if (!has_old_rows_ || before_.recent.groups.empty() || (is_newest_same_ && same_ > changed_)) return false;
   const Storage& old = before_.storage;
@@ -212,7 +218,8 @@ void PositionFilter::warn_of_changes(const EqualPositions::Outcome& equal) {
   }
 }
 
-// Without a key, a different row may be a new one or an updated one. A position that is an id or a precise time is as good as a key.
+// Warns if new rows cannot be told from updated ones. Without a key, a different row may be either. A position that is
+// an id or a precise time is as good as a key.
 void PositionFilter::warn_of_doubts(const EqualPositions::Outcome& equal) {
   const std::string doubt = "cannot tell new rows from updated ones at " + position_text();
   const char* const advice = ". Select the primary key of the table, or a column named id";

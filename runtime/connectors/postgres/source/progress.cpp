@@ -14,7 +14,8 @@ constexpr std::size_t kMostRecentGroups = 16;
 constexpr std::uint64_t kMostRecentBytes = std::uint64_t{64} << 10;
 constexpr std::size_t kMarksInBlock = 1024;
 
-// SavedState::keep() would add a type to the signature of the node, which older files lack.
+// Saves or loads a value as an encoded text. SavedState::keep() would add a type to the signature of the node, which
+// older files lack.
 template <class T>
 void keep_as_text(SavedState& saved, T& value) {
   std::string bytes;

@@ -1,4 +1,5 @@
-// How far a from_postgres() has read, and what that belongs to. State files have all of these structs.
+// Records how far a from_postgres() has read, and from which query and table, so that it can continue after an outage
+// or a restart. State files contain all of these structs.
 #pragma once
 
 #include <cstddef>
@@ -14,16 +15,18 @@
 
 namespace penstock::postgres {
 
+// Says how far the source has read. `column` is the option position, `value` is that column's value in the last emitted
+// row, and `rows` counts the emitted rows.
 struct Position {
   std::string column;
   std::optional<std::string> value;
   std::uint64_t rows = 0;
-  // Without a column:
+  // The next two members apply only without a position column. `digest` covers the emitted rows in their order.
   std::uint64_t digest = 0;
   bool is_complete = false;
 };
 
-// The emitted rows with one position.
+// Sums up the emitted rows that have one value in the position column.
 struct RowGroup {
   std::string position;
   std::uint64_t rows = 0;
@@ -31,7 +34,8 @@ struct RowGroup {
   std::uint64_t bytes = 0;
 };
 
-// All groups from `floor` up to the position. Each query reads them again, to see that it has the same table.
+// Holds all groups from the value `floor` up to the position. Each query reads them again, to see that it has the same
+// table.
 struct RecentGroups {
   // Drops the oldest groups, so that reading the others is cheap.
   void trim();
@@ -40,13 +44,14 @@ struct RecentGroups {
   std::vector<RowGroup> groups;
 };
 
-// Older state files lack it.
+// Describes the query and the table that the Position belongs to, so that the source notices if they are replaced.
+// Older state files lack this struct.
 struct Origin {
   std::uint64_t query = 0;  // Query::digest
   Storage storage;
-  std::uint64_t content = 0;  // without a column: the sum of the summands of the emitted rows
-  // With a column:
-  std::uint64_t content_columns = 0;  // the digests of Selection. 0 if only the position is known
+  std::uint64_t content = 0;  // without a position column: the sum of Digest::summand() of the emitted rows
+  // The remaining members apply to a source with a position column.
+  std::uint64_t content_columns = 0;  // Selection::content_columns(), or 0 if only the position is known
   std::uint64_t key_columns = 0;
   RecentGroups recent;
   RowGroup first;                // only the first emitted row
@@ -55,7 +60,7 @@ struct Origin {
   bool was_empty = false;  // the last result had no row up to the position. `recent` and `storage` are from before
 };
 
-// An emitted row at the position.
+// A mark holds the digests of the cells and of the key of an emitted row whose value is the current position.
 struct RowMark {
   std::uint64_t content = 0;
   std::uint64_t key = 0;
@@ -63,7 +68,8 @@ struct RowMark {
 
 inline RowMark mark_of(const ResultRow& row) { return {digest_of(row.cells).summand(), row.key}; }
 
-// There may be millions, so a snapshot writes only the new ones.
+// Holds the marks of all emitted rows at the current position. There may be millions, so they are kept in blocks, and a
+// snapshot writes only the new ones. The class is not thread-safe.
 class RowMarks {
  public:
   void add(RowMark mark);
@@ -79,6 +85,7 @@ class RowMarks {
   std::vector<RowMark> rest_;
 };
 
+// Holds everything that a snapshot saves of the source. Use it on the loop's thread.
 struct Progress {
   bool has_begun() const { return position.value || position.rows > 0 || position.is_complete; }
   // Goes back to the beginning of the same query.

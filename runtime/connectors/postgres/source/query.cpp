@@ -19,6 +19,7 @@ bool is_part_of_word(char c) {
   return absl::ascii_isalnum(byte) || c == '_' || c == '$' || byte >= 0x80;
 }
 
+// Returns the length of the block comment with which the text begins. Such comments can be nested.
 std::size_t comment_length(std::string_view text) {
   std::size_t at = 2;
   for (int depth = 1; depth > 0 && at < text.size();) {
@@ -30,7 +31,8 @@ std::size_t comment_length(std::string_view text) {
   return at;
 }
 
-// The quote is at `begin`. After an E, backslashes escape.
+// Returns the length of the quoted token with which the text begins. Its opening quote is at `begin`. If an E precedes
+// that quote, backslashes escape.
 std::size_t quoted_length(std::string_view text, std::size_t begin) {
   for (std::size_t at = begin + 1; at < text.size(); ++at) {
     const bool is_quote = text[at] == text[begin];
@@ -54,7 +56,7 @@ std::string_view first_token(std::string_view text) {
   return word.empty() ? text.substr(0, 1) : word;
 }
 
-// A line of EXPLAIN that has other lines below it.
+// Describes a line of EXPLAIN that has other lines below it.
 struct PlanNode {
   std::size_t indent = 0;
   bool is_lookup = false;  // it finds values for the rows of another node
@@ -95,7 +97,7 @@ void Query::check_limit(std::uint64_t rows, const char* which) const {
     throw Unavailable(address.subject + ": more than " + std::to_string(most) + " rows " + which + ". Raise max_rows");
 }
 
-// The plan also shows the inside of views.
+// The plan is used instead of the text, because it also shows the inside of views.
 QueryPlan plan_of(Connection& connection, const Query& query) {
   const Result lines = connection.ask("EXPLAIN VERBOSE SELECT *" + query.from);
   QueryPlan plan;

@@ -1,4 +1,5 @@
-// The checked arguments of from_postgres(), and what the text and the plan of its query say.
+// Checks the arguments of from_postgres(), and analyses the text and the plan of its query. So the source can notice a
+// query that has changed since the last run, or one in which the option position may miss rows.
 #pragma once
 
 #include <cstdint>
@@ -9,13 +10,14 @@
 
 namespace penstock::postgres {
 
+// Holds the checked arguments of one from_postgres(). They do not change, so any thread may read them.
 struct Query {
   // Throws Error for invalid arguments.
   Query(const std::string& connection, const std::string& statement, FromPostgresOptions its_options);
 
   bool has_position() const { return !options.position.empty(); }
   bool repeats() const { return Duration(options.refresh) > Duration::zero(); }
-  // Throws Unavailable for more than max_rows.
+  // Throws Unavailable if `rows` is more than max_rows. `which` describes these rows in the message.
   void check_limit(std::uint64_t rows, const char* which) const;
 
   Address address;
@@ -24,13 +26,14 @@ struct Query {
   std::uint64_t digest = 0;  // the same after changes of spaces, comments and the case of words
 };
 
-// The reasons why a filter around a query may not find the new rows of its tables.
+// Lists the reasons why a filter around a query may not find the new rows of its tables.
 struct QueryPlan {
-  bool is_limited = false;
+  bool is_limited = false;           // it has a LIMIT or an OFFSET
   bool combines_rows = false;        // so a new row of a table can change an old row of the result
   bool has_volatile_column = false;  // such as now()
 };
 
+// Reads the server's EXPLAIN of the query.
 QueryPlan plan_of(Connection& connection, const Query& query);
 
 }  // namespace penstock::postgres

@@ -12,8 +12,9 @@ constexpr std::size_t kPieceBytes = std::size_t{2} << 20;
 constexpr std::chrono::milliseconds kLookForWaiters{500};
 constexpr std::chrono::seconds kLookForNull{10};
 
-// Back-pressure can keep the transaction idle. A scan must start at the same row each time. At a higher level of isolation, a
-// table would look empty if it was rewritten while the query waited for its lock.
+// These statements begin a transaction for reading. Back-pressure can keep it idle, so it has no idle timeout. A scan
+// must start at the same row each time. At a higher level of isolation, a table would look empty if it was rewritten
+// while the query waited for its lock.
 constexpr const char* kBeginReading =
     "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL idle_in_transaction_session_timeout = 0; "
     "SET LOCAL synchronize_seqscans = off; SET LOCAL cursor_tuple_fraction = 1";
@@ -144,6 +145,8 @@ Piece ResultCursor::fetch() {
   return piece;
 }
 
+// Adds the fetched rows to the piece, and flags the first and last row of each value of the position. The last fetched
+// row waits in held_, unless the result has ended.
 void ResultCursor::mark_groups(std::vector<Cells>& fetched, Piece& piece) {
   const auto release = [&](bool ends_group) PENSTOCK_REQUIRES(mutex_) {
     if (held_) piece.rows.emplace_back(std::move(*held_)).ends_group = ends_group;
@@ -164,8 +167,9 @@ void ResultCursor::finish(Piece& piece) {
   piece.survey = survey_;
 }
 
-// The stream may wait for a sink, the sink for a migration, and the migration for this cursor. The server cannot see that cycle.
-// At COMMIT, it stores the rest of the result and frees the locks. The new transaction keeps the session of a pooler.
+// Releases the cursor's locks if they block another session. The stream may wait for a sink, the sink for a migration,
+// and the migration for this cursor. The server cannot see that cycle. At COMMIT, it stores the rest of the result and
+// frees the locks. The new transaction keeps the session of a pooler.
 void ResultCursor::give_way() {
   if (!holds_locks_ || std::chrono::steady_clock::now() < next_look_) return;
   holds_locks_ = false;

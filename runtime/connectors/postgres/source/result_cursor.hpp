@@ -1,4 +1,5 @@
-// Reads the result of a from_postgres() piece by piece. The calls block.
+// Reads the result of a from_postgres() piece by piece through a cursor on the server, so that a large result need not
+// fit into memory.
 #pragma once
 
 #include <chrono>
@@ -17,32 +18,37 @@
 
 namespace penstock::postgres {
 
-// The rows that a query with a position asks for.
+// Says which rows a query with the option position asks for. `position` is the value in the last emitted row.
 struct RowRange {
   std::optional<std::string> position;
   std::optional<std::string> floor;  // the least position to read
-  // If not 0, the rows are only counted as long as there are so many from the position on, and the storage is the same.
+  // If this is not 0, the cursor first only counts the rows. It reads none if exactly this many are at the position,
+  // none is after it, and `storage` is the same.
   std::uint64_t known_rows = 0;
   Storage storage = {};
 };
 
-// The findings of the cursor at the start of a result.
+// Holds what the cursor has found out about the table at the start of a result.
 struct TableInspection {
   std::shared_ptr<const Selection> selection;
   Storage storage = {};
-  bool is_utf8 = true;                      // the database
+  bool is_utf8 = true;                      // the encoding of the database is UTF-8
   bool is_unchanged = false;                // see RowRange::known_rows
   bool has_only_older_rows = false;         // there are rows below the floor, but none from there to the position
-  bool has_null_position = false;           // not each query looks for that
-  std::optional<ResultRow> first_row = {};  // of those older rows, if the sequence has been restarted
+  bool has_null_position = false;           // a row has NULL as its position; not each query looks for that
+  std::optional<ResultRow> first_row = {};  // the first of the older rows, if the sequence has been restarted
 };
 
+// A piece holds the rows of one FETCH.
 struct Piece {
   std::vector<ResultRow> rows;
   TableInspection survey;
   bool is_last = false;
 };
 
+// Owns the connection of a source, and runs one query at a time. The calls block. While back-pressure keeps a result
+// open, a watcher thread checks whether its locks block another session, and then releases them. The mutex keeps the
+// watcher and the caller apart.
 class ResultCursor {
  public:
   ResultCursor(const Query& query, const detail::Shape& row, std::function<bool()> is_cancelled);
@@ -50,11 +56,11 @@ class ResultCursor {
   ResultCursor(const ResultCursor&) = delete;
   ResultCursor& operator=(const ResultCursor&) = delete;
 
-  // Runs the query.
+  // Runs the query, and returns the first piece of its result.
   Piece first(const RowRange& range);
-  // Do not call it after the last piece or an exception.
+  // Returns the next piece. Do not call it after the last piece or an exception.
   Piece next();
-  // Does not run the query.
+  // Describes the tables of the query without reading its rows.
   Storage storage();
 
  private:
@@ -82,13 +88,13 @@ class ResultCursor {
   bool sees_locks_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool holds_locks_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::chrono::steady_clock::time_point next_look_ PENSTOCK_GUARDED_BY(mutex_);
-  std::exception_ptr failure_ PENSTOCK_GUARDED_BY(mutex_);  // of the watcher
+  std::exception_ptr failure_ PENSTOCK_GUARDED_BY(mutex_);  // an error that the watcher has met
   bool is_closed_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::condition_variable closed_;
   std::thread watcher_;  // the stream may block its loop, so a timer would not do
 };
 
-// Whether the server has cancelled a statement, as after its statement_timeout.
+// Returns whether the server has cancelled a statement, as after its statement_timeout.
 bool is_timeout(const Error& outage);
 
 }  // namespace penstock::postgres

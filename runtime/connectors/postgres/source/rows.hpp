@@ -1,4 +1,5 @@
-// The rows that from_postgres() reads, and their digests. State files have these digests, so the functions must not change.
+// Defines the rows that from_postgres() reads, and the digests by which it recognises rows that it has emitted. State
+// files have these digests, so the functions must not change.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +14,7 @@ namespace penstock::postgres {
 using Cell = std::optional<std::string>;
 using Cells = std::vector<Cell>;
 
-// FNV-1a of the lengths and bytes of cells.
+// Computes FNV-1a of the lengths and bytes of cells. NULL and an empty text have different digests.
 class Digest {
  public:
   explicit Digest(std::uint64_t before = 0) : value_(before ^ 0xcbf29ce484222325) {}
@@ -24,7 +25,8 @@ class Digest {
     return *this;
   }
   std::uint64_t value() const { return value_; }
-  // For a sum over rows in any order. With value(), changes in the last bytes of two rows could cancel out.
+  // Returns a value for a sum over rows in any order. With value(), changes in the last bytes of two rows could cancel
+  // out.
   std::uint64_t summand() const {
     const std::uint64_t spread = (value_ ^ (value_ >> 32)) * 0x9e3779b97f4a7c15;
     return spread ^ (spread >> 29);
@@ -48,12 +50,13 @@ inline std::size_t bytes_of(const Cells& cells) {
   return bytes;
 }
 
-// Only the server can compare positions, because it knows their type and collation. A group is all rows with one position.
+// Holds one row of a result. A group is all rows with one value in the position column. The server supplies each row's
+// place and group, because only it knows the type and collation with which positions compare.
 struct ResultRow {
   enum class Place : std::uint8_t { kBefore, kAt, kAfter };
 
   Cells cells;  // one for each member
-  // Only with the option position:
+  // The following members are set only with the option position.
   std::string position = {};
   Place place = Place::kAfter;  // relative to the position at which the query continues
   bool begins_group = false;

@@ -17,12 +17,13 @@ namespace {
 constexpr std::array<Oid, 3> kIntegerTypes{20, 21, 23};
 constexpr Oid kTimestampWithZone = 1184;
 constexpr std::array<Oid, 3> kDateAndTimestamps{1082, 1114, kTimestampWithZone};
-// The integers, date, timestamp, timestamptz and uuid.
+// Equal values of these types have equal texts: the integers, date, timestamp, timestamptz and uuid.
 constexpr std::array<Oid, 7> kTypesWithOneText{20, 21, 23, 1082, 1114, 1184, 2950};
-// The integers, boolean, text, json, char, varchar, numeric, uuid and jsonb.
+// No setting of the session changes the text of these types: the integers, boolean, text, json, char, varchar, numeric,
+// uuid and jsonb.
 constexpr std::array<Oid, 11> kTypesWithoutSettings{20, 21, 23, 16, 25, 114, 1042, 1043, 1700, 2950, 3802};
 
-// The names of a result need not be unique.
+// The statement names the query's columns by their index, because the names of a result need not be unique.
 std::string alias_of(std::size_t column) { return "c" + std::to_string(column); }
 
 bool is_day_member(const detail::Shape& member) {
@@ -110,7 +111,8 @@ void Selection::add_position(Connection& connection) {
   }
 }
 
-// The key is a unique position, or the primary key of the position's table, or a column named id.
+// Chooses the columns that identify a row. The key is a unique position, or the primary key of the position's table, or
+// a column named id.
 void Selection::find_key(Connection& connection) {
   const Column& position = columns_[position_];
   const std::string table = std::to_string(position.table);
@@ -147,7 +149,8 @@ std::string Selection::inner_select(std::size_t parameters) const {
                       column, parameters == 1 ? " IS NOT NULL" : " >= $2", order);
 }
 
-// OFFSET 0 keeps the query's own expressions out of the outer select list. format() prints a value while the switch is on.
+// OFFSET 0 keeps the query's own expressions out of the outer select list. format() prints a value while the TextSwitch
+// is on.
 std::string Selection::select(Connection& connection, std::size_t parameters) const {
   const bool depends_on_settings = std::ranges::any_of(used_, [this](std::size_t column) {
     return std::ranges::count(kTypesWithoutSettings, columns_[column].type) == 0;

@@ -1,4 +1,5 @@
-// The statement that from_postgres() builds around a query, and the meaning of its columns.
+// Builds the statement that from_postgres() wraps around the user's query, and interprets the columns of its result.
+// That statement picks the columns of the members, and filters and sorts by the option position.
 #pragma once
 
 #include <cstddef>
@@ -13,35 +14,39 @@
 
 namespace penstock::postgres {
 
-// It selects a cell for each member. With a position, these follow: the position, its place, its rank if equal positions can have
-// different texts, and the columns of the key.
+// Matches the members of a row with the columns of a query. Its statement selects a cell for each member. With a
+// position, these cells follow: the position, its ResultRow::Place, its rank if equal positions can have different
+// texts, and the columns of the key. A Selection does not change after its construction, so the cursor's thread and the
+// loop can share it.
 class Selection {
  public:
   // `empty` is the result of the query without rows. Throws Error if its columns do not fit.
   Selection(Connection& connection, Conversions& conversions, const Query& query, const detail::Shape& row,
             const Result& empty);
 
-  // Whether the result still has the same columns. A composite type can change without a sign in the result.
+  // Returns whether the result still has the same columns. It is always false with a composite type, which can change
+  // without a sign in the result.
   bool fits(const Result& empty) const { return !has_composite_ && columns_of(empty) == columns_; }
   Storage storage(Connection& connection) const;
 
-  // The parameters are the position at which it continues, and the least position to read.
+  // Returns the statement, with 0, 1 or 2 parameters. $1 is the position at which the source continues, and $2 is the
+  // least position to read.
   std::string select(Connection& connection, std::size_t parameters) const;
-  // A statement without columns. The position is on the left of the condition.
+  // Returns a statement without columns for the rows whose position meets the condition, such as "> $1".
   std::string rows_where(const std::string& condition) const;
 
-  // Drops the two cells that a TextSwitch adds.
+  // Drops the two cells that a TextSwitch (texts.hpp) adds, if the row has them.
   void drop_switches(Cells& cells) const;
-  // A text that is the same for equal positions. Throws Error if the position is NULL.
+  // Returns a text that is the same for equal positions. Throws Error if the position is NULL.
   std::string group_of(const Cells& cells) const;
   ResultRow row_of(Cells cells) const;
 
   const std::vector<Field>& fields() const { return fields_; }
   const QueryPlan& plan() const { return plan_; }
   bool has_integer_position() const;
-  // Whether the position is a time that the query computes in another zone than UTC.
+  // Returns whether the position is a time that the query computes in another zone than UTC.
   bool has_local_position() const { return has_local_position_; }
-  // Digests that change if ResultRow::content or ResultRow::key gets another meaning.
+  // These two functions return digests that change if ResultRow::content or ResultRow::key gets another meaning.
   std::uint64_t content_columns() const;
   std::uint64_t key_columns() const;
 
@@ -73,7 +78,7 @@ class Selection {
   TextNeeds needs_;
   std::size_t position_ = 0;
   std::vector<std::size_t> key_;
-  std::vector<std::size_t> content_;  // indices of fields
+  std::vector<std::size_t> content_;  // indices of the fields that ResultRow::content covers
   std::string days_;                  // further columns of the inner select
   bool has_composite_ = false;
   bool has_rank_ = false;
@@ -81,7 +86,7 @@ class Selection {
   QueryPlan plan_;
 };
 
-// The start of the cells, for a message.
+// Returns the beginning of the cells as a quoted text, for a message.
 std::string text_of(const Cells& cells);
 
 }  // namespace penstock::postgres

@@ -7,8 +7,8 @@
 
 namespace penstock::postgres {
 
-// The objects of users have numbers from 16384 on. The transaction that has created the row type of a table tells two servers apart
-// whose tables have equal numbers.
+// The objects of users have numbers from 16384 on. The transaction that has created the row type of a table tells two
+// servers apart whose tables have equal numbers.
 Storage storage_of(Connection& connection, Oid table, int column) {
   const std::string table_text = std::to_string(table);
   const std::string column_text = std::to_string(column);

@@ -1,4 +1,5 @@
-// The identity and statistics of the tables of a query. They tell whether UPDATE and DELETE can explain a change of their rows.
+// Asks the server for the identity and statistics of the tables of a query. from_postgres() uses them to tell whether
+// UPDATE and DELETE can explain a change of their rows, or whether a table was replaced.
 #pragma once
 
 #include <cstdint>
@@ -7,13 +8,14 @@
 
 namespace penstock::postgres {
 
-// State files have it. The first four members are digests.
+// Describes the tables of a query at one moment. State files contain this struct. The first four members are digests.
 struct Storage {
   std::uint64_t tables = 0;    // the database and the tables, without partitions. 0 if nothing is known
   std::uint64_t files = 0;     // changes with TRUNCATE, but also with VACUUM FULL
   std::uint64_t server = 0;    // changes with each start, and so with a restored folder or a failover
   std::uint64_t sequence = 0;  // changes with a RESTART of the sequence of the position
-  // The server's statistics. They lag by up to some seconds, a crash resets them, and a replica has none.
+  // The following counters are the server's statistics. They lag by up to some seconds, a crash resets them, and a
+  // replica has none.
   std::uint64_t updates = 0;
   std::uint64_t deletes = 0;
   std::uint64_t inserts = 0;
@@ -24,13 +26,14 @@ struct Storage {
 // Describes the tables that the open transaction has locked. `table` and `column` are those of the position, or 0.
 Storage storage_of(Connection& connection, Oid table, int column);
 
-// How much a counter has grown, also across a reset.
+// Returns how much a counter has grown, also across a reset.
 inline std::uint64_t growth(std::uint64_t before, std::uint64_t now) { return now >= before ? now - before : now; }
 
-// Whether a session that uses a table of the open transaction waits for the end of that transaction.
+// Returns whether a session that uses a table of the open transaction waits for the end of that transaction.
 bool blocks_another_session(Connection& connection);
 
-// The two queries above need it. An administrator can revoke that.
+// Returns whether the user may read pg_locks, which storage_of() and blocks_another_session() need. An administrator
+// can revoke that permission.
 bool may_see_locks(Connection& connection);
 
 }  // namespace penstock::postgres

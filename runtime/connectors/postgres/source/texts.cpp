@@ -10,7 +10,8 @@
 namespace penstock::postgres {
 namespace {
 
-// Halves the texts to find those that the server cannot convert.
+// Lets the server convert the texts to UTF-8. After an error, it halves them to find those that cannot be converted,
+// which keep their bytes.
 void convert_to_utf8(Connection& connection, std::span<std::string* const> texts) {
   std::string list;
   for (const std::string* text : texts) list.append(list.empty() ? "" : ",").append(absl::BytesToHexString(*text));
@@ -60,7 +61,8 @@ bool has_utf8_database(Connection& connection) {
   return cell_of(connection.ask("SHOW server_encoding"), 0, 0) == "UTF8";
 }
 
-// If the server converted the texts during FETCH, one bad byte would end the cursor.
+// The texts of a database in another encoding are fetched as bytes, and converted afterwards. If the server converted
+// them during FETCH, one bad byte would end the cursor.
 std::vector<Cells> fetch_texts(Connection& connection, bool is_utf8_database, int count) {
   const std::string fetch = "FETCH " + std::to_string(count) + " FROM result";
   if (is_utf8_database) return cells_of(connection.ask(fetch));

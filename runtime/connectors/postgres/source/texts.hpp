@@ -1,4 +1,5 @@
-// Gets the values of a result as texts of one fixed form, while the query runs with the settings that it has in psql.
+// Gets the values of a result as texts of one fixed form, which from_postgres() can parse. The query itself still runs
+// with the settings that it has in psql.
 #pragma once
 
 #include <string>
@@ -9,14 +10,16 @@
 
 namespace penstock::postgres {
 
-// The settings that decide how values are printed also change the meaning of a query. So if the session has others than the
-// source needs, the select list switches them before the values of each row, and back after them.
+// Holds two SQL expressions that change settings such as the time zone. The settings that decide how values are printed
+// also change the meaning of a query. So if the session has others than the source needs, the select list switches them
+// before the values of each row, and back after them.
 struct TextSwitch {
-  // Expressions, which are empty if nothing must be switched.
+  // Both expressions are empty if nothing must be switched.
   std::string on;
   std::string back;
 };
 
+// Says which settings the members of a row depend on.
 struct TextNeeds {
   bool parses_intervals = false;
   bool has_local_days = false;  // a list or struct takes the day of a time, so times stay in the session's zone

@@ -1,4 +1,4 @@
-// The warnings of a from_postgres(). Each refresh may find the same again, so each kind has a pause.
+// Logs the warnings of a from_postgres(). Each refresh may find the same problem again, so they are rate-limited.
 #pragma once
 
 #include <chrono>
@@ -12,13 +12,14 @@
 
 namespace penstock::postgres {
 
+// Logs each kind of warning at most once in ten minutes for one source. Use it on the loop's thread.
 class SourceWarnings {
  public:
   enum class Kind : std::uint8_t { kQuery, kLimit, kNull, kRestarted, kReplaced, kLate, kChanged, kSkipped, kRepeated };
 
   explicit SourceWarnings(std::string name) : name_(std::move(name)) {}
 
-  // The text follows the name of the source.
+  // Logs the text after the name of the source, unless this kind was logged recently.
   void operator()(Kind kind, const std::string& text) {
     const auto now = std::chrono::steady_clock::now();
     if (now < quiet_until_[kind]) return;

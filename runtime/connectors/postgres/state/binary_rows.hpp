@@ -1,4 +1,5 @@
-// Numbers and rows in the binary format of PostgreSQL. See "Binary Format" under COPY in its manual.
+// Writes and reads numbers and rows in the binary format of PostgreSQL, in which the bytes of a state need no escaping.
+// See "Binary Format" under COPY in its manual.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +18,7 @@ inline std::uint64_t from_big_endian(std::string_view bytes) {
   return number;
 }
 
+// Begins a row, after the header of COPY if `rows` is empty. Add its cells next, and kEndOfBinaryRows after all rows.
 inline void begin_binary_row(std::string& rows, unsigned columns) {
   constexpr std::string_view kCopyHeader("PGCOPY\n\377\r\n\0\0\0\0\0\0\0\0\0", 19);
   if (rows.empty()) rows = kCopyHeader;

@@ -1,4 +1,5 @@
-// Finds out which copies run the shards of a state, and which ones wait.
+// Finds out which copies of a program run the shards of a state, and which ones wait as standbys. The dashboard shows
+// that, and the log warns of a shard that nobody runs.
 #pragma once
 
 #include <chrono>
@@ -12,13 +13,16 @@
 
 namespace penstock::postgres {
 
-// Not thread-safe.
+// Reads the rows and locks of all shards for the copy that holds one of them, and remembers since when each shard is
+// vacant. It also compares the shards' samples of keys, to find a key that occurs in several shards. The class is not
+// thread-safe.
 class CopyMembership {
  public:
   explicit CopyMembership(const detail::StateClaim& claim) : claim_(claim) {}
 
   bool is_due() const { return Clock::now() >= due_; }
-  // Warns of shards that nobody has run for takeover_after. The last one of a run warns of those that nobody has ever run.
+  // Returns the present copies, and warns of shards that nobody has run for takeover_after. `own` is this copy's shard.
+  // The last call of a run, with `is_last`, also warns of vacant shards that have no snapshot yet.
   detail::CopiesReport take(StateSession& session, std::size_t own, bool is_last = false);
   detail::KeySamples& samples() { return samples_; }
 

@@ -14,8 +14,8 @@ namespace penstock::postgres {
 namespace {
 
 constexpr const char* kIdsOfName = "(SELECT id FROM penstock_states WHERE name = $1)";
-// Whether the shard `s` has mail. At the end of its input, an exchange tells all shards and itself that it has left. Only its next
-// run would read the letters without records that come then.
+// This condition is true if the shard `s` has mail. At the end of its input, an exchange tells all shards and itself
+// that it has left. Only its next run would read the letters without records that come then, so these do not count.
 constexpr const char* kHasMail =
     "EXISTS (SELECT FROM penstock_mail m JOIN penstock_states ON id = state WHERE name = s.name AND target = s.shard "
     "AND (length(bytes) > 32 OR NOT EXISTS (SELECT FROM penstock_mail WHERE state = s.id AND node = m.node AND "
@@ -29,6 +29,7 @@ detail::Readiness readiness_in(std::string_view key_sample) {
                                       : detail::Readiness::of_text(key_sample.substr(at + mark.size()));
 }
 
+// Decides from the rows of all shards whether they can be replaced by `wanted` shards now, later or not at all.
 detail::ReshardVerdict judge_state(StateSession& session, const std::string& name, std::size_t wanted) {
   const std::string has_mail = has_format_2(session) ? kHasMail : "false";
   const Result rows = session.ask("SELECT key_sample, " + present_holder() + ", " + has_mail +
@@ -57,8 +58,9 @@ void withdraw_request(StateSession& session, const std::string& name) {
   session.ask(std::string("DELETE FROM penstock_reshards WHERE state IN ") + kIdsOfName, {name});
 }
 
-// Each snapshot locks its row first. So none is being written, and the later ones find that their shard was replaced.
-// A standby of an older release would take a former shard if that kept its count.
+// Replaces the shards if a request is pending and all of them are ready. Each snapshot locks its row first. So none is
+// being written, and the later ones find that their shard was replaced. The count of a former shard is negated too,
+// because a standby of an older release would otherwise take that shard.
 void replace_shards(StateSession& session, const std::string& name) {
   if (cell_of(session.ask("SELECT pg_try_advisory_xact_lock(x'50656E73'::int, 0)"), 0, 0) != "t") return;
   const Result locked = session.ask(kLockShards + std::string(" SKIP LOCKED"), {name});
@@ -76,7 +78,8 @@ void replace_shards(StateSession& session, const std::string& name) {
               {name, std::to_string(now.wanted)});
 }
 
-// A statement must be much shorter than takeover_after. Each one checks again that no shard needs these rows.
+// Deletes only a part of the former shards, because a statement must be much shorter than takeover_after. Each
+// statement checks again that no shard needs these rows.
 void delete_some_former_pages(StateSession& session, const std::string& name) {
   const std::string unneeded =
       "SELECT id FROM penstock_states WHERE name = $1 AND shard < 0 AND NOT EXISTS "
@@ -89,7 +92,8 @@ void delete_some_former_pages(StateSession& session, const std::string& name) {
               {name});
 }
 
-// Without their tokens, the copies that were replaced stay so.
+// Undoes replace_shards() if no new shard has a snapshot. It clears the tokens, so that the copies which were replaced
+// cannot continue.
 void bring_former_shards_back(StateSession& session, const std::string& name) {
   session.ask(kLockShards, {name});
   if (!generations_of(session, name).can_go_back()) return;
@@ -97,7 +101,8 @@ void bring_former_shards_back(StateSession& session, const std::string& name) {
   session.ask("UPDATE penstock_states SET shard = -1 - shard, shards = -shards, token = '' WHERE name = $1", {name});
 }
 
-// The command `penstock state reshard`.
+// Runs one command `penstock state reshard` on a session of its own. It files or cancels a request, and can wait for
+// the change. It blocks the calling thread.
 class ReshardCommand {
  public:
   ReshardCommand(const std::string& address, const detail::ReshardRequest& request)
@@ -138,7 +143,7 @@ class ReshardCommand {
     });
   }
 
-  // These two return whether a request is pending. An error takes all their changes back.
+  // cancel() and ask() return whether a request is pending. An error takes all their changes back.
   bool cancel() {
     if (look().wanted != 0) withdraw_request(session_, name_);
     leave_new_shards();
@@ -161,6 +166,7 @@ class ReshardCommand {
     return true;
   }
 
+  // Goes back to the former shards of an unfinished reshard. Throws Error if a new shard has begun already.
   void leave_new_shards() {
     if (look().can_go_back()) bring_former_shards_back(session_, name_);
     if (const Generations now = look(); now.former > 0) {
@@ -169,7 +175,7 @@ class ReshardCommand {
     }
   }
 
-  // Returns the delay.
+  // Throws Error if the number of shards cannot change. Otherwise it returns why the change must wait, if it must.
   std::string check_is_divisible() {
     const detail::ReshardVerdict verdict = judge_state(session_, name_, request_.shards);
     if (!verdict.refusal.empty())
@@ -200,7 +206,7 @@ class ReshardCommand {
     throw Error("another command has cancelled the change");
   }
 
-  // It returns if a copy has made the change meanwhile.
+  // Withdraws the request and throws Error. It returns instead if a copy has made the change meanwhile.
   void give_up(const std::string& delay) {
     Generations now;
     exclusively([&] {
@@ -215,7 +221,7 @@ class ReshardCommand {
   const detail::ReshardRequest& request_;
   const std::string& name_;
   StateSession session_;
-  std::uint64_t replaced_id_ = 0;  // of shard 0, when the request was made
+  std::uint64_t replaced_id_ = 0;  // the id of shard 0 when the request was made
 };
 
 }  // namespace

@@ -1,9 +1,11 @@
-// Replaces the shards of a state by another number of them. See runtime/state/reshard/readiness.hpp.
+// Changes the number of shards of a state in PostgreSQL, by replacing one generation of shards with the next.
+// runtime/state/reshard/readiness.hpp explains when that is safe.
 //
 //   running --request--> draining --all at rest--> replaced --each new shard has a snapshot--> running
 //
-// Each step is one transaction, and each copy tries the next one. So nothing depends on the command, or on any one copy. The rows
-// of the former shards stay until the last step, with negative numbers, and never change.
+// Each step is one transaction, and each copy of the program tries the next one. So nothing depends on the command
+// `penstock state reshard`, or on any one copy. The rows of the former shards stay until the last step, with negative
+// numbers, and never change.
 #pragma once
 
 #include <cstddef>
@@ -16,28 +18,30 @@
 
 namespace penstock::postgres {
 
-// In the column key_sample, this comes between the samples and the Readiness.
+// In the column key_sample, this text separates the samples from the Readiness.
 inline constexpr const char* kBeforeReadiness = "reshard: ";
 
+// Counts the present and the former shards of a state, which tells how far a reshard has come.
 struct Generations {
-  // Whether the former shards can come back, because no new one has a snapshot.
+  // Returns whether the former shards can come back, because no new one has a snapshot.
   bool can_go_back() const { return former > 0 && unsaved == shards; }
 
   std::size_t shards = 0;
   std::size_t former = 0;
   std::size_t unsaved = 0;  // shards without a snapshot
-  std::size_t wanted = 0;   // by a request
+  std::size_t wanted = 0;   // the number that a pending request asks for, or 0
 };
 
 Generations generations_of(StateSession& session, const std::string& name);
 detail::Readiness readiness_of_state(StateSession& session, std::uint64_t id);
-// Call it within a transaction. It is empty unless the number of shards has just changed.
+// Returns the states of the former shards. The result is empty unless the number of shards has just changed. Call it
+// within a transaction.
 std::vector<std::shared_ptr<const detail::StoredState>> read_former_shards(StateSession& session,
                                                                            const std::string& name);
-// Takes the next step if it is due, without waiting for a lock. Returns the state before that.
+// Takes the next step of a reshard if it is due, without waiting for a lock. Returns the counts from before that step.
 Generations advance_generations(StateSession& session, const std::string& name);
 
-// See StateServer::reshard().
+// Implements StateServer::reshard().
 detail::ReshardResult run_reshard(const std::string& address, const detail::ReshardRequest& request);
 
 }  // namespace penstock::postgres

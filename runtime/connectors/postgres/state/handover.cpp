@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::chrono::seconds kBetweenProbes{1};
 
+// Returns SQL for the keys of the calls and offers of other sessions.
 std::string signals_of_others() {
   return "(SELECT key FROM " + advisory_locks("= 'penstock_pages'::regclass") + "WHERE pid <> pg_backend_pid()) ";
 }
@@ -78,8 +79,8 @@ bool Handover::is_promised(StateSession& session, std::uint64_t id) {
   return cell_of(session.ask("SELECT -$1::int IN " + signals_of_others(), {std::to_string(id)}), 0, 0) == "t";
 }
 
-// The standby continues from a snapshot. So a source that cannot read again must be cut off itself, and a whole snapshot must
-// have followed its last element.
+// The standby continues from a snapshot. So a source that cannot read its elements again must itself have lost its
+// server, and a whole snapshot must have followed its last element.
 std::string Handover::call_for_help(StateSession& session, std::uint64_t id, std::uint64_t saved) {
   const auto works = [](const std::shared_ptr<detail::HealthProbe>& server) {
     return !server || !server->is_in_outage();

@@ -1,8 +1,8 @@
 // Moves a shard from a copy that cannot reach a server of its connectors to a standby that reaches all of them.
 //
-// The holder calls for help with one advisory lock, and a standby offers it with another. The holder gives up only if its own
-// probes still fail after an offer has stood for takeover_after. So nothing moves while a server is down for all copies, or
-// when it comes back.
+// The holder, which is the copy that runs the shard, calls for help with one advisory lock. A standby offers help with
+// another. The holder gives up only if its own probes still fail after an offer has stood for takeover_after. So
+// nothing moves while a server is down for all copies, or when it comes back.
 #pragma once
 
 #include <chrono>
@@ -18,24 +18,27 @@
 
 namespace penstock::postgres {
 
-// No function waits for a probe, except the destructor. Not thread-safe.
+// Plays either the standby's or the holder's part for one StateLock, and holds at most one advisory lock. The probes of
+// the servers run on a separate thread, and only the destructor waits for them. The class is not thread-safe.
 class Handover {
  public:
   explicit Handover(const detail::StateClaim& claim) : claim_(claim) {}
 
-  // Call it when the session is new, or has just taken a shard.
+  // Withdraws any call or offer. Call it when the session is new, or has just taken a shard.
   void reset(StateSession& session);
 
   // ---- for a standby ----
-  // `shards` are those that it could continue.
+  // Offers to take over from a holder that calls for help, if the probes succeed. `shards` are those that this standby
+  // could continue.
   void offer_help(StateSession& session, const std::vector<std::size_t>& shards);
-  // Whether a probe has ever succeeded.
+  // Returns whether a probe has ever succeeded.
   bool has_reached() const { return has_reached_ || claim_.servers.empty(); }
-  // Whether another standby should get this state.
+  // Returns whether another standby has offered to take the state with this id, and so should get it.
   static bool is_promised(StateSession& session, std::uint64_t id);
 
   // ---- for a holder ----
-  // Returns why it should give the state up now, or nothing. `saved` counts its snapshots.
+  // Calls for help while a server is unreachable. Returns why this copy should give the state up now, or an empty text.
+  // `saved` counts its snapshots.
   std::string call_for_help(StateSession& session, std::uint64_t id, std::uint64_t saved);
 
  private:
@@ -44,7 +47,8 @@ class Handover {
 
   // Keeps probing. Returns the result of a probe that has just ended: why it has failed, or an empty text.
   std::optional<std::string> probe(Servers servers);
-  // Holds the id of a state for a call, its negative for an offer, or 0 for no lock.
+  // Takes the advisory lock with this key, and releases the previous one. The key is the id of a state for a call, its
+  // negative for an offer, or 0 for no lock.
   void signal(StateSession& session, std::int64_t key);
 
   const detail::StateClaim& claim_;

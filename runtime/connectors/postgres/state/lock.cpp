@@ -19,9 +19,10 @@ constexpr Duration kLongestHeartbeatPause = std::chrono::milliseconds{250};
 constexpr Duration kHeartbeatPauseOfDraining = std::chrono::milliseconds{20};
 constexpr int kMostBrokenTransactions = 5;
 
-// A restart of the server frees all locks, although their holders may be well and their leases valid. So these have
-// takeover_after to come back. The shard that has rested longest comes first, so that finite jobs get to all shards.
-// For the same reason, a new shard waits until the copies of all former shards have left.
+// This query locks a shard that is free. A restart of the server frees all locks, although their holders may be well
+// and their leases valid. So these holders have takeover_after to come back. The shard that has rested longest comes
+// first, so that finite jobs get to all shards. Because of the leases, a new shard also waits until the copies of all
+// former shards have left.
 constexpr const char* kTakeFreeShard =
     "WITH free AS MATERIALIZED (SELECT s.tableoid::int AS space, id, shard FROM penstock_states s, "
     "greatest(pg_postmaster_start_time(), to_timestamp($3::float8)) AS restart "
@@ -33,6 +34,7 @@ constexpr const char* kTakeFreeShard =
     "ORDER BY locked_at NULLS FIRST, shard) "
     "SELECT id, shard, space FROM free WHERE pg_try_advisory_lock(space, id) LIMIT 1";
 
+// This statement writes the token and the name of this copy into the row of the shard that it has locked.
 constexpr const char* kNoteHolder =
     "UPDATE penstock_states s SET token = $2, holder = $3, locked_at = now(), takeover_after = $4, "
     "previous_holder = CASE WHEN is_takeover THEN holder ELSE previous_holder END, "
@@ -102,7 +104,8 @@ std::string StateLock::title() const {
              : "shard " + std::to_string(shard_) + " of " + std::to_string(claim_.shards) + " of " + name;
 }
 
-// The default level shows it too, because a silent standby would look like a program that hangs.
+// Logs news about this copy. The default log level shows them too, because a silent standby would look like a program
+// that hangs.
 void StateLock::tell(const std::string& news) const {
   if (claim_.is_program && detail::least_logged() <= LogLevel::kWarning)
     detail::write_log(LogLevel::kInfo, "persist", "this copy " + news);
@@ -172,7 +175,9 @@ bool StateLock::try_to_take(bool has_waited, const std::string& reconnected_at) 
   return true;
 }
 
-// The lease of a copy whose table was replaced is valid until that copy notices it, or its session ends.
+// Returns whether this copy must leave the shard alone, although it has got the lock. The shard may be promised to
+// another standby. Or its holder may have a lock in a table that was replaced: that holder's lease is valid until it
+// notices this, or its session ends.
 bool StateLock::is_reserved() {
   const Result earlier = session_.ask("SELECT FROM " + advisory_locks("NOT IN (SELECT oid FROM pg_class)") +
                                           "JOIN pg_stat_activity USING (pid) WHERE key = $1 AND application_name LIKE "
@@ -181,7 +186,8 @@ bool StateLock::is_reserved() {
   return PQntuples(earlier.get()) > 0 || Handover::is_promised(session_, id_);
 }
 
-// It shows this standby to the other copies, also in a table that was restored meanwhile.
+// Does the regular work of a standby: it advances a reshard, checks the number of shards, and offers help to holders.
+// It also shows this standby to the other copies with a shared lock, also in a table that was restored meanwhile.
 void StateLock::look_around() {
   const Generations now = advance_generations(session_, claim_.name);
   const bool had_own_number = std::exchange(has_own_number_, now.shards == claim_.shards);
@@ -208,7 +214,8 @@ void StateLock::look_around() {
     handover_.offer_help(session_, claim_.while_waiting(std::move(states), handover_.has_reached()));
 }
 
-// Loses the lock and throws, unless the row is as this copy has left it. A commit whose answer was lost may have advanced it.
+// Loses the lock and throws, unless the row is as this copy has left it. A commit whose answer was lost may have
+// advanced the row's snapshot.
 void StateLock::check_row(bool is_for_update) {
   const Result tables = session_.ask("SELECT to_regclass('penstock_states')::int, to_regclass('penstock_reshards')");
   may_reshard_ = !cell_of(tables, 0, 1).empty();
@@ -226,6 +233,7 @@ void StateLock::check_row(bool is_for_update) {
   std::rethrow_exception(lease_->error());
 }
 
+// Gives the lock up and returns true if a reshard has replaced this copy's shard.
 bool StateLock::lose_if_replaced() {
   const Result now = session_.ask(
       "SELECT shards FROM penstock_states WHERE name = $1 AND shard = 0 "
@@ -240,6 +248,7 @@ bool StateLock::lose_if_replaced() {
   return true;
 }
 
+// Advances a pending reshard, and pauses the sources while there is one.
 void StateLock::follow_reshard() {
   const std::size_t wanted = may_reshard_ ? advance_generations(session_, claim_.name).wanted : 0;
   if (is_draining_) check_row(false);  // the sources must stay paused if the request has ended with success
@@ -249,7 +258,8 @@ void StateLock::follow_reshard() {
   drain_order_->set(is_draining_);
 }
 
-// The outboxes write their rows after the last snapshot.
+// Stores the shard's Readiness for a reshard again if it has changed, because the outboxes write their rows after the
+// last snapshot.
 void StateLock::note_readiness() {
   if (!sent_.readiness || sent_.number != committed_) return;
   const std::string column = sent_.samples + kBeforeReadiness + sent_.readiness().text();
@@ -258,6 +268,7 @@ void StateLock::note_readiness() {
                {token_, std::to_string(sent_.number), column});
 }
 
+// Sends one heartbeat, which renews the lease, and does the regular checks of a holder.
 void StateLock::beat() {
   session_.ping();
   check_row(false);
@@ -266,7 +277,8 @@ void StateLock::beat() {
   if (const std::string why = handover_.call_for_help(session_, id_, lease_->saved()); !why.empty()) lose(why);
 }
 
-// The timeouts of the server do not apply while it waits for the rest of a statement or of a COPY.
+// Ends the sessions of holders that have stalled for takeover_after. The timeouts of the server do not apply while it
+// waits for the rest of a statement or of a COPY.
 void StateLock::end_stalled_holders() {
   try {
     session_.ask("SELECT pg_terminate_backend(pid) FROM penstock_states JOIN " + state_locks() +
@@ -286,6 +298,7 @@ void StateLock::hold() {
   lease_->set_report(census_.take(session_, shard_));
 }
 
+// This is the function of the thread keeper_. It sends heartbeats, or tries to get the lock back after an outage.
 void StateLock::keep() {
   const Duration pause = std::min(kLongestHeartbeatPause, claim_.takeover_after / 5);
   detail::UniqueLock lock(mutex_);
@@ -311,7 +324,8 @@ void StateLock::keep() {
   }
 }
 
-// The earlier session of this copy may still have the lock.
+// Makes one attempt to get the lock back after an outage. The earlier session of this copy may still have the lock, and
+// the next attempt then tries again.
 void StateLock::take_again() {
   session_.open();
   const std::string id = std::to_string(id_);
@@ -351,6 +365,7 @@ void StateLock::lose(const std::string& why) {
   session_.close();
 }
 
+// Returns whether a wait for the server must be cancelled, because the program is ending and has waited long enough.
 bool StateLock::is_out_of_patience() {
   if (is_closing_ && !lease_->is_held()) return true;
   const Duration now = detail::Lease::now();

@@ -1,11 +1,13 @@
-// Takes the lock of a state, keeps it, and takes it again after an outage.
+// Takes the lock of a state in PostgreSQL, keeps it, and takes it again after an outage. The lock decides which copy of
+// a program runs a shard, and which copies wait as standbys.
 //
-// The lock is an advisory lock of the session. The server ends a session that is silent for takeover_after. So each answer
-// proves that no other copy can take over until that time after the statement was sent, and renews the Lease.
+// The lock is an advisory lock of the session. The server ends a session that is silent for takeover_after. So each
+// answer proves that no other copy can take over until that time after the statement was sent, and renews the Lease.
 //
-// Each copy that takes the lock writes a random token into the row of the state. After an outage, the token tells whether
-// another copy has had the state in between. A restored backup may have the same token, but it has an earlier snapshot or is
-// a new table, which has other locks. So the holder watches its row, and nobody takes over until it has left the old table.
+// Each copy that takes the lock writes a random token into the row of the state. After an outage, the token tells
+// whether another copy has had the state in between. A restored backup may have the same token, but it has an earlier
+// snapshot or is a new table, which has other locks. So the holder watches its row, and nobody takes over until it has
+// left the old table.
 #pragma once
 
 #include <atomic>
@@ -25,12 +27,14 @@
 
 namespace penstock::postgres {
 
-// Use it on one thread at a time. It shares the session with a thread of its own.
+// Holds the lock of one shard, and runs transactions on the session that has it. A thread of its own shares that
+// session, and sends heartbeats between the transactions. Once the lock is lost to another copy, it is never taken
+// again. Use the object on one thread at a time.
 class StateLock {
  public:
   using Work = absl::FunctionRef<void(StateSession&)>;
 
-  // Blocks as a standby. Throws Error.
+  // Blocks as a standby until it has the lock of a shard. Throws Error.
   explicit StateLock(detail::StateClaim claim);
   ~StateLock();
   StateLock(const StateLock&) = delete;
@@ -45,7 +49,8 @@ class StateLock {
 
   // Runs `work` in a transaction. If the connection breaks, it waits for the lock and runs it again. Throws Error.
   void transact(Work work);
-  // The same for the snapshot with this number.
+  // Runs `work` as transact() does, and records the snapshot with this number in the same transaction. It first checks
+  // that the shard's row still belongs to this copy.
   void commit(std::uint64_t number, const detail::SnapshotContent& snapshot,
               const std::function<detail::Readiness()>& readiness, Work work);
 
@@ -84,17 +89,17 @@ class StateLock {
   StateSession session_;
   CopyMembership census_{claim_};
   Handover handover_{claim_};
-  std::string space_;  // of the lock: the OID that the table had
-  // Of the last snapshot that this copy has sent.
+  std::string space_;  // the first key of the advisory lock: the OID that penstock_states had
+  // This describes the last snapshot that this copy has sent.
   struct {
     std::uint64_t number = 0;
     std::string samples;
     std::function<detail::Readiness()> readiness;
-    std::string column;  // key_sample
+    std::string column;  // the value of the column key_sample
   } sent_;
   bool may_reshard_ = true;  // the tables have format 2
   bool is_draining_ = false;
-  bool has_own_number_ = false;  // of shards, at the last look of a standby
+  bool has_own_number_ = false;  // the state had the claim's number of shards at the last look_around()
   bool has_namesake_ = false;
   bool has_lock_ = false;
   Duration patient_since_ = detail::Lease::now();

@@ -16,14 +16,15 @@
 namespace penstock::postgres {
 namespace {
 
-// A statement must be much shorter than takeover_after.
+// One COPY sends about this many bytes, because a statement must be much shorter than takeover_after.
 constexpr std::size_t kMailPerStatement = std::size_t{4} << 20;
 
 constexpr std::chrono::seconds kBetweenSizeChecks{5};
 constexpr std::uint64_t kLeastBloatedBytes = std::uint64_t{64} << 20;
 constexpr std::uint64_t kBloatFactor = 10;
 
-// For the first shard only: the size of the table, the unread mail of all streams, and the process with an old transaction.
+// This query returns a row only for the first shard. It has the size of the table, the unread mail of all streams, and
+// the process with an old transaction.
 constexpr const char* kMailSizes = R"(
   SELECT pg_total_relation_size('penstock_mail'),
     (SELECT greatest(sum(out - came), 0) FROM penstock_exchanges, unnest(sent, taken) AS channel (out, came)),
@@ -31,11 +32,11 @@ constexpr const char* kMailSizes = R"(
       AND backend_type = 'client backend' ORDER BY xact_start LIMIT 1)
   FROM penstock_states WHERE id = $1 AND shard = 0)";
 
-// The shard with the id $1 is `own`, and all shards of its stream are `peer`.
+// In this join, the shard with the id $1 is `own`, and all shards of its stream are `peer`.
 constexpr const char* kOwnAndPeers =
     "penstock_states own JOIN penstock_states peer ON own.id = $1 AND own.shard >= 0 AND peer.name = own.name AND "
     "peer.shard BETWEEN 0 AND own.shards - 1 ";
-// The letters of the node $2 to `own`, from the positions $3 to before $4.
+// This condition selects the letters of the node $2 to `own`, from the positions $3 to before $4.
 constexpr const char* kLettersBetween =
     "WHERE m.state = peer.id AND m.node = $2 AND m.target = own.shard AND "
     "m.position >= ($3::bigint[])[peer.shard + 1] AND m.position < ($4::bigint[])[peer.shard + 1]";
@@ -46,7 +47,7 @@ std::string array_of_positions(const std::vector<std::uint64_t>& positions) {
   return "{" + text + "}";
 }
 
-// Each row has a shard and its two positions. The other shards have sent and taken nothing.
+// Converts rows that each have a shard and its two positions. The shards without a row have sent and taken nothing.
 detail::MailPositions positions_in(const Result& rows, std::size_t shards) {
   detail::MailPositions all{std::vector<std::uint64_t>(shards), std::vector<std::uint64_t>(shards)};
   for (int row = 0; row < PQntuples(rows.get()); ++row) {
@@ -85,6 +86,9 @@ Address address_of_mailbox(const detail::StateClaim& claim) {
   return address;
 }
 
+// Reads the committed letters to one shard, and connects again after an outage. It checks the lease before and after
+// each query, and notes each letter in ReadLetters. The functions block. Only cancel() may be called from another
+// thread.
 class PostgresMailbox final : public detail::Mailbox {
  public:
   PostgresMailbox(const detail::StateClaim& claim, std::uint64_t state, std::shared_ptr<detail::Lease> lease,
@@ -123,14 +127,16 @@ class PostgresMailbox final : public detail::Mailbox {
   void cancel() override { is_cancelled_ = true; }
 
  private:
-  // To a copy that was replaced, the work of its successor would look like damage. The lock reports that loss itself.
+  // Throws unless this copy holds the lease. To a copy that was replaced, the work of its successor would look like
+  // damage. The lock reports that loss itself.
   void check_lease() const {
     if (lease_->is_held()) return;
     if (!lease_->loss().empty()) std::rethrow_exception(lease_->error());
     throw Unavailable(session_.message("this copy may have lost its lock"));
   }
 
-  // A vacuum makes the room of delivered mail reusable, but does not give it back. The warning comes again when the size has doubled.
+  // Warns if the table is much larger than its unread mail. A vacuum makes the room of delivered mail reusable, but
+  // does not give it back. The warning comes again when the size has doubled.
   void warn_if_bloated() {
     if (detail::Lease::now() < next_size_check_) return;
     next_size_check_ = detail::Lease::now() + kBetweenSizeChecks;
@@ -152,7 +158,7 @@ class PostgresMailbox final : public detail::Mailbox {
             "smaller")));
   }
 
-  // The look is prepared, because it runs several times in each snapshot interval.
+  // The query of look() is prepared, because it runs several times in each snapshot interval.
   void connect() {
     session_.open();
     session_.run(std::string("SET jit = off; PREPARE look (int, text) AS SELECT peer.shard, sent[own.shard + 1], "
@@ -168,7 +174,7 @@ class PostgresMailbox final : public detail::Mailbox {
     Result rows = session_.ask(statement, parameters, wants_binary);
     check_lease();
     return rows;
-  } catch (const ServerError& error) {  // as for a snapshot
+  } catch (const ServerError& error) {  // this counts as an outage, as it does for a snapshot
     session_.close();
     throw Unavailable(error.what());
   }
@@ -188,7 +194,7 @@ class PostgresMailbox final : public detail::Mailbox {
 void write_mail(StateSession& session, std::uint64_t state, const detail::MailChanges& mail) {
   const std::string id = std::to_string(state);
   const std::string taken = array_of_positions(mail.positions.taken);
-  // The query does not see the change of its own WITH clause.
+  // The query returns the positions from before the update, because it does not see the change of its own WITH clause.
   const detail::MailPositions before = positions_in(
       session.ask("WITH changed AS (INSERT INTO penstock_exchanges VALUES ($1, $2, $3, $4) "
                   "ON CONFLICT (state, node) DO UPDATE SET sent = $3, taken = $4) "

@@ -7,7 +7,8 @@
 
 namespace penstock::postgres {
 
-// Schemas that were chosen, such as one for tests and one for production, may well have equal names.
+// The query looks only at the schemas of users and at public. Schemas that were chosen on purpose, such as one for
+// tests and one for production, may well have states with equal names.
 std::string meet_namesakes(StateSession& session, const std::string& name, std::size_t shard) try {
   enum Fact : std::uint8_t { kTable, kSchema, kOwnSchema, kIsRunning, kIsReadable };
   const std::string key = std::to_string(static_cast<std::int32_t>(detail::Checksum().add(name).add(shard).value()));

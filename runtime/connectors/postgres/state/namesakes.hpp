@@ -1,4 +1,5 @@
-// Notices copies that do not exclude each other, because "$user" in their search_path gives each user its own tables.
+// Notices a namesake, which is a state with the same name in another schema. "$user" in the search_path can give each
+// database user its own tables. Copies of one program that log in as different users then do not exclude each other.
 #pragma once
 
 #include <cstddef>
@@ -8,7 +9,8 @@
 
 namespace penstock::postgres {
 
-// Shows this session to users who cannot read its tables. Returns a warning if another schema has a state of this name.
+// Takes an advisory lock that shows this session to users who cannot read its tables. Returns a warning if another
+// schema has a state of this name, and otherwise an empty text.
 std::string meet_namesakes(StateSession& session, const std::string& name, std::size_t shard);
 
 }  // namespace penstock::postgres

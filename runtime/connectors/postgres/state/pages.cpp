@@ -13,19 +13,21 @@ namespace {
 
 constexpr unsigned kSlotBits = 12;
 constexpr std::uint64_t kPageSlots = std::uint64_t{1} << kSlotBits;
-constexpr unsigned kPageBits = detail::kKeyBits - kSlotBits;  // of a page within its node
+constexpr unsigned kPageBits = detail::kKeyBits - kSlotBits;  // the bits that number a page within its node
 constexpr std::size_t kPagePieceBytes = std::size_t{64} << 10;
-// A statement must be much shorter than takeover_after.
+// This limit exists because a statement must be much shorter than takeover_after.
 constexpr int kPiecesPerStatement = 64;
-// A row costs a restart about as much as so many bytes.
+// Reading one more row costs a restart about as much time as reading this many bytes.
 constexpr std::uint64_t kWeightOfPiece = 2048;
 
+// This header precedes the value of each entry in a page.
 struct EntryHead {
   std::uint32_t slot;
   std::uint32_t size;
-  std::uint64_t turn;  // 0 erases the slot
+  std::uint64_t turn;  // the order in which rows are loaded; 0 erases the slot
 };
 
+// Holds the part of a node's snapshot that is stored in page 0.
 struct NodeInPage {
   detail::FileNodeHeader header;
   std::string position;
@@ -35,10 +37,11 @@ struct NodeInPage {
   std::string state;
 };
 
+// This is the content of page 0, which each snapshot replaces.
 struct PageZero {
   std::uint64_t number = 0;
   std::int64_t taken_at_ns = 0;
-  std::uint64_t pieces = 0;  // of the other pages
+  std::uint64_t pieces = 0;  // the number of pieces in all other pages
   std::vector<NodeInPage> nodes;
 };
 
@@ -57,7 +60,7 @@ void add_page_entry(std::string& to, std::uint64_t key, std::uint64_t turn, std:
   to.append(reinterpret_cast<const char*>(&head), sizeof head).append(value);
 }
 
-// The last entry of each slot, unless it erases it. Their keys are the slots.
+// Returns the last entry of each slot, unless that entry erases the slot. The keys of the result are the slots.
 std::vector<detail::LoadedRow> present_entries(std::string_view bytes) {
   std::vector<detail::LoadedRow> entries;
   for (EntryHead head{}; !bytes.empty(); bytes.remove_prefix(sizeof head + head.size)) {
@@ -71,7 +74,7 @@ std::vector<detail::LoadedRow> present_entries(std::string_view bytes) {
   return entries;
 }
 
-// Returns PageZero::pieces.
+// Decodes page 0 into `state`, and returns how many pieces the other pages must have.
 std::uint64_t read_page_zero(std::string_view bytes, detail::StoredState& state) {
   PageZero zero;
   require_sound_pages(detail::decode_error(bytes, zero).empty(), "its nodes cannot be decoded");
@@ -108,6 +111,7 @@ std::uint64_t StatePages::pieces_of_entries() const {
   return sum;
 }
 
+// Calls `visit` with the joined pieces of each page that meets the SQL condition, after checking their checksums.
 void StatePages::fetch(StateSession& session, const std::string& condition, Visit visit) const {
   session.run(
       "CLOSE ALL; DECLARE pieces NO SCROLL CURSOR FOR SELECT page, checksum, bytes FROM penstock_pages WHERE state = " +
@@ -190,6 +194,7 @@ void StatePages::write(StateSession& session, std::uint64_t number, const detail
   flush(session);
 }
 
+// Appends the changed rows to a page, or rewrites the page if it would take about three times its present entries.
 void StatePages::write_page(StateSession& session, std::uint64_t number, const detail::NodeChanges& node,
                             std::span<const detail::RowChange> rows) {
   Page& page = pages_[number];

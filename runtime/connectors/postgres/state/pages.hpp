@@ -1,7 +1,9 @@
-// Reads and writes one state in the table penstock_pages.
+// Reads and writes the snapshots of one shard in the table penstock_pages.
 //
-// A row for each key would cost the server more time than the stream needs to change that key. So a page has up to 4,096 keys, and
-// a snapshot appends the changed ones to it. A page is written again when most of it is out of date.
+// A row for each key would cost the server more time than the stream needs to change that key. So a page has up to
+// 4,096 keys, each in a slot, and a snapshot appends entries for the changed ones to it. A page is written again when
+// most of it is out of date. A page is stored as pieces of up to 64 KiB, one in each row. Page 0 has everything that is
+// not keyed.
 #pragma once
 
 #include <cstdint>
@@ -17,13 +19,15 @@
 
 namespace penstock::postgres {
 
-// Use it within transactions. Its functions throw Error. Not thread-safe.
+// Remembers the size of each page and slot, so that write() can choose between appending and rewriting. These sizes
+// must match the table. Use the class within transactions. Its functions throw Error, and it is not thread-safe.
 class StatePages {
  public:
   explicit StatePages(std::uint64_t state) : state_(state) {}
 
   detail::StoredState read(StateSession& session);
-  // It needs a read() first, and again after each write() that may not have been committed.
+  // Writes the changes of the snapshot with this number. It needs a read() first, and again after each write() that may
+  // not have been committed.
   void write(StateSession& session, std::uint64_t number, const detail::FileHeader& header,
              const detail::SnapshotContent& snapshot, const std::vector<std::size_t>& stored);
   std::uint64_t bytes() const;
@@ -32,8 +36,8 @@ class StatePages {
   struct Page {
     void set_size(std::size_t slot, std::size_t size);
 
-    std::vector<std::uint32_t> sizes;  // of the present entries, by slot
-    std::uint64_t present_bytes = 0;   // their sum
+    std::vector<std::uint32_t> sizes;  // the size of the present entry in each slot
+    std::uint64_t present_bytes = 0;   // the sum of `sizes`
     std::uint64_t bytes = 0;
     std::uint64_t pieces = 0;
   };
@@ -50,9 +54,9 @@ class StatePages {
 
   const std::uint64_t state_;
   std::map<std::uint64_t, Page> pages_;
-  // These wait for flush().
-  std::string cleared_;  // the numbers of pages, with commas
-  std::string rows_;     // for COPY
+  // The next two members collect changes until flush().
+  std::string cleared_;  // the numbers of the pages to delete, with commas
+  std::string rows_;     // the new pieces, as input for COPY
 };
 
 }  // namespace penstock::postgres

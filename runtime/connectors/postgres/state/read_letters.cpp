@@ -11,7 +11,8 @@ namespace {
 
 constexpr std::size_t kChecksumBytes = 8;
 
-// The letters to the shard with the id $1 are in the arrays $3 to $6. It finds the senders of those that are gone.
+// This query returns the senders of the letters that are gone. The arrays $3 to $6 describe the letters of the node $2
+// to the shard with the id $1.
 constexpr const char* kLostLetters = R"(
   SELECT sender FROM penstock_states own,
     unnest($3::int[], $4::bigint[], $5::text[], $6::text[]) AS last (sender, place, writer, checksum)

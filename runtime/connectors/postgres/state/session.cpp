@@ -14,7 +14,8 @@ namespace {
 
 constexpr const char* kOwnProcess = "SELECT pg_backend_pid()";
 
-// Output is published after a commit, so a crash or a failover must not take that commit back. Older servers lack some settings.
+// This query sets up a session that takes a lock. Output is published after a commit, so a crash or a failover must not
+// take that commit back. The query skips the settings that an older server lacks.
 constexpr const char* kSessionSettings =
     "SELECT set_config(name, value, false) FROM (VALUES ('idle_session_timeout', $1), "
     "('idle_in_transaction_session_timeout', $1), ('tcp_user_timeout', $1), ('application_name', 'penstock ' || $2), "
@@ -45,7 +46,8 @@ std::string StateSession::name_of_copy() {
   return detail::valid_utf8(host.data()) + ":" + std::to_string(::getpid());
 }
 
-// TCP finds a dead server much earlier. This limit is for a proxy that swallows statements.
+// Returns whether the current statement must be cancelled. TCP finds a dead server much earlier than this limit, which
+// is for a proxy that swallows statements.
 bool StateSession::is_late() const {
   constexpr std::chrono::seconds kLongestStatement{60};
   return is_cancelled_() ||
@@ -62,7 +64,8 @@ void StateSession::open() {
   ask(kSessionSettings, {std::to_string(address_.lock_timeout->count()), name_of_copy()});
 }
 
-// A pooler in session mode does no harm. Any other lends the idle process to a second client, or changes it.
+// Throws Error if a pooler shares the server's process among clients. A pooler in session mode does no harm. Any other
+// lends the idle process to a second client, or changes it.
 void StateSession::check_pooler() {
   constexpr int kRounds = 5;
   Connection second(address_, [this] { return is_late(); });

@@ -1,4 +1,5 @@
-// The one connection that has the lock of a state and also writes it. So a copy without the lock cannot commit.
+// Provides the connection through which a state in PostgreSQL is read and written. The one session that has the lock of
+// a state also writes it, so a copy without the lock cannot commit.
 #pragma once
 
 #include <chrono>
@@ -14,15 +15,18 @@ namespace penstock::postgres {
 
 std::uint64_t number_in_cell(const Result& result, int row, int column);
 
-// Its functions throw like those of Connection. Not thread-safe.
+// Wraps a Connection, and reports each answer of the server, with which StateLock renews its lease. It also gives up on
+// a statement that gets no answer for more than a minute. Its functions throw like those of Connection, and it is not
+// thread-safe.
 class StateSession {
  public:
-  // Gets the time of Lease::now() when a statement was sent that has now succeeded.
+  // This callback gets the time of Lease::now() at which a statement was sent that has now succeeded.
   using Answered = std::function<void(std::chrono::nanoseconds sent)>;
 
   StateSession(const Address& address, std::function<bool()> is_cancelled, Answered answered);
 
-  // Makes a new connection. If the address has a lock_timeout, it refuses a pooler, and the server ends a silent session.
+  // Makes a new connection. If the address has a lock_timeout, it refuses a pooler, and the server ends a silent
+  // session.
   void open();
   void close() { connection_.close(); }
   int socket() const { return connection_.socket(); }
@@ -31,10 +35,10 @@ class StateSession {
   void run(const std::string& statements);
   Result ask(const std::string& statement, const std::vector<std::string>& parameters = {}, bool wants_binary = false);
   void copy(const std::string& statement, std::string bytes);
-  // Throws Error if a pooler has given the connection to another process of the server.
+  // Sends a heartbeat. Throws Error if a pooler has given the connection to another process of the server.
   void ping();
 
-  // "host:pid".
+  // Returns the name of this process in the form "host:pid".
   static std::string name_of_copy();
 
  private:

@@ -1,4 +1,5 @@
-// The store of persist() for a state in PostgreSQL.
+// Implements StateStore and StateServer for PostgreSQL, so that persist() and the command `penstock state` can keep a
+// state there. They find this code through the weak symbol penstock_state_server(), so other programs need no libpq.
 #include <memory>
 #include <utility>
 
@@ -10,6 +11,8 @@
 namespace penstock::postgres {
 namespace {
 
+// Stores the snapshots of one shard, whose lock it holds through a StateLock. One transaction writes the pages and the
+// mail of a snapshot. knows_pages_ is false while pages_ may differ from the table. Use it on one thread at a time.
 class PostgresStore final : public detail::StateStore {
  public:
   explicit PostgresStore(detail::StateClaim claim) : lock_(std::move(claim)), pages_(lock_.id()) {}
@@ -60,7 +63,7 @@ class PostgresStore final : public detail::StateStore {
   bool knows_pages_ = false;
 };
 
-// Sees one snapshot while a program writes the next.
+// This read-only session sees one consistent snapshot while a program writes the next.
 struct StateViewer : StateSession {
   explicit StateViewer(
       const std::string& address, std::function<bool()> is_cancelled = [] { return false; })
@@ -70,7 +73,8 @@ struct StateViewer : StateSession {
   }
 };
 
-// Whether the state `s` has an exchange, its unread mail, and the next number of shards.
+// These columns say whether the state `s` has an exchange, how many bytes of unread mail it has, and its next number of
+// shards.
 constexpr const char* kFactsOfFormat2 =
     "id IN (SELECT state FROM penstock_exchanges), "
     "(SELECT sum(length(bytes)) FROM penstock_mail JOIN penstock_states ON id = state WHERE name = s.name AND target = "
@@ -78,6 +82,7 @@ constexpr const char* kFactsOfFormat2 =
     "(SELECT max(CASE WHEN s.shard < 0 THEN first.shards ELSE request.shards END) FROM penstock_states first "
     "LEFT JOIN penstock_reshards request ON state = first.id WHERE name = s.name AND shard = 0)";
 
+// Takes, lists, reads and reshards the states in a database. It has no data, and each call opens its own session.
 class PostgresStates final : public detail::StateServer {
  public:
   std::unique_ptr<detail::StateStore> take(detail::StateClaim claim) const override {

@@ -8,7 +8,8 @@ namespace {
 
 constexpr std::uint64_t kFormatOfTables = 2;  // the newest one
 
-// Compression would take most of the time of a snapshot.
+// These statements create the tables of format 1. Pages are stored without compression, which would take most of the
+// time of a snapshot.
 constexpr const char* kStateTables = R"(
 CREATE TABLE penstock_format (version integer PRIMARY KEY);
 INSERT INTO penstock_format VALUES (1);
@@ -35,7 +36,8 @@ CREATE TABLE penstock_pages (
   PRIMARY KEY (state, page, piece));
 ALTER TABLE penstock_pages ALTER bytes SET STORAGE EXTERNAL)";
 
-// Both tables of the mail change with each snapshot, and a vacuum that shortens one would lock it.
+// These statements add the tables of format 2. Both tables of the mail change with each snapshot, and a vacuum that
+// shortens one would lock it.
 constexpr const char* kTablesOfFormat2 = R"(
 CREATE TABLE penstock_exchanges (
   state integer REFERENCES penstock_states ON DELETE CASCADE,

@@ -1,4 +1,5 @@
-// The tables of the states in a database. docs/state-file.md describes their format.
+// Creates and checks the tables in which a database keeps the states of persist(), and has the SQL for their locks.
+// docs/state-file.md describes their format.
 #pragma once
 
 #include <string>
@@ -9,26 +10,29 @@
 
 namespace penstock::postgres {
 
-// SQL for the advisory locks (pid, space, key) in this database whose space meets the condition.
+// Returns SQL for the advisory locks (pid, space, key) in this database whose space meets the condition. The space is
+// the first of a lock's two keys.
 inline std::string advisory_locks(const std::string& condition) {
   return "(SELECT pid, classid AS space, objid::int AS key FROM pg_locks WHERE locktype = 'advisory' AND granted AND "
          "objsubid = 2 AND classid " +
          condition + " AND database = (SELECT oid FROM pg_database WHERE datname = current_database())) AS locks ";
 }
 
-// The same for the locks of the states. The key is the id of a state for its holder, and the negative id for a standby.
+// Returns SQL for the advisory locks of the states. The key is the id of a state for its holder, and the negative id
+// for a standby.
 inline std::string state_locks() { return advisory_locks("= 'penstock_states'::regclass"); }
 
-// SQL for the copy that runs a row of penstock_states, or ''.
+// Returns SQL for the name of the copy that runs a row of penstock_states, which is '' if no copy does.
 inline std::string present_holder() {
   return "CASE WHEN id IN (SELECT key FROM " + state_locks() + ") THEN holder ELSE '' END ";
 }
 
-// Throws Error if they have an unknown format.
+// Returns whether the tables exist. Throws Error if they have an unknown format.
 bool has_state_tables(StateSession& session);
 
 bool has_format_2(StateSession& session);
-// Adds the tables of format 2, unless they exist. Call it in a transaction that has the lock of register_state().
+// Adds the tables of format 2, for exchanges and reshards, unless they exist. Call it in a transaction that has the
+// lock of register_state().
 void use_format_2(StateSession& session);
 // Throws Error unless the state has the claim's number of shards, or is about to get it.
 void check_number_of_shards(StateSession& session, const detail::StateClaim& claim, const Generations& now);

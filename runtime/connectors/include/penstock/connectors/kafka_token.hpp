@@ -24,9 +24,9 @@ namespace penstock {
 struct KafkaToken {
   // The token itself, such as a JWT.
   std::string value;
-  // The end of its life.
+  // The time at which the token expires.
   std::chrono::system_clock::time_point expires = {};
-  // The name of its owner, which only the log of librdkafka shows. Default: empty.
+  // The name of the token's owner, which only the log of librdkafka shows. Default: empty.
   std::string principal = {};
   // SASL extensions, such as logicalCluster. Default: none.
   std::map<std::string, std::string> extensions = {};

@@ -59,22 +59,26 @@ namespace penstock {
 
 // Options of to_postgres().
 struct ToPostgresOptions {
-  // The columns of a primary key or a unique index. A row then replaces the one with its key. Default: none, which appends.
+  // The columns of a primary key or a unique index. A row then replaces the one with its key. Default: none, which
+  // appends.
   std::vector<std::string> key = {};
-  // Sends upserts without waiting for a snapshot. A restart sends those since the last snapshot again. Needs a key. Default: false.
+  // Sends upserts without waiting for a snapshot. A restart sends those since the last snapshot again. Needs a key.
+  // Default: false.
   bool at_once = false;
   // The size of the outbox: see OutboxOptions. Default: 100,000.
   Size max_rows = 100'000;
   // The pauses between attempts to connect. Default: 100 ms up to 10 s.
   ReconnectOptions reconnect = {};
-  // A pointer to a member, or a function of const T&. If it is true, the element deletes the row with its key. That member needs no
-  // column. A function runs on the sink's thread, possibly several times for an element. Needs a key. Default: none.
+  // A pointer to a member, or a function of const T&. If it is true, the element deletes the row with its key. That
+  // member needs no column. A function runs on the sink's thread, possibly several times for an element. Needs a key.
+  // Default: none.
   detail::RowPredicate deleted = {};
 };
 
 // Options of from_postgres().
 struct FromPostgresOptions {
-  // Repeats the query after this pause, and emits the rows that are new or have changed. Default: 0, which ends after one result.
+  // Repeats the query after this pause, and emits the rows that are new or have changed. Default: 0, which ends after
+  // one result.
   Interval refresh = {};
   // A column of the result whose values grow and are never NULL. The rows are emitted in its order. Default: none.
   std::string position = {};
@@ -88,6 +92,8 @@ struct FromPostgresOptions {
 
 namespace detail {
 
+// Passes the transactions of the outbox to a PostgresWriter. It is the only part of to_postgres() that needs a class
+// for each type of row. recover() and commit() run on the sink's thread.
 template <class T>
 class PostgresSink final : public TransactionalSink<T> {
  public:
@@ -106,6 +112,7 @@ class PostgresSink final : public TransactionalSink<T> {
   const std::unique_ptr<PostgresWriter> writer_;
 };
 
+// This is the coroutine of from_postgres(). It emits the rows that a PostgresReader provides.
 template <class T>
 asio::awaitable<void> emit_postgres_rows(Emitter<T> out, std::shared_ptr<PostgresSource> source) {
   out.set_caught_up(false);

@@ -40,14 +40,15 @@ struct TlsClientOptions {
   std::string authority_file = {};
   // The client's certificate, followed by its intermediate certificates, for a server that demands one. Default: none.
   std::string certificate_file = {};
-  // The private key of that certificate. It may be the same file.
+  // The private key of certificate_file. It may be the same file.
   std::string key_file = {};
   // The host name or IP address that the server's certificate must have. The client also sends a host name to the
   // server (SNI). Default: the host that the client connects to.
   std::string host_name = {};
   // Accepts any certificate. Anyone between client and server can then read and change the data. Default: false.
   bool skip_verification = false;
-  // The protocol that the client names in the handshake (ALPN). AWS IoT needs "x-amzn-mqtt-ca" on port 443. Default: none.
+  // The protocol that the client names in the handshake (ALPN). AWS IoT needs "x-amzn-mqtt-ca" on port 443. Default:
+  // none.
   std::string alpn = {};
 };
 
@@ -55,7 +56,7 @@ struct TlsClientOptions {
 struct TlsServerOptions {
   // The server's certificate, followed by its intermediate certificates.
   std::string certificate_file = {};
-  // The private key of that certificate. It may be the same file.
+  // The private key of certificate_file. It may be the same file.
   std::string key_file = {};
   // Demands a certificate from each client, issued by one of the authorities in this file. Default: clients need none.
   std::string client_authority_file = {};

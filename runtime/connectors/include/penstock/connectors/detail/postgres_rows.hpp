@@ -1,4 +1,5 @@
-// The parts of postgres.hpp that do not depend on the type of the rows, without the headers of libpq.
+// Declares the parts of to_postgres() and from_postgres() that do not depend on the type of the rows. They are compiled
+// into the library, so a program that includes postgres.hpp needs no header of libpq.
 #pragma once
 
 #include <asio/awaitable.hpp>
@@ -30,7 +31,8 @@ struct Shipment;
 struct PostgresSource;
 struct PostgresTarget;
 
-// These throw Error for invalid arguments.
+// postgres_target() and postgres_source() check the arguments of to_postgres() and from_postgres(), and throw Error if
+// one is invalid.
 std::shared_ptr<const PostgresTarget> postgres_target(const std::string& connection, const std::string& table,
                                                       const ToPostgresOptions& options);
 std::shared_ptr<PostgresSource> postgres_source(const std::string& connection, const std::string& query,
@@ -45,7 +47,8 @@ constexpr void check_postgres_row() {
                 "bit-field");
 }
 
-// Its functions are those of TransactionalSink.
+// Writes the rows of one to_postgres() to its table. It sees the rows only as bytes that a Shape describes. recover()
+// and commit() have the contract of TransactionalSink's functions, so they block and run on the sink's thread.
 class PostgresWriter {
  public:
   static std::unique_ptr<PostgresWriter> make(std::shared_ptr<const PostgresTarget> target, const Shape& row,
@@ -57,12 +60,14 @@ class PostgresWriter {
   virtual std::shared_ptr<HealthProbe> make_reach() const = 0;
 };
 
-// Use it on the loop.
+// Reads the rows of one from_postgres() from start() to stop(). The source's coroutine calls next(), then take() for
+// each row of that step, and then finish_step(). Use it on the loop's thread.
 class PostgresReader {
  public:
+  // A step is the number of rows that are ready for take(), and what the source must do after them.
   struct Step {
     std::size_t rows = 0;
-    // After these rows:
+    // The following members apply after the rows of the step have been emitted.
     bool is_end = false;
     bool is_caught_up = false;
     Duration pause{0};
@@ -71,9 +76,11 @@ class PostgresReader {
                                               CoroutineNode& node);
   virtual ~PostgresReader() = default;
 
-  // Throws Error unless waiting can mend the failure.
+  // Fetches the next rows. If waiting can mend a failure, it returns a step with only a pause. Otherwise it throws
+  // Error.
   virtual asio::awaitable<Step> next() = 0;
-  // Counts a row of the step as emitted. Returns false if there is nothing to emit, because it is unchanged or does not fit.
+  // Reads a row of the step into `element`, and counts it as emitted. Returns false if there is nothing to emit,
+  // because the row is unchanged or does not fit the element's type.
   virtual bool take(std::size_t index, void* element) = 0;
   virtual void finish_step() = 0;
 };

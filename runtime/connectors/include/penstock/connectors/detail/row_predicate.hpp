@@ -1,4 +1,5 @@
-// A predicate for the options of a sink, which do not know the type of the rows.
+// Stores a predicate on rows without its type. The options of a sink need that, because they are made before the type
+// of the rows is known.
 #pragma once
 
 #include <cstddef>
@@ -10,6 +11,8 @@
 
 namespace penstock::detail {
 
+// Wraps a pointer to a member, or a function of a row. `test` is empty if no predicate was given. A sink must check
+// that `row_type` is the type of its rows before it calls `test`.
 struct RowPredicate {
   RowPredicate() = default;
 
@@ -33,7 +36,7 @@ struct RowPredicate {
 
   std::function<bool(const void* row)> test;
   const std::type_info* row_type = nullptr;
-  std::ptrdiff_t offset = -1;  // if the predicate is a data member
+  std::ptrdiff_t offset = -1;  // of the data member within the row, or -1 if the predicate is a function
 
  private:
   template <class R, class Parameter>
