@@ -1,4 +1,5 @@
-// The checksum of the state file. docs/state-file.md defines it, so it must not change.
+// The checksum of the state file, also used for samples of files, spooled rows and shards. docs/state-file.md defines
+// it, so it must not change.
 #pragma once
 
 #include <cstdint>
@@ -7,6 +8,8 @@
 
 namespace penstock::detail {
 
+// A fast, non-cryptographic hash of a sequence of numbers and texts. The size of each text is hashed too, so the result
+// depends on how the bytes are divided among the calls of add(). Not thread-safe.
 class Checksum {
  public:
   Checksum& add(std::uint64_t number) {

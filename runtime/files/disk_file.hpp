@@ -1,4 +1,5 @@
-// Writes and syncs local files, for text sinks, datasets and journals.
+// Writes and syncs local files, for text sinks, datasets and journals. It turns failed system calls into exceptions
+// that name the file, and retries interrupted and partial reads and writes.
 #pragma once
 
 #include <fcntl.h>
@@ -17,10 +18,11 @@
 
 namespace penstock::detail {
 
-// Between two attempts to write to a disk that is full.
+// The longest pause between two attempts to write to a disk that is full.
 inline constexpr std::chrono::seconds kLongestDiskPause{1};
 
-// Its message is "cannot ACTION 'PATH': REASON".
+// The error of a system call on a file or folder. Its message is "cannot ACTION 'PATH': REASON", and code() is the
+// errno.
 class DiskError : public Unavailable {
  public:
   DiskError(const char* action, const std::filesystem::path& path, int code);
@@ -38,10 +40,10 @@ class DiskError : public Unavailable {
 // An open file or folder. Each function throws DiskError if its system call fails. The const functions are thread-safe.
 class DiskFile {
  public:
-  // These take the arguments of open() and openat().
+  // These constructors take the arguments of open() and openat().
   DiskFile(std::filesystem::path path, int flags, mode_t mode = 0666);
   DiskFile(const DiskFile& folder, const std::string& name, int flags, mode_t mode);
-  // Duplicates the descriptor.
+  // Duplicates the descriptor. `name` serves as the path, for example in messages.
   DiskFile(int descriptor, std::filesystem::path name);
   ~DiskFile();  // logs an error of close()
   DiskFile(const DiskFile&) = delete;
@@ -55,19 +57,20 @@ class DiskFile {
   // Whether the file was deleted, or the path leads to another file. A file that was only moved still counts as there.
   bool is_deleted_or_replaced(const std::string& path) const;
 
-  // Returns the part of the buffer that it has filled. That is all of it, unless the file ends.
+  // Returns the part of the buffer that it has filled. That is the whole buffer, unless the file ends.
   std::string_view read_at(std::uint64_t offset, std::span<char> buffer) const;
   void read_from(std::uint64_t offset, absl::FunctionRef<void(std::string_view piece)> use) const;
 
-  // After an error, `rest` has the bytes that were not written.
+  // Writes `rest` at the position of the descriptor. After an error, `rest` has the bytes that were not written.
   void write(std::string_view& rest) const;
   void write_at(std::uint64_t offset, std::string_view bytes) const;
   void truncate(std::uint64_t size) const;
-  // Linux reports a lost write only once. So after an error, a further sync proves nothing about the same bytes.
+  // Makes the written bytes durable. Linux reports a lost write only once. So after an error, a further sync proves
+  // nothing about the same bytes.
   void sync() const;
-  // The same for a folder. If the file system cannot sync folders, the process only warns once.
+  // Makes the entries of an open folder durable. If the file system cannot sync folders, the process only warns once.
   void sync_entries() const;
-  // A network file system may report a lost write only here.
+  // Closes the file before the destructor does. A network file system may report a lost write only here.
   void close();
 
  private:
@@ -79,8 +82,8 @@ class DiskFile {
 
 bool is_deleted(int file);
 
-// Makes the entries of a folder durable, or throws DiskError. It skips a folder that is gone. It also skips those that the
-// program may not read, and warns of the first.
+// Makes the entries of a folder durable, or throws DiskError. It skips a folder that is gone. It also skips those that
+// the program may not read, and warns of the first.
 void sync_folder(const std::filesystem::path& path);
 void sync_folder_of(const std::string& path);
 

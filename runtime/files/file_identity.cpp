@@ -13,7 +13,7 @@
 namespace penstock::detail {
 namespace {
 
-// It wraps around for absurd times, which only need to be comparable.
+// The result wraps around for absurd times, which only need to be comparable.
 std::uint64_t nanoseconds_of_stamp(const statx_timestamp& time) {
   return static_cast<std::uint64_t>(time.tv_sec) * 1'000'000'000 + time.tv_nsec;
 }

@@ -72,6 +72,7 @@ bool FileLister::apply(const FolderChange& change) {
   return false;
 }
 
+// Makes the next poll() watch and read the folder again, because changes may have been missed.
 void FileLister::distrust(const std::string& name, Folder& folder) {
   folder.watch = ChangeWatch::kNoWatch;
   folder.polls_left = 0;
@@ -106,12 +107,14 @@ void FileLister::scan(const std::string& name, Folder& folder) {
   folder.polls_left = listing.error ? 0 : 1 + listing.size() / kEntriesPerPoll;
   listener_.note_listing(listing);
   folder.reported.merge(listing.folders);
-  // The known folders may have been deleted. filenames() keeps them while their parent is away, or it would emit their files again.
+  // The known subfolders may have been deleted. filenames() keeps them while their parent is away, or it would emit
+  // their files again.
   if (!listing.error || !pattern_.is_of_names())
     folder.reported.insert(folder.subfolders.begin(), folder.subfolders.end());
 }
 
-// Adds or forgets the subfolder. Returns whether to visit it. One that cannot be examined gets its error there.
+// Adds or forgets the subfolder, and returns whether to visit it. A subfolder that cannot be examined is visited, so
+// that its listing has the error.
 bool FileLister::update_subfolder(const std::string& parent, const std::string& entry) {
   using Type = std::filesystem::file_type;
   Folder& above = folders_.at(parent);

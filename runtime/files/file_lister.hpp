@@ -1,4 +1,4 @@
-// Lists the folders of a pattern, and follows their changes.
+// Lists the folders of a pattern, and follows their changes. The sources of folders and filenames() share this code.
 #pragma once
 
 #include <cstddef>
@@ -14,22 +14,24 @@
 
 namespace penstock::detail {
 
-// The name of a folder is relative to that of the pattern. It is empty or ends with a slash. Not thread-safe.
+// Walks the folders in which files of a FilePattern may match, and passes their entries and changes to a Listener. It
+// relies on a ChangeWatch for local folders, and polls the others. The name of a folder is relative to the folder of
+// the pattern, and is empty or ends with a slash. Not thread-safe.
 class FileLister {
  public:
   // A polled folder is read when its time of change differs. File systems may update that time late or never, so it is
   // also read regularly: less often the more entries it has.
   static constexpr std::size_t kEntriesPerPoll = 500;
 
-  // The entries of one folder.
+  // The entries of one folder, sorted by whether the pattern matches them.
   struct Listing {
     std::string folder;
     FilePattern::States states = 0;
-    std::set<std::string> files = {};    // that match. They may also be pipes or broken links.
-    std::set<std::string> folders = {};  // in which files may match
+    std::set<std::string> files = {};    // the files that match, which may also be pipes or broken links
+    std::set<std::string> folders = {};  // the subfolders in which files may match
     std::vector<std::string> other_files = {};
     std::vector<std::string> other_folders = {};
-    std::error_code error = {};  // then the listing may be incomplete
+    std::error_code error = {};  // if it is set, the listing may be incomplete
 
     std::size_t size() const { return files.size() + folders.size() + other_files.size() + other_folders.size(); }
     bool is_missing() const {
@@ -38,6 +40,7 @@ class FileLister {
   };
   static Listing read(const FilePattern& pattern, const std::string& folder, FilePattern::States states);
 
+  // Receives the results of a FileLister during its calls. note_gone() names a folder that the lister has forgotten.
   class Listener {
    public:
     virtual ~Listener() = default;
@@ -47,10 +50,12 @@ class FileLister {
     virtual void note_gone(const std::string& /*folder*/) {}
   };
 
-  // All must outlive it. `watch` may be null. With `with_writes`, the listener also learns of writes to files.
+  // The pattern, the watch and the listener must outlive the lister. `watch` may be null. With `with_writes`, the
+  // listener also learns of writes to files.
   FileLister(const FilePattern& pattern, ChangeWatch* watch, Listener& listener, bool with_writes);
 
-  // Passes a change of a file on. Returns true if folders have changed instead, which poll() or list() must then read.
+  // Passes a change of a file to the listener. Returns true if folders have changed instead, which poll() or list()
+  // must then read.
   bool apply(const FolderChange& change);
   // Reads the folders that are new, and those that may have changed without a report.
   void poll();
@@ -59,10 +64,10 @@ class FileLister {
   // Forgets all folders. Call it before the pattern changes.
   void reset();
 
-  // Whether its file system reports all changes.
+  // Whether the file system of the folder reports all changes.
   bool is_local(const std::string& folder) const { return folders_.at(folder).is_local; }
   bool is_watched(const std::string& folder) const { return folders_.at(folder).watch != ChangeWatch::kNoWatch; }
-  // Whether the way to this file has a symbolic link below the folder of the pattern.
+  // Whether the path of this file has a symbolic link below the folder of the pattern.
   bool has_link(const std::string& name) const;
 
  private:
@@ -70,7 +75,7 @@ class FileLister {
     FilePattern::States states = 0;
     int watch = ChangeWatch::kNoWatch;
     bool is_local = false;
-    bool may_be_swapped = true;  // without a change in a watched folder
+    bool may_be_swapped = true;  // it may be replaced without a change in a watched folder, as a link may
     bool has_link = false;
     std::uint64_t changed = 0;
     std::size_t polls_left = 0;

@@ -68,20 +68,22 @@ void FilePattern::finish(const std::string& subject) {
               (is_of_names() ? "fewer" : "**"));
 }
 
-// A pattern gets unfinished files, locks and markers only if its part spells them out.
+// A pattern matches unfinished files, locks and markers such as _SUCCESS only if its part spells them out.
 bool FilePattern::skips(std::string_view name, bool is_folder, std::string_view part) const {
   if (is_of_names()) return false;
   const auto has = [name](std::string_view text) { return name.find(text) != std::string_view::npos; };
   const bool describes_dataset = content_ == Content::kColumns
                                      ? !is_folder && part == "*" && !has(".parq") && !has(".pq")
                                      : content_ == Content::kRecords && name == "_manifest.json";
-  // Hive and Spark give their work folders names such as _tmp.-ext-10000, and Hive gives its unfinished files _tmp.000000_0.
+  // Hive and Spark give their work folders names such as _tmp.-ext-10000, and Hive gives its unfinished files
+  // _tmp.000000_0.
   const bool is_work = is_folder || name.starts_with("_tmp.");
   const bool is_marker = name.starts_with('_') && !has("=") && (!has(".") || is_work || describes_dataset);
   if ((is_marker || name.starts_with("~$") || name == "lost+found") && !part.starts_with(name.front())) return true;
   return !part.ends_with(unfinished_ending(name, is_folder));
 }
 
+// Adds the states in which a ** matches no folder at all.
 FilePattern::States FilePattern::with_empty_matches(States states) const {
   for (std::size_t i = 0; i < parts_.size(); ++i) {
     if ((states >> i & 1U) != 0 && parts_[i] == "**") states |= States{2} << i;
@@ -134,7 +136,7 @@ bool FilePattern::finds(const std::filesystem::path& file) const {
   return false;
 }
 
-// The further round spreads a difference in the last bytes to the low bits.
+// Adding the zero spreads a difference in the last bytes of the name to the low bits.
 std::size_t shard_of_file(std::string_view name, std::size_t shards) {
   return Checksum().add(name).add(std::uint64_t{0}).value() % shards;
 }

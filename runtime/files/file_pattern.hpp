@@ -1,4 +1,5 @@
-// The files that the path of a source stands for. Their names are relative to the last folder before the wildcards.
+// Decides which files the path of a source stands for. The path may be one file, a folder, or a pattern such as
+// "in/**/*.csv". All sources of files share this matcher.
 #pragma once
 
 #include <cstddef>
@@ -13,6 +14,8 @@ namespace penstock::detail {
 // Whether the path has one of the special characters of a pattern.
 bool has_wildcards(const std::string& path);
 
+// A path that is split into a fixed folder and the parts after it, which may have wildcards. The names of files are
+// relative to that folder. A pattern does not change after its construction, so any thread may use it.
 class FilePattern {
  public:
   // Says what the files contain, which decides about the names that the pattern skips.
@@ -21,7 +24,8 @@ class FilePattern {
   // Throws Error if the pattern is invalid. The message begins with `subject`.
   FilePattern(const std::string& path, bool is_one_file, Content content, const std::string& subject);
 
-  // The pattern of filenames(). It also matches folders and unfinished files.
+  // of_names() returns the pattern of filenames(), which also matches folders and unfinished files. MissingPath says
+  // what a path without wildcards means if it does not exist.
   enum class MissingPath : std::uint8_t { kIsFolder, kIsFile };
   static FilePattern of_names(const std::filesystem::path& pattern, MissingPath missing = MissingPath::kIsFolder);
 
@@ -30,21 +34,21 @@ class FilePattern {
   bool is_folder() const { return is_folder_; }
   bool is_of_names() const { return content_ == Content::kAnything; }
   std::string path_of(const std::string& name) const { return root_.empty() && name.empty() ? "." : root_ + name; }
-  // The opposite of path_of().
+  // Returns the name that path_of() turns into this path.
   std::string name_of(const std::string& path) const { return path == "." ? "" : path.substr(root_.size()); }
-  // The last folder before the wildcards, and the rest of the pattern.
+  // folder() is the last folder before the wildcards, and parts() is the rest of the pattern.
   const std::filesystem::path& folder() const { return folder_; }
   const std::vector<std::string>& parts() const { return parts_; }
 
   bool matches(const std::string& name) const { return has_matched(states_of(name, false)); }
-  // Like matches(), for any spelling of a path. The file need not exist.
+  // Whether the pattern matches the file, for any spelling of its path. The file need not exist.
   bool finds(const std::filesystem::path& file) const;
 
-  // ---- to match a path name by name
+  // ---- matching a path name by name, as a listing of folders does
 
   // Bit i says that parts()[i] may match the next name of a path. The bit after the last part is a match.
   using States = std::uint64_t;
-  // kAny matches as if wildcards skipped nothing.
+  // The kind of the next name in a path. kAny matches as if wildcards skipped no hidden or unfinished names.
   enum class Entry : std::uint8_t { kFile, kFolder, kLinkToFolder, kAny };
 
   States start() const { return with_empty_matches(1); }
@@ -64,11 +68,11 @@ class FilePattern {
   bool is_one_file_ = false;
   bool is_folder_ = false;
   std::filesystem::path folder_;
-  std::string root_;  // the same, but empty or with a final slash
+  std::string root_;  // folder_ as a prefix of names: empty, or with a final slash
   std::vector<std::string> parts_;
 };
 
-// The shard that reads the file with this name. Saved states rely on it, so it must not change.
+// Returns the shard that reads the file with this name. Saved states rely on the result, so it must not change.
 std::size_t shard_of_file(std::string_view name, std::size_t shards);
 
 }  // namespace penstock::detail

@@ -1,4 +1,5 @@
-// Tells whether a file has changed, and whether a process still writes it.
+// Tells whether a file has changed, and whether a process still writes it. The sources of folders use this to find the
+// files that are new and complete.
 #pragma once
 
 #include <cstdint>
@@ -9,14 +10,15 @@
 
 namespace penstock::detail {
 
-// Returns nothing if the path leads to no regular file. Throws FileError if it cannot tell.
+// Returns the stamp of the file, or nothing if the path leads to no regular file. Throws FileError if it cannot tell.
 std::optional<FileStamp> version_at(const std::string& path);
 
 inline constexpr std::uint64_t kSampledAtEachEnd = 4096;
-// A checksum of both ends of the first `size` bytes. State files contain it.
+// Returns a checksum of both ends of the first `size` bytes. State files contain such checksums.
 std::uint64_t sample_of_ends(const FollowedFile& file, std::uint64_t size);
 
-// Whether a process has the file open for writing. Linux tells that only to its owner. The file must be on a local file system.
+// Whether a process has the file open for writing, or nothing if that is unknown. Linux tells it only to the owner of
+// the file. The file must be on a local file system.
 std::optional<bool> has_writer(const FollowedFile& file);
 
 }  // namespace penstock::detail

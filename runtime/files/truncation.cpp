@@ -91,7 +91,8 @@ void Truncation::close_draft(const DiskFile& file, const char* why_incomplete, c
   why_incomplete_ == nullptr ? publish_draft(file) : warn_of_incomplete_output(sink, why_incomplete_, draft_);
 }
 
-// A rename is atomic. But it would lose the file's links, its owner and its access list, and it fails for a mounted file.
+// A rename is atomic. But it would lose the file's links, its owner and its access list, and it fails for a mounted
+// file.
 bool Truncation::rename_draft(const DiskFile& file, const DiskFile& draft) {
   const std::string path = draft_.substr(0, draft_.size() - std::string_view(kIncompleteEnding).size());
   const struct stat own = draft.status();

@@ -1,6 +1,8 @@
-// The option truncate of a file sink, while the file still has its old content.
+// Implements the option truncate of a file sink, so that a job which fails does not destroy the old content of its
+// file.
 //
-// A finite job writes its lines to a draft beside the file. The draft replaces the file only if the input was complete.
+// A finite job writes its lines to a draft, which is a second file beside the output. The draft replaces the file only
+// if the input was complete.
 #pragma once
 
 #include <cstddef>
@@ -14,16 +16,18 @@ namespace penstock::detail {
 
 // Output that may not replace a file gets this ending after the file's name. Sources of folders skip it.
 inline constexpr const char* kIncompleteEnding = ".incomplete.part";
-// Logs that the sink has left its output in such a file, and why.
+// Logs that the sink has left its output in a file with kIncompleteEnding, and why.
 void warn_of_incomplete_output(const std::string& sink, const char* why, const std::string& incomplete_path);
 
-// The sinks of one file share it, so that none of them removes the lines of another. Thread-safe. The functions throw DiskError.
+// The pending removal of the old content of one file. It happens at most once. The sinks of one file share this object,
+// so that none of them removes the lines of another. Thread-safe. The functions throw DiskError.
 class Truncation {
  public:
-  // Returns null if no truncation is wanted or waits.
+  // Returns the pending truncation of the file, or else a new one if `is_wanted`. Otherwise, and for a file that is not
+  // regular, it returns null.
   static std::shared_ptr<Truncation> of(const DiskFile& file, bool is_wanted);
 
-  // Empties the file, unless that was done or cancelled.
+  // Empties the file, unless the truncation was done or cancelled.
   void apply(const DiskFile& file);
   void cancel();
   // Empties the file at this path if its truncation waits, and no sink has a draft for it. It logs errors.

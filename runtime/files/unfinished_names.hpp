@@ -1,4 +1,5 @@
-// The names that programs give to unfinished files. Sources skip them, so datasets avoid them.
+// Recognises the names that programs give to unfinished files, such as a.tmp. Sources skip these names, so datasets
+// avoid them.
 #pragma once
 
 #include <algorithm>
@@ -7,8 +8,8 @@
 
 namespace penstock::detail {
 
-// Returns the ending that marks the name as unfinished, or an empty text. A folder such as cpu.temp or type=order.part is a
-// partition of a dataset.
+// Returns the ending that marks the name as unfinished, or an empty text. A folder such as cpu.temp or type=order.part
+// is a partition of a dataset.
 inline std::string_view unfinished_ending(std::string_view name, bool is_folder) {
   constexpr std::array<std::string_view, 8> kEndings{".tmp",      ".temp",       ".part",      ".partial",
                                                      ".filepart", ".crdownload", "._COPYING_", "~"};

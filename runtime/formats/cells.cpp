@@ -23,7 +23,8 @@ std::string_view without_spaces(std::string_view text) {
   return text;
 }
 
-// kPartlyPaid also matches without its k. But "A-" and "C++" are not kA and kC.
+// Returns the value of the enum that the text names, or null. kPartlyPaid also matches without its k. But "A-" and
+// "C++" are not kA and kC.
 const EnumName* enum_value_named(std::string_view text, const Shape& shape) {
   if (shape.names == nullptr || text.empty() || text.front() == '-' || text.back() == '-' ||
       absl::ascii_isdigit(static_cast<unsigned char>(text.front())))
@@ -42,7 +43,7 @@ const EnumName* enum_value_named(std::string_view text, const Shape& shape) {
 }  // namespace
 
 Refusal read_cell(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
-                  DialectEvidence& habits) {
+                  DialectEvidence& evidence) {
   if (shape.kind == Shape::Kind::kString) {
     static_cast<std::string*>(to)->assign(text);
     return nullptr;
@@ -60,20 +61,20 @@ Refusal read_cell(std::string_view text, const Shape& shape, void* to, const Spe
     }
     case Shape::Kind::kTime:
     case Shape::Kind::kDate:
-      return read_time(text, shape, to, spelling, habits);
+      return read_time(text, shape, to, spelling, evidence);
     default:
       break;
   }
   if (const EnumName* const named = enum_value_named(text, shape)) return store_integer(named->value, shape, to);
-  const Refusal why = read_number(text, shape, to, spelling, habits);
+  const Refusal why = read_number(text, shape, to, spelling, evidence);
   return why == kNoNumber && shape.names != nullptr
              ? "is neither a number nor the name of a value up to 126 in the member's enum"
              : why;
 }
 
 Refusal read_lone_cell(std::string_view text, const Shape& shape, void* to, const Spelling& spelling) {
-  DialectEvidence habits{.assumed = shape.kind == Shape::Kind::kFloat ? DialectEvidence::kPoint : 0};
-  return read_cell(text, shape, to, spelling, habits);
+  DialectEvidence evidence{.assumed = shape.kind == Shape::Kind::kFloat ? DialectEvidence::kPoint : 0};
+  return read_cell(text, shape, to, spelling, evidence);
 }
 
 void write_cell(const Shape& shape, const void* from, std::string& out) {

@@ -1,4 +1,5 @@
-// Values that fit into a cell, as text. CSV uses this for cells, and JSON for strings and keys.
+// Converts between text and the values that fit into a cell: numbers, bools, strings, enums and times. CSV uses this
+// for cells, and JSON for strings and keys.
 #pragma once
 
 #include <string>
@@ -9,10 +10,12 @@
 
 namespace penstock::detail {
 
-// For the kinds before kOptional.
+// Reads the text into `to`, whose kind must come before Shape::Kind::kOptional. `evidence` belongs to the column: it
+// decides about an ambiguous text, and learns from the others.
 Refusal read_cell(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
-                  DialectEvidence& habits);
-// The same for a string in a format that has numbers. No other cell says how it is spelled.
+                  DialectEvidence& evidence);
+// Reads a string of a format that has its own numbers, such as JSON. Unlike with read_cell(), no other cell says how
+// the value is spelled.
 Refusal read_lone_cell(std::string_view text, const Shape& shape, void* to, const Spelling& spelling);
 void write_cell(const Shape& shape, const void* from, std::string& out);
 

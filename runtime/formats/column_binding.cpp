@@ -7,7 +7,7 @@
 namespace penstock::detail {
 namespace {
 
-// A quick test that settles most pairs of names.
+// This quick test settles most pairs of names.
 bool begin_with_different_letters(std::string_view a, std::string_view b) {
   if (a.empty() || b.empty()) return false;
   const int left = a[0] | 0x20;  // in lower case
@@ -15,6 +15,8 @@ bool begin_with_different_letters(std::string_view a, std::string_view b) {
   return left != right && std::min(left, right) >= 'a' && std::max(left, right) <= 'z';
 }
 
+// The state of one call of bind_columns(). `taken` has the likeness with which each column was bound, so that a looser
+// match cannot take it again.
 struct ColumnBinder {
   bool matches(std::string_view column, std::string_view member, Likeness likeness) const {
     if (likeness == Likeness::kExact) return column == member;

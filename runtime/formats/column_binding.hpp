@@ -12,13 +12,15 @@
 
 namespace penstock::detail {
 
-// JSON binds each record, so a usual one must not allocate.
+// A vector with one entry for each column or member. JSON binds each record, so a usual record must not allocate.
 template <class T>
 using PerColumn = absl::InlinedVector<T, 32>;
 using ColumnNames = std::span<const std::string_view>;
 
+// The column that bind_columns() has chosen for one member, if any.
 struct ColumnBinding {
-  // Says why the column is not certain, or returns an empty text. `owner` has the columns, such as "the file".
+  // Says why the column is not certain, or returns an empty text. `owner` names the thing that has the columns, such as
+  // "the file".
   std::string doubt(ColumnNames columns, std::string_view owner) const;
 
   std::optional<std::size_t> column;
@@ -28,18 +30,18 @@ struct ColumnBinding {
 
 struct BindingRules {
   bool has_titles = false;        // "Name:" begins a title, so it does not match `name`
-  bool last_repeat_wins = false;  // among columns with exactly the same name
+  bool last_repeat_wins = false;  // the last of several columns with exactly the same name is chosen
 };
 
-// Gives each member the column whose name is closest to its own, unless that is closer to another member. Members with the same
-// name get such columns in their order. A member without a column may have a value in FolderColumns.
+// Gives each member the column whose name is closest to its own, unless that is closer to another member. Members with
+// the same name get such columns in their order. A member without a column may have a value in FolderColumns.
 PerColumn<ColumnBinding> bind_columns(std::span<const MemberShape> members, ColumnNames columns,
                                       BindingRules rules = {});
 
-// Whether bind_columns() can give this column to this member. It is much quicker.
+// Whether bind_columns() can give this column to this member. This test is much quicker than that function.
 bool may_bind(std::string_view column, std::string_view member);
 
-// The first names in quotes, for a message.
+// Returns the first names in quotes, for a message.
 std::string list_of_columns(ColumnNames columns);
 
 }  // namespace penstock::detail

@@ -1,3 +1,5 @@
+// Implements dead_letter_file() of penstock/formats/dead_letter_file.hpp: a sink that writes each failure as a line of
+// JSON, and the registry of the types whose elements it can write.
 #include "penstock/formats/dead_letter_file.hpp"
 
 #include <algorithm>
@@ -23,13 +25,14 @@ namespace penstock {
 namespace detail {
 namespace {
 
+// The registry of all KnownElement objects in the process. Thread-safe.
 struct KnownElements {
   Mutex mutex;
   std::vector<const KnownElement*> all PENSTOCK_GUARDED_BY(mutex);
   bool has_warned PENSTOCK_GUARDED_BY(mutex) = false;
 };
 
-// Never destroyed, because types unregister while the process exits.
+// The registry is never destroyed, because types unregister while the process exits.
 KnownElements& known_elements() {
   static auto& known = *new KnownElements;
   return known;
@@ -82,6 +85,8 @@ RecordFile::Setup letters_in(const std::string& path, bool truncate) {
   return {"dead_letter_file", path, truncate, 0, write_letter};
 }
 
+// Appends the failures of one node to the file. Several such sinks may share a file, so one mutex serialises the writes
+// of all.
 class DeadLetterSink : public Operator<DeadLetterSink, Failure, Nothing> {
  public:
   DeadLetterSink(const NodeContext& context, const std::string& path)

@@ -1,4 +1,5 @@
-// gzip and zstd. A file may consist of several compressed parts, as `cat a.gz b.gz` makes it.
+// The decompressors for gzip and zstd, which the runtime finds through the weak symbol penstock_new_decompressor. A
+// file may consist of several compressed parts, as `cat a.gz b.gz` makes it.
 #define ZLIB_CONST
 #include <zlib.h>
 #include <zstd.h>
@@ -15,6 +16,7 @@ namespace {
 
 using Decompressed = std::array<char, std::size_t{64} << 10>;
 
+// Decompresses gzip with zlib, and starts again after each complete part.
 class Gzip final : public Decompressor {
  public:
   Gzip() {
@@ -27,7 +29,7 @@ class Gzip final : public Decompressor {
 
   std::string_view take(std::string_view& input) override {
     if (is_complete_) {
-      input.remove_prefix(std::min(input.find_first_not_of('\0'), input.size()));  // padding
+      input.remove_prefix(std::min(input.find_first_not_of('\0'), input.size()));  // zeros may pad the end of a part
       if (input.empty()) return {};
       inflateReset(&stream_);
     }
@@ -52,7 +54,8 @@ class Gzip final : public Decompressor {
   bool is_complete_ = false;
 };
 
-// `zstd --long=31` needs a window of 2 GiB, which is the most that the library supports.
+// Decompresses zstd with the largest window. `zstd --long=31` needs a window of 2 GiB, which is the most that the
+// library supports.
 class Zstd final : public Decompressor {
  public:
   Zstd() {

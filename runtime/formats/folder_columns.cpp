@@ -47,13 +47,14 @@ FolderValue::FolderValue(const MemberShape& member, std::string_view coded, cons
     mistake_ = "column " + quoted_start(member.name) + ": " + quoted_start(text_) + " in the name of its folder " + why;
 }
 
-// The options describe the cells, and folders often differ. So day=20260304 is a date even if the cells count seconds.
+// The options describe the cells, and folders often have another spelling. So day=20260304 is a date even if the cells
+// count seconds.
 Refusal FolderValue::parse(const Spelling& given) {
   if (is_null_) return optional_ != nullptr ? nullptr : "means null. To allow that, make the member a std::optional";
   if (shape_->kind == Shape::Kind::kString) return nullptr;
   const auto read = [this](const Spelling& spelling) {
-    DialectEvidence habits{.assumed = DialectEvidence::kPoint};
-    return read_cell(text_, *shape_, &bytes_, spelling, habits);
+    DialectEvidence evidence{.assumed = DialectEvidence::kPoint};
+    return read_cell(text_, *shape_, &bytes_, spelling, evidence);
   };
   Spelling usual = given;
   usual.decimal = '\0';

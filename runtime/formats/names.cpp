@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t kLongestQuoted = 80;
 
-// For the Latin, Greek and Cyrillic letters with two bytes. The C library would need a locale.
+// Returns the lower case of the Latin, Greek and Cyrillic letters with two bytes. The C library would need a locale.
 char32_t lower_letter(char32_t code) {
   const auto within = [code](char32_t first, char32_t last) { return code >= first && code <= last; };
   if ((within(0xC0, 0xDE) && code != 0xD7) || within(0x391, 0x3A9) || within(0x410, 0x42F)) return code + 0x20;
@@ -22,7 +22,7 @@ char32_t lower_letter(char32_t code) {
 
 bool continues_letter(char byte) { return (byte & 0xC0) == 0x80; }
 
-// The letters of a name that count, in lower case.
+// Iterates over the letters of a name that count for a Likeness, in lower case.
 class NameLetters {
  public:
   static constexpr char32_t kEnd = 0x110000;

@@ -1,4 +1,5 @@
-// Compares names, and shows users' text in messages.
+// Compares the names of columns and members, so that "Unit Price" matches unit_price. It also quotes users' text for
+// messages.
 #pragma once
 
 #include <array>
@@ -11,17 +12,17 @@ namespace penstock::detail {
 // How closely two names match. The closest match wins.
 enum class Likeness : std::uint8_t {
   kExact,
-  kLoose,  // except for letter case, spaces, hyphens, underscores and a leading #
-  kBare,   // and for other punctuation
+  kLoose,  // equal except for letter case, spaces, hyphens, underscores and a leading #
+  kBare,   // like kLoose, and other punctuation is ignored too
 };
 inline constexpr std::array kLikenesses{Likeness::kExact, Likeness::kLoose, Likeness::kBare};
 
 bool is_same_name(std::string_view a, std::string_view b, Likeness likeness = Likeness::kBare);
 
-// The name without all that the likeness ignores.
+// Returns the name in lower case, without the characters that the likeness ignores.
 std::string loose_name(std::string_view name, Likeness likeness = Likeness::kLoose);
 
-// The start of the text in single quotes, in one line that cannot control a terminal.
+// Returns the start of the text in single quotes, in one line that cannot control a terminal.
 std::string quoted_start(std::string_view text);
 
 }  // namespace penstock::detail

@@ -21,7 +21,7 @@ constexpr char kGroupMark = '_';
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 bool are_digits(std::string_view text) { return std::ranges::all_of(text, is_digit); }
 
-// Groups of three digits. In India, the groups before the last one have two.
+// Whether the mark divides the digits into groups of three. In India, the groups before the last one have two.
 bool is_grouped(std::string_view whole, char mark) {
   std::size_t end = whole.find(mark);
   if (end == 0 || end > 3 || whole[0] == '0' || !are_digits(whole.substr(0, end))) return false;
@@ -73,7 +73,9 @@ char shown_mark(std::string_view number) {
   return !is_repeated ? number[last] : number[last] == '.' ? ',' : '.';
 }
 
-Refusal parse_decimal(std::string_view given, char option, bool is_fraction, DialectEvidence& habits, Decimal& out) {
+// Parses a number with any marks. `option` is the decimal mark of the options, or '\0'. Without that option, the
+// evidence decides about a text such as 1,234.
+Refusal parse_decimal(std::string_view given, char option, bool is_fraction, DialectEvidence& evidence, Decimal& out) {
   if (given.find(kGroupMark) != std::string_view::npos) return kNoNumber;
   const std::string plain = absl::StrReplaceAll(
       absl::string_view(given.data(), given.size()),
@@ -83,10 +85,10 @@ Refusal parse_decimal(std::string_view given, char option, bool is_fraction, Dia
   if (!take_exponent(text, out.exponent)) return kNoNumber;
   char mark = option != '\0' ? option : shown_mark(text);
   if (option == '\0' && is_ambiguous &&
-      (habits.assumed & (mark == '.' ? DialectEvidence::kPoint : DialectEvidence::kComma)) == 0) {
+      (evidence.assumed & (mark == '.' ? DialectEvidence::kPoint : DialectEvidence::kComma)) == 0) {
     const unsigned groups = mark == '.' ? DialectEvidence::kPointGroups : DialectEvidence::kCommaGroups;
-    if (!is_fraction && !text.ends_with("000")) habits.shown |= groups;
-    if ((habits.assumed & groups) == 0) return kAmbiguousNumber;
+    if (!is_fraction && !text.ends_with("000")) evidence.shown |= groups;
+    if ((evidence.assumed & groups) == 0) return kAmbiguousNumber;
     mark = mark == '.' ? ',' : '.';
   }
   const std::size_t at = mark == '\0' ? text.size() : std::min(text.find(mark), text.size());
@@ -98,7 +100,7 @@ Refusal parse_decimal(std::string_view given, char option, bool is_fraction, Dia
     const bool has_other_mark = option != '\0' && text.find(option == '.' ? ',' : '.') != std::string_view::npos;
     return has_other_mark ? kOtherDecimal : kNoNumber;
   }
-  if (mark != '\0' && !is_ambiguous) habits.shown |= mark == '.' ? DialectEvidence::kPoint : DialectEvidence::kComma;
+  if (mark != '\0' && !is_ambiguous) evidence.shown |= mark == '.' ? DialectEvidence::kPoint : DialectEvidence::kComma;
   std::ranges::copy_if(text, std::back_inserter(out.digits), is_digit);
   out.exponent -= static_cast<int>(fraction.size());
   return nullptr;
@@ -123,18 +125,18 @@ Refusal store_decimal(Decimal number, const Shape& shape, void* to) {
   return store_integer(number.is_negative ? -value : value, shape, to);
 }
 
-// The usual case, in which the text has no doubtful mark.
+// Reads the usual case, in which the text has no doubtful mark. Returns false for other texts.
 template <class Real>
-bool read_plain_real(std::string_view text, void* to, char decimal, DialectEvidence& habits) {
+bool read_plain_real(std::string_view text, void* to, char decimal, DialectEvidence& evidence) {
   Real value = 0;
   const auto [end, error] = fast_float::from_chars(text.begin(), text.end(), value);
   if (end != text.end() || error != std::errc() || (std::isinf(value) && is_digit(text.back()))) return false;
-  const bool knows_point = decimal == '.' || (decimal == '\0' && (habits.assumed & DialectEvidence::kPoint) != 0);
+  const bool knows_point = decimal == '.' || (decimal == '\0' && (evidence.assumed & DialectEvidence::kPoint) != 0);
   if (!knows_point && text.find('.') != std::string_view::npos) return false;
 
-  if (decimal == '\0' && (habits.shown & DialectEvidence::kPoint) == 0 && text.find('.') != std::string_view::npos &&
+  if (decimal == '\0' && (evidence.shown & DialectEvidence::kPoint) == 0 && text.find('.') != std::string_view::npos &&
       !is_ambiguous_number(text.substr(text.starts_with('+') ? 1 : 0))) {
-    habits.shown |= DialectEvidence::kPoint;
+    evidence.shown |= DialectEvidence::kPoint;
   }
   std::memcpy(to, &value, sizeof value);
   return true;
@@ -163,21 +165,22 @@ bool take_unit(std::string& text, std::string_view unit) {
   return true;
 }
 
-// Returns false for a second currency, because a sum of both would mean nothing.
-bool drop_unit(std::string& text, const Spelling& spelling, DialectEvidence& habits) {
+// Removes a unit or a currency sign. Returns false for a second currency in the column, because a sum of both would
+// mean nothing.
+bool drop_unit(std::string& text, const Spelling& spelling, DialectEvidence& evidence) {
   if (std::ranges::any_of(spelling.units, [&](const std::string& unit) { return take_unit(text, unit); })) return true;
-  if ((habits.assumed & DialectEvidence::kFirstCurrency) == 0) return true;
+  if ((evidence.assumed & DialectEvidence::kFirstCurrency) == 0) return true;
   unsigned bit = DialectEvidence::kFirstCurrency;
   for (const std::string_view sign : {"$", "€", "£", "¥", "₹"}) {
     if (take_unit(text, sign))
-      return (habits.shown |= bit) / DialectEvidence::kFirstCurrency == bit / DialectEvidence::kFirstCurrency;
+      return (evidence.shown |= bit) / DialectEvidence::kFirstCurrency == bit / DialectEvidence::kFirstCurrency;
     bit *= 2;
   }
   return true;
 }
 
-// Writes the same as to_chars() for numbers like prices, but faster. Returns null for others. Two decimals with at most 15
-// digits never are the same double, so no other text is as short.
+// Writes the same as to_chars() for numbers like prices, but faster. Returns null for others. Two decimals with at most
+// 15 digits never are the same double, so no other text is as short.
 char* write_short_real(double value, char* to) {
   constexpr std::uint32_t kScale = 1'000'000;
   const double size = std::abs(value);
@@ -203,11 +206,11 @@ bool is_ambiguous_number(std::string_view text) {
 }
 
 Refusal read_number(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
-                    DialectEvidence& habits) {
+                    DialectEvidence& evidence) {
   const char decimal = spelling.decimal;
   const bool is_fraction = shape.kind == Shape::Kind::kFloat;
   if (is_fraction) {
-    if ((shape.size == sizeof(double) ? read_plain_real<double> : read_plain_real<float>)(text, to, decimal, habits))
+    if ((shape.size == sizeof(double) ? read_plain_real<double> : read_plain_real<float>)(text, to, decimal, evidence))
       return nullptr;
   } else {
     std::int64_t value = 0;
@@ -215,15 +218,15 @@ Refusal read_number(std::string_view text, const Shape& shape, void* to, const S
     if (end == text.end() && error == std::errc()) return store_integer(value, shape, to);
   }
   Decimal number;
-  DialectEvidence learned = habits;  // a bad cell must not change how the others are read
+  DialectEvidence learned = evidence;  // a bad cell must not change how the others are read
   std::string bare(text);
   if (!drop_unit(bare, spelling, learned)) return kOtherCurrency;
   Refusal refusal = parse_decimal(bare, decimal, is_fraction, learned, number);
   if (refusal == nullptr) refusal = store_decimal(std::move(number), shape, to);
 
-  if (refusal == nullptr || refusal == kAmbiguousNumber) habits = learned;
+  if (refusal == nullptr || refusal == kAmbiguousNumber) evidence = learned;
   if (refusal == kNotWhole && !is_ambiguous_number(bare) && shown_mark(bare) != '\0')
-    habits.shown |= shown_mark(bare) == '.' ? DialectEvidence::kPointFraction : DialectEvidence::kCommaFraction;
+    evidence.shown |= shown_mark(bare) == '.' ? DialectEvidence::kPointFraction : DialectEvidence::kCommaFraction;
   return refusal;
 }
 
@@ -261,8 +264,8 @@ double load_real(const Shape& shape, const void* from) {
   return shape.size == sizeof(float) ? *static_cast<const float*>(from) : *static_cast<const double*>(from);
 }
 
-// Writes the fewest digits that read back as the same value. Everyday numbers such as 300000 and 0.0001 have no exponent. Large reals
-// get one, because readers of JSON would take them for integers that do not fit.
+// Writes the fewest digits that read back as the same value. Everyday numbers such as 300000 and 0.0001 have no
+// exponent. Large reals get one, because readers of JSON would take them for integers that do not fit.
 void write_number(const Shape& shape, const void* from, std::string& out) {
   std::array<char, 48> text{};
   char* const first = text.data();

@@ -1,4 +1,5 @@
-// Numbers as text.
+// Reads numbers in the spellings of many countries, such as 1,234.5 and 1.234,5, and writes them in one. It also stores
+// numbers in members of any size, with a check of their range.
 #pragma once
 
 #include <cstdint>
@@ -16,12 +17,13 @@ inline constexpr char kNoNumber[] = "is not a number";
 inline constexpr char kNotWhole[] = "is not a whole number";
 inline constexpr char kOutOfRange[] = "is out of the range of its member";
 
-// For shapes of the kinds kSigned, kUnsigned and kFloat.
+// These two functions take shapes of the kinds kSigned, kUnsigned and kFloat.
 Refusal read_number(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
-                    DialectEvidence& habits);
+                    DialectEvidence& evidence);
 void write_number(const Shape& shape, const void* from, std::string& out);
 
-// These take any of those shapes, or that of a time for its ticks.
+// The following functions access a number through its shape. Those for integers also take the shape of a time, for its
+// ticks.
 Refusal store_integer(WideInteger value, const Shape& shape, void* to);
 Refusal store_real(double value, const Shape& shape, void* to);
 WideInteger load_integer(const Shape& shape, const void* from);

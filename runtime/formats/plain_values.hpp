@@ -1,4 +1,5 @@
-// Quick ways to read the usual spellings of values. If one returns false, read_cell() decides.
+// Quick ways to read the usual spellings of values, for the batches of CSV, JSON and Parquet. If a function returns
+// false, the general read_cell() decides.
 #pragma once
 
 #include <array>
@@ -14,10 +15,12 @@
 
 namespace penstock::detail {
 
-// These functions may read so many bytes after a text. Fixed sizes avoid branches that the processor cannot predict.
+// The functions of this file may read this number of bytes after a text. Fixed sizes avoid branches that the processor
+// cannot predict.
 inline constexpr std::size_t kPlainPadding = 15;
 
-// Such a string needs no memory of its own, so its constructor does not throw.
+// Stores a text of at most kPlainPadding bytes. Such a string needs no memory of its own, so its constructor does not
+// throw.
 [[gnu::flatten]] inline void store_short_text(std::string_view text, std::string* member) {
   std::destroy_at(member);
   std::construct_at(member, text.data(), kPlainPadding)->erase(text.size());
@@ -30,7 +33,7 @@ inline void store_plain_text(std::string_view text, void* to) {
   member->append(text);  // faster than assign()
 }
 
-// One to eight characters in the bytes of a word, after leading zeros.
+// Holds one to eight characters in the bytes of a word, after leading zeros, to check and convert all digits at once.
 class DigitWord {
  public:
   explicit DigitWord(std::string_view text) {
@@ -48,7 +51,7 @@ class DigitWord {
     word_ = (word_ & ~before << 8) | (word_ & before) << 8;
     return static_cast<std::size_t>(7 - shift / 8);
   }
-  // Joins neighbours to numbers of two, four and eight digits.
+  // Returns the number, by joining neighbours to numbers of two, four and eight digits.
   std::int64_t value() const {
     const std::uint64_t twos = (word_ * 10 + (word_ >> 8)) & 0x00FF'00FF'00FF'00FF;
     const std::uint64_t fours = (twos * 100 + (twos >> 16)) & 0x0000'FFFF'0000'FFFF;
@@ -83,7 +86,8 @@ inline bool read_plain_integer(std::string_view text, std::int64_t& value) {
   return true;
 }
 
-// The digits and the power of ten are exact, so their quotient is rounded only once.
+// Reads a number of up to eight characters after its sign. The digits and the power of ten are exact, so their quotient
+// is rounded only once.
 inline bool read_short_double(std::string_view text, bool has_points, double& value) {
   static constexpr std::array<double, 16> kDivisors{1,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,
                                                     -1, -1e1, -1e2, -1e3, -1e4, -1e5, -1e6, -1e7};
@@ -101,7 +105,7 @@ inline bool is_plain_time(const Shape& shape) {
   return shape.kind == Shape::Kind::kTime && shape.size == sizeof(std::int64_t);
 }
 
-// For a number in the option time_unit. A time in January 1970 may need a warning.
+// Converts a number in the option time_unit. It refuses a time before February 1970, which may need a warning.
 inline bool read_plain_count(std::int64_t count, const Shape& shape, const Spelling& spelling, std::int64_t& ticks) {
   std::int64_t nanoseconds = 0;
   if (__builtin_mul_overflow(count, spelling.time_unit.count(), &nanoseconds) ||
@@ -126,7 +130,7 @@ inline bool read_plain_clock(std::string_view text, std::int64_t& nanoseconds) {
   return true;
 }
 
-// Reads a count, or ISO 8601 in UTC.
+// Reads a number in the option time_unit, or ISO 8601 in UTC.
 inline bool read_plain_time(std::string_view text, const Shape& shape, const Spelling& spelling, std::int64_t& ticks) {
   namespace chrono = std::chrono;
   if (text.size() < 10 || text[4] != '-')

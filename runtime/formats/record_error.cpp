@@ -1,3 +1,4 @@
+// Implements RecordError, and RecordOrigin::error() of record_origin.hpp, which composes its message.
 #include "penstock/formats/record_error.hpp"
 
 #include <utility>

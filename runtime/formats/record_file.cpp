@@ -39,7 +39,7 @@ std::string start_of(const RecordFile::Setup& setup, const std::string& path) {
     file->go_to(status->size - 1);
     return file->read(1) == "\n" ? "" : setup.end_of_line;
   } catch (const FileError&) {
-    return "";  // the program may only write it
+    return "";  // the program may write the file, but not read it
   }
 }
 

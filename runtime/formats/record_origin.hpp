@@ -1,4 +1,4 @@
-// Makes the errors of records.
+// Makes the RecordError of a bad record, so that CSV and JSON name its file, line and column in the same way.
 #pragma once
 
 #include <cstdint>
@@ -9,12 +9,13 @@
 
 namespace penstock::detail {
 
+// The source and the file that records come from.
 struct RecordOrigin {
   std::string subject;  // such as "from_csv('a.csv')"
   std::string file;
   const char* part;  // "column" or "key"
 
-  // Without a column, the message shows the record.
+  // Returns the error of one record. Without a column, the message shows the record.
   RecordError error(std::uint64_t line, std::string_view record, const std::string& column,
                     const std::string& why) const;
 };

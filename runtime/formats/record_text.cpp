@@ -14,10 +14,11 @@ namespace penstock::detail {
 namespace {
 
 constexpr char kNeverInUtf8 = '\xFF';
-// Western words have no more accented letters in a row. Cyrillic and Chinese words do.
+// Western words have at most this number of accented letters in a row. Cyrillic and Chinese words have more.
 constexpr std::size_t kLongestWesternRun = 3;
 constexpr std::size_t kLongestRun = std::size_t{64} << 10;
 
+// The first bytes of a file that is no text, and the advice for it.
 struct OtherFormat {
   std::string_view start;
   const char* advice;
@@ -50,7 +51,7 @@ RecordText::RecordText(std::string subject, const std::string& encoding, bool ch
   if (encoding.empty()) return;
   guess_ = Guess::kOther;
   given_ = converter_from(encoding);
-  if (!given_) given_ = converter_from(loose_name(encoding));  // such as "latin-1"
+  if (!given_) given_ = converter_from(loose_name(encoding));  // the user may write "latin-1"
   if (!given_)
     throw Error(subject_ + ": the encoding " + quoted_start(encoding) + " is unknown. `iconv -l` lists the names");
 }
@@ -126,7 +127,7 @@ void RecordText::refuse_other_formats(std::string_view bytes) {
   }
 }
 
-// Erases only if the rest is smaller than the erased part, so that the total cost stays linear.
+// Erases the consumed text only if the rest is smaller, so that the total cost stays linear.
 void RecordText::add(std::string_view decoded) {
   if (consumed_ >= text_.size() - consumed_) {
     text_.erase(0, consumed_);
@@ -146,7 +147,8 @@ void RecordText::add(std::string_view decoded) {
   if (text_.capacity() < text_.size() + kPadding) text_.reserve(text_.size() + kPadding);
 }
 
-// Western text can be valid UTF-8 by chance, such as "é»". So once it is Western, only the usual accents count as UTF-8.
+// Moves a run of bytes above ASCII to the text, and guesses the encoding from it. Western text can be valid UTF-8 by
+// chance, such as "é»". So once it is Western, only the usual accents count as UTF-8.
 void RecordText::add_run() {
   if (run_.empty()) return;
   const bool is_short = run_.size() <= kLongestWesternRun;

@@ -1,4 +1,5 @@
-// Collects the text of a file with records, as UTF-8.
+// Collects the text of a CSV or JSON Lines file as UTF-8, whatever the encoding of the file is. It refuses files such
+// as Excel workbooks, with advice.
 #pragma once
 
 #include <iconv.h>
@@ -14,36 +15,37 @@
 
 namespace penstock::detail {
 
-// Not thread-safe.
+// The buffer between the bytes of one file and its parser. append() adds bytes, and the parser looks at unread() and
+// calls consume(). Not thread-safe.
 class RecordText {
  public:
-  // So many bytes after the text may be read. simdjson and PlainRows need that.
+  // This number of bytes after the text may be read. simdjson and PlainRows need that.
   static constexpr std::size_t kPadding = 128;
 
-  // With `checks`, it notices invalid UTF-8, and reads Western text as Windows-1252 unless there is an `encoding`. Throws
-  // Error if that is unknown.
+  // With `checks`, it notices invalid UTF-8, and reads Western text as Windows-1252 unless there is an `encoding`.
+  // Throws Error if the encoding is unknown.
   RecordText(std::string subject, const std::string& encoding, bool checks);
 
   // Throws UnreadableFile if the file is no text.
   void append(std::string_view bytes);
   void end();
 
-  // The text that has not been consumed. Valid until append() or end().
+  // Returns the text that has not been consumed. The view is valid until append() or end().
   std::string_view unread() const { return std::string_view(text_).substr(consumed_); }
   void consume(std::size_t bytes) { consumed_ += bytes; }
-  // Counts bytes that it has not got as consumed.
+  // Counts bytes as consumed that were never appended, because a worker has parsed them.
   void pass_over(std::uint64_t bytes) { erased_ += bytes; }
   // The number of bytes that have been consumed.
   std::uint64_t position() const { return erased_ + consumed_; }
   bool is_at_end() const { return is_at_end_; }
   bool has_invalid_bytes() const { return has_invalid_bytes_; }
 
-  // The bytes of the file that have not been consumed. Nothing if the text is converted.
+  // Returns the number of appended bytes that have not been consumed, or nothing if the text is converted.
   std::optional<std::size_t> unused_bytes() const;
-  // Those of them that unread() lacks.
+  // The number of appended bytes that unread() lacks, because their encoding is not decided yet.
   std::size_t pending_bytes() const { return run_.size(); }
   bool is_known_as_utf8() const { return guess_ == Guess::kOther; }
-  // It grows when the encoding becomes clearer.
+  // Returns a counter that grows when the encoding becomes clearer.
   unsigned changes() const { return guess_ == Guess::kNone ? 0 : 1; }
   // Drops all text, to continue in the middle of a file that was not converted so far.
   void resume(bool is_known_as_utf8);
@@ -66,7 +68,7 @@ class RecordText {
   Converter given_;
   Converter western_;
   TextDecoder decoder_;
-  std::string start_;        // of the file
+  std::string start_;        // the first bytes of the file
   std::string unconverted_;  // an incomplete character
   std::string run_;          // bytes above ASCII whose end has not arrived
   std::string text_;

@@ -1,4 +1,5 @@
-// Encodes the arguments of from_csv() and from_jsonl(), so that a worker can make the same parser.
+// Encodes the arguments of the sources and sinks of records, such as from_csv(), so that a worker can make the same
+// parser or encoder.
 #pragma once
 
 #include <string>
@@ -11,7 +12,8 @@
 
 namespace penstock::detail {
 
-// The same calls encode and decode. The bindings list all members, so that a new option cannot be forgotten.
+// Either encodes or decodes values, depending on its constructor. So one list of arguments serves both directions. The
+// structured bindings list all members of the options, so that a new option cannot be forgotten.
 class SentSettings {
  public:
   explicit SentSettings(std::string& out) : out_(&out) {}
@@ -30,7 +32,7 @@ class SentSettings {
     return out_ != nullptr || in_->read(value);
   }
 
-  // Sends `value` as a Plain.
+  // Sends `value` as a value of the type Plain.
   template <class Plain, class T>
   bool as(T& value) {
     Plain plain = value;

@@ -1,4 +1,5 @@
-// How a file spells numbers and times.
+// Describes how a file spells numbers and times. A Spelling has the user's options, and a DialectEvidence has the facts
+// that the cells of a column have shown. Together they decide what a text such as 1,234 or 03/04/2026 means.
 #pragma once
 
 #include <array>
@@ -17,31 +18,36 @@
 
 namespace penstock::detail {
 
-// The habits of one column, as bits. State files contain `shown`, so these must keep their values.
+// The evidence about the spelling of one column, as bits. State files contain `shown`, so the bits must keep their
+// values.
 struct DialectEvidence {
-  static constexpr unsigned kPoint = 1;  // as the decimal mark
+  static constexpr unsigned kPoint = 1;  // a point is the decimal mark
   static constexpr unsigned kComma = 2;
   static constexpr unsigned kDayFirst = 4;
   static constexpr unsigned kMonthFirst = 8;
-  static constexpr unsigned kPointGroups = 1 << 4;  // separates thousands
+  static constexpr unsigned kPointGroups = 1 << 4;  // a point separates thousands
   static constexpr unsigned kCommaGroups = 1 << 5;
   static constexpr unsigned kYearMayLead = 1 << 6;    // if assumed, 17.06.09 waits for a look at its column
-  static constexpr unsigned kPointFraction = 1 << 7;  // in a column of integers
+  static constexpr unsigned kPointFraction = 1 << 7;  // a column of integers has had a fraction
   static constexpr unsigned kCommaFraction = 1 << 8;
 
-  static constexpr unsigned kSearched = 1 << 9;  // the cells ahead have had their say, so other columns may decide
-  static constexpr unsigned kEarlier = 1 << 10;  // times the first four bits, as shown before a repeated header
-  static constexpr unsigned kFirstCurrency = 1 << 14;  // each sign has a bit from here on; if assumed, they are allowed
+  static constexpr unsigned kSearched = 1 << 9;  // the rows ahead were seen, so other columns may decide
+  // The first four bits are multiplied by this one if they were shown before a repeated header.
+  static constexpr unsigned kEarlier = 1 << 10;
+  // Each currency sign has a bit from here on. If this bit is assumed, such signs are allowed.
+  static constexpr unsigned kFirstCurrency = 1 << 14;
 
-  unsigned shown = 0;                     // by cells that have only one meaning
-  unsigned assumed = 0;                   // for the other cells
+  unsigned shown = 0;                     // the bits that cells with only one meaning have shown
+  unsigned assumed = 0;                   // the bits that decide about ambiguous cells
   std::array<std::uint8_t, 3> date = {};  // the parts of a date like 17/06/09; the third is 0 if it must be the year
 };
 
-// The user's options.
+// The user's options for the numbers and times of one column, after their check. Copies share the flag that limits
+// their warnings to one.
 struct Spelling {
   Spelling() = default;
-  // Throws Error for invalid options. A source passes `warns`. The options of `own` take precedence.
+  // Throws Error for invalid options. A source passes `warns`, without which warn() does nothing. The options of the
+  // column, `own`, take precedence.
   template <class Options>
   Spelling(const std::string& subject, const Options& options, bool warns, const ColumnOptions& own = {}) {
     ColumnOptions all{'\0', options.date_order, options.time_format, options.time_zone, options.time_unit};
@@ -54,7 +60,7 @@ struct Spelling {
     set(subject, all, warns, own);
   }
 
-  // Logs only the first warning.
+  // Logs the text, if it is the first warning of this spelling and its copies.
   void warn(const std::string& text) const;
 
   char decimal = '\0';
@@ -76,7 +82,8 @@ struct Spelling {
   std::shared_ptr<Warning> warning_;
 };
 
-// While it exists, Spelling::warn() on this thread only notes that it has a warning. So a reader can try a record before its turn.
+// While it exists, Spelling::warn() on this thread only notes that it has a warning. So a reader can try a record
+// before its turn.
 class HeldWarnings {
  public:
   HeldWarnings();

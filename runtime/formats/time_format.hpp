@@ -1,4 +1,5 @@
-// Reads times in the notation of strptime(). Abseil does the work, but alone it would ignore some fields without a message.
+// Reads times in the notation of strptime(), for the option time_format. Abseil does the work, but alone it would
+// ignore some fields without a message.
 #pragma once
 
 #include <optional>
@@ -9,12 +10,13 @@
 
 namespace penstock::detail {
 
+// A checked format, translated for Abseil. It does not change after its construction, so threads may share it.
 class TimeFormat {
  public:
   struct Parts {
     absl::Time clock;  // the date and the time as they are written, as if they were in UTC
     std::optional<absl::Duration> offset = {};
-    std::string_view zone_name = {};  // of %Z
+    std::string_view zone_name = {};  // the text of the field %Z
   };
 
   // Throws Error for a field that it cannot apply.
@@ -23,7 +25,7 @@ class TimeFormat {
   // Returns nothing if the text does not match.
   std::optional<Parts> parse(std::string_view text) const;
 
-  // Whether it has a month or a day, but no year.
+  // Whether the format has a month or a day, but no year.
   bool lacks_year() const { return has_date_ && !has_year_; }
 
  private:
@@ -32,7 +34,7 @@ class TimeFormat {
   std::optional<absl::Time> parse_clock(const std::string& format, std::string_view text) const;
 
   std::string format_;
-  std::string offset_field_;  // as it stands in `format_`
+  std::string offset_field_;  // the field %z as it stands in `format_`
   bool has_year_ = false;
   bool has_date_ = false;
   bool has_day_of_month_ = false;

@@ -43,6 +43,7 @@ constexpr std::array<std::string_view, 7> kWeekdays{"monday", "tuesday",  "wedne
 
 WideInteger floor_divide(WideInteger value, std::int64_t by) { return value / by - (value % by < 0 ? 1 : 0); }
 
+// A cursor over a text, with functions that take the pieces of a date or time from its start.
 class TimeScanner {
  public:
   struct Number {
@@ -64,7 +65,7 @@ class TimeScanner {
     const auto* const found = std::ranges::find_if(all, [this](char c) { return take(c); });
     return found != all.end() ? *found : '\0';
   }
-  // In any letter case.
+  // Takes the word in any letter case. `word` must be in lower case.
   bool take_word(std::string_view word) {
     const auto same = [](char a, char b) { return absl::ascii_tolower(static_cast<unsigned char>(a)) == b; };
     if (!std::ranges::equal(rest_.substr(0, word.size()), word, same)) return false;
@@ -109,7 +110,8 @@ class TimeScanner {
   std::string_view rest_;
 };
 
-// Parses one text into its parts.
+// Parses one text into its date, time of day and offset. After parse(), `ambiguity` is set if the order of the date is
+// not certain, and `shown` has the bits of DialectEvidence that the text proves.
 class WrittenTime {
  public:
   WrittenTime(std::string_view text, DateOrder order, unsigned assumed) : in_(text), order_(order), assumed_(assumed) {}
@@ -188,6 +190,7 @@ class WrittenTime {
     return true;
   }
 
+  // Whether a date such as 17/06/09 is also valid with the year first, and no evidence rules that out.
   bool may_begin_with_year(char mark) {
     const std::int64_t last = year_ % 100;
     const absl::CivilDay other(full_year(day_), month_, last);
@@ -281,7 +284,7 @@ Refusal store_time(WideInteger nanoseconds, const Shape& shape, void* to) {
   return nullptr;
 }
 
-// Returns nothing if the text is not a number.
+// Returns the nanoseconds since 1970 for a number in this unit, or nothing if the text is not a number.
 std::optional<WideInteger> since_1970(std::string_view text, Duration unit) {
   TimeScanner in(text);
   const bool is_negative = in.take('-');
@@ -338,7 +341,7 @@ Refusal read_formatted(std::string_view text, const Shape& shape, void* to, cons
   return store_time(WideInteger{split.tv_sec} * kSecond + split.tv_nsec, shape, to);
 }
 
-// Returns the end of the text, which has at most 40 bytes.
+// Writes the time to `to`, and returns the end of the text, which has at most 40 bytes.
 char* print_time(const Shape& shape, const void* from, char* to) {
   const auto append = [&to](const char* before, std::int64_t number, std::size_t width) {
     if (*before != '\0') *to++ = *before;
@@ -391,16 +394,16 @@ Refusal local_to_utc(std::int64_t& seconds, const absl::TimeZone& zone, bool has
 
 // A member without a time of day gets the date as it is written, in any zone.
 Refusal read_time(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
-                  DialectEvidence& habits) {
+                  DialectEvidence& evidence) {
   if (spelling.time_unit > Duration::zero()) {
     if (const auto time = since_1970(text, spelling.time_unit)) return store_count(*time, shape, to, spelling);
   }
   if (spelling.time_format) return read_formatted(text, shape, to, spelling);
-  WrittenTime written(text, spelling.date_order, habits.assumed);
+  WrittenTime written(text, spelling.date_order, evidence.assumed);
   if (!written.parse()) return since_1970(text, Duration(1)) ? kNumberAsTime : kNoTime;
-  habits.date = written.parts;
+  evidence.date = written.parts;
   if (written.ambiguity != nullptr) return written.ambiguity;
-  habits.shown |= written.shown;
+  evidence.shown |= written.shown;
   std::int64_t seconds = written.civil - kEpoch;
   if (has_only_days(shape)) return store_time(WideInteger{seconds} * kSecond, shape, to);
   if (written.offset) {

@@ -12,12 +12,13 @@ namespace penstock::detail {
 namespace {
 
 constexpr double kBytesOfParquetBatch = 8 << 20;
-constexpr double kMostRowsOfBatch = 4096;  // its columns stay in the cache
-// All long values of a group may be neighbours. So a larger group than this gets fewer rows, whatever their average size.
+constexpr double kMostRowsOfBatch = 4096;  // so that the columns of a batch stay in the cache
+// All long values of a group may be neighbours. So a larger group than this gets fewer rows, whatever their average
+// size.
 constexpr double kHarmlessGroupBytes = 128 << 20;
 constexpr double kFewestCautiousRows = 256;
 
-// In the page, each text follows its length.
+// Returns the size of the longest text in the dictionary of a column, or 0. In the page, each text follows its length.
 std::uint32_t longest_in_dictionary(parquet::RowGroupReader& group, int leaf) {
   const std::unique_ptr<parquet::PageReader> pages = group.GetColumnPageReader(leaf);
   const std::shared_ptr<parquet::Page> page = pages->NextPage();
@@ -62,9 +63,9 @@ std::int64_t rows_that_fit(std::int64_t rows, double their_bytes) {
 
 void BatchSize::begin_group(parquet::arrow::FileReader& file, int group, const std::vector<int>& leaves) {
   const std::shared_ptr<parquet::RowGroupReader> reader = file.parquet_reader()->RowGroup(group);
-  double even_bytes = 0;  // each row has the same share of these
+  double even_bytes = 0;  // each row has the same share of these bytes
   double uneven_bytes = 0;
-  bool has_prefixes = false;  // then a text may repeat its predecessor in a few bits
+  bool has_prefixes = false;  // with prefixes, a text may repeat its predecessor in a few bits
   for (const int leaf : leaves) {
     const auto chunk = reader->metadata()->ColumnChunk(leaf);
     const parquet::ColumnDescriptor& column = *file.manifest().descr->Column(leaf);

@@ -9,7 +9,8 @@
 
 namespace penstock::detail {
 
-// The footer has only totals, and not always true ones. So each batch corrects the size of the next.
+// Estimates the size from the footer of the file. The footer has only totals, and not always true ones. So each batch
+// corrects the size of the next. Not thread-safe.
 class BatchSize {
  public:
   // Throws std::exception for a damaged file.
@@ -18,7 +19,7 @@ class BatchSize {
   std::int64_t rows() const { return rows_; }
 
  private:
-  std::int64_t most_ = 1;  // in this group
+  std::int64_t most_ = 1;  // the limit for the present row group
   std::int64_t rows_ = 1;
 };
 

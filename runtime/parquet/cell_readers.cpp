@@ -1,4 +1,5 @@
-// The readers of numbers and texts, and the choice of a reader for a column.
+// The ColumnReaders of numbers and texts, and cell_reader(), which chooses the reader for a type of column and a type
+// of member. The choice is made once for each file, so reading a value needs few decisions.
 #include <arrow/array.h>
 #include <arrow/extension_type.h>
 #include <arrow/util/binary_view_util.h>
@@ -27,7 +28,7 @@ namespace {
 
 using CellReader = std::unique_ptr<ColumnReader>;
 
-// In one batch of records. A dictionary may give a long text to each row.
+// The most text that one column adds to a batch of records. A dictionary may give a long text to each row.
 constexpr std::size_t kMostTextBytesOfColumn = std::size_t{128} << 10;
 
 bool is_integer_member(const Shape& shape) {
@@ -38,12 +39,14 @@ bool is_number_member(const Shape& shape) { return is_integer_member(shape) || s
 
 bool is_time_member(const Shape& shape) { return shape.kind == Shape::Kind::kTime || shape.kind == Shape::Kind::kDate; }
 
+// Reads booleans, which Arrow stores as bits.
 class BoolCellReader final : public FixedWidthReader {
   void read_value(std::int64_t index, void* to) override {
     *static_cast<bool*>(to) = arrow::bit_util::GetBit(bytes_, static_cast<std::uint64_t>(index));
   }
 };
 
+// Reads booleans into strings.
 class BoolTextReader final : public FixedWidthReader {
   void read_value(std::int64_t index, void* to) override {
     *static_cast<std::string*>(to) =
@@ -51,6 +54,7 @@ class BoolTextReader final : public FixedWidthReader {
   }
 };
 
+// Copies values that have the same representation in the column and in the member.
 template <std::size_t kBytes>
 class CopyingReader final : public FixedWidthReader {
   void read_value(std::int64_t index, void* to) override {
@@ -63,6 +67,7 @@ class CopyingReader final : public FixedWidthReader {
   }
 };
 
+// Converts integers to another type of number, and refuses those that do not fit.
 template <class T>
 class IntegerCellReader final : public FixedWidthReader {
   void read_value(std::int64_t index, void* to) override {
@@ -82,7 +87,7 @@ class IntegerCellReader final : public FixedWidthReader {
   }
 };
 
-// For a member that is no number.
+// Reads integers into a member that is no number, by parsing their digits like a cell.
 template <class T>
 class DigitsCellReader final : public FixedWidthReader {
   void read_value(std::int64_t index, void* to) override {
@@ -98,6 +103,7 @@ std::string digits_of_real(Real value) {
   return {text.begin(), error == std::errc() ? end : std::to_chars(text.begin(), text.end(), value).ptr};
 }
 
+// Converts floating-point numbers to another type of member.
 template <class T>
 class RealCellReader : public FixedWidthReader {
   void read_value(std::int64_t index, void* to) override {
@@ -112,7 +118,8 @@ class RealCellReader : public FixedWidthReader {
   }
 };
 
-// 4.0 becomes "4", so a key stays the same if pandas has turned its integers into doubles.
+// Reads floating-point numbers into strings. 4.0 becomes "4", so a key stays the same if pandas has turned its integers
+// into doubles.
 template <class T>
 class RealTextReader final : public RealCellReader<T> {
   void read_value(std::int64_t index, void* to) override {
@@ -123,7 +130,7 @@ class RealTextReader final : public RealCellReader<T> {
   }
 };
 
-// The digits of a number without its exponent, and without zeros at both ends.
+// Returns the digits of a number without its exponent, and without zeros at both ends.
 std::string significant_digits(std::string_view number) {
   std::string digits;
   for (const char c : number.substr(0, number.find('e'))) {
@@ -133,6 +140,8 @@ std::string significant_digits(std::string_view number) {
   return digits;
 }
 
+// Reads decimals into numbers or strings. A double is computed directly if that is exact enough, and all other values
+// pass through their text.
 class DecimalCellReader final : public FixedWidthReader {
  public:
   explicit DecimalCellReader(const arrow::DecimalType& type)
@@ -143,7 +152,8 @@ class DecimalCellReader final : public FixedWidthReader {
   }
 
  private:
-  // A double has all integers of 15 digits and the powers of ten up to this one, so their quotient is rounded only once.
+  // A double has all integers of 15 digits and the powers of ten up to this one, so their quotient is rounded only
+  // once.
   static constexpr std::size_t kLargestExactScale = 22;
   static constexpr std::int64_t kSixteenDigits = 1'000'000'000'000'000;
 
@@ -164,8 +174,8 @@ class DecimalCellReader final : public FixedWidthReader {
     const bool is_double = shape->size == sizeof(double);
     const std::string text = text_at(index);
     if (shape->kind == Shape::Kind::kFloat) return is_double ? read_real<double>(text, to) : read_real<float>(text, to);
-    DialectEvidence habits;
-    if (const Refusal why = read_cell(text, *shape, to, spelling_, habits)) refuse(text, why);
+    DialectEvidence evidence;
+    if (const Refusal why = read_cell(text, *shape, to, spelling_, evidence)) refuse(text, why);
   }
 
   std::string text_at(std::int64_t index) const {
@@ -196,6 +206,7 @@ class DecimalCellReader final : public FixedWidthReader {
   Spelling spelling_;
 };
 
+// Reads UUIDs into strings, in their usual form with hyphens.
 class UuidCellReader final : public FixedWidthReader {
   void read_value(std::int64_t index, void* to) override {
     const auto bytes = at<std::array<char, 16>>(index);
@@ -204,6 +215,8 @@ class UuidCellReader final : public FixedWidthReader {
   }
 };
 
+// Reads strings and binary values in any of Arrow's layouts, also through a dictionary. For a member that is no string,
+// it parses the text or copies its bytes.
 class TextCellReader final : public ColumnReader {
   void bind_values(const arrow::ArrayData& array) override {
     indices_.clear();
@@ -286,10 +299,10 @@ class TextCellReader final : public ColumnReader {
   const arrow::DataType* type_ = nullptr;
   const std::int32_t* offsets_ = nullptr;
   const char* letters_ = nullptr;
-  std::vector<std::int64_t> indices_;  // if the array has a dictionary
+  std::vector<std::int64_t> indices_;  // the index of each row's text, if the array has a dictionary
 };
 
-// For a member that is no number. A day may be written 20260304.
+// Whether a member that is no number can be read from numbers. A day may be written 20260304.
 bool takes_numbers(const Shape& shape, const Spelling& spelling) {
   if (!is_time_member(shape)) return shape.kind == Shape::Kind::kBool;
   return spelling.time_unit > Duration::zero() || spelling.time_format || tick_of_member(shape) == kNanosOfParquetDay;
@@ -385,7 +398,7 @@ std::size_t ColumnReader::read_rows(std::int64_t row, RecordSpan members) {
       read(row + static_cast<std::int64_t>(done), members[done]);
       if (warnings.has_any()) break;
     }
-  } catch (...) {  // read() gets it again at the turn of that row
+  } catch (...) {  // read() reports the error at the turn of that row
     return done;
   }
   return done;

@@ -47,7 +47,7 @@ std::shared_ptr<arrow::DataType> arrow_type(const RowLayout& layout, const arrow
   }
 }
 
-// In the spool, such a list looks like a text.
+// In the spool, a list of bytes looks like a text. So it can become a binary column without a conversion.
 bool is_list_of_bytes(const RowLayout& layout) {
   return layout.type == RowLayout::Type::kList && layout.parts[0].signature() == "u8";
 }

@@ -1,4 +1,4 @@
-// Collects encoded rows as arrays of Arrow.
+// Turns the spooled rows of to_parquet(), which RowLayout has encoded, into the arrays of Arrow that its writer takes.
 #pragma once
 
 #include <arrow/buffer_builder.h>
@@ -14,10 +14,11 @@
 
 namespace penstock::detail {
 
-// Keeps its memory between row groups. Not thread-safe.
+// Collects the values of one column, and has a builder for each part of a nested column. The outermost builder stands
+// for the whole row. It keeps its memory between row groups. Not thread-safe.
 class ColumnBuilder {
  public:
-  // The layout must outlive it.
+  // The layout must outlive the builder.
   ColumnBuilder(const RowLayout& layout, const ToParquetOptions& options, bool is_bound_of_window = false);
 
   const std::shared_ptr<arrow::Field>& field() const { return field_; }
@@ -27,7 +28,7 @@ class ColumnBuilder {
   void take_struct(std::string_view& bytes);
   // Converts the times to the units of their columns. Call it once before view(). Returns whether digits were lost.
   bool round_times();
-  // The result refers to the memory of the builder, and is valid until its next change.
+  // Returns the column as an array, which refers to the memory of the builder and is valid until its next change.
   std::shared_ptr<arrow::ArrayData> view() const;
   void clear();
 

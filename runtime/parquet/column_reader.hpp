@@ -1,4 +1,5 @@
-// Copies the values of Arrow's arrays into the members of a struct.
+// The interface with which from_parquet() copies the values of Arrow's arrays into the members of a struct. A ReadPlan
+// makes a tree of such readers for each file.
 #pragma once
 
 #include <arrow/array/data.h>
@@ -19,37 +20,39 @@ class ColumnDescriptor;
 
 namespace penstock::detail {
 
-// A value or a whole column does not fit its member.
+// The exception for a value or a whole column that does not fit its member.
 struct Misfit {
   std::string column;  // such as "items.price"
   std::string why;
 };
 
-// Reads one column into members of one type. Not thread-safe.
+// Reads one column into members of one type. The ReadPlan sets the public members, and bind() gives the reader each new
+// array. Not thread-safe.
 class ColumnReader {
  public:
   virtual ~ColumnReader() = default;
 
-  // The array must live until the next call. Throws std::exception if it is damaged.
+  // Makes the reader use this array, which must live until the next call. Throws std::exception if it is damaged.
   void bind(const arrow::ArrayData& array) {
     present_ = array.MayHaveNulls() ? array.buffers[0]->data() : nullptr;
     first_ = array.offset;
     bind_values(array);
   }
 
-  // Throws Misfit.
+  // Reads one row into the member at `to`. Throws Misfit.
   void read(std::int64_t row, void* to) {
     present_ == nullptr || arrow::bit_util::GetBit(present_, static_cast<std::uint64_t>(first_ + row))
         ? read_value(first_ + row, to)
         : read_null(to);
   }
 
-  // Reads one row into each member, and returns their number. It stops before a value that fails or warns, and after long texts.
+  // Reads one row into each member, and returns their number. It stops before a value that fails or warns, and after
+  // long texts.
   std::size_t read_rows(std::int64_t row, RecordSpan members);
 
-  // `index` counts from the start of the array's buffers.
+  // Reads a value that is not null. `index` counts from the start of the array's buffers.
   virtual void read_value(std::int64_t index, void* to) = 0;
-  // A shortcut for read_rows() if no value is null. It may stop anywhere.
+  // Reads many values as a shortcut for read_rows(), if none is null. It may stop anywhere, and returns their number.
   virtual std::size_t read_values(std::int64_t /*index*/, RecordSpan /*members*/) { return 0; }
   // Whether the value leaves an optional empty, as "N/A" does for a number.
   virtual bool is_nothing(std::int64_t /*index*/) const { return false; }
@@ -58,7 +61,7 @@ class ColumnReader {
   std::string column;
   bool may_round = false;
   const Spelling* spelling = nullptr;
-  std::size_t* text_bytes = nullptr;  // that all readers of the file have copied
+  std::size_t* text_bytes = nullptr;  // counts the bytes of text that all readers of the file have copied
 
  protected:
   virtual void bind_values(const arrow::ArrayData& array) = 0;
@@ -77,6 +80,7 @@ class ColumnReader {
   std::int64_t first_ = 0;
 };
 
+// The base of the readers whose values all have the same width, such as numbers and times.
 class FixedWidthReader : public ColumnReader {
  protected:
   void bind_values(const arrow::ArrayData& array) override { bytes_ = array.GetValues<std::uint8_t>(1, 0); }
@@ -88,7 +92,7 @@ class FixedWidthReader : public ColumnReader {
     return value;
   }
 
-  // For read_values(). It stops if convert(value, result) returns false.
+  // Implements read_values() with a conversion. It stops if convert(value, result) returns false.
   template <class From, class To, class Convert>
   std::size_t convert_each(std::int64_t index, RecordSpan members, Convert convert) const {
     const std::uint8_t* const first = bytes_ + static_cast<std::size_t>(index) * sizeof(From);
@@ -108,10 +112,10 @@ class FixedWidthReader : public ColumnReader {
 inline constexpr char kWouldBeRounded[] =
     "is more precise than its member. Use a more precise type, or set the option allow_rounding";
 
-// The type of the buffers, also for an extension type.
+// Returns the type of the buffers, also for an extension type.
 const arrow::DataType& storage_of(const arrow::DataType& type);
 
-// For a column without parts. Returns null if the member cannot take its values.
+// Returns the reader for a column without parts, or null if the member cannot take its values.
 std::unique_ptr<ColumnReader> cell_reader(const arrow::DataType& type, const parquet::ColumnDescriptor& column,
                                           const Shape& shape, const Spelling& spelling);
 

@@ -1,4 +1,5 @@
-// Finds the types of the columns in a dataset that to_parquet() continues.
+// Finds the types of the columns in a dataset that to_parquet() continues. New files keep these types, because Polars
+// refuses a dataset whose files have different ones.
 #pragma once
 
 #include <arrow/type_fwd.h>

@@ -1,3 +1,5 @@
+// Implements from_parquet(): the FileReader for Parquet, and the setup that makes one for each file, in the client or
+// on a worker.
 #include "penstock/parquet/from_parquet.hpp"
 
 #include <arrow/array.h>
@@ -19,10 +21,12 @@
 namespace penstock::detail {
 namespace {
 
+// The settings that the readers of one source share, with a flag that limits their warnings about columns to one.
 struct ParquetReading : ReadSettings {
   std::atomic<bool> has_warned = false;
 };
 
+// Returns a value or a row as text, for its dead letter.
 std::string text_of_scalar(const arrow::Result<std::shared_ptr<arrow::Scalar>>& result) {
   if (!result.ok() || !(*result)->is_valid) return "null";
   const arrow::Scalar& value = **result;
@@ -44,6 +48,8 @@ std::string text_of_scalar(const arrow::Result<std::shared_ptr<arrow::Scalar>>& 
   return "{" + text + "}";
 }
 
+// Reads the rows of one file. A BatchCursor decodes the columns, and a ReadPlan copies them into records. A value that
+// does not fit fails only its row. All errors of Arrow become UnreadableFile. Not thread-safe.
 class ParquetRows final : public FileReader {
  public:
   ParquetRows(std::shared_ptr<FollowedFile> file, ParquetReading& reading)
@@ -123,7 +129,8 @@ class ParquetRows final : public FileReader {
     return plan_.row ? "the file is damaged or unreadable" + where : "the file is damaged, incomplete or not Parquet";
   }
 
-  // The old footer may seem to fit the pages of a file that was overwritten.
+  // Runs `read`, and turns its errors into UnreadableFile. It also checks that the file has not changed, because the
+  // old footer may seem to fit the pages of a file that was overwritten.
   void explaining(absl::FunctionRef<void()> read) const {
     std::string why;
     try {
@@ -148,7 +155,7 @@ class ParquetRows final : public FileReader {
   ReadPlan plan_;
   BatchCursor::Batch batch_;
   std::uint64_t rows_ = 0;
-  std::uint64_t row_ = 0;  // the next one
+  std::uint64_t row_ = 0;  // the index of the next row
 };
 
 bool transfer_arguments(SentSettings sent, std::string& path, ShapeOf& shape, FromParquetOptions& options,
@@ -198,7 +205,7 @@ FileSetup parquet_setup(const std::string& path, ShapeOf shape, const FromParque
     return std::make_unique<ParquetRows>(file, *reading);
   };
   FromParquetOptions sent = options;
-  sent.loop = {};  // the graph must not keep it alive
+  sent.loop = {};  // the graph must not keep the loop alive
   setup.describe = [name = path, shape, sent, listed = columns](std::string& out) mutable {
     transfer_arguments(SentSettings(out), name, shape, sent, listed);
   };

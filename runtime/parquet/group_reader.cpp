@@ -15,7 +15,8 @@ namespace {
 
 constexpr std::int64_t kReadBytesOfColumn = std::int64_t{64} << 10;
 
-// These two classes only add a filter to each reader of pages, which Arrow's reader of arrays does not offer.
+// FilteredGroup and FilteredFile only add a filter to each reader of pages, which Arrow's reader of arrays does not
+// offer. The filter skips the pages before Position::wanted.
 class FilteredGroup final : public parquet::RowGroupReader::Contents {
  public:
   FilteredGroup(std::shared_ptr<parquet::RowGroupReader> group, const parquet::ReaderProperties& properties,
@@ -41,6 +42,7 @@ class FilteredGroup final : public parquet::RowGroupReader::Contents {
   std::map<int, GroupReader::Position>& positions_;
 };
 
+// Wraps a file, so that its row groups are FilteredGroups.
 class FilteredFile final : public parquet::ParquetFileReader::Contents {
  public:
   FilteredFile(const std::shared_ptr<arrow::io::RandomAccessFile>& file, const parquet::ReaderProperties& properties,
@@ -62,7 +64,8 @@ class FilteredFile final : public parquet::ParquetFileReader::Contents {
   std::map<int, GroupReader::Position>& positions_;
 };
 
-// Then Arrow need not widen them. It chooses a width by the precision, which may be less than that of the stored values.
+// Whether all decimals are stored as the smallest integers that fit their precision. Then Arrow need not widen them.
+// Arrow chooses a width by the precision, which may be less than that of the stored values.
 bool has_only_narrow_decimals(const parquet::SchemaDescriptor& schema) {
   for (int leaf = 0; leaf < schema.num_columns(); ++leaf) {
     const parquet::ColumnDescriptor& column = *schema.Column(leaf);

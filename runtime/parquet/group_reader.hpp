@@ -1,7 +1,8 @@
 // Decodes some columns of one row group at a time.
 //
-// Arrow can only read a group from its start, but several workers share a large one. So each column has a reader of its own, which
-// passes over pages without decompressing them. A nested column must be decoded, because its pages need not begin with a row.
+// Arrow can only read a group from its start, but several workers share a large one. So each column has a reader of its
+// own, which passes over pages without decompressing them. A nested column must be decoded, because its pages need not
+// begin with a row.
 #pragma once
 
 #include <arrow/record_batch.h>
@@ -16,10 +17,11 @@
 
 namespace penstock::detail {
 
-// Throws std::exception for a damaged file. Call open() after that. Not thread-safe.
+// Reads forwards in the row group of the last open(). A leaf is a column without parts, and is named by its index in
+// the file. The functions throw std::exception for a damaged file. Call open() again after that. Not thread-safe.
 class GroupReader {
  public:
-  // Rows count from the start of the group.
+  // The position of one column, which its filter of pages shares. Rows count from the start of the group.
   struct Position {
     std::int64_t row = 0;
     std::int64_t end_of_page = 0;
@@ -33,9 +35,9 @@ class GroupReader {
 
   parquet::arrow::FileReader& file() const { return *file_; }
 
-  // `leaves` must be sorted.
+  // Begins to read these columns of a row group. `leaves` must be sorted.
   void open(int group, const std::vector<int>& leaves);
-  // It cannot go back.
+  // Skips to this row of the group. It cannot go back.
   void go_to(std::int64_t row, const BatchSize& size);
   // Returns a struct array of the next rows, which must exist.
   std::shared_ptr<arrow::ArrayData> read(std::int64_t rows);

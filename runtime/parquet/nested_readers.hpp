@@ -1,4 +1,4 @@
-// The readers of columns that consist of other columns.
+// The ColumnReaders of optionals, structs, lists and maps, which pass their parts to other readers.
 #pragma once
 
 #include <arrow/type.h>
@@ -14,12 +14,13 @@
 
 namespace penstock::detail {
 
-// For a column without values.
+// Reads a column that has only nulls, whatever its type is.
 class NullColumnReader final : public ColumnReader {
   void bind_values(const arrow::ArrayData& /*array*/) override {}
   void read_value(std::int64_t /*index*/, void* to) override { read_null(to); }
 };
 
+// Fills a std::optional with another reader, or leaves it empty if the value means nothing.
 class OptionalColumnReader final : public ColumnReader {
  public:
   explicit OptionalColumnReader(std::unique_ptr<ColumnReader> item) : item_(std::move(item)) {}
@@ -34,10 +35,11 @@ class OptionalColumnReader final : public ColumnReader {
   const std::unique_ptr<ColumnReader> item_;
 };
 
+// Reads a struct or a whole row, with one reader for each member that has a column.
 class StructColumnReader final : public ColumnReader {
  public:
   struct Member {
-    std::size_t child;  // of the array, which has only the columns that are read
+    std::size_t child;  // the index among the array's children, which are only the columns that are read
     std::ptrdiff_t offset;
     std::unique_ptr<ColumnReader> reader;
   };
@@ -61,7 +63,7 @@ class StructColumnReader final : public ColumnReader {
   }
 };
 
-// For containers, arrays and maps. Only a map has a key.
+// Reads lists and maps into containers, arrays and maps. Only a map has a reader for keys.
 class ListColumnReader final : public ColumnReader {
  public:
   ListColumnReader(std::unique_ptr<ColumnReader> key, std::unique_ptr<ColumnReader> item)
@@ -76,7 +78,7 @@ class ListColumnReader final : public ColumnReader {
     item_->bind(key_ ? *items.child_data.at(1) : items);
   }
 
-  // The first item and the number of items.
+  // Returns the index of the first item of a list, and its number of items.
   std::pair<std::int64_t, std::int64_t> items_at(std::int64_t index) const {
     const arrow::Type::type id = type_->id();
     if (id == arrow::Type::FIXED_SIZE_LIST) {

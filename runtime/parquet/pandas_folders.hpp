@@ -1,4 +1,5 @@
-// pandas guesses the type of a column from folders such as shop=7, and refuses a dataset whose files have another type.
+// Warns of a dataset that pandas cannot open. pandas guesses the type of a column from folders such as shop=7, and
+// refuses a dataset whose files have another type.
 #pragma once
 
 #include <arrow/type_fwd.h>
@@ -11,7 +12,8 @@
 
 namespace penstock::detail {
 
-// Warns once if pandas can open a dataset only with partitioning=None. Not thread-safe.
+// Looks at the path of each new file of to_parquet(), and warns once if pandas can open the dataset only with
+// partitioning=None. Not thread-safe.
 class PandasFolders {
  public:
   // `row` is a struct of the columns.

@@ -18,6 +18,7 @@ using parquet::arrow::SchemaField;
 using SchemaFields = std::span<const SchemaField>;
 using MemberShapes = std::span<const MemberShape>;
 
+// Names the type of member that suits a column, for a message.
 std::string fitting_member(const arrow::DataType& type) {
   using Id = arrow::Type;
   const Id::type id = type.id();
@@ -33,8 +34,9 @@ std::string fitting_member(const arrow::DataType& type) {
   return type.num_fields() > 0 ? "a std::vector" : "std::string";
 }
 
+// Makes the readers of a ReadPlan, by recursion over the schema of the file and the shapes of the members.
 struct ReadPlanner {
-  // `column` is empty for the row itself.
+  // Returns the reader of a struct. `column` is empty for the row itself.
   std::unique_ptr<ColumnReader> of_struct(SchemaFields fields, MemberShapes members, const std::string& column) {
     PerColumn<std::string_view> names;
     for (const SchemaField& each : fields) names.emplace_back(each.field->name());
@@ -72,7 +74,8 @@ struct ReadPlanner {
     return reader;
   }
 
-  // Released programs rely on the folders above the dataset.
+  // Returns the value that a folder has for the member, or null. The folders above the dataset count too, because
+  // released programs rely on them.
   const FolderValue* in_folders(std::size_t member, const std::string& name) {
     if (const FolderValue* const value = folders.find(member)) return value;
     const FolderValue* const above = folders.find_above(member);
@@ -146,7 +149,7 @@ struct ReadPlanner {
   const ReadSettings& settings;
   const FolderColumns& folders;
   ReadPlan& plan;
-  const Spelling* spelling = nullptr;  // of the row's present member
+  const Spelling* spelling = nullptr;  // the spelling of the row's member that is being planned
 };
 
 }  // namespace

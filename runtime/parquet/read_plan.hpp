@@ -1,4 +1,5 @@
-// Matches the members of a struct with the columns of one Parquet file.
+// Matches the members of a struct with the columns of one Parquet file. Each file gets its own plan, because the files
+// of a dataset may have different columns and types.
 #pragma once
 
 #include <parquet/arrow/schema.h>
@@ -16,14 +17,16 @@ namespace penstock::detail {
 // The arguments of from_parquet().
 struct ReadSettings {
   std::string path;
-  CsvMembers listed;  // owns names of the members
+  CsvMembers listed;  // owns the names of the members that the user has renamed
   std::vector<MemberShape> members;
   std::vector<Spelling> spellings;  // one for each member
   bool may_round = false;
 };
 
+// Says which columns of one file are read, and has the tree of ColumnReaders that fills a record from them. Call bind()
+// for each new batch. Not thread-safe.
 struct ReadPlan {
-  // Throws Misfit, or UnreadableFile with the subject. The settings must outlive the result.
+  // Makes the plan for a file. Throws Misfit, or UnreadableFile with the subject. The settings must outlive the result.
   static ReadPlan of(const BatchCursor& file, const std::string& path, const std::string& subject,
                      const ReadSettings& settings);
 
@@ -31,9 +34,9 @@ struct ReadPlan {
 
   std::map<int, ColumnReader*> int96_readers;  // by leaf
   std::vector<int> leaves;                     // the columns to read, in the order of the file
-  std::unique_ptr<ColumnReader> row;           // for a struct array of these
+  std::unique_ptr<ColumnReader> row;           // reads a struct array of those columns into a record
   std::unique_ptr<std::size_t> text_bytes = std::make_unique<std::size_t>();
-  std::string warning;  // if an optional member may have a wrong name
+  std::string warning;  // is set if an optional member may have a wrong name
 };
 
 }  // namespace penstock::detail

@@ -80,7 +80,8 @@ RowLayout lay_out(const Shape& whole, const std::string& name, const std::string
   return layout;
 }
 
-// Collects small values, because each append to a string costs more than their encoding.
+// Encodes one row. It collects small values until flush(), because each append to a string costs more than their
+// encoding.
 class RowBytes {
  public:
   explicit RowBytes(std::string& out) : out_(out) {}

@@ -1,4 +1,5 @@
-// The columns that to_parquet() makes of a struct, and the bytes of a row while it waits for its file.
+// Decides which columns to_parquet() makes of a struct, and encodes a row as the bytes that wait in the spool for its
+// file.
 //
 // These bytes outlive the program, so their format is fixed: see docs/rolled-state.md.
 #pragma once
@@ -14,28 +15,30 @@ namespace penstock::detail {
 
 inline constexpr std::int64_t kNanosOfParquetDay = std::int64_t{86'400} * 1'000'000'000;
 
+// Describes one column, and its nested columns in `parts`. The outermost layout is the whole row. A layout does not
+// change after of() has returned it, so threads may share it.
 struct RowLayout {
   // Arrow counts the bytes and items of a column with 32 bits.
   static constexpr std::size_t kMostRowBytes = std::size_t{256} << 20;
 
   enum class Type : std::uint8_t { kBool, kNumber, kDate, kTimestamp, kText, kList, kMap, kStruct };
 
-  // Throws Error if Parquet has no such type.
+  // Returns the layout of a row. Throws Error if Parquet has no such type.
   static RowLayout of(const Shape& row);
 
-  // Throws Error for a value that Parquet cannot store, and leaves `out` as it was.
+  // Appends the bytes of a row. Throws Error for a value that Parquet cannot store, and then leaves `out` as it was.
   void encode(const void* row, std::string& out) const;
-  // Such as "{id:i64,tags:?[text]}".
+  // Returns the names and types as a text, such as "{id:i64,tags:?[text]}".
   std::string signature() const;
 
   std::string name;
   std::string path;  // for messages
   std::ptrdiff_t offset = 0;
   const Shape* optional = nullptr;
-  const Shape* shape = nullptr;  // within the optional
+  const Shape* shape = nullptr;  // the shape of the value, within the optional if there is one
   Type type = Type::kStruct;
-  std::size_t width = 0;  // of the types before kText, in bytes
-  std::int64_t unit = 0;  // of a date or timestamp, in nanoseconds
+  std::size_t width = 0;  // the bytes of a value, for the types before kText
+  std::int64_t unit = 0;  // the unit of a date or timestamp, in nanoseconds
   std::int64_t units_of_tick = 1;
   std::vector<RowLayout> parts;  // the members, or one item. The item of a map is a struct of key and value.
 };

@@ -1,4 +1,4 @@
-// The readers of dates, timestamps and durations.
+// The ColumnReaders of dates, timestamps and durations, which convert from the unit of a column to that of its member.
 #pragma once
 
 #include <array>
@@ -16,7 +16,7 @@
 
 namespace penstock::detail {
 
-// In nanoseconds. It is 0 unless the member is a time or a duration.
+// Returns the tick of a member in nanoseconds. It is 0 unless the member is a time or a duration.
 inline std::int64_t tick_of_member(const Shape& shape) {
   return shape.kind == Shape::Kind::kDate   ? kNanosOfParquetDay
          : shape.kind == Shape::Kind::kTime ? shape.count
@@ -28,9 +28,11 @@ inline absl::Duration duration_of_nanos(WideInteger nanoseconds) {
          absl::Nanoseconds(static_cast<std::int64_t>(nanoseconds % std::nano::den));
 }
 
+// The base of these readers. It stores a number of nanoseconds in a time point, date, duration or string, and refuses a
+// value that does not fit.
 class TickReader : public FixedWidthReader {
  public:
-  const char* text_format = nullptr;  // if the member is a std::string
+  const char* text_format = nullptr;  // is set if the member is a std::string
 
  protected:
   void store(WideInteger nanoseconds, void* to) const {
@@ -56,7 +58,7 @@ class TickReader : public FixedWidthReader {
     const std::int64_t tick = tick_of_member(*shape);
     if (shape->kind == Shape::Kind::kFloat)
       return store_real(static_cast<double>(nanoseconds) / static_cast<double>(tick), *shape, to);
-    const auto narrow = static_cast<std::int64_t>(nanoseconds);  // its division is much faster
+    const auto narrow = static_cast<std::int64_t>(nanoseconds);  // dividing 64 bits is much faster
     WideInteger ticks = narrow == nanoseconds ? narrow / tick : nanoseconds / tick;
     if (ticks * tick != nanoseconds) {
       if (!may_round && shape->kind != Shape::Kind::kTime) return kWouldBeRounded;
@@ -71,6 +73,7 @@ class TickReader : public FixedWidthReader {
   }
 };
 
+// Reads integers of the type T that count a unit, which is given in nanoseconds.
 template <class T>
 class TimeCellReader final : public TickReader {
  public:
@@ -93,7 +96,7 @@ class TimeCellReader final : public TickReader {
   const std::int64_t unit_;
 };
 
-// For dates and timestamps in the option time_zone.
+// Reads dates and timestamps that have no zone as local times in the option time_zone.
 template <class T>
 class LocalTimeCellReader final : public TickReader {
  public:
@@ -112,8 +115,8 @@ class LocalTimeCellReader final : public TickReader {
   const std::int64_t unit_;
 };
 
-// For the timestamps of Spark and Impala. Arrow cuts them to 64 bits without a check, so the column is read twice. This reader
-// is bound first to the milliseconds, and then to the low bits of the nanoseconds.
+// Reads the INT96 timestamps of Spark and Impala. Arrow truncates them to 64 bits without a check, so the column is
+// read twice. This reader is bound first to the milliseconds, and then to the low bits of the nanoseconds.
 class Int96CellReader final : public TickReader {
   void bind_values(const arrow::ArrayData& array) override {
     milliseconds_ = reinterpret_cast<const std::int64_t*>(bytes_);
@@ -127,6 +130,8 @@ class Int96CellReader final : public TickReader {
   const std::int64_t* milliseconds_ = nullptr;
 };
 
+// Reads Parquet's intervals of months, days and milliseconds into durations. It refuses months, which have no fixed
+// length.
 class IntervalCellReader final : public TickReader {
   void read_value(std::int64_t index, void* to) override {
     const auto [months, days, milliseconds] = at<std::array<std::uint32_t, 3>>(index);

@@ -1,3 +1,6 @@
+// Implements to_parquet() as a RolledFormat. Rows wait in the spool in the encoding of RowLayout, and a ParquetEncoder
+// writes each complete file in one pass. Workers may pack rows, which means to compress them as row groups that the
+// encoder only copies.
 #include <arrow/array/util.h>
 #include <arrow/io/interfaces.h>
 #include <arrow/io/memory.h>
@@ -28,12 +31,15 @@ namespace penstock::detail {
 namespace {
 
 constexpr std::size_t kMostRowGroupBytes = std::size_t{64} << 20;
-// A column with more distinct values continues without a dictionary. Arrow's default would hash all values of a row group.
+// A column with more distinct values continues without a dictionary. Arrow's default would hash all values of a row
+// group.
 constexpr std::int64_t kMostDictionaryBytes = std::int64_t{128} << 10;
-// Small row groups make a file large and slow. So a worker leaves its rows to the sink, unless they reach one of these.
+// Small row groups make a file large and slow. So a worker leaves its rows to the sink, unless they reach one of these
+// limits.
 constexpr std::size_t kLeastPackedRows = 16'384;
 constexpr std::size_t kLeastPackedBytes = std::size_t{1} << 20;
 
+// A stream of Arrow that passes its bytes to a FileEncoder::Write. After detach(), it drops them.
 class EncoderOutput final : public arrow::io::OutputStream {
  public:
   explicit EncoderOutput(FileEncoder::Write write) : write_(std::move(write)) {}
@@ -56,6 +62,8 @@ class EncoderOutput final : public arrow::io::OutputStream {
   std::int64_t position_ = 0;
 };
 
+// The settings that all encoders of one sink share. settle_types() may adjust them once, before the first encoder is
+// made.
 struct ParquetWriting {
   std::string path;
   ToParquetOptions options;
@@ -73,7 +81,7 @@ bool is_string_in_path(const arrow::Field& field, const std::string& path) {
   return field.type()->id() == arrow::Type::STRING && ("/" + path).find("/" + field.name() + "=") != std::string::npos;
 }
 
-// Polars refuses a dataset whose files have different types.
+// Gives new files the types of the existing ones, because Polars refuses a dataset whose files have different types.
 void keep_earlier_types(ParquetWriting& writing) {
   const auto warn = [&writing](const std::string& types) {
     log(LogLevel::kWarning, "stream",
@@ -93,6 +101,8 @@ void keep_earlier_types(ParquetWriting& writing) {
   }
 }
 
+// Writes one Parquet file. It collects rows until they fill a row group, and copies packed groups unchanged. If there
+// are such groups, it replaces the footer of Arrow's writer with one that lists all groups. Not thread-safe.
 class ParquetEncoder final : public FileEncoder {
  public:
   ParquetEncoder(std::shared_ptr<const ParquetWriting> writing, Write write)
@@ -138,6 +148,8 @@ class ParquetEncoder final : public FileEncoder {
   }
 
  private:
+  // The footer of row groups that were copied, the distance that they have moved, and their position among the writer's
+  // own groups.
   struct Copied {
     std::string footer;
     std::int64_t shift;
@@ -180,7 +192,7 @@ class ParquetEncoder final : public FileEncoder {
   const std::shared_ptr<const ParquetWriting> writing_;
   ColumnBuilder rows_;
   std::size_t bytes_ = 0;
-  int groups_ = 0;  // of the writer
+  int groups_ = 0;  // the number of groups that writer_ has written itself
   std::vector<Copied> copied_;
   const std::shared_ptr<EncoderOutput> output_;
   std::unique_ptr<parquet::arrow::FileWriter> writer_;
@@ -217,7 +229,8 @@ std::shared_ptr<ParquetWriting> prepare_writing(ShapeOf shape, const ToParquetOp
   return writing;
 }
 
-// Not before the first rows, because a fresh start may remove the earlier files.
+// Looks at the earlier files once. That must not happen before the first rows, because a fresh start may remove these
+// files.
 void settle_types(ParquetWriting& writing) {
   std::call_once(writing.has_types, [&writing] { keep_earlier_types(writing); });
 }
@@ -231,7 +244,8 @@ bool has_types_by_option(const RowLayout& layout) {
          std::ranges::any_of(layout.parts, has_types_by_option);
 }
 
-// The client must warn of rounded windows. And a later run may have options that give the columns other types.
+// Whether workers may compress row groups. The client must warn of rounded windows. And a later run may have options
+// that give the columns other types.
 bool workers_may_pack(const ParquetWriting& writing, bool is_persisted) {
   return writing.group_rows <= ToParquetOptions().row_group_rows && !has_window(writing.layout) &&
          !(is_persisted && has_types_by_option(writing.layout));
@@ -242,7 +256,7 @@ bool send_parquet_writer(SentSettings sent, ShapeOf& shape, ToParquetOptions& op
   return sent.all(shape, compression, row_group_rows, keep_nanoseconds, bytes_as_binary, packs);
 }
 
-// Packed rows are a Parquet file.
+// Makes the encoder of a worker. Its packed rows are a complete Parquet file.
 SinkEncoder read_parquet_encoder(Decoder& in) {
   ShapeOf shape = nullptr;
   ToParquetOptions options;

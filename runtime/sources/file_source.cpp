@@ -1,3 +1,5 @@
+// Implements FileSource (detail/sources/file_source.hpp): chooses the input for a path, and pushes its records and the
+// results of workers into the stream.
 #include "penstock/detail/sources/file_source.hpp"
 
 #include <any>
@@ -18,6 +20,7 @@ bool is_byte_stream(const FileSetup& setup) {
   return ByteStream::is_descriptor(setup.path) || (setup.has_records && ByteStream::is_pipe_or_device(setup.path));
 }
 
+// Waits until the task of a worker is ready, and resumes on the loop.
 asio::awaitable<void> until_ready(BlockTask& task, const std::shared_ptr<Loop>& loop) {
   return suspend([&task, loop](const std::shared_ptr<Wait>& wait) {
     wait->allow_cancellation([] {});
@@ -29,6 +32,7 @@ asio::awaitable<void> until_ready(BlockTask& task, const std::shared_ptr<Loop>& 
   });
 }
 
+// Turns the error into that of the source. For records it is an outage, which no error policy skips.
 std::exception_ptr explained(const FileSetup& setup, const FileError& error) {
   const std::string text = std::string(setup.kind) + "(): " + error.what();
   return setup.has_records ? std::make_exception_ptr(Unavailable(text)) : std::make_exception_ptr(Error(text));
@@ -36,7 +40,8 @@ std::exception_ptr explained(const FileSetup& setup, const FileError& error) {
 
 }  // namespace
 
-// Letting the loop run other work costs a system call, which takes as long as several short elements.
+// The time for which the source emits before it lets the loop run other work. Yielding costs a system call, which takes
+// as long as several short elements.
 class FileSource::Turn {
  public:
   explicit Turn(const Loop& loop) : loop_(&loop), end_(loop.now() + kLength) {}
@@ -49,7 +54,7 @@ class FileSource::Turn {
   TimePoint end_;
 };
 
-// A record that has failed.
+// A record that could not be read, with its error.
 struct FileSource::Unread {
   std::exception_ptr error;
   std::any record;
@@ -64,10 +69,10 @@ std::string FileSetup::subject_of(const std::string& file) const { return std::s
 
 FileSource::FileSource(const NodeContext& context, FileSetup&& setup)
     : CoroutineNode(context, setup.kind, {setup.loop, !setup.tail && !setup.watch}), setup_(std::move(setup)) {
-  if (setup_.make_parser) setup_.make_parser();  // checks its options
+  if (setup_.make_parser) setup_.make_parser();  // the parser checks the options
   FolderInput::check_options(setup_);
   setup_.poll_interval.positive(std::string(setup_.kind) + "(): poll_interval");
-  setup_.loop = {};  // the graph must not keep it alive
+  setup_.loop = {};  // the graph must not keep the loop alive
   declare_input(*this, setup_);
   setup_.find_route = [this] { return find_route(); };
 }
@@ -76,7 +81,7 @@ FileSource::~FileSource() = default;
 
 void FileSource::interrupt_reading() { interrupt(Flight(graph())); }
 
-// It decides as late as possible, because the program may create the file or folder after the source.
+// Chooses the input as late as possible, because the program may create the file or folder after the source.
 FileInput& FileSource::input() {
   std::call_once(chosen_, [this] {
     const bool needs_many = setup_.make_reader || setup_.watch || setup_.shard.count > 1;
@@ -109,7 +114,7 @@ void FileSource::saves(SavedState& saved) {
 }
 
 asio::awaitable<void> FileSource::run_body() {
-  set_is_behind(true);  // except while it waits for input
+  set_is_behind(true);  // the input clears this while it waits for more
   return emit_input();
 }
 
@@ -145,7 +150,8 @@ std::shared_ptr<BlockRoute> FileSource::find_route() {
   return route_ = may_ask ? taker->block_route(*this, setup_) : nullptr;
 }
 
-// It suspends only if the stream makes it wait. A stop loses no element, because the input has passed only those that were pushed.
+// The coroutine suspends only if the stream or a worker makes it wait, or its turn is over. A stop loses no element,
+// because the input has passed only those that were pushed.
 asio::awaitable<void> FileSource::emit_all(Next next) {
   advance_input();
   filled_ = 0;  // an earlier run may have left records, which the input still has
@@ -169,7 +175,7 @@ asio::awaitable<void> FileSource::emit_all(Next next) {
   }
 }
 
-// Returns the last thing that it has found. If it has pushed that, the caller must settle the delivery.
+// Returns the last result of find(). If that was pushed, the caller must settle the delivery.
 Found FileSource::emit_for_a_turn(Next next, Delivery& delivery) {
   const Turn turn(*loop());
   WriteBurst burst(loop());
@@ -195,7 +201,8 @@ Found FileSource::emit_for_a_turn(Next next, Delivery& delivery) {
   }
 }
 
-// After kElement, either the batch has records or `unread` has an error.
+// Asks the input for a batch, or else for one record. After kElement, either the batch has records or `unread` has an
+// error.
 Found FileSource::find(Next next, Unread& unread) {
   filled_ = pushed_ = passed_ = 0;
   origin_ = kUnknownOrigin;
@@ -233,7 +240,8 @@ inline bool FileSource::must_settle(const Turn& turn, Delivery& delivery) {
   return !has_settled(delivery) && (!delivery.immediate_success() || turn.is_over());
 }
 
-// Pushes records as long as nothing happens to them or to the source. Returns whether the last one must settle.
+// Pushes records of the batch until one must wait or has failed, the turn is over, or the source stops. Returns whether
+// the caller must settle the last delivery.
 bool FileSource::push_batch(const Turn& turn, Delivery& delivery) {
   const RecordBatch& records = batch();
   for (;;) {

@@ -1,3 +1,5 @@
+// The parts of from_iterable() that are no templates. After a restart, they check that the range still begins with the
+// elements that the snapshot has counted.
 #include "penstock/sources/from_iterable.hpp"
 
 #include <string>

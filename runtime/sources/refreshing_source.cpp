@@ -1,4 +1,5 @@
-// The functions of CoroutineNode for a source that fills a table.
+// The functions of CoroutineNode with which a source refreshes a table: it reads all rows again, and emits only the new
+// ones. table_refresh.hpp explains how the rows are compared.
 #include <utility>
 
 #include "penstock/detail/sources/coroutine_source.hpp"

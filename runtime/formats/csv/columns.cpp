@@ -146,9 +146,9 @@ std::optional<CsvColumns::Mistake> CsvColumns::read(const CsvRow& row, void* rec
   for (Bound& bound : bound_) {
     static constexpr CsvCell kLeftOut;
     const CsvCell& cell = bound.column < row.cells.size() ? row.cells[bound.column] : kLeftOut;
-    const unsigned before = bound.habits.shown;
+    const unsigned before = bound.evidence.shown;
     const Refusal why = read_member(bound, cell, static_cast<char*>(record) + bound.member->offset);
-    if (bound.habits.shown != before) reconsider();
+    if (bound.evidence.shown != before) reconsider();
     if (why != nullptr) return mistake_of(bound, cell, why);
   }
   for (const FolderValue* value : folder_values_) value->fill(record);
@@ -162,11 +162,11 @@ CsvColumns::Mistake CsvColumns::mistake_of(const Bound& bound, const CsvCell& ce
           .why = text + " " + why + advice_for(cell.text, why, bound.optional != nullptr),
           .is_ambiguous = is_ambiguity(why),
           .may_be_fraction = why == kAmbiguousNumber && is_real && cell.text.find('.') != std::string_view::npos,
-          .is_searched = (bound.habits.shown & DialectEvidence::kSearched) != 0,
+          .is_searched = (bound.evidence.shown & DialectEvidence::kSearched) != 0,
           .index = bound.column};
 }
 
-// Quotes make an empty text or a mark a value, unless all cells have them.
+// Whether the cell has no value. Quotes make an empty text or a null mark a value, unless all cells have them.
 bool CsvColumns::is_nothing(const Bound& bound, const CsvCell& cell, std::string_view text) const {
   if (bound.shape->kind == Shape::Kind::kString && cell.is_quoted && !quotes_all_) return false;
   if (is_null_mark(cell, settings_->options)) return true;
@@ -177,49 +177,49 @@ Refusal CsvColumns::read_member(Bound& bound, const CsvCell& cell, char* to) {
   const std::string_view text = text_of(cell, dialect_, settings_->options.guard_formulas, scratch_);
   const bool is_empty = is_nothing(bound, cell, text);
   if (bound.optional == nullptr)
-    return read_cell(is_empty ? "" : text, *bound.shape, to, *bound.spelling, bound.habits);
+    return read_cell(is_empty ? "" : text, *bound.shape, to, *bound.spelling, bound.evidence);
   bound.optional->clear(to);
   if (is_empty) return nullptr;
   Refusal why = nullptr;
   bound.optional->add(
-      to, [&](void*, void* value) { why = read_cell(text, *bound.shape, value, *bound.spelling, bound.habits); });
+      to, [&](void*, void* value) { why = read_cell(text, *bound.shape, value, *bound.spelling, bound.evidence); });
   return why;
 }
 
 // Reads the cell as if no other one had shown anything.
-Refusal CsvColumns::try_cell(const Bound& bound, const CsvRow& row, DialectEvidence& habits) const {
+Refusal CsvColumns::try_cell(const Bound& bound, const CsvRow& row, DialectEvidence& evidence) const {
   if (is_text(*bound.shape) || bound.column >= row.cells.size()) return nullptr;
   const CsvCell& cell = row.cells[bound.column];
   const std::string_view text = text_of(cell, dialect_, settings_->options.guard_formulas, scratch_);
   if (is_nothing(bound, cell, text)) return nullptr;
   std::uint64_t ignored = 0;  // large enough for any number or time
-  habits.assumed = assumed_habits(0, false, {});
-  return read_cell(text, *bound.shape, &ignored, *bound.spelling, habits);
+  evidence.assumed = assumed_evidence(0, false, {});
+  return read_cell(text, *bound.shape, &ignored, *bound.spelling, evidence);
 }
 
 bool CsvColumns::could_read(const CsvRow& row) const {
   return !check_length(row) && std::ranges::all_of(bound_, [&](const Bound& bound) {
-    DialectEvidence habits;
-    const Refusal why = try_cell(bound, row, habits);
+    DialectEvidence evidence;
+    const Refusal why = try_cell(bound, row, evidence);
     return why == nullptr || is_ambiguity(why);
   });
 }
 
 void CsvColumns::learn_from(const CsvRow& row) {
   for (Bound& bound : bound_) {
-    DialectEvidence habits;
-    try_cell(bound, row, habits);
-    bound.habits.shown |= habits.shown % DialectEvidence::kFirstCurrency;  // the first currency that is read stays
-    bound.years.add(habits.date);
+    DialectEvidence evidence;
+    try_cell(bound, row, evidence);
+    bound.evidence.shown |= evidence.shown % DialectEvidence::kFirstCurrency;  // the first currency that is read stays
+    bound.years.add(evidence.date);
   }
 }
 
 void CsvColumns::end_search(std::size_t column) {
   for (Bound& bound : bound_) {
     if (bound.column != column) continue;
-    const bool has_order = (bound.habits.shown & (DialectEvidence::kDayFirst | DialectEvidence::kMonthFirst)) != 0;
-    bound.habits.shown |= DialectEvidence::kSearched | (has_order ? 0 : bound.years.shown());
-    if ((bound.habits.shown & DialectEvidence::kYearMayLead) != 0)
+    const bool has_order = (bound.evidence.shown & (DialectEvidence::kDayFirst | DialectEvidence::kMonthFirst)) != 0;
+    bound.evidence.shown |= DialectEvidence::kSearched | (has_order ? 0 : bound.years.shown());
+    if ((bound.evidence.shown & DialectEvidence::kYearMayLead) != 0)
       bound.spelling->warn("the dates in column " + quoted_start(names_[column]) +
                            " may begin with the year. Set the option date_order");
   }
@@ -228,7 +228,7 @@ void CsvColumns::end_search(std::size_t column) {
 
 void CsvColumns::begin_part() {
   for (Bound& bound : bound_) {
-    bound.habits.shown = habits_for_next_part(bound.habits.shown);
+    bound.evidence.shown = evidence_for_next_part(bound.evidence.shown);
     bound.years = {};
   }
   reconsider();
@@ -244,13 +244,13 @@ bool CsvColumns::expect_points() {
 
 unsigned CsvColumns::shown_in_file() const {
   unsigned shown = 0;
-  for (const Bound& bound : bound_) shown |= bound.habits.shown;
+  for (const Bound& bound : bound_) shown |= bound.evidence.shown;
   return shown;
 }
 
 CsvColumns::Learned CsvColumns::learned() const {
   Learned learned{{}, expects_points_};
-  for (const Bound& bound : bound_) learned.shown[static_cast<std::uint32_t>(bound.column)] |= bound.habits.shown;
+  for (const Bound& bound : bound_) learned.shown[static_cast<std::uint32_t>(bound.column)] |= bound.evidence.shown;
   return learned;
 }
 
@@ -258,16 +258,17 @@ void CsvColumns::set_learned(const Learned& learned) {
   expects_points_ = learned.expects_points;
   for (Bound& bound : bound_) {
     const auto shown = learned.shown.find(static_cast<std::uint32_t>(bound.column));
-    if (shown != learned.shown.end()) bound.habits.shown = shown->second;
+    if (shown != learned.shown.end()) bound.evidence.shown = shown->second;
   }
   reconsider();
 }
 
+// Computes again what each column assumes about ambiguous cells, after the evidence has changed.
 void CsvColumns::reconsider() {
   ++changes_;
   const FileEvidence file{shown_in_file(), dialect_.separator, expects_points_};
   for (Bound& bound : bound_) {
-    bound.habits.assumed = assumed_habits(bound.habits.shown, bound.shape->kind != Shape::Kind::kFloat, file);
+    bound.evidence.assumed = assumed_evidence(bound.evidence.shown, bound.shape->kind != Shape::Kind::kFloat, file);
   }
 }
 

@@ -15,31 +15,38 @@
 
 namespace penstock::detail {
 
-// Returns the text of a cell. It may be in `scratch`.
+// Returns the text of a cell, which may be in `scratch`. With `has_guards`, it removes the apostrophe or ="..." with
+// which to_csv() protects a text from spreadsheets.
 std::string_view text_of(const CsvCell& cell, const CsvDialect& dialect, bool has_guards, std::string& scratch);
 bool is_null_mark(const CsvCell& cell, const FromCsvOptions& options);
 
+// The columns of one header, each bound to its member. For each column it collects a DialectEvidence, which decides
+// what an ambiguous cell such as 1,234 means. The parser also makes such objects for rows that may be headers, to see
+// how well they fit. Not thread-safe.
 class CsvColumns {
  public:
+  // The reason why a row cannot be read.
   struct Mistake {
-    std::string column;  // empty if it is in the whole row
+    std::string column;  // empty if the mistake is in the whole row
     std::string why;
     bool is_ambiguous = false;
-    bool may_be_fraction = false;  // like 1.234
+    bool may_be_fraction = false;  // the cell is like 1.234
     bool is_searched = false;      // the cells ahead in its column have been looked at
-    std::size_t index = 0;         // of the column
+    std::size_t index = 0;         // the index of the column
   };
 
-  // Without a header, the columns are in the order of the members. `settings` must outlive it.
+  // Without a header, the columns are in the order of the members. `settings` must outlive the object.
   CsvColumns(const CsvSettings& settings, const CsvDialect& dialect, const CsvRow* header);
 
-  // How well the header fits.
+  // The number of members that have a column, which says how well the header fits.
   std::size_t matched() const { return bound_.size(); }
   std::size_t size() const { return names_.size(); }
   bool is_complete() const { return matched() > 0 && missing(true).empty(); }
-  // The first required member without a column, or null. If the header is complete, a folder has its value.
+  // Returns the first required member without a column, or null. If the header is complete, the name of a folder has
+  // the value of that member.
   const CsvMember* first_unbound() const;
-  // These return a list for a message, or an empty text.
+  // These three functions return names for a message, or an empty text: the members without a column, all columns, and
+  // a member with several columns.
   std::string missing(bool required) const;
   std::string found() const;
   const std::string& duplicate() const { return duplicate_; }
@@ -48,19 +55,19 @@ class CsvColumns {
 
   const std::vector<std::string>& names() const { return names_; }
   const CsvDialect& dialect() const { return dialect_; }
-  // Then no cell can fail, not even one of a header.
+  // Whether all bound members are texts. Then no cell can fail, not even one of a header.
   bool has_only_text() const { return has_only_text_; }
 
   // Whether the row has exactly the names of these columns.
   bool is_header(const CsvRow& row) const;
-  // A quick test that every complete header passes, if it has the same separator.
+  // Applies a quick test that every complete header passes, if it has the same separator.
   bool may_be_header(const CsvRow& row) const;
-  // Whether it has the right length, and no cell that fails in every spelling.
+  // Whether the row has the right length, and no cell that fails in every spelling.
   bool could_read(const CsvRow& row) const;
   bool is_empty(const CsvRow& row) const;
   // Returns nothing if the row has the right number of cells.
   std::optional<Mistake> check_length(const CsvRow& row) const;
-  // For a row of the right length.
+  // Reads a row of the right length into the record, and returns its first mistake.
   std::optional<Mistake> read(const CsvRow& row, void* record);
 
   // Reads one row into each record, up to the first row that needs read() or may be a header. Returns their number.
@@ -68,31 +75,32 @@ class CsvColumns {
 
   // Notes how the row spells numbers and dates.
   void learn_from(const CsvRow& row);
-  // Call it after the rows ahead. From now on, other columns may decide for this one.
+  // Says that learn_from() has seen the rows ahead. From now on, other columns may decide for this one.
   void end_search(std::size_t column);
-  // Call it at a repeated header.
+  // Begins the rows after a repeated header, which may come from a file with another spelling.
   void begin_part();
   // From now on, 1.234 is a fraction unless the file shows otherwise. Returns false if that changes nothing.
   bool expect_points();
 
   // The spelling that the file has shown, for another run.
   struct Learned {
-    std::map<std::uint32_t, std::uint32_t> shown;  // by column
+    std::map<std::uint32_t, std::uint32_t> shown;  // DialectEvidence::shown, by column
     bool expects_points = false;
   };
   Learned learned() const;
   void set_learned(const Learned& learned);
-  // It grows when that may have changed.
+  // Returns a counter that grows when the result of learned() may have changed.
   std::uint64_t changes() const { return changes_; }
 
  private:
+  // A member with its column, and the evidence that the cells of that column have given.
   struct Bound {
     const CsvMember* member;
-    const Shape* shape;     // of the value
-    const Shape* optional;  // null unless the member is one
+    const Shape* shape;     // the shape of the value, within the optional if there is one
+    const Shape* optional;  // null unless the member is a std::optional
     const Spelling* spelling;
     std::size_t column;
-    DialectEvidence habits = {};
+    DialectEvidence evidence = {};
     YearFinder years = {};
   };
 
@@ -101,7 +109,7 @@ class CsvColumns {
   const FolderValue* in_folder(const CsvMember& member) const;
   bool is_key_name(std::string_view text) const;
   bool is_nothing(const Bound& bound, const CsvCell& cell, std::string_view text) const;
-  Refusal try_cell(const Bound& bound, const CsvRow& row, DialectEvidence& habits) const;
+  Refusal try_cell(const Bound& bound, const CsvRow& row, DialectEvidence& evidence) const;
   Mistake mistake_of(const Bound& bound, const CsvCell& cell, Refusal why);
   bool is_bound(const CsvMember& member) const;
   Refusal read_member(Bound& bound, const CsvCell& cell, char* to);
@@ -119,10 +127,10 @@ class CsvColumns {
   bool has_only_text_ = false;
   std::vector<std::string> names_;
   std::vector<Bound> bound_;
-  std::vector<const FolderValue*> folder_values_;  // of the members without a column
+  std::vector<const FolderValue*> folder_values_;  // the values of the members without a column
   std::size_t least_cells_ = 0;
   std::string duplicate_;
-  bool quotes_all_ = false;  // so "" is an empty cell like any other
+  bool quotes_all_ = false;  // the header has quotes around all cells, so "" is an empty cell like any other
   bool expects_points_ = false;
   std::uint64_t changes_ = 0;
   mutable std::string scratch_;

@@ -10,22 +10,24 @@ constexpr unsigned kMarks = DialectEvidence::kPoint | DialectEvidence::kComma;
 constexpr unsigned kGroups = DialectEvidence::kPointGroups | DialectEvidence::kCommaGroups;
 constexpr unsigned kOrders = DialectEvidence::kDayFirst | DialectEvidence::kMonthFirst;
 
+// Returns the one bit of the pair `both` that was shown, or 0 if none or both were.
 unsigned one_of(unsigned both, unsigned shown) { return (shown & both) == both ? 0 : shown & both; }
 
-// Those of the rows before a repeated header, unless later rows have shown their own.
-unsigned earlier_habits(unsigned shown) {
+// Returns the evidence of the rows before a repeated header, unless later rows have shown their own.
+unsigned earlier_evidence(unsigned shown) {
   return (shown / DialectEvidence::kEarlier) &
          (((shown & kMarks) == 0 ? kMarks : 0) | ((shown & kOrders) == 0 ? kOrders : 0));
 }
 
+// Returns the separator of thousands that goes with this decimal mark.
 unsigned groups_beside(unsigned mark) {
   return mark == DialectEvidence::kPoint   ? DialectEvidence::kCommaGroups
          : mark == DialectEvidence::kComma ? DialectEvidence::kPointGroups
                                            : 0;
 }
 
-// An integer has no fraction, so 12,426 has thousands. But the member may have the wrong type. So the mark must not be one that
-// the file suggests for fractions: a comma between semicolons, or a point between others.
+// An integer has no fraction, so 12,426 has thousands. But the member may have the wrong type. So the mark must not be
+// one that the file suggests for fractions: a comma between semicolons, or a point between others.
 unsigned assumed_for_integers(unsigned shown, const FileEvidence& file) {
   unsigned mark = one_of(kMarks, file.shown);
   unsigned groups = mark != 0               ? groups_beside(mark)
@@ -48,9 +50,9 @@ unsigned assumed_for_reals(const FileEvidence& file) {
 
 }  // namespace
 
-unsigned assumed_habits(unsigned shown, bool is_integer, const FileEvidence& file) {
+unsigned assumed_evidence(unsigned shown, bool is_integer, const FileEvidence& file) {
   const bool is_searched = (shown & DialectEvidence::kSearched) != 0;
-  if (is_searched) shown |= earlier_habits(shown);
+  if (is_searched) shown |= earlier_evidence(shown);
   unsigned assumed = DialectEvidence::kFirstCurrency | one_of(kMarks, shown) | groups_beside(one_of(kMarks, shown));
   if ((shown & kMarks) == 0 && is_searched)
     assumed |= is_integer ? assumed_for_integers(shown, file) : assumed_for_reals(file);
@@ -59,8 +61,8 @@ unsigned assumed_habits(unsigned shown, bool is_integer, const FileEvidence& fil
   return assumed | ((shown & DialectEvidence::kYearMayLead) == 0 ? one_of(kOrders, file.shown) : 0);
 }
 
-unsigned habits_for_next_part(unsigned shown) {
-  const unsigned known = (shown | earlier_habits(shown)) & (kMarks | kOrders);
+unsigned evidence_for_next_part(unsigned shown) {
+  const unsigned known = (shown | earlier_evidence(shown)) & (kMarks | kOrders);
   return known * DialectEvidence::kEarlier + shown / DialectEvidence::kFirstCurrency * DialectEvidence::kFirstCurrency;
 }
 

@@ -1,4 +1,5 @@
-// Decides what ambiguous numbers and dates mean, from the habits that other cells have shown.
+// Decides what ambiguous numbers and dates in a CSV file mean, such as 1,234 or 03/04/2026. It uses the evidence of the
+// cells that have only one meaning: see DialectEvidence in spelling.hpp.
 #pragma once
 
 #include <array>
@@ -9,24 +10,26 @@
 
 namespace penstock::detail {
 
+// The evidence of a whole file, which decides for a column that has none of its own.
 struct FileEvidence {
-  unsigned shown = 0;  // by any column
+  unsigned shown = 0;  // the bits of DialectEvidence::shown of all columns
   int separator = ',';
   bool expects_points = false;
 };
 
-// Returns DialectEvidence::assumed for a column that has `shown` these habits.
-unsigned assumed_habits(unsigned shown, bool is_integer, const FileEvidence& file);
+// Returns DialectEvidence::assumed for a column whose cells have `shown` these bits.
+unsigned assumed_evidence(unsigned shown, bool is_integer, const FileEvidence& file);
 
-// Returns DialectEvidence::shown after a repeated header, which may begin a file with other habits.
-unsigned habits_for_next_part(unsigned shown);
+// Returns DialectEvidence::shown after a repeated header, which may begin a file with another spelling.
+unsigned evidence_for_next_part(unsigned shown);
 
-// Looks at the dates of a column, such as 17/06/09, to find their year. That is the part that varies less.
+// Looks at the dates of one column, such as 17/06/09, to find out whether their year comes first or last. The year is
+// the part by which the dates are sorted, or else the part that varies less.
 class YearFinder {
  public:
-  // Takes DialectEvidence::date.
+  // Adds a date in the form of DialectEvidence::date.
   void add(const std::array<std::uint8_t, 3>& parts);
-  // The habits that all dates together show.
+  // Returns the bits of DialectEvidence that all dates together show.
   unsigned shown() const;
 
  private:

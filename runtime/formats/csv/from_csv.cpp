@@ -1,3 +1,4 @@
+// The parser of from_csv(). It finds the header and the separator, and reads each row into a record.
 #include "penstock/formats/from_csv.hpp"
 
 #include <algorithm>
@@ -24,6 +25,9 @@ constexpr std::size_t kSeparatorSampleBytes = std::size_t{64} << 10;
 constexpr std::size_t kLookAheadBytes = std::size_t{4} << 20;
 constexpr std::size_t kNoEnd = std::string_view::npos;
 
+// First finds the layout, which is the separator and the header. Then usual rows take the fast path of PlainRows, and
+// all others go through read_record(), which alone makes their errors. That function looks ahead to decide about an
+// ambiguous cell, and recognises the headers of appended files. Not thread-safe.
 class CsvParser final : public FileParser {
  public:
   explicit CsvParser(std::shared_ptr<const CsvSettings> settings)
@@ -103,7 +107,7 @@ class CsvParser final : public FileParser {
     has_long_rows_ = notes.ends_with('+');
     resume(notes.substr(0, notes.size() - 1));
   }
-  // The changes only grow, or else the number of headers does.
+  // The result never repeats: the changes only grow, or else the number of headers does.
   Progress progress() override {
     unread();
     const std::uint64_t changes = (columns_ ? columns_->changes() : 0) + text_.changes() + (has_long_rows_ ? 1 : 0);
@@ -154,7 +158,7 @@ class CsvParser final : public FileParser {
 
   // ---- lines and rows
 
-  // The text from the start of the next line. It is empty while the rest of a long line is being skipped.
+  // Returns the text from the start of the next line. It is empty while the rest of a long line is being skipped.
   std::string_view unread() {
     if (is_overlong_) consume_line(text_.unread());
     if (follows_return_ && !text_.unread().empty()) {
@@ -189,7 +193,7 @@ class CsvParser final : public FileParser {
     return row.split(text.substr(0, limit + 1), dialect, false);
   }
 
-  // Returns false if more text is needed.
+  // Splits the next row into row_. Returns false if more text is needed.
   bool split_row() {
     const std::string_view text = unread();
     if (text.empty()) return false;
@@ -212,7 +216,7 @@ class CsvParser final : public FileParser {
     return end == CsvRow::End::kWhole;
   }
 
-  // The following lines may be rows of their own.
+  // Fails only the first line of the row, because the following lines may be rows of their own.
   [[noreturn]] void fail_line(const std::string& why, bool is_about_quotes) {
     const std::uint64_t line = line_;
     skips_header_ = false;
@@ -232,7 +236,6 @@ class CsvParser final : public FileParser {
   }
 
   // ---- the start of the file
-
   bool find_layout() {
     if (!skip_first_lines()) return false;
     if (options_.header && !settings_->members.empty()) return find_header();
@@ -356,12 +359,11 @@ class CsvParser final : public FileParser {
     if (later.kind != Is::kOther) return later.kind == Is::kSame;
     if (!later.header->columns.is_complete()) refuse_header(later.header->columns, "the header in " + this_line());
     warn_once("order", this_line() + " is a new header with the columns " + later.header->columns.found());
-    if (record != nullptr) settings_->renew(record);  // it may have cells of this header, or of one before it
+    if (record != nullptr) settings_->renew(record);  // the record may have cells of this header or an earlier one
     return accept_header(*std::move(later.header));
   }
 
   // ---- records
-
   void read_cells(std::vector<std::string>& cells) const {
     std::string scratch;
     cells.reserve(row_.cells.size());
@@ -390,7 +392,7 @@ class CsvParser final : public FileParser {
     doubt == Doubt::kLikely ? fail_row({"", why}) : warn_once("quotes", this_line() + ": " + why);
   }
 
-  // Many values begin with a hyphen, so the option must not skip that.
+  // Many values begin with a hyphen, so the advice must not suggest it for the option comment.
   void check_comment() {
     const Doubt doubt = options_.comment ? Doubt::kNone : doubt_of_comment(row_, *columns_);
     if (doubt == Doubt::kNone) return;
@@ -424,7 +426,7 @@ class CsvParser final : public FileParser {
     return Outcome::kRead;
   }
 
-  // Returns false if it needs more text.
+  // Reads row_, and decides ambiguous cells by the rows ahead. Returns false if it needs more text.
   bool read_with_look_ahead(void* record, std::optional<CsvColumns::Mistake>& mistake) {
     while ((mistake = columns_->read(row_, record)) && mistake->is_ambiguous) {
       if (!mistake->is_searched || text_.position() >= looked_to_) {
@@ -443,7 +445,7 @@ class CsvParser final : public FileParser {
     return true;
   }
 
-  // The rows after another header belong to another file.
+  // Collects the evidence of the rows ahead. It stops at another header, because later rows belong to another file.
   void look_ahead() {
     std::string_view text = text_.unread().substr(0, kLookAheadBytes);
     const bool is_last = text_.is_at_end() && text.size() == text_.unread().size();
@@ -465,21 +467,21 @@ class CsvParser final : public FileParser {
   RecordText text_;
   CsvDialect dialect_;  // its separator is 0 until it is known
   PlainRows plain_;
-  std::uint64_t plain_start_ = 0;  // the position of their text
+  std::uint64_t plain_start_ = 0;  // the position of the text of plain_
   std::size_t plain_passed_ = 0;
   CsvRow row_;
   std::uint64_t line_ = 1;
-  std::size_t tried_bytes_ = 0;  // of a row that was incomplete
+  std::size_t tried_bytes_ = 0;  // the size of the text in which a row was incomplete
   bool follows_return_ = false;
   bool is_overlong_ = false;
   bool is_paused_ = false;
-  bool has_long_rows_ = false;  // with line breaks in their cells
+  bool has_long_rows_ = false;  // a row has had line breaks in its cells
 
   bool has_layout_ = false;
   bool skips_header_;
   std::optional<CsvColumns> best_;  // the row that resembles a header most
   std::size_t candidates_ = 0;
-  bool has_open_quote_ = false;  // in a line that may have been the header
+  bool has_open_quote_ = false;  // a line that may have been the header has an open quote
 
   std::string header_;
   std::uint64_t headers_ = 0;

@@ -40,7 +40,7 @@ struct Resemblance {
   std::size_t known = 0;  // cells that are names of columns or members
   bool has_moved = false;
   bool is_most = false;
-  bool has_number = false;  // among the other cells
+  bool has_number = false;  // one of the cells that are no known names is a number
   bool has_only_words = true;
 };
 

@@ -1,4 +1,4 @@
-// Lets a parser of CSV continue in the middle of a file.
+// The state with which a parser of CSV continues in the middle of a file, after a restart or on a worker.
 #pragma once
 
 #include <cstdint>
@@ -8,9 +8,9 @@
 
 namespace penstock::detail {
 
-// State files contain it, so it must not change.
+// The notes of a FileParser::Place for CSV. State files contain this struct, so it must not change.
 struct CsvNotes {
-  std::string header;  // empty without one
+  std::string header;  // empty if the file has no header
   std::int32_t separator;
   std::uint64_t line;
   bool follows_return;

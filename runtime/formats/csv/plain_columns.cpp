@@ -1,4 +1,5 @@
-// Reads plain rows into records, one column after the other.
+// The fast path of CsvColumns: reads plain rows (plain_rows.hpp) into a batch of records, one column after the other.
+// It stops before a cell that fails, warns or adds evidence, and leaves that row to CsvColumns::read().
 #include <fast_float/fast_float.h>
 
 #include <cmath>
@@ -13,7 +14,7 @@
 namespace penstock::detail {
 namespace {
 
-// The member may be a duration or a time point.
+// Copies the bytes, because the member may be a duration or a time point.
 template <class T>
 bool store_plain(T value, void* to) {
   std::memcpy(to, &value, sizeof value);
@@ -35,15 +36,17 @@ void* emplace_in(const Shape& optional, void* member) {
 
 }  // namespace
 
-// A cell that shows how the file spells its values must wait for its turn.
+// Reads a cell without a shortcut. Returns false if it fails, warns or shows how the file spells its values, because
+// such a cell must wait for its turn.
 bool CsvColumns::read_quietly(Bound& bound, std::string_view raw, char* to) {
   const HeldWarnings warnings;
-  const DialectEvidence before = bound.habits;
+  const DialectEvidence before = bound.evidence;
   const bool is_read = read_member(bound, PlainRows::cell_of(raw, dialect_), to) == nullptr;
-  return std::exchange(bound.habits, before).shown == before.shown && is_read && !warnings.has_any();
+  return std::exchange(bound.evidence, before).shown == before.shown && is_read && !warnings.has_any();
 }
 
-// The shortcut gets the text without its outer quotes, unless that is empty.
+// Reads one column, and returns the number of rows that it has read. The shortcut gets the text without its outer
+// quotes, unless that text is empty.
 template <class Shortcut>
 std::size_t CsvColumns::read_cells(Bound& bound, PlainRows::Column cells, RecordSpan members, Shortcut shortcut) {
   const int quote = dialect_.quote;
@@ -88,7 +91,7 @@ std::size_t CsvColumns::read_column(Bound& bound, const PlainRows& rows, RecordS
   if (kind == Is::kFloat) {
     const bool has_points =
         spelling.decimal == '.' ||
-        (spelling.decimal == '\0' && (bound.habits.shown & bound.habits.assumed & DialectEvidence::kPoint) != 0);
+        (spelling.decimal == '\0' && (bound.evidence.shown & bound.evidence.assumed & DialectEvidence::kPoint) != 0);
     return read([has_points, is_double = shape.size == sizeof(double)](std::string_view text, void* to) {
       if (double value = 0; is_double && read_short_double(text, has_points, value)) return store_plain(value, to);
       return has_points && (is_double ? read_long_real<double>(text, to) : read_long_real<float>(text, to));

@@ -11,11 +11,12 @@
 namespace penstock::detail {
 namespace {
 
-using ByteMask = std::uint64_t;  // one bit for each byte of a step
+using ByteMask = std::uint64_t;  // one bit for each of the 64 bytes that one step scans
 constexpr std::size_t kBytesOfStep = 64;
 constexpr std::size_t kMostScannedBytes = std::size_t{256} << 10;
 constexpr std::size_t kMostScannedCells = 16'384;
 
+// Finds a byte among 64 bytes with ordinary arithmetic. VectorBytes does that with SSE2.
 struct PortableBytes {
   static ByteMask find(const char* bytes, int wanted) {
     constexpr std::uint64_t kEach = 0x0101'0101'0101'0101;
@@ -48,7 +49,7 @@ struct VectorBytes {
 using VectorBytes = PortableBytes;
 #endif
 
-// Follows the quotes from step to step.
+// Tracks which bytes are between quotes, from one step of 64 bytes to the next.
 class QuoteTracker {
  public:
   // Removes the separators in quotes from `ends`. Returns the bytes that make a row unusual.
@@ -73,7 +74,7 @@ class QuoteTracker {
 
  private:
   ByteMask pairs_ = 0;
-  // These are 0 or 1, for the last byte of the step before.
+  // These three masks are 0 or 1, and describe the last byte of the previous step.
   ByteMask was_inside_ = 0;
   ByteMask has_closed_ = 0;
   ByteMask has_ended_ = 1;

@@ -10,13 +10,15 @@
 
 namespace penstock::detail {
 
-// kVector is like kPortable on processors without SSE2. With kNone, no row is plain.
+// The ways to find the cells. kVector is like kPortable on processors without SSE2. With kNone, no row is plain.
 enum class CsvScan : std::uint8_t { kVector, kPortable, kNone };
-// Tests change it while no source runs.
+// Returns the way that all parsers use. Tests change it while no source runs.
 CsvScan& csv_scan();
 
-// A plain row is one complete line with the right number of cells. It has quotes only around cells, or in pairs between those.
-// It is not empty, has no escape character, and does not begin like a comment or a file.
+// Finds the cells of the plain rows at the start of a text, 64 bytes at a time. A plain row is one complete line with
+// the right number of cells. It has quotes only around cells, or in pairs between those. It is not empty, has no escape
+// character, and does not begin like a comment or a file. The results refer to the text of the last split(). Not
+// thread-safe.
 class PlainRows {
  public:
   struct Limits {
@@ -28,9 +30,9 @@ class PlainRows {
   // Returns the number of plain rows with which the text begins. It may read 64 bytes after the text.
   std::size_t split(std::string_view text, const CsvDialect& dialect, const Limits& limits);
 
-  // A copy of this stays in registers while members are written.
+  // A view of the cells of one column. A copy of it stays in registers while members are written.
   struct Column {
-    // With its quotes and spaces.
+    // Returns the cell with its quotes and spaces.
     std::string_view operator[](std::size_t row) const {
       const std::uint32_t* const at = starts + row * stride;
       return {text + at[0], at[1] - at[0] - 1};
@@ -41,7 +43,7 @@ class PlainRows {
     std::size_t stride;
   };
   Column column(std::size_t index) const { return {text_, starts_.data() + index, stride_}; }
-  // The cell as CsvRow::split() finds it.
+  // Returns the cell as CsvRow::split() would find it.
   static CsvCell cell_of(std::string_view raw, const CsvDialect& dialect);
   // Whether any cell may have a pair of quotes in it.
   bool has_pairs() const { return has_pairs_; }
@@ -53,7 +55,7 @@ class PlainRows {
   std::size_t scan(std::string_view text, CsvDialect dialect, Limits limits);
 
   const char* text_ = nullptr;
-  std::vector<std::uint32_t> starts_;  // for each row: those of its cells, and that of the text after it
+  std::vector<std::uint32_t> starts_;  // for each row: the offsets of its cells, and that of the text after it
   std::size_t stride_ = 0;
   bool has_pairs_ = false;
 };

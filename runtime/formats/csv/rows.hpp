@@ -1,4 +1,5 @@
-// Splits the text of a CSV file into rows and cells.
+// Splits the text of a CSV file into rows and cells. This is the general way, which handles every row. plain_rows.hpp
+// has a faster way for the usual ones.
 #pragma once
 
 #include <cstddef>
@@ -11,15 +12,16 @@ namespace penstock::detail {
 
 inline constexpr char kCtrlZ = '\x1A';  // ends a file of DOS
 
+// The characters that structure a CSV file.
 struct CsvDialect {
-  static constexpr int kOneColumn = -1;  // equals no unsigned char
-  static constexpr int kNone = 256;      // equals no char
+  static constexpr int kOneColumn = -1;  // a separator that equals no unsigned char
+  static constexpr int kNone = 256;      // a mark that equals no char
 
   int separator = ',';
   bool trims = true;  // removes spaces around cells and their quotes
   int quote = '"';
   int escape = kNone;
-  int comment = kNone;  // such a line is an empty row
+  int comment = kNone;  // a line that begins with it is an empty row
 
   CsvDialect with_separator(int other) const { return {other, trims, quote, escape, comment}; }
   // Whether the text begins with the escape character and a character that needs it.
@@ -29,12 +31,13 @@ struct CsvDialect {
   }
 };
 
+// One cell, as a view of the text of its row.
 struct CsvCell {
   std::string_view text;  // without the quotes around it
   bool is_quoted = false;
   bool has_quotes = false;  // `text` contains "" for each quote or has escapes, or continues after the closing quote
 
-  // Returns the text. It may be in `scratch`.
+  // Returns the text without doubled quotes and escapes. It may be in `scratch`.
   std::string_view plain(const CsvDialect& dialect, std::string& scratch) const {
     return has_quotes ? unquoted(dialect, scratch) : text;
   }
@@ -43,6 +46,7 @@ struct CsvCell {
   std::string_view unquoted(const CsvDialect& dialect, std::string& scratch) const;
 };
 
+// One row. Its views refer to the text that split() has got.
 struct CsvRow {
   enum class End : std::uint8_t {
     kWhole,
@@ -54,15 +58,15 @@ struct CsvRow {
   // or end a file, because files may have been joined.
   End split(std::string_view all, const CsvDialect& dialect, bool is_last);
 
-  // These are valid after kWhole.
+  // The following members are valid after split() has returned kWhole.
   std::vector<CsvCell> cells;
   std::string_view text;        // without the line end
-  std::size_t size = 0;         // with it, but without the \n of \r\n
-  std::size_t line_breaks = 0;  // in quotes
+  std::size_t size = 0;         // with the line end, but without the \n of \r\n
+  std::size_t line_breaks = 0;  // the line breaks within cells
   bool has_text_after_quote = false;
 };
 
-// The size of the first line including one \r or \n, or npos if it has no end.
+// Returns the size of the first line including one \r or \n, or npos if it has no end.
 std::size_t size_of_line(std::string_view text);
 
 }  // namespace penstock::detail

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kSampledRows = 200;
 
-// The largest number of rows that have the same number of cells, if that is more than one.
+// Returns the largest number of rows that have the same number of cells. Rows with one cell do not count.
 std::size_t agreeing_rows(std::string_view sample, const CsvDialect& dialect, bool is_last) {
   std::map<std::size_t, std::size_t> rows_by_cells;
   std::size_t most = 0;

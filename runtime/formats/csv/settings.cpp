@@ -11,6 +11,7 @@
 namespace penstock::detail {
 namespace {
 
+// Makes the setup on a worker, from the bytes of FileSetup::describe.
 std::optional<FileSetup> csv_setup_from(Decoder& in) {
   std::string path;
   CsvMembers members;
@@ -43,6 +44,8 @@ std::string division_of(const FromCsvOptions& options) {
                                      : "false");
 }
 
+// Implements the function that penstock/formats/from_csv.hpp declares. It checks the options, and makes a setup whose
+// parsers read CSV.
 FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMembers& unlisted,
                     const FromCsvOptions& options, void (*renew)(void* record)) {
   FileSetup setup{"from_csv", path, {}, options.tail, options.from_end, options.poll_interval, options.loop, true};
@@ -62,7 +65,7 @@ FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMember
       std::make_shared<CsvSettings>(CsvSettings{{subject, path, "column"}, std::move(members), options, renew});
   for (const CsvMember& member : settings->members)
     settings->spellings.push_back(has_own_spelling(member) ? Spelling(subject, options, true, member.options) : usual);
-  settings->options.loop = {};  // the graph must not keep it alive
+  settings->options.loop = {};  // the graph must not keep the loop alive
   setup.parser_for = [settings](const std::string& file) {
     const auto own = std::make_shared<CsvSettings>(*settings);
     own->origin = {"from_csv('" + file + "')", file, "column"};

@@ -13,20 +13,21 @@
 
 namespace penstock::detail {
 
+// The settings do not change once a parser has them. Each file gets a copy with its own `origin` and `folders`.
 struct CsvSettings {
-  // Their names refer to `members`.
+  // Returns the members as shapes, whose names refer to `members`.
   std::vector<MemberShape> shapes() const;
 
   RecordOrigin origin;
-  CsvMembers members;  // empty for rows of cells
+  CsvMembers members;  // empty if the records are vectors of cells
   FromCsvOptions options;
-  void (*renew)(void* record) = nullptr;  // as in FileSetup
+  void (*renew)(void* record) = nullptr;  // replaces the record with a default one
   std::vector<Spelling> spellings = {};   // one for each member
   FolderColumns folders = {};
 };
 
 std::unique_ptr<FileParser> make_csv_parser(std::shared_ptr<const CsvSettings> settings);
-// See FileParser::division().
+// Describes the options that decide which lines are records: see FileParser::division().
 std::string division_of(const FromCsvOptions& options);
 
 }  // namespace penstock::detail

@@ -1,3 +1,5 @@
+// Formats the rows of to_csv(). Quotes and guards are chosen so that from_csv() reads the same values back, and a
+// spreadsheet runs no text as a formula.
 #include "penstock/formats/to_csv.hpp"
 
 #include <algorithm>
@@ -16,8 +18,8 @@
 namespace penstock::detail {
 namespace {
 
-constexpr std::size_t kExactDigits = 15;        // of a spreadsheet
-constexpr std::size_t kLongestInFormula = 255;  // of Excel
+constexpr std::size_t kExactDigits = 15;        // the digits that a spreadsheet keeps of a number
+constexpr std::size_t kLongestInFormula = 255;  // the longest text that Excel takes in a formula
 
 constexpr std::string_view kSignsOfNumbers = "0123456789.,eE+-%$() ";
 constexpr std::string_view kQuotedSigns = "\",;|\t\r\n";
@@ -31,7 +33,8 @@ bool looks_like_number(std::string_view text) {
           text.rfind('-') == 0);
 }
 
-// Rows of cells have their numbers as text too. Those need no quotes if a spreadsheet shows them as they are.
+// Records that are vectors of cells have their numbers as text too. Those need no quotes if a spreadsheet shows them as
+// they are.
 bool is_plain_number(std::string_view text) {
   if (text.starts_with('-')) text.remove_prefix(1);
   return text.size() <= kExactDigits && text.find_first_not_of("0123456789.") == std::string_view::npos &&
@@ -45,6 +48,8 @@ bool may_be_converted(std::string_view text) {
          text.size() <= kLongestInFormula && text.find_first_of("\"\r\n") == std::string_view::npos;
 }
 
+// Appends the line of one record, without its line end. Without members, the records are vectors of strings. Not
+// thread-safe, so each user has its own copy.
 class CsvWriter {
  public:
   CsvWriter(CsvMembers members, ToCsvOptions options) : members_(std::move(members)), options_(std::move(options)) {
@@ -84,7 +89,7 @@ class CsvWriter {
   }
 
  private:
-  // The classes of a byte, as bits.
+  // These bits are the classes of a byte in classes_.
   static constexpr std::uint8_t kNotInNumber = 1;
   static constexpr std::uint8_t kQuoted = 2;
   static constexpr std::uint8_t kRare = 4;
@@ -119,7 +124,7 @@ class CsvWriter {
     line.append(R"("="")").append(text).append(R"(""")");
   }
 
-  // Decides about most texts in one pass. Returns false if the text needs the rules below.
+  // Writes most texts after one pass over their bytes. Returns false if the text needs the rules of write_string().
   bool write_usual_string(std::string_view text, std::string& line) const {
     unsigned all = 0;
     for (const char c : text) all |= classes_[static_cast<unsigned char>(c)];
@@ -146,7 +151,7 @@ class CsvWriter {
     write_text(text, needs_quotes, line);
   }
 
-  // All usual separators get quotes, because a spreadsheet may split the row at another one.
+  // A text with any usual separator gets quotes, because a spreadsheet may split the row at another one than ours.
   void write_text(std::string_view text, bool needs_quotes, std::string& line) const {
     if (!is_utf8(text)) return write_text(valid_utf8(text), needs_quotes, line);
     const bool has_guard = options_.guard_formulas && needs_guard(text);
@@ -162,7 +167,8 @@ class CsvWriter {
     line += '"';
   }
 
-  // A reader skips a row that has only separators. In an optional string, "" would be a value.
+  // A reader skips a row that has only separators, so one cell gets "". That cell must not be an optional string, where
+  // "" would be a value.
   void mark_as_record(std::string& line) const {
     const auto member = std::ranges::find_if(members_, [](const CsvMember& each) {
       return each.shape().kind != Shape::Kind::kOptional || each.shape().item().kind != Shape::Kind::kString;
@@ -173,7 +179,7 @@ class CsvWriter {
   CsvMembers members_;
   ToCsvOptions options_;
   std::array<std::uint8_t, 256> classes_{};
-  std::size_t begin_ = 0;  // of the present row, which may follow others
+  std::size_t begin_ = 0;  // the start of the present row, which may follow others in the output
 };
 
 bool send_csv_writer(SentSettings sent, CsvMembers& members, ToCsvOptions& options) {

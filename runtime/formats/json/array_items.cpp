@@ -29,7 +29,7 @@ std::size_t ArrayItems::skip_gap(std::string_view text) {
   return at;
 }
 
-// No string has a line break. So a missing quote spoils only its line.
+// No valid string has a line break. So a missing quote affects only its own line.
 std::size_t ArrayItems::scan(std::string_view text) {
   for (std::size_t at = 0; at < text.size(); ++at) {
     const char c = text[at];

@@ -1,4 +1,5 @@
-// Finds the items of a JSON array in a text that arrives piece by piece. It checks nothing: the parser does that for each item.
+// Finds the items of a JSON array in a text that arrives piece by piece, so that from_jsonl() can read an array of any
+// size. It checks nothing: the parser does that for each item.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +11,8 @@ namespace penstock::detail {
 // Whether a file begins with an array of objects. Returns nothing if more text is needed.
 std::optional<bool> begins_with_array(std::string_view text, bool is_last);
 
-// After the array, further arrays and JSON Lines may follow.
+// A scanner that tracks brackets and strings. Its user calls skip_gap() between items, and scan() while is_in_item().
+// After the array, further arrays and JSON Lines may follow. Not thread-safe.
 class ArrayItems {
  public:
   explicit ArrayItems(bool is_open) : is_open_(is_open) {}

@@ -1,3 +1,4 @@
+// The parser of from_jsonl(). It divides a file into records, and passes each to a JsonReader.
 #include "penstock/formats/from_jsonl.hpp"
 
 #include <algorithm>
@@ -17,6 +18,7 @@
 namespace penstock::detail {
 namespace {
 
+// The arguments of from_jsonl(). Each file gets a copy with its own `origin` and `folders`.
 struct JsonlSettings {
   RecordOrigin origin;
   const Shape& shape;
@@ -26,6 +28,8 @@ struct JsonlSettings {
   FolderColumns folders = {};
 };
 
+// Takes each line as a record, or each item if the file begins with an array of objects. Only lines are read in batches
+// or by workers. A record that is too long or invalid fails alone. Not thread-safe.
 class JsonlParser final : public FileParser {
  public:
   explicit JsonlParser(std::shared_ptr<const JsonlSettings> settings)
@@ -108,11 +112,12 @@ class JsonlParser final : public FileParser {
 
  private:
   using Notes = std::tuple<std::uint64_t, std::uint8_t, bool>;
-  // In the notes, these stand for the line end.
+  // In the notes of a Place, these characters replace the line end if the file has an array.
   static constexpr char kInArray = '[';
   static constexpr char kAfterArray = ']';
 
-  // Returns false if more text is needed. For other types, an array is a record.
+  // Decides whether the file is one array of records. Returns false if more text is needed. For other types than
+  // structs and maps, an array is a record.
   bool choose_form() {
     const Shape::Kind kind = settings_->shape.kind;
     if (kind != Shape::Kind::kStruct && kind != Shape::Kind::kMap) return true;
@@ -195,7 +200,7 @@ class JsonlParser final : public FileParser {
   PeekedLines lines_;
   JsonReader reader_;
   MissingKeys missing_;
-  std::optional<ArrayItems> items_;  // if the file begins with an array
+  std::optional<ArrayItems> items_;  // is set if the file begins with an array
   std::uint64_t item_line_ = 1;
   std::uint64_t line_ = 0;
   std::size_t searched_ = 0;  // no record ends before this position of the unread text
@@ -203,6 +208,7 @@ class JsonlParser final : public FileParser {
   bool is_overlong_ = false;  // the rest of a line is being skipped
 };
 
+// Makes the setup on a worker, from the bytes of FileSetup::describe.
 std::optional<FileSetup> jsonl_setup_from(Decoder& in) {
   std::string path;
   ShapeOf shape_of_type = nullptr;
@@ -219,7 +225,8 @@ FileSetup jsonl_setup(const std::string& path, ShapeOf shape_of_type, const From
   FileSetup setup{"from_jsonl", path, {}, options.tail, options.from_end, options.poll_interval, options.loop, true};
   const std::string subject = setup.subject();
   const Shape& shape = shape_of_type();
-  const RecordOrigin origin{subject, path, "key"};  // g++ 12 would destroy nested braces twice if a later member throws
+  // This variable is needed, because g++ 12 would destroy nested braces twice if a later member throws.
+  const RecordOrigin origin{subject, path, "key"};
   const auto settings = std::make_shared<const JsonlSettings>(
       JsonlSettings{origin, shape, std::make_shared<const JsonKeys>(subject, shape, keys, options, true),
                     options.encoding, options.max_record_bytes.at_least(1, subject + ": max_record_bytes")});
@@ -232,7 +239,7 @@ FileSetup jsonl_setup(const std::string& path, ShapeOf shape_of_type, const From
   setup.make_parser = [parser_for = setup.parser_for, path] { return parser_for(path); };
   setup.set_folder_options(options);
   FromJsonlOptions sent = options;
-  sent.loop = {};  // the graph must not keep it alive
+  sent.loop = {};  // the graph must not keep the loop alive
   setup.describe = [name = path, shape_of_type, sent, listed = keys](std::string& out) mutable {
     SentSettings(out).all(name, shape_of_type, sent, listed);
   };

@@ -1,4 +1,5 @@
-// The names and spellings with which JSON is read into the outermost value.
+// Applies the user's list of keys and options to the struct that JSON is read into, and notices keys that seem to be
+// misnamed.
 #pragma once
 
 #include <cstddef>
@@ -12,6 +13,8 @@
 
 namespace penstock::detail {
 
+// The names and spellings of the members of the outermost struct. Nested structs keep their own names. The object does
+// not change after its construction, so threads may share it.
 class JsonKeys {
  public:
   JsonKeys() = default;
@@ -26,7 +29,7 @@ class JsonKeys {
   JsonKeys& operator=(const JsonKeys&) = delete;
 
   const Spelling& usual() const { return usual_; }
-  // For a struct.
+  // Returns the members of the struct under the names of their keys, without the member of the option file_name.
   std::span<const MemberShape> members(const Shape& shape) const {
     return members_.empty() ? shape.members() : members_;
   }
@@ -39,18 +42,19 @@ class JsonKeys {
   void rename(const std::string& subject, const Shape& shape, const CsvMember& key, Spelling spelling);
 
   Spelling usual_;
-  CsvMembers listed_;  // owns the names
+  CsvMembers listed_;  // owns the names to which members_ refers
   std::vector<MemberShape> members_;
   std::vector<Spelling> spellings_;
 };
 
-// Notices an optional member that stays empty because its key has another name.
+// Watches the first records of a file, to notice an optional member that stays empty because its key has another name.
+// Not thread-safe.
 class MissingKeys {
  public:
   static constexpr std::size_t kWatchedRecords = 1000;
 
   bool is_watching() const { return records_ < kWatchedRecords; }
-  // `found` has a bit for each member that a record had.
+  // Counts a record. `found` has a bit for each member that the record had.
   void add_record(std::uint64_t found);
   void add_unused(std::string_view key);
   // Returns a warning or an empty text, and stops watching.

@@ -9,7 +9,7 @@ constexpr std::size_t kEscapeBytes = 6;
 constexpr unsigned kHighHalf = 0xD800;
 constexpr unsigned kLowHalf = 0xDC00;
 
-// The upper six bits of the code in an escape such as \ud83d, or 0.
+// Returns the upper six bits of the code in an escape such as \ud83d, or 0.
 unsigned block_of_escape(std::string_view text) {
   if (text.size() < kEscapeBytes || !text.starts_with("\\u")) return 0;
   unsigned code = 0;

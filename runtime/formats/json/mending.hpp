@@ -1,4 +1,5 @@
-// Mends what Python and JavaScript write, but a strict parser of JSON refuses.
+// Repairs JSON that Python and JavaScript write, but a strict parser refuses. JsonReader tries this only after a text
+// has failed.
 #pragma once
 
 #include <string>
@@ -11,7 +12,7 @@ inline constexpr std::string_view kNotFiniteMark = "\xEF\xBF\xBF";
 
 struct MendedJson {
   std::string text;
-  bool has_nan = false;  // or an infinity
+  bool has_nan = false;  // the text had NaN or an infinity
 };
 
 // Puts NaN, Infinity and -Infinity in quotes, and replaces each half of a surrogate pair with U+FFFD.

@@ -18,6 +18,7 @@ namespace {
 
 constexpr const char* kSimdjsonActive = "_ZN8simdjson25get_active_implementationEv";
 
+// Loads the library so that it uses its own functions, even if the program has another simdjson.
 void* open_simdjson(const char* name) {
   if (void* const loaded = ::dlopen(name, RTLD_NOW | RTLD_NOLOAD)) return loaded;
 #ifdef RTLD_DEEPBIND
@@ -55,7 +56,7 @@ void load_simdjson() { simdjson::get_active_implementation(); }
 
 }  // namespace penstock::detail
 
-// The inline code refers only to these functions of the library.
+// The inline code of simdjson refers only to these functions of the library. Each forwards to the loaded copy.
 namespace simdjson {
 
 using penstock::detail::simdjson_function;

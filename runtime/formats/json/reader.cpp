@@ -27,7 +27,7 @@ static_assert(RecordText::kPadding >= simdjson::SIMDJSON_PADDING);
 // A parser that has read a larger text is not kept for the next parse_json().
 constexpr std::size_t kLargestKeptText = std::size_t{1} << 20;
 
-// The path grows while the exception leaves the nested values.
+// The exception for a value that does not fit its member. The path grows while the exception leaves the nested values.
 struct Mismatch {
   std::string why;
   std::string path = {};
@@ -46,15 +46,17 @@ bool has_similar_key(dom::object object, std::string_view member) {
   return entry != object.end();
 }
 
-// Only the outermost struct has these.
+// The renamed keys and the values of folders, which apply only to the outermost struct.
 struct JsonRoot {
   const JsonKeys& keys;
   const JsonReader::Text& text;
 };
 
+// Copies a parsed JSON value into a C++ value, by recursion over its Shape. It has no state that changes. Its functions
+// throw Mismatch.
 class ValueReader {
  public:
-  // With `has_nan`, the text has been mended.
+  // `has_nan` says that mend_json() has replaced NaN or an infinity with a marked string.
   ValueReader(const Spelling& spelling, bool has_nan) : spelling_(spelling), has_nan_(has_nan) {}
 
   void read_root(dom::element value, const Shape& shape, void* to, const JsonRoot& root, MissingKeys* missing) const {
@@ -160,7 +162,8 @@ class ValueReader {
     return error == std::errc() ? read_text({text.data(), end}, shape, to) : kOutOfRange;
   }
 
-  // simdjson pads the buffer of its strings. Inlining would enlarge each level of the stack.
+  // Reads a string or a usual time, or returns false. The functions of plain_values.hpp are safe here, because simdjson
+  // pads the buffer of its strings. Inlining would enlarge each level of the stack.
   [[gnu::noinline]] bool read_plain(dom::element value, const Shape& shape, void* to) const {
     std::string_view text;
     const bool is_string = !has_nan_ && value.get(text) == simdjson::SUCCESS;
@@ -238,7 +241,8 @@ class ValueReader {
     return found;
   }
 
-  // Reads the members whose keys have another spelling, and adds them to `found`. Inlining would enlarge each level of the stack.
+  // Reads the members whose keys have another spelling, and adds them to `found`. Inlining would enlarge each level of
+  // the stack.
   [[gnu::noinline]] std::uint64_t read_similar(dom::object object, std::span<const MemberShape> members, char* to,
                                                const JsonRoot* root, std::uint64_t found) const {
     PerColumn<std::string_view> keys;
@@ -358,7 +362,7 @@ bool JsonReader::try_to_read(const Text& text, const Shape& shape, void* to, con
   try {
     ValueReader(keys.usual(), false).read_root(root, shape, to, {keys, text}, nullptr);
     return true;
-  } catch (...) {  // read() gets it again
+  } catch (...) {  // read() reports the error at the turn of this record
     return false;
   }
 }

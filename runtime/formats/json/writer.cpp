@@ -1,4 +1,4 @@
-// to_json() and to_jsonl().
+// Writes values of any Shape as JSON, for to_json(), to_jsonl() and dead letters. It also implements json_start.hpp.
 #include <algorithm>
 #include <cmath>
 #include <string>
@@ -36,7 +36,7 @@ void write_real(const Shape& shape, const void* value, std::string& out) {
   if (real == 0 && std::signbit(real)) out += ".0";  // an integer would lose the sign
 }
 
-// Each part is followed by a comma, and this replaces the last one.
+// Ends an array or an object. Each part is followed by a comma, and the bracket replaces the last one.
 void close_with(char bracket, std::string& out) {
   if (out.back() == ',') out.pop_back();
   out += bracket;
@@ -67,7 +67,7 @@ void write_parts(const Shape& shape, const void* value, std::string& out) {
   }
 }
 
-// A container has no other way to end its visit.
+// Stops write_until_long(). It is an exception, because Shape::each has no other way to end its visit.
 struct JsonIsLong : std::exception {};
 
 template <bool kHidesViews>

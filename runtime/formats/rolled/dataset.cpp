@@ -23,7 +23,7 @@ constexpr std::size_t kFlushBytesPerPart = std::size_t{8} << 10;
 constexpr std::size_t kMostFlushBytes = std::size_t{16} << 20;
 
 constexpr std::size_t kMostMoves = 1000;
-constexpr std::size_t kMostBuilds = 16;  // each has a descriptor
+constexpr std::size_t kMostBuilds = 16;  // each file that is being built has a descriptor
 constexpr std::uint64_t kEnoughBytesToBuild = std::uint64_t{16} << 20;
 constexpr std::size_t kMostOpenTokens = 1'000'000;
 
@@ -46,7 +46,7 @@ void transfer_part(SavedState& saved, Part& part) {
                 part.last.offset, part.is_closed, part.staged, part.number);
 }
 
-// All files of a former shard are published.
+// Removes the spool that a shard had before a reshard. All files of such a shard are published.
 void drop_former_spool(SavedState& saved, const std::filesystem::path& root) {
   Spool spool(root);
   spool.saves(saved);
@@ -266,9 +266,10 @@ void Dataset::finish(const DiskWork& work, std::uint64_t next_save) {
       stage(part, part.staged, next_save);
     } else if (work.moved[i] == Moved::kSourceIsMissing && !part.is_renamed && spool_.is_of_this_run(part.staged) &&
                (work.moves[i].replaces || !is_taken(work.moves[i].to))) {
-      close(part);  // another program has deleted it
+      close(part);  // another program has deleted the staged file, so it is built again
     } else {
-      if (work.moves[i].replaces && !is_incomplete_) ::unlink(incomplete_path().c_str());  // that of a failed run
+      // A failed run may have left its incomplete output.
+      if (work.moves[i].replaces && !is_incomplete_) ::unlink(incomplete_path().c_str());
       forget(part, next_save);
     }
     staged_.pop_front();
@@ -281,6 +282,7 @@ void Dataset::finish(const DiskWork& work, std::uint64_t next_save) {
   }
 }
 
+// Gives a complete file the next free number of its name. It may be published when the snapshot `save` is durable.
 void Dataset::stage(Part& part, WorkFile file, std::uint64_t save) {
   const auto next = [&] { return numbers_.next(part.name, pattern_.repeats_names() ? INT64_MIN : part.period.start); };
   const std::uint64_t wanted = next();
@@ -356,13 +358,13 @@ void Dataset::saves(SavedState& saved) {
   if (saved.is_loading()) resume(saved, layout);
 }
 
-// It is relative to the state file, so it stays the same if the whole job is moved.
+// Returns the folder of the dataset relative to the state file, so the result stays the same if the whole job is moved.
 std::string Dataset::place_of_root(const NodeForm& form) const {
   if (form.state_file.empty()) return pattern_.root();
   return pattern_.root().lexically_relative(std::filesystem::path(form.state_file).parent_path());
 }
 
-// It reads the start of what saves() has written.
+// This function reads the start of the state that saves() has written, so both must agree.
 bool Dataset::remove_published(SavedState& old) {
   std::string layout;
   old.text(layout);
@@ -389,7 +391,7 @@ bool Dataset::remove_published(SavedState& old) {
   };
   const bool knows_all = numbers.each_own(remove);
   for (auto folder = folders.rbegin(); folder != folders.rend(); ++folder) {
-    if (::rmdir(folder->c_str()) != 0) sync_folder(*folder);  // it has other files
+    if (::rmdir(folder->c_str()) != 0) sync_folder(*folder);  // the folder has other files
   }
   std::error_code ignored;
   std::filesystem::remove_all(spool.folder(), ignored);

@@ -1,8 +1,9 @@
-// The unpublished files of a sink, and their way to the reader.
+// Keeps the unpublished files of a sink with rolled output, and publishes each of them exactly once.
 //
-// A staged file is renamed only when a snapshot with its name is durable. The rename is the commit: after a restart, a staged file
-// that is missing was published, wherever it is now. Its rows stay in the spool for one more snapshot. So a hidden folder that was
-// deleted is noticed.
+// Each file is a Part. It is open while its rows go to the spool, then closed, and then staged: written completely in
+// the hidden folder. A staged file is renamed only when a snapshot with its name is durable. The rename is the commit:
+// after a restart, a staged file that is missing was published, wherever it is now. Its rows stay in the spool for one
+// more snapshot. So a hidden folder that was deleted is noticed.
 #pragma once
 
 #include <cstddef>
@@ -24,17 +25,19 @@
 
 namespace penstock::detail::rolling {
 
-// Use it on the node's loop. Saves have the numbers of CommitPhase.
+// Owns the parts and the spool of one sink, and saves them. It leaves the slow work to a thread: next_work() plans a
+// DiskWork, and finish() applies its results. A `save` is the number that CommitPhase gives to a snapshot. Use the
+// object on the node's loop.
 class Dataset {
  public:
-  // Throws Error.
+  // Throws Error if the pattern or an option is invalid, or the folder cannot be written.
   Dataset(NodeBase& sink, const RolledTarget& target, const RollOptions& options);
 
   const RolledTarget& target() const { return target_; }
   const RollOptions& options() const { return options_; }
   const Lease* lease() const { return lease_.get(); }
 
-  // Changes nothing if the row is at fault. Holds the token until the file is published.
+  // Adds a row to its part, and holds the token until the file is published. Changes nothing if the row is at fault.
   void add(const void* row, const RowLabel& label, const Token& token, const Loop& loop);
   void add(RowRun run, const Token& token, const Loop& loop);
   bool wants_flush() const;
@@ -44,14 +47,14 @@ class Dataset {
   void on_watermark(EventNanos watermark);
   void on_time(Duration passed, const Loop& loop);
   void close_all();
-  // Whether it is a single file that has never had a row.
+  // Whether the sink writes a single file, and has never had a row.
   bool is_unused_file() const { return target_.is_whole_file && parts_.empty() && numbers_.empty(); }
-  // Gives a single file its part, if it has never had a row.
+  // Gives a single file its part if it has never had a row, so that an empty file is published.
   void add_empty_file();
-  // Makes a single file leave the old one alone. Returns the path that it gets instead.
+  // Makes a single file leave the older file at its path alone. Returns the path that it gets instead.
   std::string publish_as_incomplete();
 
-  // Only one DiskWork may exist. Both functions may throw like flush().
+  // Only one DiskWork may exist at a time. Both functions may throw like flush().
   DiskWork next_work(absl::FunctionRef<bool(std::uint64_t save)> is_durable, bool may_build);
   void finish(const DiskWork& work, std::uint64_t next_save);
   // Returns the tokens of the files that were published since the last call.
@@ -60,7 +63,7 @@ class Dataset {
   void remove_folder(bool with_files) const;
 
   void saves(SavedState& saved);
-  // Removes the files that this state has published. Returns false if some may be left.
+  // Removes the files that the old state has published, for a fresh start. Returns false if some may be left.
   bool remove_published(SavedState& old);
   void check_syncs() const { spool_.check_syncs(); }
 
@@ -74,7 +77,7 @@ class Dataset {
   std::size_t buffered_bytes() const { return buffered_bytes_; }
 
  private:
-  // Adds `count` rows to one file. They had `bytes` bytes before they were packed.
+  // `count` rows for one file. They had `bytes` bytes before a worker packed (compressed) them.
   struct Addition {
     std::string_view content;
     std::size_t count = 1;
@@ -108,8 +111,9 @@ class Dataset {
   std::deque<Part*> staged_;
   std::vector<Part*> buffered_;
   std::string row_;
-  std::string spare_;                                      // the memory of a flushed buffer
-  std::deque<std::pair<std::uint64_t, WorkFile>> unused_;  // each with the first save that does not need it
+  std::string spare_;  // the memory of a flushed buffer
+  // These files are to be deleted. Each has the first save that does not need it.
+  std::deque<std::pair<std::uint64_t, WorkFile>> unused_;
   std::vector<Token> published_tokens_;
   std::uint64_t all_bytes_ = 0;
   std::uint64_t closed_bytes_ = 0;

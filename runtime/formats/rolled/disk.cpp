@@ -18,19 +18,19 @@ namespace {
 // A consumer may remove empty folders at any time.
 constexpr int kMostAttempts = 100;
 
-// These three return errno or 0.
+// The next three functions return errno or 0.
 int rename_with(unsigned flags, const std::filesystem::path& from, const std::filesystem::path& to) {
   return ::renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), flags) == 0 ? 0 : errno;
 }
 
-// NFS lacks RENAME_NOREPLACE. link() is no substitute, because a crash after it would publish the file twice. So a lock keeps
-// other sinks from the name, if the file system has locks. Nobody waits for it, because its holder may be frozen.
+// NFS lacks RENAME_NOREPLACE. link() is no substitute, because a crash after it would publish the file twice. So a lock
+// keeps other sinks from the name, if the file system has locks. Nobody waits for it, because its holder may be frozen.
 int rename_under_lock(const std::filesystem::path& from, const std::filesystem::path& to) try {
   const std::string name = ".penstock-lock-" + std::to_string(Checksum().add(to.filename().native()).value());
   const DiskFile lock(to.parent_path() / name, O_WRONLY | O_CREAT);
   if (::flock(lock.descriptor(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) return EEXIST;
   const int reason = is_taken(to) ? EEXIST : rename_with(0, from, to);
-  ::unlink(lock.path().c_str());  // it does no harm if it stays
+  ::unlink(lock.path().c_str());  // the lock file does no harm if it stays
   return reason;
 } catch (const DiskError& error) {
   return error.code();

@@ -1,4 +1,5 @@
-// The folders and renames of rolled output. The functions throw DiskError.
+// Creates the folders of rolled output and renames its files, while consumers may remove folders and other sinks may
+// compete for names. The functions throw DiskError.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +12,7 @@ namespace penstock::detail::rolling {
 
 inline constexpr int kCreating = O_WRONLY | O_CREAT | O_TRUNC;
 
-// Also creates its parents, and makes the new entries durable.
+// Creates a folder and its parents, and makes the new entries durable.
 void make_folder(const std::filesystem::path& path);
 // Creates a file and its folder.
 std::unique_ptr<DiskFile> create_in_folder(const std::filesystem::path& path);

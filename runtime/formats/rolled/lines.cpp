@@ -1,4 +1,5 @@
-// The encoders of CSV and JSON Lines files: plain, gzip and zstd.
+// The RolledFormat of CSV and JSON Lines, with its encoders for plain, gzip and zstd files. Packed rows are rows that a
+// worker has already compressed. The encoders copy them into the file.
 #include <zlib.h>
 #include <zstd.h>
 
@@ -21,6 +22,7 @@ constexpr std::size_t kCompressorBytes = std::size_t{128} << 10;
 // Fewer bytes compress badly on their own, so the sink compresses them together with their neighbours.
 constexpr std::size_t kLeastPackedText = std::size_t{32} << 10;
 
+// Writes the rows unchanged.
 class PlainEncoder final : public FileEncoder {
  public:
   explicit PlainEncoder(Write write) : write_(std::move(write)) {}
@@ -32,7 +34,8 @@ class PlainEncoder final : public FileEncoder {
   const Write write_;
 };
 
-// A file has one gzip member, because some readers silently stop after the first. So packed rows are bare deflate blocks.
+// Compresses a whole file, or without `is_file` the packed rows of a worker. A file has one gzip member, because some
+// readers silently stop after the first. So packed rows are bare deflate blocks, followed by a Trailer.
 class GzipEncoder final : public FileEncoder {
  public:
   GzipEncoder(Write write, bool is_file) : write_(std::move(write)), is_file_(is_file), out_(kCompressorBytes, '\0') {
@@ -92,7 +95,7 @@ class GzipEncoder final : public FileEncoder {
   Trailer trailer_;
 };
 
-// Packed rows are a frame of their own.
+// Compresses a whole file, or the packed rows of a worker. Packed rows are a zstd frame of their own.
 class ZstdEncoder final : public FileEncoder {
  public:
   explicit ZstdEncoder(Write write) : write_(std::move(write)), out_(kCompressorBytes, '\0') {

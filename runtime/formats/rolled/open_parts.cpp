@@ -59,6 +59,8 @@ std::vector<Part*> OpenParts::on_watermark(std::int64_t seconds) {
   return complete;
 }
 
+// A period waits longer while rows arrive out of order, and after it has been idle before. Otherwise it would get many
+// small files.
 bool OpenParts::is_idle(const OpenPeriod& open, std::int64_t present) const {
   const Duration pause = clock_ - open.last_row;
   if (pause <= idle_) return false;

@@ -1,4 +1,5 @@
-// Connects a Dataset to its node and a CommitDriver: tokens, back-pressure and the end.
+// Implements RolledOutput. It connects a Dataset to its node and to a CommitDriver, and handles tokens, back-pressure,
+// outages and the end of the stream.
 #include <atomic>
 #include <deque>
 #include <memory>
@@ -18,15 +19,19 @@ namespace penstock::detail {
 namespace rolling {
 namespace {
 
-// Beyond these, emit() waits for the thread.
+// Beyond these limits, emit() waits for the thread that writes the files.
 constexpr std::uint64_t kMostClosedBytes = std::uint64_t{2} << 30;
 constexpr std::size_t kMostClosedParts = 1000;
-// So many files and tokens begin a snapshot. emit() never waits for one, because its cut may be behind that element.
+// This number of files and tokens begins a snapshot. emit() never waits for a snapshot, because the barrier may come
+// after that element.
 constexpr std::size_t kEnoughForSnapshot = 50'000;
-// Beyond these, rows fail.
+// Beyond these limits, rows fail.
 constexpr std::size_t kMostWaiting = 4'000'000;
 constexpr std::size_t kMostBufferedBytes = std::size_t{256} << 20;
 
+// Adds rows to the Dataset on the node's loop, and lets the driver run one DiskWork at a time on its thread. It holds
+// the token of a row until its snapshot is durable, or without persist() until its file is published. It holds emits
+// during an outage or while too many files wait, and the end of the stream while work is left.
 class Output final : public RolledOutput, CommittingSink {
  public:
   Output(NodeBase& node, const RolledTarget& target, const RollOptions& options)
@@ -60,7 +65,8 @@ class Output final : public RolledOutput, CommittingSink {
     has_ended_ = true;
     const InputEnd input = input_end_of(node_);
     input == InputEnd::kComplete ? files_.add_empty_file() : keep_old_file(input);
-    // An early end, as of take_until(), is part of an emit, and the next cut may wait for that. Then only drain() waits.
+    // An early end, as of take_until(), is part of an emit, and the next barrier may wait for that emit. Then only
+    // drain() waits.
     ends_.push_back(is_persisted_ && !phase().has_seen_last() ? Delivery() : delivery.hold());
     driver_.step_soon();
   }
@@ -119,7 +125,8 @@ class Output final : public RolledOutput, CommittingSink {
            ((files_.closed_bytes() > kMostClosedBytes || files_.closed() > kMostClosedParts) && !is_interrupted());
   }
 
-  // A further snapshot would make the totals final. Without one, the next run adds its input to them, and replaces the file.
+  // A further snapshot would make the totals final. Without one, the next run adds its input to them, and replaces the
+  // file.
   bool needs_snapshots() const {
     return is_persisted_ &&
            !(gets_all_rows_again_ && phase().is_after_last() && tokens_.empty() && !driver_.is_forbidden());
@@ -146,21 +153,22 @@ class Output final : public RolledOutput, CommittingSink {
       throw Unavailable(title() + " has 4,000,000 files and tokens that wait for the disk or for a snapshot");
   }
 
-  // Rows after the last cut come from incomplete batches and windows, which no later run can continue.
+  // Rows after the last barrier come from incomplete batches and windows, which no later run can continue.
   void note_flush() {
     has_flushed_ = phase().has_seen_last();
     if (!has_flushed_) driver_.warn_of_earlier_flush();
   }
 
   void remove_output(SavedState* old) {
-    if (old != nullptr) old->flag(false);  // has_flushed_
+    if (old != nullptr) old->flag(false);  // skips the saved has_flushed_
     if (old != nullptr && files_.remove_published(*old)) return;
     log(LogLevel::kWarning, "persist",
         "a fresh start removes only the files that the state of " + title() +
             " knows. If earlier runs have left others, remove them yourself");
   }
 
-  // With persist(), no file is published after such an end, and the next run continues.
+  // Keeps the older single file after an incomplete input. With persist(), no file is published after such an end, and
+  // the next run continues.
   void keep_old_file(InputEnd input) {
     if (!files_.target().is_whole_file || is_persisted_ || files_.open() == 0) return;
     warn_of_incomplete_output(title(), text_of_end(input), files_.publish_as_incomplete());
@@ -233,7 +241,8 @@ class Output final : public RolledOutput, CommittingSink {
     driver_.note_success();
   }
 
-  // Throws Unavailable only if waiting can help. A successor deletes the files of this copy, and that is no loss of data.
+  // Throws Unavailable only if waiting can help. A successor deletes the files of this copy, and that is no loss of
+  // data.
   void run_and_find_cause(absl::FunctionRef<void()> action) const {
     try {
       action();
@@ -245,7 +254,7 @@ class Output final : public RolledOutput, CommittingSink {
     }
   }
 
-  // The next step deals with an error.
+  // Runs the action, and returns whether it has succeeded. The next step of the driver deals with an error.
   bool attempt(absl::FunctionRef<void()> action) {
     try {
       run_and_find_cause(action);
@@ -296,7 +305,8 @@ class Output final : public RolledOutput, CommittingSink {
     flight_.reset();
   }
 
-  // For a graph that is destroyed before its end. No later run would know these rows.
+  // Publishes the remaining files of a graph without persist() that is destroyed before its end. No later run would
+  // know these rows.
   void publish_the_rest() {
     try {
       if (phase().is_halted()) return;
@@ -321,17 +331,17 @@ class Output final : public RolledOutput, CommittingSink {
 
   NodeBase& node_;
   Dataset files_;
-  std::deque<std::pair<std::uint64_t, Token>> tokens_;  // each waits for this save
+  std::deque<std::pair<std::uint64_t, Token>> tokens_;  // each token with the save that it waits for
   std::vector<Delivery> emits_;
   std::vector<Delivery> ends_;
   std::optional<Flight> flight_;           // makes drain() wait for complete files
   std::optional<bool> has_finite_input_;   // known from the first row on
   std::atomic<bool> is_persisted_{false};  // describe_encoder() reads it on another thread
-  bool gets_all_rows_again_ = false;       // in the next run, because all of them follow the last snapshot
-  bool has_flushed_ = false;               // rows have come after the last cut, in this run or the last
+  bool gets_all_rows_again_ = false;       // all rows follow the last snapshot, so the next run gets them again
+  bool has_flushed_ = false;               // rows have come after the last barrier, in this run or the last
   bool has_ended_ = false;
   std::atomic<bool> is_cancelled_{false};
-  std::optional<DiskWork> work_;  // the thread writes its results
+  std::optional<DiskWork> work_;  // the work in progress, into which the thread writes its results
   CommitDriver driver_;
 };
 

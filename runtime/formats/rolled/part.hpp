@@ -1,4 +1,4 @@
-// One output file, from its first row until it is published.
+// The state of one file of a dataset, from its first row until it is published.
 #pragma once
 
 #include <cstddef>
@@ -14,9 +14,10 @@
 
 namespace penstock::detail::rolling {
 
-// A part is open while it takes rows, then closed, and staged when the hidden folder has its complete file.
+// A part is open while it takes rows, then closed, and staged when the hidden folder has its complete file. Its rows
+// are a chain of chunks in the spool, which ends at `last`. A Dataset owns all parts, and uses them on the node's loop.
 struct Part {
-  std::uint64_t id = 0;  // later parts have larger ones
+  std::uint64_t id = 0;  // later parts have larger ids
   std::string name;
   std::string keys;
   Period period;
@@ -26,15 +27,15 @@ struct Part {
   Chunk last;
   bool is_closed = false;
   WorkFile staged = 0;
-  std::uint64_t number = 0;  // in its path, once it is staged
+  std::uint64_t number = 0;  // the number in its path, once it is staged
 
-  // The rest is not saved.
-  std::vector<Rows> buffers;  // each becomes a chunk
+  // The following members are not saved.
+  std::vector<Rows> buffers;  // rows that are not in the spool yet; each buffer becomes a chunk
   std::vector<Token> tokens;  // only without persist()
   TimePoint opened;
-  std::uint64_t bytes_before = 0;  // of the whole sink, when it was opened
-  std::uint64_t save = 0;          // that has its number
-  bool is_renamed = false;         // but its folders are not synced yet
+  std::uint64_t bytes_before = 0;  // the bytes that the whole sink had got when the part was opened
+  std::uint64_t save = 0;          // the snapshot that must be durable before the part is published
+  bool is_renamed = false;         // the file is renamed, but its folders are not synced yet
   std::optional<SavedTable<Part*>::Row> saved;
 };
 

@@ -1,4 +1,4 @@
-// Counts the parts of each name, so that no path is used twice, even if its file was moved away.
+// Counts the parts (files) of each name in a dataset, so that no path is used twice, even if its file was moved away.
 #pragma once
 
 #include <algorithm>
@@ -16,14 +16,15 @@
 
 namespace penstock::detail::rolling {
 
-// It forgets the names of the oldest periods. Names that are as old then continue after the largest forgotten number.
+// A saved table of the last number of each name. Beyond `most_names`, it forgets the names of the oldest periods. New
+// names that are as old then continue after the largest forgotten number. Not thread-safe.
 class PartNumbers {
  public:
   explicit PartNumbers(std::size_t most_names = 100'000) : most_names_(most_names) {}
 
   bool empty() const { return names_.empty(); }
 
-  // Counts from 1. `time` is the start of the name's period.
+  // Returns the next number of this name, from 1. `time` is the start of the name's period.
   std::uint64_t next(const std::string& name, std::int64_t time) {
     if (!names_.contains(name)) {
       if (names_.size() >= most_names_) forget_oldest();

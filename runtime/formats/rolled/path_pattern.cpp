@@ -17,7 +17,7 @@
 namespace penstock::detail {
 namespace {
 
-// No text has this encoding.
+// Stands for a key that is null. No text has this encoding, because brackets get percent codes.
 constexpr std::string_view kNullInPath = "(null)";
 
 // Readers skip names that begin with a dot or an underscore. And a key must not look like a part of another key.
@@ -27,7 +27,8 @@ bool is_safe_in_path(std::string_view key, std::size_t at) {
   return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || (c == '_' && at > 0);
 }
 
-// A code takes three bytes for each byte of a letter. Other programs read such names without the codes too.
+// Shortens a long name: a percent code takes three bytes for each byte of a letter. Other programs read such names
+// without the codes too.
 std::string with_plain_letters(const std::string& name) {
   const std::string plain = without_percent_codes(name, 0x80);
   std::string visible = plain;

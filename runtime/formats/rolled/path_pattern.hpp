@@ -1,4 +1,5 @@
-// Turns the time and the keys of a row into the path of its file.
+// Turns the time and the keys of a row into the path of its file, by a pattern such as "out/shop={key}/%F.csv".
+// penstock/formats/rolled.hpp lists the fields.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +14,8 @@
 
 namespace penstock::detail::rolling {
 
-// In seconds since 1970. The default is that of a pattern without a time.
+// The span of time whose rows get the same name, in seconds since 1970. The default is the period of a pattern without
+// a time.
 struct Period {
   bool contains(std::int64_t time) const { return start <= time && time < end; }
 
@@ -21,21 +23,24 @@ struct Period {
   std::int64_t end = INT64_MAX;
 };
 
+// A parsed pattern. Only set_shard() changes it after its construction.
 class PathPattern {
  public:
-  // Throws Error.
+  // Throws Error if the pattern or the time zone is invalid, or the fields do not fit the time and keys of the target.
   PathPattern(const RolledTarget& target, const std::string& time_zone);
 
   // The last folder before the first field. It is absolute.
   const std::filesystem::path& root() const { return root_; }
-  // The rest of the pattern. It stays the same if the whole folder is moved.
+  // The part of the pattern after root(). It stays the same if the whole folder is moved.
   const std::string& below_root() const { return below_root_; }
-  // These throw Error if the row can have no file. A name is relative to the root, and has a zero byte for the part's number.
+  // period_of() and name_of() throw Error if the row can have no file. A name is relative to the root, and has a zero
+  // byte for the part's number.
   Period period_of(std::int64_t seconds) const;
   std::string name_of(const RowLabel& label) const;
   std::filesystem::path path_of(std::string name, std::uint64_t part) const;
   std::filesystem::path example() const;
-  // For fnmatch() with FNM_EXTMATCH. It matches the real paths of all files, also those of other shards.
+  // Returns a pattern for fnmatch() with FNM_EXTMATCH. It matches the real paths of all files, also those of other
+  // shards.
   std::string glob() const;
   // Whether later periods get the names of earlier ones, as with "%H.csv".
   bool repeats_names() const;
@@ -43,6 +48,7 @@ class PathPattern {
   void set_shard(std::size_t index) { shard_ = ".shard" + std::to_string(index); }
 
  private:
+  // A literal text and the field after it, which is a letter of strftime() or a key.
   struct Piece {
     std::string text = {};  // comes before the field
     char time = 0;

@@ -13,7 +13,8 @@
 namespace penstock::detail::rolling {
 namespace {
 
-// Joins small writes, and keeps an error away from the encoder's library.
+// The output of a FileEncoder. It joins small writes, and keeps an error away from the encoder's library until check()
+// throws it.
 class EncodedBytes {
  public:
   explicit EncodedBytes(DiskFile& file) : file_(file) {}
@@ -49,7 +50,8 @@ class EncodedBytes {
   std::exception_ptr error_;
 };
 
-// Calls of fsync() that wait at the same time share one flush of the disk.
+// Syncs all files or folders on several threads. Calls of fsync() that wait at the same time share one flush of the
+// disk.
 template <class All, class Sync>
 void sync_together(const DiskWork& work, const All& all, Sync sync) {
   constexpr std::size_t kMostThreads = 16;
@@ -63,7 +65,8 @@ void sync_together(const DiskWork& work, const All& all, Sync sync) {
   }
 }
 
-// move_file() would create and synchronise the folders one by one. It also reports their errors.
+// Creates and syncs the folders of all moves together. move_file() would do that one by one. Errors of the creation are
+// left to move_file().
 void prepare_folders(const DiskWork& work) {
   std::set<std::filesystem::path> parents;
   const std::size_t root = work.folder.parent_path().native().size();

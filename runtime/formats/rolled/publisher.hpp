@@ -12,6 +12,9 @@
 
 namespace penstock::detail::rolling {
 
+// One round of that slow work, with its results. A Dataset plans it on the loop, a thread runs it, and the Dataset then
+// reads the results. It refers to no part, so the loop can take rows in the meantime. A Build writes a staged file from
+// the spool, and a Move publishes one.
 struct DiskWork {
   struct Build {
     Chunk last;
@@ -24,7 +27,7 @@ struct DiskWork {
   };
 
   bool empty() const { return unused.empty() && moves.empty() && builds.empty(); }
-  // The results are valid also if it throws.
+  // Deletes, renames and builds the files, in this order. The results are valid even if it throws.
   void run(const RolledFormat& format, const std::atomic<bool>& is_cancelled);
 
   std::filesystem::path folder;
@@ -35,9 +38,9 @@ struct DiskWork {
   std::shared_ptr<Lease> lease;  // null unless the program can have a standby
 
   bool has_deleted = false;
-  std::vector<Moved> moved;  // for the first moves
+  std::vector<Moved> moved;  // the results of the moves that were done
   bool has_built = false;
-  bool has_synced = false;  // otherwise no snapshot may rely on the moves and builds
+  bool has_synced = false;  // without it, no snapshot may rely on the moves and builds
 };
 
 }  // namespace penstock::detail::rolling

@@ -17,9 +17,11 @@
 namespace penstock::detail::rolling {
 namespace {
 
-// Rows of this size get the memory for a whole block. Each doubling would touch new pages, and unused ones cost nothing.
+// Rows of this size get the memory for a whole block. Each doubling would touch new pages, and unused ones cost
+// nothing.
 constexpr std::size_t kBytesOfLargeRun = std::size_t{256} << 10;
 
+// The pattern and the limits of the sink, as they are sent to a worker.
 struct RunSettings {
   std::string pattern;
   std::string time_zone;
@@ -29,12 +31,14 @@ struct RunSettings {
   std::uint64_t max_bytes = 0;
 };
 
-// Comes before each row until it is packed, unless all rows go to one file.
+// This head comes before each encoded row until pack(), unless all rows go to one file without limits.
 struct RowHead {
   std::uint32_t file = 0;
   std::uint32_t size = 0;
 };
 
+// The SinkEncoder of a dataset on a worker. add() encodes each row and notes its file, and pack() sorts the rows into
+// runs. Not thread-safe.
 class RunEncoder {
  public:
   static SinkEncoder make(Decoder& in) {
@@ -48,7 +52,7 @@ class RunEncoder {
   struct File {
     RowLabel label;
     Period period;
-    std::string sizes = {};  // these two are empty between the calls of pack()
+    std::string sizes = {};  // `sizes` and `rows` are empty between the calls of pack()
     std::string rows = {};
   };
 
@@ -126,14 +130,15 @@ class RunEncoder {
   }
 
   RunSettings settings_;
-  bool has_limits_ = false;  // below the defaults, so that files end at the exact row
+  bool has_limits_ = false;  // the options limit files more than by default, so these must end at the exact row
   std::vector<LabelMember> members_;
   SinkEncoder format_;
   std::optional<PathPattern> pattern_;  // only if rows have a time or keys
   RowLabel label_;
   Period recent_{0, 0};
   std::vector<File> files_;
-  std::map<std::int64_t, std::unordered_map<std::string, std::uint32_t>> numbers_;  // by end of period, and keys
+  // This map has the index of each file in files_, by the end of its period and by its keys.
+  std::map<std::int64_t, std::unordered_map<std::string, std::uint32_t>> numbers_;
 };
 
 }  // namespace

@@ -17,7 +17,7 @@ constexpr unsigned kRunShift = 32;
 constexpr std::uint64_t kSegmentBytes = std::uint64_t{64} << 20;
 constexpr std::size_t kMostUnsyncedSegments = 16;
 
-constexpr std::uint64_t kPackedFlag = std::uint64_t{1} << 63;  // in the number of rows
+constexpr std::uint64_t kPackedFlag = std::uint64_t{1} << 63;  // marks packed rows in ChunkHead::rows
 
 // A release that does not know packed rows refuses them, because their checksum differs.
 std::uint32_t checksum_of(const Rows& rows) {
@@ -25,6 +25,7 @@ std::uint32_t checksum_of(const Rows& rows) {
   return rows.are_packed ? ~sum : sum;
 }
 
+// These bytes precede the rows of each chunk on the disk. `of_rows` and `of_head` are checksums.
 struct ChunkHead {
   std::uint32_t checksum() const {
     return Checksum().add(previous.segment).add(previous.offset).add(bytes).add(rows).value();
@@ -72,10 +73,11 @@ void read_chunks(const std::filesystem::path& folder, Chunk last, absl::Function
   }
 }
 
-// The segments that have changed since their last fsync(). Thread-safe.
+// The segments that have changed since their last fsync(). run() syncs them before a snapshot is committed. A failed
+// sync of a segment is remembered, and fails all later calls of run() and check(). Thread-safe.
 class Spool::Syncs {
  public:
-  // Returns their number.
+  // Adds a segment, and returns the number of segments that wait.
   std::size_t add(const std::shared_ptr<DiskFile>& file) {
     const MutexLock lock(mutex_);
     if (files_.empty() || files_.back() != file) files_.push_back(file);

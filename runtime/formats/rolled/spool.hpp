@@ -1,7 +1,8 @@
-// The hidden folder of a sink, and the log in it that has the rows of all unpublished files. docs/rolled-state.md has its format.
+// The spool of a dataset: a log in the sink's hidden folder that has the rows of all unpublished files.
+// docs/rolled-state.md has its format.
 //
-// One log needs one descriptor, and one fsync() for each snapshot, however many files are incomplete. Each run writes only files
-// with its own number. So a copy that has lost its lock cannot damage the data of its successor.
+// One log needs one descriptor, and one fsync() for each snapshot, however many files are incomplete. Each run writes
+// only files with its own number. So a copy that has lost its lock cannot damage the data of its successor.
 #pragma once
 
 #include <cstddef>
@@ -20,11 +21,12 @@
 
 namespace penstock::detail::rolling {
 
-// A file in the hidden folder: the run in the upper half, and a counter in the lower. 0 means none.
+// The number of a file in the hidden folder: the run in the upper half, and a counter in the lower. 0 means none.
 using WorkFile = std::uint64_t;
 std::filesystem::path path_in(const std::filesystem::path& folder, WorkFile file);
 
-// Some rows of one output file. Each chunk points to the one before it.
+// The position of a chunk, which has some rows of one output file. Each chunk points to the previous chunk of that
+// file.
 struct Chunk {
   WorkFile segment = 0;
   std::uint64_t offset = 0;
@@ -40,6 +42,9 @@ struct Rows {
 // Passes the chunks up to `last` to `use`, from the first on. Any thread may call it.
 void read_chunks(const std::filesystem::path& folder, Chunk last, absl::FunctionRef<void(const Rows& rows)> use);
 
+// Appends chunks to the log, which is divided into files called segments. Each unpublished part pins its first segment,
+// and the segments before the first pinned one can be deleted. Use the object on the node's loop. Only its Syncs also
+// run on the thread that commits a snapshot.
 class Spool {
  public:
   explicit Spool(std::filesystem::path root);
@@ -48,14 +53,15 @@ class Spool {
   WorkFile new_file() { return ++last_file_; }
   bool is_of_this_run(WorkFile file) const;
 
-  // The chunks between these two calls are written together. They are void if finish_writing() throws.
+  // The chunks that add() gets between begin_writing() and finish_writing() are written together. They are void if
+  // finish_writing() throws.
   void begin_writing();
   Chunk add(Chunk previous, const Rows& rows);
   void finish_writing();
 
   // Keeps this segment and all later ones.
   void pin(WorkFile segment) { ++segments_.at(segment).pins; }
-  // Returns the segments that the next snapshot no longer needs.
+  // Undoes one pin(), and returns the segments that the next snapshot does not need.
   std::vector<WorkFile> unpin(WorkFile segment);
   bool has(WorkFile segment) const { return segments_.contains(segment); }
 
@@ -64,7 +70,8 @@ class Spool {
   void check_files() const;
   // Throws Error if an fsync() has failed, because a later one would hide the loss.
   void check_syncs() const;
-  // Call it before the first save. Returns the files of earlier runs that are no segments.
+  // Takes a new number for this run. Call it before the first save. Returns the files of earlier runs that are no
+  // segments.
   std::set<WorkFile> begin_run();
 
  private:

@@ -21,7 +21,7 @@ std::uint64_t checksum_of_start(const FollowedFile& file, std::uint64_t size) {
   return sum.all_bits();
 }
 
-// Of the complete lines near the start, without the first one, which may be a header.
+// Returns the checksums of the complete lines near the start, without the first one, which may be a header.
 std::vector<std::uint64_t> checksums_of_lines(const FollowedFile& file) {
   const std::string start = file.bytes_at(0, kComparedAtOnce);
   std::vector<std::uint64_t> sums;

@@ -27,7 +27,7 @@ FileDiscovery::FileDiscovery(const FileSetup& setup, const FilePattern& pattern,
       watch_(setup.watch ? std::make_unique<ChangeWatch>() : nullptr),
       settling_({setup.kind, setup.settle_time, [this](const auto& file) { return looks_unfinished(file); }}, pattern,
                 loop) {
-  if (pattern.is_one_file()) FollowedFile::open(setup.path, false);  // for its error
+  if (pattern.is_one_file()) FollowedFile::open(setup.path, false);  // throws if the file cannot be opened
   if (!pattern.is_one_file()) skipped_.check_above();
   SeenFiles seen;
   const std::vector<std::string> names = list(seen);
@@ -59,7 +59,8 @@ void FileDiscovery::look() {
   note_all(seen);
 }
 
-// Returns the names that match, also those of other shards.
+// Lists all folders, and adds the files of this shard to `seen`. Returns the names that match, also those of other
+// shards.
 std::vector<std::string> FileDiscovery::list(SeenFiles& seen) {
   is_watched_ = is_local_ = true;
   entries_ = 0;
@@ -78,7 +79,8 @@ std::vector<std::string> FileDiscovery::list(SeenFiles& seen) {
   return std::exchange(listed_, {});
 }
 
-// Neither shard may skip the file, because it cannot know whether the other one reads it before that name is removed.
+// Warns of a file that has names in two shards. Neither shard may skip the file, because it cannot know whether the
+// other one reads it before that name is removed.
 void FileDiscovery::warn_of_links_in_other_shards(const SeenFiles& own) {
   std::map<std::pair<std::uint64_t, std::uint64_t>, std::string> linked;
   for (const auto& [name, version] : own) {
@@ -112,7 +114,7 @@ void FileDiscovery::note_listing(const FileLister::Listing& listing) {
   skipped_.check(listing);
 }
 
-// Returns false if no file has changed.
+// Adds the files that the watch has reported to `seen`. Returns false if no file has changed.
 bool FileDiscovery::add_changes(SeenFiles& seen) {
   for (const FolderChange& change : watch_->take()) {
     if (change.kind == FolderChange::Kind::kOverflow) settling_.forget_writers();
@@ -129,7 +131,8 @@ void FileDiscovery::note_change(const std::string& folder, const std::string& en
   changed_.insert(name);
 }
 
-// A file keeps the name under which it was begun. Before that, a symbolic link yields to the real name, in whichever shard that is.
+// Whether this name is a link to a file that is read under another name. A file keeps the name under which it was
+// begun. Before that, a symbolic link yields to the real name, in whichever shard that is.
 bool FileDiscovery::is_second_name(const std::string& name, const FileStamp& version) {
   const FilePositions::File* const known = positions_.find(name);
   if (known != nullptr && (known->version.inode == version.inode || known->is_begun())) return false;
@@ -141,7 +144,7 @@ bool FileDiscovery::is_second_name(const std::string& name, const FileStamp& ver
   return true;
 }
 
-// The ledger must see both names of a file that has moved, also if that happens now, or into a new folder.
+// FilePositions must see both names of a file that has moved, also if it moves during this look, or into a new folder.
 void FileDiscovery::note_all(SeenFiles& seen) {
   constexpr int kMostRounds = 4;
   const auto has_left = [this](const auto& file) {
@@ -171,6 +174,7 @@ bool FileDiscovery::is_pending(const std::string& name) const {
   return settling_.contains(name) ? !settling_.has_stalled(name) : ready_.contains(name) || taken_.contains(name);
 }
 
+// Decides whether the file is ready, must settle, or has nothing to read.
 void FileDiscovery::note(const std::string& name, const std::optional<FileStamp>& version) {
   if (taken_.contains(name)) return;
   if (!version && is_broken_link(pattern_.path_of(name)))
@@ -196,6 +200,7 @@ void FileDiscovery::add_ready(const std::string& name, const FileStamp& version)
   if (ready_.emplace(name, version).second) ready_bytes_ += version.size;
 }
 
+// Whether the file ends within a line or within its compressed data, or its reader cannot open it.
 bool FileDiscovery::looks_unfinished(const std::shared_ptr<FollowedFile>& file) const {
   constexpr std::uint64_t kMostCheckedBytes = std::uint64_t{8} << 20;
   if (!setup_.make_reader)

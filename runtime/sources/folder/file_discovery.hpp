@@ -1,4 +1,4 @@
-// Finds the files that a source has yet to read, and passes them on when they are complete.
+// Finds the files that the source of a folder has yet to read, and passes them on when they are complete.
 #pragma once
 
 #include <chrono>
@@ -17,28 +17,34 @@
 
 namespace penstock::detail {
 
+// A complete file. Its name is relative to the folder of the pattern, and `version` is its stamp when it was found.
 struct ArrivedFile {
   std::string name;
   FileStamp version;
 };
 
-// Without the option watch, it lists the files once, and all of them are ready. Not thread-safe. Throws FileError.
+// Lists and watches the folders of a pattern, and compares the files of its shard with their FilePositions. A new file
+// first settles (SettlingFiles), then is ready, then is taken, and is confirmed at its turn. Without the option watch,
+// the files are listed once, and all of them are ready. Not thread-safe. Throws FileError.
 class FileDiscovery final : private FileLister::Listener {
  public:
   // The pause between two listings grows with the folder.
   static constexpr Duration kPausePerEntry = std::chrono::microseconds{50};
-  // It is so many times longer if the kernel reports changes. The listing then finds those behind symbolic links.
+  // The pause is longer by this factor if the kernel reports changes. The listing then finds the changes behind
+  // symbolic links.
   static constexpr int kTrust = 50;
 
-  // The references must outlive it. Throws UnreadableFile if nothing matches, and nothing will.
+  // The references must outlive the object. Throws UnreadableFile if nothing matches, and nothing will.
   FileDiscovery(const FileSetup& setup, const FilePattern& pattern, Shard shard, FilePositions& positions,
                 const Loop& loop);
 
-  // Does nothing before the poll interval has passed. No file may be open in the ledger.
+  // Looks for new files, unless the poll interval has not passed yet. It invalidates the rows of FilePositions, so the
+  // source must have no file open.
   void look();
-  // Returns the ready file that was begun, or else the one with the first name.
+  // Returns the ready file that was begun earlier, or else the one with the first name.
   std::optional<ArrivedFile> take();
-  // Call it at the file's turn. If it returns false, the file is gone, or take() returns it again later. `file` may be null.
+  // Checks a taken file when its turn has come. If it returns false, the file is skipped, or take() returns it again
+  // later. `file` is null if the file is gone.
   bool confirm(const ArrivedFile& taken, const FollowedFile* file);
 
   // Whether a file will probably be ready soon.
@@ -47,11 +53,11 @@ class FileDiscovery final : private FileLister::Listener {
   TimePoint looked_at() const { return looked_at_; }
   // The files that are known, and not yet confirmed.
   std::vector<std::string> pending() const;
-  // False for a file whose writer has stalled.
+  // Whether pending() has this name. Returns false for a file whose writer has stalled.
   bool is_pending(const std::string& name) const;
   bool is_settling(const std::string& name) const { return settling_.contains(name); }
   std::uint64_t ready_bytes() const { return ready_bytes_; }
-  // Of the files that were finished before it was made.
+  // The size of the files that were finished before this object was made.
   std::uint64_t earlier_bytes() const { return earlier_bytes_; }
   bool has_link(const std::string& name) const { return lister_.has_link(name); }
 
@@ -74,24 +80,24 @@ class FileDiscovery final : private FileLister::Listener {
   const Shard shard_;
   FilePositions& positions_;
   const Loop& loop_;
-  TimePoint now_;  // of the last look
+  TimePoint now_;  // the time of the last look
   TimePoint looked_at_ = TimePoint::min();
 
   const std::unique_ptr<ChangeWatch> watch_;
   FileLister lister_{pattern_, watch_.get(), *this, true};
   SkippedFiles skipped_{setup_, pattern_};
-  std::vector<std::string> listed_;  // by the listing in progress
-  std::size_t entries_ = 0;          // that it has looked at
+  std::vector<std::string> listed_;  // the names that the listing in progress has found
+  std::size_t entries_ = 0;          // the number of entries that this listing has looked at
   std::set<std::string> changed_;    // files that the watch has just reported
   bool is_local_ = true;
   bool is_watched_ = true;
   TimePoint may_list_;
   TimePoint must_list_;
-  bool lacks_folders_ = false;  // they have changed since the last listing
+  bool lacks_folders_ = false;  // folders have changed since the last listing
 
   SettlingFiles settling_;
   std::map<std::string, FileStamp> ready_;
-  std::set<std::string> taken_;  // and not yet confirmed
+  std::set<std::string> taken_;  // the files that are taken, and not yet confirmed
   std::string begun_;
   std::uint64_t ready_bytes_ = 0;
   std::uint64_t earlier_bytes_ = 0;

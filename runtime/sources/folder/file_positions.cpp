@@ -14,7 +14,7 @@
 namespace penstock::detail {
 namespace {
 
-void transfer_ledger_row(SavedState& saved, FilePositions::File& file) {
+void transfer_position_row(SavedState& saved, FilePositions::File& file) {
   saved.text(file.name);
   saved.numbers(file.version.inode, file.version.size, file.version.modified, file.version.born, file.sample,
                 file.stage, file.division, file.records, file.place.records);
@@ -107,7 +107,7 @@ void FilePositions::note_absence(File file) {
   departures_.pop_front();
 }
 
-// The eviction itself needs no warning, because most files never come back.
+// The eviction from absent_ needs no warning itself, because most files never come back.
 void FilePositions::warn_if_maybe_forgotten(const File& file) {
   if (!newest_forgotten_ || file.version.modified > *newest_forgotten_ || std::exchange(has_warned_of_age_, true))
     return;
@@ -117,7 +117,8 @@ void FilePositions::warn_if_maybe_forgotten(const File& file) {
           " files that have left the folder. If it was here before those, its records come twice");
 }
 
-// A file that was on another file system has a new inode, but its old time.
+// Recognises a finished file that has come back to the folder. A file that was on another file system has a new inode,
+// but its old time.
 void FilePositions::follow_return(const std::string& name, const FileStamp& version) {
   const auto old_name = names_.find(version.inode);
   auto old = old_name != names_.end() ? absent_.find(old_name->second) : absent_.end();
@@ -135,7 +136,8 @@ void FilePositions::follow_return(const std::string& name, const FileStamp& vers
   put(std::make_unique<Row>(table_, std::move(file)));
 }
 
-// A rotation renames several files at once, so all of them leave their names first.
+// Handles the known files that have left their names. A rotation renames several files at once, so all of them leave
+// their names first.
 void FilePositions::follow_departures(const SeenFiles& seen) {
   std::unordered_multimap<std::uint64_t, std::string> by_inode;
   std::vector<std::string> left;
@@ -187,7 +189,8 @@ void FilePositions::follow_departures(const SeenFiles& seen) {
   warn_of_gone_files(gone);
 }
 
-// Another known file has been renamed to this name. The old one may come back, so it gets a name that no file can have.
+// Another known file has been renamed to this name. The overwritten file may come back, so its row gets a name that no
+// file can have.
 void FilePositions::keep_overwritten(const std::string& name, std::vector<std::string>& gone) {
   std::unique_ptr<Row> row = std::move(rows_.extract(name).mapped());
   File& file = row->change();
@@ -217,7 +220,8 @@ void FilePositions::warn_of_gone_files(const std::vector<std::string>& names) co
           " records stay in the results. If these were wrong, " + kStartAfresh);
 }
 
-// Nothing proves that such a file has the old records, and skipping them by mistake would lose data.
+// Warns of new compressed files whose names begin with `old`. Nothing proves that such a file has the old records, and
+// skipping them by mistake would lose data.
 void FilePositions::warn_of_archives(const std::string& old, const SeenFiles& seen) const {
   for (auto next = seen.upper_bound(old); next != seen.end() && next->first.starts_with(old); ++next) {
     const auto& [name, version] = *next;
@@ -245,7 +249,8 @@ bool FilePositions::was_renamed_to(const File& known, const std::string& name) c
          begins_as_before(known, *file);
 }
 
-// gzip, zstd and their opposites keep the time of a file.
+// Moves the row to the compressed or decompressed form of its file, and returns whether there is one. gzip and zstd
+// keep the time of a file in both directions.
 bool FilePositions::follow_compression(std::unique_ptr<Row>& row) {
   const std::string old = (*row)->name;
   for (const std::string ending : {".gz", ".zst"}) {
@@ -267,6 +272,7 @@ bool FilePositions::follow_compression(std::unique_ptr<Row>& row) {
   return false;
 }
 
+// Keeps the row of a file that has vanished before its end, so that the source can continue if the file comes back.
 void FilePositions::note_loss(std::unique_ptr<Row> row) {
   const std::string name = (*row)->name;
   if ((*row)->is_begun()) {
@@ -287,11 +293,11 @@ FilePositions::Row* FilePositions::begin(const std::string& name, const Followed
   const bool is_wanted = known == nullptr || has_news(now, file);
   now.version = file.status();
   if (known == nullptr) warn_if_maybe_forgotten(now);
-  if (setup_.watch) now.version.generation = generation_of_open(file.handle());  // it is not saved
+  if (setup_.watch) now.version.generation = generation_of_open(file.handle());  // the generation is not saved
   now.sample = sample_of_ends(file, now.version.size);
   if (now.stage == Stage::kGone) now.stage = Stage::kFinished;
   if (is_wanted) {
-    // Each change of a file in columns also changes its footer, which is in the sample.
+    // Each change of a columnar file also changes its footer, which is in the sample. So such a file needs no digest.
     now.digest = is_added_up_ && !setup_.make_reader ? ContentDigest().of(file, now.version.size) : 0;
     if (known == nullptr) warn_if_restored(now);
     now.stage = Stage::kBegun;
@@ -303,7 +309,8 @@ FilePositions::Row* FilePositions::begin(const std::string& name, const Followed
   return is_wanted ? row : nullptr;
 }
 
-// Moves `known` back to the start if the file is another one.
+// Whether the file has records that were not read. Moves `known` back to the start if the file is another one. Throws
+// UnreadableFile if records would be repeated or lost.
 bool FilePositions::has_news(File& known, const FollowedFile& file) const {
   const FileStamp now = file.status();
   const std::string subject = subject_of(known.name);
@@ -357,7 +364,8 @@ bool FilePositions::has_news(File& known, const FollowedFile& file) const {
   return true;
 }
 
-// Most files that grow are logs. So without totals, only a finite job doubts a file, if that has taken the place of the old one.
+// Most files that grow are logs. So without totals, only a finite job warns, and only of a file that has replaced the
+// old one.
 void FilePositions::warn_if_maybe_corrected(const File& known, const FileStamp& now) const {
   if (known.digest != 0 || known.records == 0 || now.modified == known.version.modified) return;
   if (!is_added_up_ && (setup_.watch || now.inode == known.version.inode)) return;
@@ -378,10 +386,10 @@ void FilePositions::saves(SavedState& saved) {
     saved.counter(begun_);
     saved.numbers(folder_);
   }
-  const auto write = [&](File& file) { transfer_ledger_row(saved, file); };
+  const auto write = [&](File& file) { transfer_position_row(saved, file); };
   const auto read = [&] {
     File file;
-    transfer_ledger_row(saved, file);
+    transfer_position_row(saved, file);
     if (is_merging(saved) && file.is_begun()) file.stage = Stage::kInherited;
     // Two shards know a file that was compressed into the share of another one.
     const File* const known = find(file.name);
@@ -415,7 +423,8 @@ void FilePositions::warn_of_bad_records() const {
           "'. After you have corrected the file or the program, " + kStartAfresh);
 }
 
-// No snapshot knows the files that were begun after the last one.
+// No snapshot knows the files that were begun after the last one. So a journal lists them, and the next run warns of
+// those that are gone.
 void FilePositions::keep_journal(SavedState& saved) {
   if (!unsaved_) {
     const std::filesystem::path journal = UnsavedFiles::journal_of(saved.work());

@@ -1,4 +1,6 @@
-// The files that a source has read or begun, as long as they exist or their records are in a total. docs/state-file.md has the format.
+// The saved position of a source that reads a folder: one row for each file that it has read or begun. A last name
+// would not do, because files may arrive with earlier names. A row stays as long as its file exists or its records are
+// in a total. docs/state-file.md has the format.
 #pragma once
 
 #include <cstddef>
@@ -21,24 +23,30 @@
 
 namespace penstock::detail {
 
-// Names with their present files. A name without a file has no version.
+// The names that a look at the folder has seen, each with the present stamp of its file. A name without a file has no
+// stamp.
 using SeenFiles = std::map<std::string, std::optional<FileStamp>>;
 
-// Not thread-safe. Throws FileError.
+// Knows how far each file was read, and follows files that are renamed, compressed, replaced or removed. So the source
+// neither repeats nor loses records, or else it warns or refuses the file. Names are relative to the folder of the
+// pattern. Not thread-safe. Throws FileError.
 class FilePositions {
  public:
-  // So many files that have vanished in the middle are remembered, in case they come back.
+  // This number of files that have vanished in the middle of their reading are remembered, in case they come back.
   static constexpr std::size_t kMostLost = 16;
-  // The same for finished files whose records are in no total. They are not saved.
+  // This number of finished files that have left the folder are remembered, if their records are in no total. They are
+  // not saved.
   static constexpr std::size_t kMostAbsent = 10'000;
 
   enum class Stage : std::uint8_t {
     kBegun = 0,
     kFinished = 1,
     kLost = 2,
-    kInherited = 3,  // a former shard has begun it. That one may have been ahead, so the file does not come first.
-    kGone = 4,       // it was finished and has left the folder, but its records are in a total
+    // A shard has begun the file before a reshard. That shard may have been ahead, so the file does not come first.
+    kInherited = 3,
+    kGone = 4,  // the file was finished and has left the folder, but its records are in a total
   };
+  // The saved row of one file. `sample` is the result of sample_of_ends() for the size in `version`.
   struct File {
     bool is_begun() const { return stage == Stage::kBegun || stage == Stage::kInherited; }
     bool is_finished() const { return stage == Stage::kFinished || stage == Stage::kGone; }
@@ -48,28 +56,31 @@ class FilePositions {
     std::uint64_t sample = 0;
     Stage stage = Stage::kBegun;
     std::uint64_t division = 0;  // a checksum of FileParser::division()
-    std::uint64_t records = 0;   // that were emitted
-    FileReader::Place place;     // after them
+    std::uint64_t records = 0;   // the number of records that were emitted
+    FileReader::Place place;     // where a reader continues after the emitted records
     BadRecords bad = {};
-    std::uint64_t digest = 0;  // of all bytes, if it is known: see ContentDigest
+    std::uint64_t digest = 0;  // the ContentDigest of all bytes, or 0 if it is not known
   };
   using Row = SavedTable<File>::Row;
 
-  // Both must outlive it.
+  // The setup and the pattern must outlive the object.
   FilePositions(const FileSetup& setup, const FilePattern& pattern);
 
   // Returns null for an unknown name.
   const File* find(const std::string& name) const;
   bool has_read_any() const { return begun_ > 0; }
 
-  // Call it with all files that match. Adds the other known names, unless the folder seems not to be mounted.
+  // Adds the other known names to `seen`, which must have all files that match. It adds none if the folder seems not to
+  // be mounted.
   void add_known(SeenFiles& seen);
-  // Follows the known files among these to their new names, and forgets those that are gone. It may add their other names.
+  // Follows the known files in `seen` to their new names, and forgets those that are gone. It may add their other names
+  // to `seen`.
   void follow(SeenFiles& seen);
 
   // Returns false if the file is certainly new.
   bool knows(const FileStamp& file) const { return names_.contains(file.inode); }
-  // Returns the other name under which the file is read, or an empty text.
+  // If `name` is a link to a file that is read under another name, notes that and returns the other name. Otherwise it
+  // returns an empty text.
   std::string note_second_name(const std::string& name, const FileStamp& file);
 
   // Returns where to continue, or null if the file has nothing new. The row is valid until the next follow(). Throws
@@ -108,13 +119,15 @@ class FilePositions {
   SavedTable<File> table_;
   Rows rows_;
   std::unordered_map<std::string, File> absent_;
-  std::deque<std::string> departures_;                    // the names of these, oldest first
-  std::unordered_map<std::uint64_t, std::string> names_;  // in rows_ or absent_, by inode. Some are out of date.
+  std::deque<std::string> departures_;  // the names in absent_, oldest first
+  // The names in rows_ or absent_, by inode. Some of them are out of date.
+  std::unordered_map<std::uint64_t, std::string> names_;
   std::unordered_map<std::uint64_t, std::set<std::string>> second_names_;  // by inode
   std::unordered_map<std::uint64_t, std::string> gone_names_;              // by digest
-  std::uint64_t begun_ = 0;                                                // files, in all runs
-  std::uint64_t folder_ = 0;                                               // its inode, when it last had files
-  std::optional<decltype(FileStamp::modified)> newest_forgotten_;          // of the files that absent_ has evicted
+  std::uint64_t begun_ = 0;   // the number of files that were begun in all runs
+  std::uint64_t folder_ = 0;  // the inode of the folder when it last had files
+  // This is the latest time of modification among the files that absent_ has evicted.
+  std::optional<decltype(FileStamp::modified)> newest_forgotten_;
   bool has_warned_of_age_ = false;
   bool has_loaded_ = false;
   bool is_added_up_ = false;  // a finite job keeps the records of earlier runs in totals or open windows

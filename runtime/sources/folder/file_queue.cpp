@@ -12,7 +12,7 @@ constexpr double kLoadOfBatch = 1.0 / 16;
 constexpr double kFadingOfLoad = 0.9;
 constexpr std::size_t kMostPiecesInBatch = 256;
 constexpr std::size_t kMostQueuedFiles = 65'536;
-constexpr double kBytesOfOpening = 2048;            // a file costs as much as reading these
+constexpr double kBytesOfOpening = 2048;            // opening a file costs as much as reading this number of bytes
 constexpr double kMostUnmeasuredRecords = 131'072;  // a usual row group stays whole
 
 }  // namespace
@@ -71,7 +71,7 @@ void FileQueue::submit(std::uint64_t records, bool is_untouched) {
   }
 }
 
-// Returns false at a file that must wait for its turn, or if no file is left.
+// Adds the next piece to the task. Returns false at a file that must wait for its turn, or if no file is left.
 bool FileQueue::add_piece(const std::shared_ptr<Batch>& batch, Work& work, bool is_untouched) {
   if (submitted_ == files_.size() && !add_file()) return false;
   File& file = files_[submitted_];
@@ -81,7 +81,7 @@ bool FileQueue::add_piece(const std::shared_ptr<Batch>& batch, Work& work, bool 
   try {
     piece = next_piece(file, file.submitted == 0 && (is_untouched || !is_first), work.content);
     if (!piece && !is_first) return false;
-  } catch (const Error&) {  // the source gets it again at the file's turn
+  } catch (const Error&) {  // the source gets the error again at the file's turn
     piece.reset();
   }
   if (!piece || piece->count == Split::kAll) ++submitted_;
@@ -95,6 +95,8 @@ bool FileQueue::add_piece(const std::shared_ptr<Batch>& batch, Work& work, bool 
   return true;
 }
 
+// Returns a whole small file, or the next range of a file with groups. Returns nothing if workers get no further piece
+// of this file.
 std::optional<Split> FileQueue::next_piece(File& file, bool is_untouched, std::string& content) const {
   Split piece{.path = pattern_.path_of(file.name), .version = file.version, .first = file.submitted};
   const auto open = [&piece] {
@@ -125,7 +127,8 @@ std::optional<Split> FileQueue::next_piece(File& file, bool is_untouched, std::s
   return piece;
 }
 
-// A worker reads only some columns of a file with groups, so its size is no limit.
+// Estimates the load of reading these bytes. A worker reads only some columns of a file with groups, so the size of
+// such a file is no limit.
 double FileQueue::load_of(double bytes) const {
   const auto block = static_cast<double>(block_sizes().most);
   if (!load_per_byte_) return bytes / (2 * block);
@@ -155,6 +158,7 @@ std::optional<Found> FileQueue::next(std::uint64_t& records) {
   return Found{Found::Kind::kBusy};
 }
 
+// Learns the load per byte from the time and the results of a finished task.
 void FileQueue::review(Batch& batch) {
   const BlockReport& report = batch.report();
   const std::size_t pieces = std::min(report.pieces.size(), batch.bytes.size());

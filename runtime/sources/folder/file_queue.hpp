@@ -1,10 +1,12 @@
-// The next files of a source. Before scatter(), workers read them ahead.
+// Queues the next files of a source. If scatter() follows the source, workers read these files ahead, so that they are
+// not idle at the end of each file.
 //
-// A task gets several small files, one medium file, or a range of the records of a file with groups. A large text file is left to
-// its TextBlocks. As there, the source itself reads each record that a worker has not done.
+// A task gets several small files, one medium file, or a range of the records of a file with groups, such as the row
+// groups of Parquet. The share of one file in a task is a piece. A large text file is left to its TextBlocks. The
+// source itself reads each record that a worker has not done.
 //
-// A group is divided only if it is too much for one task. Its pieces are submitted in order, so each worker continues in it
-// (client/blocks/paused_readers.hpp).
+// A group is divided only if it is too much for one task. Its pieces are submitted in order, so each worker continues
+// in it (client/blocks/paused_readers.hpp).
 #pragma once
 
 #include <cstddef>
@@ -19,49 +21,54 @@
 
 namespace penstock::detail {
 
-// Not thread-safe.
+// The files that were taken from a FileDiscovery, in the order of reading. The source emits only the records of the
+// first one, so the results of workers keep their order. Not thread-safe.
 class FileQueue {
  public:
-  // All must outlive it.
-  FileQueue(const FileSetup& setup, const FilePattern& pattern, const FilePositions& positions, FileDiscovery& arrivals)
-      : setup_(setup), pattern_(pattern), positions_(positions), discovery_(arrivals) {}
+  // All arguments must outlive the queue.
+  FileQueue(const FileSetup& setup, const FilePattern& pattern, const FilePositions& positions,
+            FileDiscovery& discovery)
+      : setup_(setup), pattern_(pattern), positions_(positions), discovery_(discovery) {}
 
-  // Returns null if no file is ready.
+  // Returns the first file, or null if no file is ready.
   const ArrivedFile* front();
-  // The first file was opened with this version.
+  // Notes the version with which the first file was opened. If it has changed, the pieces of that file are dropped.
   void set_version(const FileStamp& version);
   void pop();
   std::uint64_t bytes() const { return bytes_; }
 
-  // For the following functions, `records` counts those of the first file that were emitted.
+  // In the following functions, `records` is the number of records of the first file that were emitted.
 
   // Gives the workers more tasks. `is_untouched` says that the source has not begun to read the first file.
   void submit(std::uint64_t records, bool is_untouched);
   bool has_pieces() const { return !files_.front().pieces.empty(); }
-  // Returns no value if the source must read the next record, and kNothing at the end of the file.
+  // Returns the next results of a worker, or the reason to wait for them. Returns no value if the source must read the
+  // next record, and kNothing at the end of the file.
   std::optional<Found> next(std::uint64_t& records);
-  // Of the first file, or 0 if it has no groups or they are not known.
+  // The number of records in the first file, or 0 if it has no groups or they are not known.
   std::uint64_t all_records() const { return files_.front().ends.empty() ? 0 : files_.front().ends.back(); }
   void set_groups(const FileReader& reader) { set_groups(files_.front(), reader); }
 
  private:
-  // A load of 1 is the most time or the most results that a task should have.
+  // One task with its pieces. A load of 1 is the most time or the most results that a task should have.
   struct Batch : ReadAhead::Task {
-    std::vector<double> bytes;  // of each piece
+    std::vector<double> bytes;  // the estimated size of each piece
     double load = 0;
   };
+  // The input of a task that is being put together.
   struct Work {
     std::vector<Split> splits;
-    std::string content;  // of those that are sent
+    std::string content;  // the bytes of the files that are sent, because the workers cannot see them
   };
+  // The share of one file in a task. `index` is its position among the pieces of that task.
   struct Piece {
     std::shared_ptr<Batch> batch;
     std::size_t index;
     std::uint64_t from;  // the source reads the records before this one
   };
   struct File : ArrivedFile {
-    std::vector<std::uint64_t> ends = {};  // of its groups
-    std::uint64_t submitted = 0;           // records
+    std::vector<std::uint64_t> ends = {};  // the number of records up to the end of each group
+    std::uint64_t submitted = 0;           // the records before this one need no further piece
     std::list<Piece> pieces = {};
   };
 
@@ -78,7 +85,7 @@ class FileQueue {
   const FilePositions& positions_;
   FileDiscovery& discovery_;
   std::deque<File> files_;
-  std::size_t submitted_ = 0;  // so many of them get no more pieces
+  std::size_t submitted_ = 0;  // the number of leading files that get no more pieces
   std::uint64_t bytes_ = 0;
   ReadAhead ahead_{setup_};
   std::optional<double> load_per_byte_;

@@ -10,6 +10,8 @@
 namespace penstock::detail {
 namespace {
 
+// Reads a text file, which may be compressed, by feeding its bytes to a FileContent. It stops at the size that the file
+// had when it was opened.
 class TextFileReader final : public FileReader {
  public:
   TextFileReader(const FileSetup& source, std::shared_ptr<FollowedFile> file)

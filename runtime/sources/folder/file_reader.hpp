@@ -1,4 +1,5 @@
-// Reads the records of one complete file, in the client or on a worker.
+// Reads the records of one complete file, in the client or on a worker. The source of a folder knows formats only
+// through this interface.
 #pragma once
 
 #include <cstdint>
@@ -13,24 +14,26 @@
 
 namespace penstock::detail {
 
-// A record that fails counts like any other. All functions may throw FileError, or UnreadableFile with the path.
-// Not thread-safe.
+// A cursor over the records of one file. A record that fails counts like any other, so a number of records is a
+// position. All functions may throw FileError, or UnreadableFile with the path. Not thread-safe.
 class FileReader : public BatchReader {
  public:
   virtual ~FileReader() = default;
 
-  // Fills a fresh element and returns kElement, or returns kNothing at the end of the file. Throws Error for one record.
-  // It may return kBusy instead of working for long.
+  // Fills a fresh element and returns kElement, or returns kNothing at the end of the file. Throws Error for one
+  // record. It may return kBusy instead of working for long.
   virtual Found next(void* element) = 0;
   // Skips the next records. They may be all that are left.
   virtual void skip(std::uint64_t records) = 0;
 
-  // For a file with random access: the number of records in each of its groups. Workers then read the groups.
+  // Returns the number of records in each group of a file with random access, such as the row groups of Parquet.
+  // Workers then read the groups.
   virtual std::vector<std::uint64_t> groups() const { return {}; }
 
   // ---- for files without groups, in which skip() is slow
 
-  // Another run continues with resume(notes), unless they are empty, and then skip(records).
+  // A position in the file. Another run continues with resume(notes), unless the notes are empty, and then
+  // skip(records).
   struct Place {
     std::string notes;
     std::uint64_t records = 0;
@@ -42,7 +45,8 @@ class FileReader : public BatchReader {
   virtual void allow_blocks() {}
 };
 
-// Calls FileSetup::make_reader, or else reads the file as text, up to its size at open(). `setup` must outlive the result.
+// Calls FileSetup::make_reader, or else reads the file as text, up to its size at open(). `setup` must outlive the
+// result.
 std::unique_ptr<FileReader> open_reader(const FileSetup& setup, const std::shared_ptr<FollowedFile>& file);
 
 }  // namespace penstock::detail

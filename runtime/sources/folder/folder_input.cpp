@@ -13,7 +13,7 @@
 namespace penstock::detail {
 namespace {
 
-// scatter() knows whether blocks suit it only after some records.
+// scatter() knows whether blocks suit it only after some records, so the source offers tasks again at this interval.
 constexpr std::uint64_t kRecordsBetweenSubmits = 256;
 
 }  // namespace
@@ -61,6 +61,7 @@ asio::awaitable<void> FolderInput::emit() {
   }
 }
 
+// Notes the position and forgets the listing, so that the next call begins with a new one.
 void FolderInput::give_up() {
   note_position();
   current_.reset();
@@ -76,7 +77,7 @@ Found FolderInput::step(void* element) {
   return {Found::Kind::kBusy};
 }
 
-// Returns false if no file is ready.
+// Opens or skips the next file. Returns false if no file is ready.
 bool FolderInput::begin_file() {
   if (!discovery_) {
     discovery_.emplace(setup_, pattern_, shard_, positions_, *source_.loop());
@@ -111,6 +112,7 @@ bool FolderInput::begin_file() {
   return true;
 }
 
+// Reads the next record with the source's own reader, because no worker has done it.
 Found FolderInput::read(void* element) {
   Current& now = *current_;
   if (now.records >= now.submits_at) {
@@ -136,7 +138,7 @@ Found FolderInput::read(void* element) {
   return found;
 }
 
-// Only step() knows where the piece of a worker begins.
+// Only step() knows where the piece of a worker begins, so a file with pieces gets no batches.
 std::size_t FolderInput::peek(RecordBatch& batch) {
   if (!current_ || !current_->reader || queue_->has_pieces()) return 0;
   const Current& now = *current_;
@@ -148,6 +150,7 @@ void FolderInput::advance(std::size_t records) {
   current_->read = current_->records += records;
 }
 
+// Opens the reader if necessary, and moves it past the records that were emitted.
 void FolderInput::prepare_reader() {
   Current& now = *current_;
   try {
@@ -168,7 +171,8 @@ void FolderInput::prepare_reader() {
   }
 }
 
-// The notes of a place can be long. A file seldom grows, and then its records are counted again.
+// The row of a finished file drops the notes of its place, which can be long. A file seldom grows, and then its records
+// are counted again.
 void FolderInput::finish_file() {
   const FollowedFile& file = *current_->file;
   FilePositions::File& row = current_->row->change();
@@ -183,6 +187,7 @@ void FolderInput::finish_file() {
   queue_->pop();
 }
 
+// Writes the position in the current file to its saved row.
 void FolderInput::note_position() {
   if (!current_ || (*current_->row)->records == current_->records) return;
   FilePositions::File& row = current_->row->change();

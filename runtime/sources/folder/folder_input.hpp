@@ -1,4 +1,5 @@
-// The elements of many complete files, one file after the other.
+// The input of a source that reads a folder or a pattern, or a format with random access such as Parquet. It reads
+// complete files, one after the other.
 #pragma once
 
 #include <cstdint>
@@ -12,12 +13,14 @@
 
 namespace penstock::detail {
 
-// Its saved position is exact between any two calls. Not thread-safe.
+// Connects the parts of this folder: a FileDiscovery finds the files, a FileQueue lets workers read them ahead, a
+// FileReader reads the remaining records, and FilePositions saves how far each file was read. The saved position is
+// exact between any two calls. Not thread-safe.
 class FolderInput final : public FileInput {
  public:
   // Throws Error if the options do not suit the path.
   static void check_options(const FileSetup& setup);
-  // Both must outlive it.
+  // The source and the setup must outlive the input.
   FolderInput(FileSource& source, const FileSetup& setup);
 
   asio::awaitable<void> emit() override;
@@ -33,10 +36,11 @@ class FolderInput final : public FileInput {
   }
 
  private:
+  // The file that is being read. Its reader lags behind `records` after workers have done some of them.
   struct Current {
     std::shared_ptr<FollowedFile> file;
     FilePositions::Row* row;
-    std::uint64_t records;  // that were emitted
+    std::uint64_t records;  // the number of records that were emitted
     std::unique_ptr<FileReader> reader = {};
     std::uint64_t read = 0;  // the records before the reader's position
     std::uint64_t submits_at = 1;
@@ -47,8 +51,8 @@ class FolderInput final : public FileInput {
   // Returns a function that says when all files that the folder has now were read.
   std::function<bool()> present_files();
   Bytes bytes() const;
-  // Returns kNothing if no file is ready. Throws Error for one record. After UnreadableFile, the next call lists the files
-  // again, and continues at the same record.
+  // Returns kNothing if no file is ready. Throws Error for one record. After UnreadableFile, the next call lists the
+  // files again, and continues at the same record.
   Found next(void* element);
   Found step(void* element);
   bool begin_file();

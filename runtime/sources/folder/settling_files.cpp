@@ -32,7 +32,8 @@ void SettlingFiles::for_each(absl::FunctionRef<void(const std::string&)> visit) 
   for (const auto& [name, file] : files_) visit(name);
 }
 
-// The time of a file on a server is from another clock.
+// A local file that is seen for the first time has been quiet since its last write. The time of a file on a server is
+// from another clock, so it is not used.
 void SettlingFiles::set_version(File& file, const FileStamp& version) const {
   const bool is_first = std::exchange(file.version, version) == FileStamp();
   file.changed = loop_.now();

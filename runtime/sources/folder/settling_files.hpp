@@ -1,4 +1,4 @@
-// Holds new files back until they are complete.
+// Holds new files back until they are complete, so that a source does not read a file that is still being written.
 #pragma once
 
 #include <chrono>
@@ -16,24 +16,26 @@
 
 namespace penstock::detail {
 
-// A file is complete when no process has it open for writing, and it has not changed for the settle time. Names are
-// relative to the folder of the pattern. Not thread-safe.
+// The new files of a source that wait to be complete, which is called settling. A file is complete when no process has
+// it open for writing, and it has not changed for the settle time. Names are relative to the folder of the pattern. Not
+// thread-safe.
 class SettlingFiles {
  public:
-  // A file that looks unfinished settles for so many settle times. An incomplete file holds later names back as long.
+  // A file that looks unfinished settles for this number of settle times. An incomplete file holds later names back for
+  // the same time.
   static constexpr int kPatience = 5;
   static constexpr Duration kStallWarning = std::chrono::minutes{1};
 
   struct Rules {
-    const char* kind;  // of the source, for warnings
+    const char* kind;  // the kind of the source, for warnings
     Duration settle_time;
     std::function<bool(const std::shared_ptr<FollowedFile>&)> looks_unfinished;
   };
 
-  // The references must outlive it.
+  // The pattern and the loop must outlive the object.
   SettlingFiles(Rules rules, const FilePattern& pattern, const Loop& loop);
 
-  // Whether all folders are on local file systems. Only then does it trust the times and the leases of files.
+  // Says whether all folders are on local file systems. Only then are the times and the leases of files trusted.
   void set_is_local(bool is_local) { is_local_ = is_local; }
 
   // Adds the file, or notes its present version. `now` is the time of the look that has found it.
@@ -44,20 +46,21 @@ class SettlingFiles {
   // Forgets all files in the folder and below it.
   void erase_folder(const std::string& folder);
 
-  // Passes the complete files to `take` in the order of their names, and forgets them. It stops when `take` returns false.
-  // A file that is gone, or is no regular file, counts as complete and has an empty version.
+  // Passes the complete files to `take` in the order of their names, and forgets them. It stops when `take` returns
+  // false. A file that is gone, or is no regular file, counts as complete and has an empty version.
   void promote(TimePoint now, absl::FunctionRef<bool(const std::string& name, const FileStamp& version)> take);
   // When the oldest file was found that will probably be complete soon, or TimePoint::max(). promote() sets it.
   TimePoint held_from() const { return held_from_; }
 
-  // There must be a file.
+  // Returns the first name in sorted order. There must be a file.
   const std::string& first_name() const { return files_.begin()->first; }
   bool contains(const std::string& name) const { return files_.contains(name); }
   bool has_stalled(const std::string& name) const { return files_.at(name).has_warned; }
   std::size_t size() const { return files_.size(); }
   void for_each(absl::FunctionRef<void(const std::string& name)> visit) const;
 
-  // ---- Linux names the writers of a file only to its owner. For other files, the changes of their folder tell them.
+  // Linux tells only the owner of a file whether it has a writer. For other files, the following functions learn that
+  // from the changes of their folder.
   void note_change(const std::string& name, FolderChange::Kind kind);
   void forget_writers() { unclosed_.clear(); }
   void forget_writers(absl::FunctionRef<bool(const std::string& name)> is_gone) { std::erase_if(unclosed_, is_gone); }

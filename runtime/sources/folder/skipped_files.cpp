@@ -11,10 +11,11 @@
 namespace penstock::detail {
 namespace {
 
+// The folder in which a table format keeps its log, and the name of that format for the warning.
 struct TableLog {
   const char* folder;
   const char* table;
-  const char* proof = nullptr;  // a file in the folder must match it
+  const char* proof = nullptr;  // if it is set, a file in the folder must match this pattern
 };
 constexpr std::array<TableLog, 4> kTableLogs{{{"_delta_log", "a Delta table"},
                                               {".hoodie", "a Hudi table"},
@@ -95,8 +96,8 @@ void SkippedFiles::check_folder(const FileLister::Listing& listing, const std::s
                : "the folder is skipped, because its name marks it as hidden or unfinished. To read it, rename it");
 }
 
-// A link such as "latest" leads to files that the pattern finds anyway. After a long search, the
-// last part of the pattern stands in for the name of a file.
+// Whether the skipped folder has data that the source does not read otherwise. A link such as "latest" leads to files
+// that the pattern finds anyway. After a long search, the last part of the pattern stands in for the name of a file.
 bool SkippedFiles::has_data(const std::string& folder, FilePattern::States states, bool is_hidden,
                             std::size_t& searched) const {
   if (searched > kMostSearched)

@@ -1,4 +1,5 @@
-// Names in the log the data that a pattern leaves out, and the tables that a listing cannot read correctly.
+// Warns of data that a pattern leaves out, such as hidden files and linked folders, so that no input is skipped
+// silently. It also warns of tables such as Delta or Iceberg, which a listing cannot read correctly.
 #pragma once
 
 #include <cstddef>
@@ -10,21 +11,21 @@
 
 namespace penstock::detail {
 
-// Not thread-safe.
+// Examines the listings of one source, and logs one warning for each name. Not thread-safe.
 class SkippedFiles {
  public:
-  // It names each file once, until it has named so many.
+  // After this number of names, it forgets them all, and may warn of them again.
   static constexpr std::size_t kMostRemembered = 100'000;
-  // It looks at about so many entries in a skipped folder, to find out whether that has data.
+  // It looks at about this number of entries in a skipped folder, to find out whether that folder has data.
   static constexpr std::size_t kMostSearched = 1000;
   // With the option watch, a file with a name such as a.tmp is expected to be renamed within this time after a change.
   static constexpr Duration kAbandonedAfter = std::chrono::minutes{1};
 
-  // Both must outlive it.
+  // The setup and the pattern must outlive the object.
   SkippedFiles(const FileSetup& setup, const FilePattern& pattern) : setup_(setup), pattern_(pattern) {}
 
   void check(const FileLister::Listing& listing);
-  // Looks for a table of which the folder of the pattern is a part.
+  // Warns if the folder of the pattern is a part of a table whose log is in a folder above it.
   void check_above();
   void warn(const std::string& name, const std::string& text);
 

@@ -130,7 +130,8 @@ void UnsavedFiles::warn_of_early_removal(const std::vector<File>& saved) {
 std::string UnsavedFiles::dispose_of(const File& file) const {
   const std::filesystem::path path = folder_ / file.name;
   const auto now = FileStamp::of(path);
-  if (!now || (!now->is_same_file(file.stamp) && now->changed != file.stamp.changed)) return "";  // gone, or replaced
+  // A file that is gone or was replaced needs nothing.
+  if (!now || (!now->is_same_file(file.stamp) && now->changed != file.stamp.changed)) return "";
   if (now->size != file.stamp.size) {
     return "it had " + std::to_string(file.stamp.size) + " bytes when it was emitted, and has " +
            std::to_string(now->size) + " now. Write files under another name, and rename them when they are complete";
@@ -142,7 +143,7 @@ std::string UnsavedFiles::dispose_of(const File& file) const {
   if (disposal_.removes) return ::unlink(path.c_str()) == 0 ? "" : "it cannot be removed: " + reason();
   const std::filesystem::path target =
       disposal_.move_to / (file.name.starts_with('/') ? path.filename() : std::filesystem::path(file.name));
-  std::error_code ignored;  // the move reports it
+  std::error_code ignored;  // the move reports the error
   std::filesystem::create_directories(target.parent_path(), ignored);
   if (move_without_replacing(path, target)) return "";
   const int error = errno;

@@ -1,7 +1,8 @@
-// The files that filenames() has emitted, until a committed snapshot has them. Then it moves or removes them.
+// Tracks the files that a source has emitted or begun, until a committed snapshot has them. For filenames(), it then
+// moves or removes them.
 //
-// It also lists them in a journal beside the state file. So the next run can tell whether one has vanished too early. A state on a
-// server has no journal, so there this run warns of the first such file.
+// It also lists the files in a journal beside the state file. So the next run can tell whether one has vanished too
+// early. A state on a server has no journal, so there this run warns of the first such file.
 #pragma once
 
 #include <atomic>
@@ -26,7 +27,8 @@ struct Disposal {
   std::filesystem::path move_to = {};
 };
 
-// Thread-safe.
+// A queue of these files in the order of their numbers. A file is moved or removed only after committed() has covered
+// it, so a crash cannot lose its records. Thread-safe.
 class UnsavedFiles {
  public:
   // While snapshots fail, further files stay in their folder until the next run.
@@ -40,7 +42,7 @@ class UnsavedFiles {
   };
   using Report = std::function<void(const std::string&)>;
 
-  // It is empty if the state is not in a file.
+  // Returns the path of the journal. It is empty if the state is not in a file.
   static std::filesystem::path journal_of(const StateWork& work);
   // Returns the files of a journal. Only is_same_file() applies to their stamps.
   static std::vector<File> read_journal(const std::filesystem::path& path);
@@ -50,21 +52,22 @@ class UnsavedFiles {
   UnsavedFiles(const UnsavedFiles&) = delete;
   UnsavedFiles& operator=(const UnsavedFiles&) = delete;
 
-  // Call it before the file is emitted. A file with the number 0 is from an earlier run.
+  // Adds a file before it is emitted. A file with the number 0 is from an earlier run.
   void add(File file);
-  // The file with this number is neither moved nor removed.
+  // Keeps the file that was added last from being moved or removed, if it has this number.
   void keep(std::uint64_t number);
-  // The same for an element that has failed after its emit(): see NodeFiles::keep_file.
+  // Keeps the file of an element that has failed after its emit(), or all files if the path is empty. Returns whether
+  // it has found one. See NodeFiles::keep_file.
   bool keep_failed(const std::string& path);
-  // Whether that has happened. Snapshots that have begun do not know these files.
+  // Whether keep_failed() has kept a file. Snapshots that have already begun do not know that these files stay.
   bool has_late_failure() const { return has_late_failure_; }
-  // A snapshot with all files up to this number is on the disk.
+  // Says that a snapshot with all files up to this number is durable, and disposes of these files.
   void committed(std::uint64_t number);
 
  private:
   void write_to_journal(const File& file) PENSTOCK_REQUIRES(mutex_);
   void warn_of_early_removal(const std::vector<File>& saved);
-  // Returns the problem, or nothing.
+  // Moves or removes the file. Returns the problem, or an empty text.
   std::string dispose_of(const File& file) const;
 
   const std::filesystem::path folder_;

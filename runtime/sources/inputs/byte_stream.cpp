@@ -14,7 +14,7 @@
 namespace penstock::detail {
 namespace {
 
-// A file that is really called "-" comes first.
+// A file that is really called "-" takes precedence over standard input.
 bool is_standard_input(const std::string& path) {
   return path == "/dev/stdin" || (path == "-" && !FileStamp::of_regular(path));
 }
@@ -32,7 +32,7 @@ bool ByteStream::is_pipe_or_device(const std::string& path) {
   return ::stat(path.c_str(), &status) == 0 && !S_ISREG(status.st_mode) && !S_ISDIR(status.st_mode);
 }
 
-// O_NONBLOCK, because opening a pipe without a writer would block.
+// Without O_NONBLOCK, opening a pipe that has no writer would block.
 ByteStream::ByteStream(std::string path)
     : path_(std::move(path)),
       file_(is_standard_input(path_) ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)

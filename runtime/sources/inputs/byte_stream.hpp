@@ -1,4 +1,4 @@
-// Reads standard input, a pipe or a device without blocking.
+// Reads standard input, a pipe or a device without blocking the loop.
 #pragma once
 
 #include <optional>
@@ -8,8 +8,8 @@
 
 namespace penstock::detail {
 
-// It does not make the descriptor non-blocking, because other programs and standard output may share that flag. Not
-// thread-safe. Throws FileError.
+// Owns a descriptor of such an input, and polls it before each read. It does not make standard input non-blocking,
+// because other programs and standard output may share that flag. Not thread-safe. Throws FileError.
 class ByteStream {
  public:
   // Whether the path names a descriptor of this process: "-", /dev/stdin, or /dev/fd/63 from a shell's <(...).

@@ -1,4 +1,5 @@
-// The four ways in which a FileSource gets its elements: from a whole file, a tail, a pipe, or a folder (FolderInput).
+// The interface between a FileSource and the four ways in which it gets its elements: from a whole file, a tail, a
+// pipe, or a folder (FolderInput).
 #pragma once
 
 #include <cstdint>
@@ -11,10 +12,11 @@
 
 namespace penstock::detail {
 
-// It survives stop(), so the next emit() continues where this one stopped. Not thread-safe, except for open().
+// Reads the files of one source, passes their records to FileSource::emit_all(), and saves its position. An input
+// survives stop(), so the next emit() continues where the last one stopped. Not thread-safe, except for open().
 class FileInput : public BatchReader {
  public:
-  // Both must outlive it.
+  // The source and the setup must outlive the input.
   FileInput(FileSource& source, const FileSetup& setup) : source_(source), setup_(setup) {}
   virtual ~FileInput() = default;
 
@@ -23,18 +25,19 @@ class FileInput : public BatchReader {
   virtual asio::awaitable<void> emit() = 0;
   virtual void saves(SavedState& saved) = 0;
 
-  // `usual` waits until the source has caught up.
+  // Returns a test of whether the input that exists now has been emitted. The test `usual` waits until the source has
+  // caught up.
   virtual PresentInput present_input(PresentInput usual) { return usual; }
   virtual void note_lag() {}
-  // They count the files of earlier runs too.
+  // The progress of the source. Both figures count the files of earlier runs too.
   struct Bytes {
     std::uint64_t done = 0;
     std::uint64_t total = 0;
   };
   virtual std::optional<Bytes> progress() const { return std::nullopt; }
-  // The file of the last element.
+  // Returns the path of the file that had the last element.
   virtual const std::string& path() const { return setup_.path; }
-  // Returns the origin of the first of so many lines or rows of that file.
+  // Returns the origin of the first of `count` lines or rows, which begin at `line` of the file that path() names.
   virtual OriginId origin_of(std::uint64_t line, std::uint64_t count) = 0;
 
  protected:

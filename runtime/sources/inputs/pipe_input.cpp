@@ -1,4 +1,4 @@
-// Reads standard input, a pipe or a device.
+// The input of a FileSource that reads standard input, a pipe or a device.
 #include <optional>
 #include <vector>
 
@@ -11,6 +11,8 @@
 namespace penstock::detail {
 namespace {
 
+// Feeds the bytes of a ByteStream to a parser as they arrive. It saves no position, because these bytes cannot be read
+// again. It runs on the loop of the source.
 class PipeInput final : public FileInput {
  public:
   using FileInput::FileInput;

@@ -17,6 +17,7 @@
 namespace penstock::detail {
 namespace {
 
+// The saved form of one file: the samples that recognise it, and the position of its parser.
 struct SavedFile {
   void saves(SavedState& saved) {
     saved.text(file.path);
@@ -44,8 +45,9 @@ bool looks_like_a_backup(const std::filesystem::path& path) {
   return ending == ".bak" || ending == ".orig" || ending == ".backup" || path.native().ends_with('~');
 }
 
-// The same inode comes first, because logs may begin alike. Then the content decides: the file may be the copy that a
-// rotation has made. If the program has another path now, the files of the old one do not count.
+// Returns the saved file under its present name, or null. The same inode comes first, because logs may begin alike.
+// Then the content decides: the file may be the copy that a rotation has made. If the program has another path now, the
+// files of the old one do not count.
 std::shared_ptr<FollowedFile> find_again(const std::filesystem::path& log, const FollowedFile::Samples& saved,
                                          bool has_same_path) {
   const bool has_samples = !saved.first_bytes.empty();
@@ -96,7 +98,7 @@ bool is_at(const OpenFile& open, const std::filesystem::path& path) {
   return open.file && status && status->id() == open.file->status().id();
 }
 
-// The rotated files that were written after the snapshot, and that `loaded` does not have.
+// Returns the rotated files that were written after the snapshot, and that `loaded` does not have.
 std::vector<std::filesystem::path> unread_rotations(const std::filesystem::path& log, const LoadedFiles& loaded,
                                                     std::chrono::nanoseconds saved_at) {
   std::vector<std::filesystem::path> paths = rotated_since(log, saved_at);
@@ -117,7 +119,8 @@ std::vector<std::filesystem::path> unread_rotations(const std::filesystem::path&
               ". If it has no new lines, move it to another folder");
 }
 
-// A log that was empty or missing has no content to recognise, so the times of the rotated files decide.
+// Opens the files to which the log was rotated since the snapshot. A log that was empty or missing has no content to
+// recognise, so the times of the rotated files decide.
 void add_later_files(const FileSetup& setup, const std::filesystem::path& log, bool has_samples,
                      std::chrono::nanoseconds saved_at, LoadedFiles& loaded) {
   if (has_samples && is_at(loaded.current, log)) return;
@@ -147,8 +150,9 @@ void check_times_of_copy(const std::filesystem::path& log, std::chrono::nanoseco
   }
 }
 
-// Returns null if the source continues at its position. `found` has the saved samples, but these miss an edit in the middle.
-// The times miss an edit before the last snapshot. So only a tail or a rotated file continues.
+// Opens the file of a look_up() table to read it again, or returns null if the source continues at its position.
+// `found` has the saved samples, but these miss an edit in the middle. The times miss an edit before the last snapshot.
+// So only a tail or a rotated file continues.
 std::shared_ptr<FollowedFile> reopen_table(const FileSetup& setup, const FollowedFile* found, std::uint64_t position,
                                            std::chrono::nanoseconds saved_at) {
   auto file = open_if_readable(setup.path);
@@ -166,7 +170,8 @@ std::shared_ptr<FollowedFile> reopen_table(const FileSetup& setup, const Followe
   return file;
 }
 
-// For a position that counts elements, as in a compressed file. For other positions, the saved text is empty.
+// Refuses other options if the position counts elements, as in a compressed file. For other positions, the saved text
+// is empty.
 void check_division(SavedState& saved, const FileSetup& setup) {
   if (!saved.has_more()) return;
   const std::string now = setup.make_parser()->division();
@@ -181,7 +186,8 @@ std::uint64_t bytes_before(const FileContent::Bookmark& bookmark) {
   return std::max(bookmark.offset, bookmark.skips_to);
 }
 
-// The samples of the file miss a correction in its middle. `read` is the number of its bytes that the state includes.
+// Checks that the bytes whose records are in a total have not changed, because the samples of the file miss a
+// correction in its middle. `read` is the number of bytes that the state includes.
 void check_content(SavedState& saved, const FileSetup& setup, const FollowedFile* file, std::uint64_t read,
                    std::chrono::nanoseconds saved_at) {
   std::uint64_t digest = 0;
@@ -206,7 +212,7 @@ void check_content(SavedState& saved, const FileSetup& setup, const FollowedFile
 
 void save_files(SavedState& saved, const FileSetup& setup, const std::vector<OpenFile>& files, ContentDigest* digest) {
   if (saved.work().is_describing()) saved.work().form.files.push_back({.path = setup.path, .is_output = false});
-  // The clock of the files, also on a VirtualLoop.
+  // This time is compared with the times of files, so it is from the system's clock, also on a VirtualLoop.
   EventNanos now = std::chrono::nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count();
   saved.watermark(now);
   std::string path = setup.path;
@@ -215,7 +221,7 @@ void save_files(SavedState& saved, const FileSetup& setup, const std::vector<Ope
   if (!saved.work().is_saving()) return;
   NodeChanges& changes = *saved.work().changes;
   bool counts = false;
-  std::uint64_t read = 0;  // of the current file
+  std::uint64_t read = 0;  // the bytes that were read of the current file
   for (const auto& [file, content] : files) {
     SavedFile one{file->samples(), content ? content->bookmark(file->position()) : FileContent::Bookmark()};
     one.saves(saved);
@@ -242,8 +248,8 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
   std::string path;
   saved.text(path);
   LoadedFiles loaded;
-  bool has_samples = false;  // of the current file
-  std::uint64_t read = 0;    // likewise
+  bool has_samples = false;  // the current file has saved samples
+  std::uint64_t read = 0;    // the bytes that were read of the current file
   const std::size_t count = saved.count(0);
   for (std::size_t left = count; left > 0; --left) {
     SavedFile one;

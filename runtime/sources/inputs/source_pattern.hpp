@@ -10,8 +10,8 @@
 
 namespace penstock::detail {
 
-// Whether the path of the source is a folder or a pattern at the moment. A tail waits for a missing file, which may have
-// brackets in its name. It also waits until a folder has become a file.
+// Whether the path of the source is a folder or a pattern at the moment. A tail waits for a missing file, which may
+// have brackets in its name. It also waits until a folder has become a file.
 inline bool means_many_files(const FileSetup& setup) {
   std::error_code missing;
   const auto status = std::filesystem::status(setup.path, missing);

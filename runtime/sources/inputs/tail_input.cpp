@@ -1,4 +1,4 @@
-// Follows a log that grows and is rotated.
+// The input of a FileSource with the option tail, which follows a log that grows and is rotated.
 #include <mutex>
 #include <vector>
 
@@ -11,8 +11,8 @@
 namespace penstock::detail {
 namespace {
 
-// Takes the elements of a tail, and looks after its files while a slow stream delivers them. A timer does that if the
-// stream makes the source wait, and next() does it if the stream blocks the loop.
+// Takes the elements of a tail, and calls Tail::look() regularly while a slow stream delivers them, so that no rotation
+// is missed. A timer does that if the stream makes the source wait, and next() does it if the stream blocks the loop.
 class Lookout {
  public:
   Lookout(std::shared_ptr<Loop> loop, Tail& tail, Duration interval)
@@ -46,6 +46,8 @@ class Lookout {
   Loop::Timer timer_;
 };
 
+// Drives a Tail on the loop of the source: it emits the lines that are there, reads more, and waits for a change of the
+// files. The Tail is made at the first start, or from a snapshot.
 class TailInput final : public FileInput {
  public:
   using FileInput::FileInput;

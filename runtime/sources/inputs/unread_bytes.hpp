@@ -1,4 +1,4 @@
-// The lag and the progress of a source that reads files.
+// Measures the lag and the progress of a source that reads one file or one log, in bytes, for its reports.
 #pragma once
 
 #include <functional>
@@ -14,7 +14,8 @@ namespace penstock::detail {
 // at each report, so the lag also grows while the stream stands still. It keeps no file open.
 std::function<void(NodeReport&)> unread_bytes_of(const std::vector<OpenFile>& files);
 
-// `earlier` is the size of the files before these.
+// Returns the bytes that were parsed, and the size of all files. `earlier` is the size of the finished files that came
+// before `files`.
 FileInput::Bytes progress_of(const std::vector<OpenFile>& files, std::uint64_t earlier);
 
 }  // namespace penstock::detail

@@ -1,4 +1,4 @@
-// Reads one file to its end.
+// The input of a FileSource that reads one file to its end.
 #include <deque>
 #include <mutex>
 #include <vector>
@@ -10,6 +10,8 @@
 namespace penstock::detail {
 namespace {
 
+// Reads the file in chunks on the loop of the source. After a restart, it continues at the saved position. If the file
+// was rotated in between, it finishes the old file and then reads the later ones.
 class WholeFileInput final : public FileInput {
  public:
   using FileInput::FileInput;
@@ -111,12 +113,12 @@ class WholeFileInput final : public FileInput {
 
   std::once_flag opened_;
   std::shared_ptr<FileContent> content_ = std::make_shared<FileContent>(setup_);
-  std::deque<std::shared_ptr<FollowedFile>> later_;  // to which the file was rotated between two runs
+  std::deque<std::shared_ptr<FollowedFile>> later_;  // the files that rotations have made between two runs
   std::shared_ptr<FollowedFile> file_;
   std::uint64_t skipped_ = 0;
-  std::uint64_t earlier_bytes_ = 0;  // of the files before file_
+  std::uint64_t earlier_bytes_ = 0;  // the size of the files before file_
   bool is_added_up_ = false;
-  ContentDigest digest_;  // of file_
+  ContentDigest digest_;  // the digest of file_
 };
 
 }  // namespace

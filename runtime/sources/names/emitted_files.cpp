@@ -22,7 +22,7 @@ std::uint64_t size_of_content(const fs::path& path) {
   return no_regular_file ? 0 : size;
 }
 
-// It opens no pipe or device, because their size is 0.
+// Returns a checksum of both ends of the first `size` bytes. It opens no pipe or device, because their size is 0.
 std::uint64_t sample_of(const fs::path& path, std::uint64_t size) {
   constexpr std::uint64_t kBytesAtEachEnd = 4096;
   if (size == 0) return 0;
@@ -57,7 +57,7 @@ std::string first_and_others(const std::vector<fs::path>& paths) {
          (paths.size() > 1 ? " and " + std::to_string(paths.size() - 1) + " more" : "");
 }
 
-// Error handlers belong on the loop.
+// Returns a function that reports an error from any thread. It posts the error, because error handlers run on the loop.
 UnsavedFiles::Report reporter_of(NodeBase& node) {
   return [graph = node.graph(), weak = std::weak_ptr(node.context().domain->shared_loop())](const std::string& text) {
     const std::shared_ptr<Loop> loop = weak.lock();
@@ -108,7 +108,7 @@ void EmittedFiles::saves(SavedState& saved) {
   if (!split_) split_ = FilePattern::of_names(pattern_);
   const auto write = [&](File& file) {
     const fs::path path = split_->folder() / file.name;
-    // Only now, because a file may be emitted before it is complete.
+    // The sample is taken only now, because a file may be emitted before it is complete.
     if (const auto now = file.has_sample ? std::nullopt : FileStamp::of(path); now && now->is_same_file(file.stamp)) {
       file.sampled_size = size_of_content(path);
       file.sample = sample_of(path, file.sampled_size);
@@ -179,6 +179,7 @@ EmittedFiles::Likeness EmittedFiles::compare(const File& file, const fs::path& b
   return size == file.sampled_size ? Likeness::kCopy : Likeness::kUnknown;
 }
 
+// Finds the loaded files in the present folder, which may have been moved or copied since the snapshot.
 void EmittedFiles::load(SavedState& saved, std::vector<std::unique_ptr<Row>> rows) {
   const fs::path folder = real_path(split_->folder());
   const bool is_old_state = folder_.path.empty();
@@ -227,6 +228,7 @@ void EmittedFiles::load(SavedState& saved, std::vector<std::unique_ptr<Row>> row
   };
 }
 
+// Returns a warning of the files that were emitted after the last snapshot and are gone, or an empty text.
 std::string EmittedFiles::lost_files(const SavedState& saved) const {
   const bool is_same_folder = stamp_of_target(split_->folder()).is_same_file(folder_.stamp);
   std::vector<fs::path> lost;

@@ -1,4 +1,4 @@
-// The files that filenames() has emitted, as its snapshots have them.
+// Saves which files filenames() has emitted, so that a restart does not emit them again.
 //
 // Their names are relative to the folder of the pattern. So a restart finds them under any spelling of that folder, and
 // after it was moved. In a copy of the folder, it recognises them by their content.
@@ -19,16 +19,17 @@
 
 namespace penstock::detail {
 
-// Not thread-safe.
+// A saved table with one row for each emitted file. It keeps the rows of earlier runs until take_restored() hands them
+// out. The caller owns all other rows. Not thread-safe.
 class EmittedFiles {
  public:
   struct File {
     std::string name;    // absolute if it is not in the folder
-    FileStamp stamp;     // when it was emitted
-    bool stays = false;  // it must not be moved or removed
+    FileStamp stamp;     // taken when the file was emitted
+    bool stays = false;  // the file must not be moved or removed
     bool has_sample = false;
     std::uint64_t sampled_size = 0;
-    std::uint64_t sample = 0;  // a checksum of the first and last of these bytes
+    std::uint64_t sample = 0;  // a checksum of both ends of the first `sampled_size` bytes
   };
   // The file is forgotten when its row is destroyed.
   using Row = SavedTable<File>::Row;
@@ -37,16 +38,16 @@ class EmittedFiles {
 
   // Returns the row of this file if an earlier run has emitted it, or null.
   std::unique_ptr<Row> take_restored(const std::filesystem::path& path, const FileStamp& now);
-  // Call it before the file is emitted.
+  // Returns a new row for the file. Call it before the file is emitted.
   std::unique_ptr<Row> add(const std::filesystem::path& path, const FileStamp& now);
-  // The element of the last add() has failed, so its file must stay. The row may be null.
+  // Notes that the element of the last add() has failed, so its file must stay. The row may be null.
   void note_failure(Row* row);
   // Forgets the files of earlier runs that no longer exist.
   void drop_restored();
   // Whether this run or an earlier one has emitted a file.
   bool has_any() const { return count_ > 0 || !restored_.empty(); }
 
-  // Throws Error if it cannot tell whether a file is a copy of an emitted one.
+  // Saves or loads the rows. Throws Error if it cannot tell whether a file is a copy of an emitted one.
   void saves(SavedState& saved);
 
  private:
@@ -64,11 +65,12 @@ class EmittedFiles {
 
   const std::filesystem::path pattern_;
   const Disposal disposal_;
-  std::optional<FilePattern> split_;  // null unless it is persisted
-  Folder folder_;                     // at the last snapshot; its path is empty in the state of an earlier release
-  std::uint64_t count_ = 0;           // of the files that were emitted in all runs
+  std::optional<FilePattern> split_;  // pattern_ as a folder and its parts; empty without persist()
+  Folder folder_;                     // as of the last snapshot; its path is empty in the state of an earlier release
+  std::uint64_t count_ = 0;           // the number of files that were emitted in all runs
   SavedTable<File> rows_;
-  std::unordered_map<std::string, std::unique_ptr<Row>> restored_;  // the files that take_restored() has not come to
+  // These rows of earlier runs have not been handed out by take_restored().
+  std::unordered_map<std::string, std::unique_ptr<Row>> restored_;
   std::shared_ptr<UnsavedFiles> unsaved_;
 };
 

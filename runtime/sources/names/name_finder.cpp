@@ -49,7 +49,7 @@ void NameFinder::list_once() {
   takes_new_files_ = false;
 }
 
-// It takes one complete file at a time, so each file is checked at its turn.
+// Whether found_ has a name. It takes one complete file at a time from settling_, so each file is checked at its turn.
 bool NameFinder::has_found() {
   if (!found_.empty() || !settling_) return !found_.empty();
   const RepeatedWarnings::Scope limited(warnings_);
@@ -122,6 +122,7 @@ void NameFinder::note_change(const std::string& folder, const std::string& name,
   if (takes_new_files_ || (settling_ && settling_->contains(folder + name))) note_name(folder, name, kind);
 }
 
+// Adds the name, unless it still belongs to a file that was emitted.
 void NameFinder::note_name(const std::string& folder, const std::string& name, FolderChange::Kind kind) {
   if (settling_ && !pattern_.parts().back().ends_with(unfinished_ending(name, false))) return;
   if (takes_new_files_) ++listed_;
@@ -164,7 +165,8 @@ void NameFinder::add_found(const std::string& folder, const std::string& name) {
   if (found_[folder].insert(name).second) ++found_count_;
 }
 
-// A finder that watches will see the new name of a file. One that does not would lose the file without a word.
+// A finder that watches will see the new name of a file. One that does not watch would lose the file silently, so it
+// warns.
 void NameFinder::note_vanished(const std::string& path) {
   if (!options_.watches)
     warnings_.warn("filenames('" + path + "'): the file was moved or deleted before its turn, and is skipped");

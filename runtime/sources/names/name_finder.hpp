@@ -1,4 +1,4 @@
-// Finds the files that match a pattern, each file once.
+// Finds the paths that filenames() emits: the files that match a pattern, each file once.
 #pragma once
 
 #include <cstddef>
@@ -18,8 +18,9 @@
 
 namespace penstock::detail {
 
-// It reads a folder once, and then follows its changes. It polls only folders that do not report all changes. It
-// remembers the files that exist. Not thread-safe.
+// Reads each folder once, and then follows its changes. It polls only folders that do not report all changes. It
+// remembers the emitted files as long as they exist, and returns a name again if another file has taken it. Not
+// thread-safe.
 class NameFinder final : private FileLister::Listener {
  public:
   struct Options {
@@ -30,8 +31,8 @@ class NameFinder final : private FileLister::Listener {
 
   NameFinder(std::filesystem::path pattern, Options options);
 
-  // Finds the files that have appeared since the last call. If it does not watch, only the first call finds files, and it
-  // throws UnreadableFile if there are none. The loop must always be the same.
+  // Finds the files that have appeared since the last call. If it does not watch, only the first call finds files, and
+  // it throws UnreadableFile if there are none. The loop must always be the same.
   void look(const Loop& loop);
   // Returns the first path in sorted order that was found, still exists and need not settle any longer, or nothing.
   std::optional<std::string> next();
@@ -42,10 +43,11 @@ class NameFinder final : private FileLister::Listener {
   std::size_t listed() const { return listed_; }
   // The time of the last look().
   TimePoint looked_at() const { return now_; }
-  // Whether a file that was found at this time or before will probably be complete soon. Ask when next() has returned nothing.
+  // Whether a file that was found at this time or before will probably be complete soon. Call it after next() has
+  // returned nothing.
   bool expects_file_from(TimePoint time) const { return settling_ && settling_->held_from() <= time; }
 
-  // The element of the last next() has failed. Call it before the next look().
+  // Notes that the element of the last next() has failed. Call it before the next look().
   void note_failure() { emitted_.note_failure(last_); }
 
   const ChangeWatch& watch() const { return watch_; }
@@ -77,7 +79,7 @@ class NameFinder final : private FileLister::Listener {
   FilePattern pattern_;
   ChangeWatch watch_;
   EmittedFiles emitted_;
-  EmittedFiles::Row* last_ = nullptr;  // of the last next(), until the next look()
+  EmittedFiles::Row* last_ = nullptr;  // the row of the last next(), until the next look()
   bool has_dropped_restored_ = false;
   std::string passed_;  // the incomplete file of the last warning
   std::map<std::string, Folder> folders_;

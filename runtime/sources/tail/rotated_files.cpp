@@ -17,8 +17,8 @@ struct Sibling {
   FileStamp status;
 };
 
-// Times of change have steps of some milliseconds, so the names may have to decide. Counters such as app.log.2 grow with
-// the age, and dates fall.
+// Times of change have steps of some milliseconds, so the names may have to decide. Counters such as app.log.2 grow
+// with the age, and dates fall.
 bool is_rotated_earlier(const Sibling& a, const Sibling& b) {
   const auto order = [](const Sibling& of) {
     const std::string name = of.path.filename();
@@ -30,7 +30,7 @@ bool is_rotated_earlier(const Sibling& a, const Sibling& b) {
   return order(a) < order(b);
 }
 
-// The files whose names begin like that of the log, oldest first.
+// Returns the files whose names begin like the name of the log, oldest first.
 std::vector<Sibling> siblings_of(const fs::path& log) {
   std::vector<Sibling> siblings;
   const std::string stem = log.stem();

@@ -1,4 +1,5 @@
-// Searches the folder of a log for the files that its rotation has made.
+// Searches the folder of a log for the files that its rotation has made. A tail needs them if it has missed a rotation,
+// for example between two runs.
 #pragma once
 
 #include <chrono>
@@ -10,18 +11,18 @@
 
 namespace penstock::detail {
 
-// In all functions, `log` is the path of the log without symbolic links. The files that were rotated later than a
-// known one are those that were modified later, and whose names differ from its name only in the numbers that the
-// rotation has added: app.log.2 and app.log.1 for app.log.3, but not app.log.1.gz. They are sorted by age, oldest first.
+// In all functions, `log` is the path of the log without symbolic links. The files that were rotated later than a known
+// one are those that were modified later, and whose names differ from its name only in the numbers that the rotation
+// has added: app.log.2 and app.log.1 for app.log.3, but not app.log.1.gz. They are sorted by age, oldest first.
 
-// Returns all files that may have been rotated.
+// Returns all files that may have been rotated: those whose names begin like the name of the log.
 std::vector<std::filesystem::path> rotated_files_of(const std::filesystem::path& log);
 
 // Whether the name of the file ends like that of a compressed one.
 bool looks_compressed(const std::filesystem::path& path);
 
-// Returns the files with content that were written after this time, and have the name of the log and a number. They may be
-// compressed.
+// Returns the files with content that were written after this time, and have the name of the log and a number. They may
+// be compressed.
 std::vector<std::filesystem::path> rotated_since(const std::filesystem::path& log, std::chrono::nanoseconds time);
 
 // Returns the files that were rotated later than `renamed`, or nullopt if `renamed` is not in the folder.

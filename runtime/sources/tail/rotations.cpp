@@ -63,7 +63,8 @@ Rotations::Update Rotations::update(std::size_t most) {
   return {};
 }
 
-// Returns whether a change concerns the path or a file of the plan.
+// Applies the changes that the watch has reported. Returns whether one concerns the path or a file of `plan`, which has
+// the files to open.
 bool Rotations::take_changes(const std::vector<Arrival>& plan) {
   bool concerned = false;
   for (const auto& change : watch_.take()) {
@@ -87,7 +88,7 @@ void Rotations::note_added(const fs::path& path, const FolderChange& change) {
       arrival = {path};
       known = true;
     } else if (arrival.path.native() == path.native()) {
-      arrival = {};  // overwritten
+      arrival = {};  // the file was overwritten
     }
   }
   if (known || !is_followed(path)) return;
@@ -140,7 +141,7 @@ std::vector<Rotations::Arrival> Rotations::search(bool late, Update& update) con
   return plan;
 }
 
-// Leaves the files in the plan that have to be opened later.
+// Opens up to `most` files of the plan, and leaves those in it that have to be opened later.
 void Rotations::open(std::vector<Arrival>& plan, std::size_t most, Update& update) const {
   auto next = plan.begin();
   for (; next != plan.end() && update.files.size() < most; ++next) {

@@ -1,4 +1,5 @@
-// Finds all files that a path leads to, one after the other.
+// Finds all files that the path of a log leads to, one after the other, so that a tail misses none when the log is
+// rotated.
 #pragma once
 
 #include <chrono>
@@ -14,11 +15,12 @@
 
 namespace penstock::detail {
 
-// A file may have been renamed several times before update() is called. The changes of the folder tell its present
-// name. Where changes are missing, the names and times of the files in the folder tell it. Not thread-safe.
+// Watches the folders of one path, and opens its new files in their order. A file may have been renamed several times
+// before update() is called. The changes of the folder tell its present name. Where changes are missing, the names and
+// times of the files in the folder tell it. Not thread-safe.
 class Rotations {
  public:
-  // The files that are followed by name only. With more, the folder is searched instead.
+  // The most files that are followed by name only. With more, the folder is searched instead.
   static constexpr std::size_t kMaxArrivals = 1024;
 
   struct Update {
@@ -33,7 +35,7 @@ class Rotations {
   // Opens up to `most` files that the path has led to since the last call. Does not throw.
   Update update(std::size_t most);
 
-  // Call it before the first update(), which then returns only later files.
+  // Says which file is known already. Call it before the first update(), which then returns only later files.
   void continue_after(std::shared_ptr<FollowedFile> newest);
   // The path without symbolic links, after the first update().
   const std::filesystem::path& target() const { return names_.back(); }
@@ -61,7 +63,7 @@ class Rotations {
   std::vector<std::filesystem::path> names_;  // the path and the target of each link, in folders without links
   std::vector<Arrival> arrivals_;
   std::shared_ptr<FollowedFile> newest_;  // stays open, so that no other file gets its id
-  std::filesystem::path newest_name_;     // target() when it was opened
+  std::filesystem::path newest_name_;     // the result of target() when newest_ was opened
   bool overflowed_ = false;
   std::chrono::steady_clock::time_point updated_ = std::chrono::steady_clock::now();
 };

@@ -129,14 +129,14 @@ void Tail::check_sizes() {
   for (const auto& part : waiting_) check(part);
 }
 
-// Returns whether there may be lines.
+// Reads the rotated files, and closes those that have expired. Returns whether next() may have lines.
 bool Tail::read_rotated(TimePoint now) {
   for (auto part = rotated_.begin(); part != rotated_.end(); ++part) {
     std::optional<std::string_view> bytes;
     try {
       bytes = part->file->read_checked();
     } catch (const Error&) {
-      bytes.reset();  // it was read to its end, and a network file system refuses a deleted file
+      bytes.reset();  // the file was read to its end, and a network file system refuses a deleted file
     }
     if (bytes && append(*part, *bytes, now)) return true;
     if (bytes && std::exchange(part->needs_pause, false)) {
@@ -237,7 +237,8 @@ void Tail::continue_after_truncation(bool caught_up) {
   current_->is_copy = true;
 }
 
-// An empty new file says nothing: the writer may use the old one until it gets a signal.
+// Decides at the end of the current file whether the next one gets its turn, or else returns the time to wait. An empty
+// new file says nothing: the writer may use the old one until it gets a signal.
 std::optional<Duration> Tail::hand_over(TimePoint now) {
   const auto filled = std::ranges::count_if(waiting_, [](const Part& part) { return part.file->status().size > 0; });
   const bool behind = filled > 1 || waiting_.size() >= kMaxWaiting;

@@ -1,4 +1,4 @@
-// The elements of a log that grows and is rotated.
+// Reads the elements of a log that grows and is rotated, for the option tail. tail_input.cpp drives it.
 #pragma once
 
 #include <chrono>
@@ -17,10 +17,10 @@
 
 namespace penstock::detail {
 
-// A file first waits for its turn, then is the current one, and then is rotated. A rotated file stays open for writers
-// that have not switched yet.
+// Keeps the files of one log open, each with its own parser. A file first waits for its turn, then is the current one,
+// and then is rotated. A rotated file stays open for writers that have not switched yet.
 //
-// Call next() until it returns false, then read(). Not thread-safe.
+// Call next() until it finds nothing, then read(). Not thread-safe.
 class Tail {
  public:
   static constexpr std::size_t kMaxWaiting = 64;  // open files; further ones are followed by name
@@ -29,23 +29,25 @@ class Tail {
   static constexpr Duration kKeepDeleted = std::chrono::seconds{5};
   // The next file gets its turn when the current one has been quiet for the poll interval, or for this time.
   static constexpr Duration kLongestQuiet = std::chrono::seconds{1};
-  // After this time, it gets its turn even if the current one is still written.
+  // After this time, the next file gets its turn even if the current one is still written.
   static constexpr Duration kLongestHandover = std::chrono::seconds{5};
 
-  // Opens the file if it exists. Errors are left to next(). `setup` must outlive it.
+  // Opens the file if it exists. Errors are left to next(). `setup` must outlive the tail.
   explicit Tail(const FileSetup& setup);
   // Continues where an earlier run has stopped.
   Tail(const FileSetup& setup, LoadedFiles loaded);
 
-  // Like FileContent::next(). Also throws each error that does not end the tail: Unavailable for lines that are lost, and
-  // FileError for a file that cannot be opened yet.
+  // Returns the next element, as FileContent::next() does. It also throws each error that does not end the tail:
+  // Unavailable for lines that are lost, and FileError for a file that cannot be opened yet.
   Found next(void* element);
-  // For the lines of next(). A file that is known to be rotated has no origins, because its path may be that of a newer one.
+  // Returns the origin of lines that next() has returned. A file that is known to be rotated has no origins, because
+  // its path may be that of a newer one.
   OriginId origin_of(OriginMaker::Unit unit, std::uint64_t line, std::uint64_t count) {
     const bool is_newest = current_ && current_->lines == lines_ && waiting_.empty();
     return is_newest ? lines_->origins().make(current_->file->path(), unit, line, count) : kUnknownOrigin;
   }
-  // Call it if read() had nothing to do. See FileParser::pause().
+  // Tells the parser that no more bytes are available for now: see FileParser::pause(). Call it if read() had nothing
+  // to do.
   void pause();
 
   // Reads one chunk or switches to the next file. If there is nothing to do, returns the longest time to wait for a
@@ -58,23 +60,26 @@ class Tail {
 
   const ChangeWatch& watch() { return rotations_.watch(); }
 
-  // For a snapshot. They do not fit the elements while is_switching().
+  // Returns the rotated files and the current one, for a snapshot. Their positions do not fit the elements while
+  // is_switching().
   std::vector<OpenFile> files() const;
-  // The same with all files that wait for their turn.
+  // Returns files(), followed by all files that wait for their turn.
   std::vector<OpenFile> all_files() const;
   // Whether next() still has the last lines of a file that read() has ended.
   bool is_switching() const { return is_switching_; }
   // Whether a newer file has lines, which wait until the rotated one is quiet.
   bool has_unread_files() const;
-  // Returns a function that says when next() has returned all that the files have now. It may miss the end of the input.
+  // Returns a function that says when next() has returned all elements that the files have now. The function may miss
+  // the end of the input.
   std::function<bool()> present_bytes() const;
 
  private:
+  // One open file of the log.
   struct Part {
     std::shared_ptr<FollowedFile> file;
     std::shared_ptr<FileContent> lines = {};  // null while the file waits
     bool is_copy = false;                     // a copy does not grow
-    bool needs_pause = false;                 // it has got bytes since its parser was last told to pause
+    bool needs_pause = false;                 // the file has got bytes since its parser was last told to pause
     TimePoint last_read = {};
     std::optional<TimePoint> at_end = {};  // the time of the last read, if that found nothing
   };
@@ -98,7 +103,7 @@ class Tail {
   std::deque<Part> waiting_;
   std::shared_ptr<FileContent> lines_;  // has the lines for next()
   std::optional<TimePoint> handover_;   // since when a waiting file has content
-  std::optional<FileStamp> skipped_;    // the file whose existing lines are still to be skipped
+  std::optional<FileStamp> skipped_;    // the file whose existing lines the option from_end has yet to skip
   std::deque<std::exception_ptr> errors_;
   std::size_t missed_ = 0;
   bool maybe_missed_ = false;

@@ -9,6 +9,7 @@ namespace penstock::detail {
 
 enum class Compression : std::uint8_t { kGzip, kZstd };
 
+// The state of decompressing one file. Not thread-safe.
 class Decompressor {
  public:
   virtual ~Decompressor() = default;
@@ -19,7 +20,8 @@ class Decompressor {
   virtual bool is_complete() const = 0;
 };
 
-// Null unless the program links penstock::formats. The caller owns the result.
+// Makes a decompressor, which the caller owns. The address of this function is null unless the program links
+// penstock::formats.
 extern "C" [[gnu::weak]] Decompressor* penstock_new_decompressor(Compression compression);
 
 }  // namespace penstock::detail

@@ -7,11 +7,12 @@
 namespace penstock::detail {
 namespace {
 
+// The first bytes of a compressed file.
 struct Magic {
   std::string_view bytes;
   Compression compression;
 };
-// The last one is the skippable frame with which pzstd begins.
+// The last entry is the skippable frame with which pzstd begins.
 constexpr std::array<Magic, 3> kMagics{{{"\x1F\x8B\x08", Compression::kGzip},
                                         {"\x28\xB5\x2F\xFD", Compression::kZstd},
                                         {"\x50\x2A\x4D\x18", Compression::kZstd}}};
@@ -129,7 +130,7 @@ bool FileContent::take(void* element) {
       ++bookmark_.taken;
       return true;
     } catch (const UnreadableFile&) {
-      // With a count as its position, the next run would refuse the option that the error asks for.
+      // If the position were a count of elements, the next run would refuse the option that the error asks for.
       if (!parser_->division().empty()) form_ = Form::kRefused;
       throw;
     } catch (const Error&) {
@@ -152,7 +153,7 @@ void FileContent::skip_elements() {
   }
 }
 
-// Returns false if the parser has got everything.
+// Gives the parser more bytes, or tells it of a pause or the end. Returns false if the parser has got everything.
 bool FileContent::feed() {
   if (form_ == Form::kUnknown && !detect()) return false;
   if (!corruption_ && feed_bytes()) return true;
@@ -197,7 +198,7 @@ bool FileContent::feed_bytes() {
   return true;
 }
 
-// Returns false if more bytes may change the answer.
+// Finds out whether the file is compressed. Returns false if more bytes may change the answer.
 bool FileContent::detect() {
   const Magic* const magic = magic_of(input_);
   if (magic == nullptr && !is_ending_ &&

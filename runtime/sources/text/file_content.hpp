@@ -1,4 +1,5 @@
-// Passes the bytes of one file to its parser. Decompresses them, and skips those that existed at the start.
+// Passes the bytes of one file to its parser. It decompresses them, skips those that the option from_end leaves out,
+// and lets workers parse blocks of them. So no parser has to know about these things.
 #pragma once
 
 #include <cstddef>
@@ -17,13 +18,16 @@
 
 namespace penstock::detail {
 
-// It is used like a FileParser. After UnreadableFile, it ignores the rest of the file.
+// Owns the parser of one file, and is used like a FileParser: append() bytes, and call next() until it finds nothing.
+// It also knows where another run must continue (Bookmark). After UnreadableFile, it ignores the rest of the file. Not
+// thread-safe.
 class FileContent {
  public:
-  // `setup` must outlive it.
+  // `setup` must outlive the object.
   explicit FileContent(const FileSetup& setup) : setup_(setup), parser_(setup.make_parser()) {}
 
-  // Call it first. An element that is unfinished at this position is returned once the writer has continued it.
+  // Skips the elements before this position of the file. Call it before all other functions. An element that is
+  // unfinished at this position is returned once the writer has continued it.
   void skip_to(FollowedFile& file, std::uint64_t position);
 
   void append(std::string_view bytes);
@@ -40,37 +44,39 @@ class FileContent {
     parser_->advance(records);
     bookmark_.taken += records;
   }
-  // Whether bytes wait for a block to fill. Then flush() makes next() go on without more of them.
+  // Whether bytes wait until they fill a block for a worker. Then flush() makes next() continue without more bytes.
   bool reads_ahead() const { return ahead_.is_open(); }
   void flush() { is_flushing_ = true; }
-  // Instead of append(): see TextBlocks::skip_in().
+  // Gives a worker the next bytes of the file without reading them, instead of append(). Returns false if it cannot.
+  // See TextBlocks::skip_in().
   bool skip_in(const std::shared_ptr<FollowedFile>& file) {
     return !decompressor_ && used_ == input_.size() && form_ == Form::kKnown && ahead_.skip_in(file);
   }
-  // How many of the bytes that it has got are not yet part of an element. For a compressed or converted file, this lacks
-  // those that the parser has.
+  // The number of appended bytes that are not yet part of an element. For a compressed or converted file, the number
+  // lacks those that the parser has.
   std::uint64_t unparsed_bytes() const;
 
-  // Another run starts to parse at `offset`, and drops `taken` elements. That is 0 unless the file is compressed or
-  // converted.
+  // A position for another run, which starts to parse at `offset`, and drops `taken` elements. `taken` is 0 unless the
+  // file is compressed or converted.
   struct Bookmark {
     std::uint64_t offset = 0;
     std::uint64_t skips_to = 0;  // the position of skip_to(), if that comes first
-    std::uint64_t taken = 0;     // errors count too
-    std::string notes = {};      // of the parser; empty at the start of the file
+    std::uint64_t taken = 0;     // elements that have failed count too
+    std::string notes = {};      // the notes of the parser; empty at the start of the file
   };
-  // `position` is the end of the bytes that it has got.
+  // Returns the position after the last element. `position` is the offset in the file at which the appended bytes end.
   const Bookmark& bookmark(std::uint64_t position);
-  // Call it first. It moves the file.
+  // Continues at the bookmark, and moves the file there. Call it before all other functions.
   void resume(FollowedFile& file, const Bookmark& bookmark);
-  // Drops the next elements. It must not be reading ahead.
+  // Drops the next elements. reads_ahead() must be false.
   void drop(std::uint64_t elements) {
     to_drop_ += elements;
     bookmark_.taken += elements;
   }
 
  private:
-  // kRefused is like kUnreadable, but the parser still knows the position of the row that it has refused.
+  // The form is unknown until the first bytes show whether the file is compressed. kRefused is like kUnreadable, but
+  // the parser still knows the position of the row that it has refused.
   enum class Form : std::uint8_t { kUnknown, kKnown, kRefused, kUnreadable };
 
   bool take(void* element);
@@ -83,11 +89,11 @@ class FileContent {
   const std::unique_ptr<FileParser> parser_;
   TextBlocks ahead_{setup_, *parser_};
   std::unique_ptr<Decompressor> decompressor_;
-  std::exception_ptr corruption_;  // it follows the bytes that were read ahead
+  std::exception_ptr corruption_;  // is thrown after the bytes that were read ahead
   Form form_ = Form::kUnknown;
   std::string input_;
-  std::size_t used_ = 0;       // of input_
-  std::uint64_t to_skip_ = 0;  // bytes of the file
+  std::size_t used_ = 0;       // the bytes of input_ that were passed on
+  std::uint64_t to_skip_ = 0;  // the bytes of the file that are still to be skipped
   bool is_skipping_ = false;
   bool only_skipped_ = false;
   bool is_paused_ = false;
@@ -100,7 +106,8 @@ class FileContent {
 
 // Whether the file is plain text, and has no line end just before or after this position.
 bool is_within_a_line(const FileSetup& setup, const FollowedFile& file, std::uint64_t position);
-// Whether the file is compressed, and lacks its end or is damaged. It decompresses `most_bytes` at most to find that out.
+// Whether the file is compressed, and lacks its end or is damaged. It decompresses at most `most_bytes` to find that
+// out.
 bool is_cut_off(const FollowedFile& file, std::uint64_t most_bytes);
 
 }  // namespace penstock::detail

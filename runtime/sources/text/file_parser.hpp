@@ -1,4 +1,5 @@
-// Makes elements of the bytes of one file.
+// The interface of a text format, such as lines, CSV or JSON Lines: a parser makes elements of the bytes of one file.
+// This file also has the functions with which parsers and sources warn of their input.
 #pragma once
 
 #include <chrono>
@@ -16,65 +17,70 @@ namespace penstock::detail {
 
 class FollowedFile;
 
-// No more elements can be read from the file. The source stops, and no policy skips the error.
+// The error that says that no more elements can be read from the file. The source stops, and no policy skips the error.
 class UnreadableFile : public Error {
  public:
   using Error::Error;
   bool is_outage() const override { return true; }
 };
 
-// After each other call, call next() until it returns false. Not thread-safe.
+// Gets the decompressed bytes of one file in chunks of any size. After each other call, call next() until it returns
+// false. Its notes are the state with which another parser continues in the middle of the file. Not thread-safe.
 class FileParser : public BatchReader {
  public:
   virtual ~FileParser() = default;
 
   virtual void append(std::string_view bytes) = 0;
-  // No more bytes are available for now. A parser that looks ahead must decide with the bytes that it has.
+  // Says that no more bytes are available for now. A parser that looks ahead must decide with the bytes that it has.
   virtual void pause() {}
   // Makes next() return an unfinished last element too. More bytes may follow later.
   virtual void end() = 0;
-  // Fills `element`, or skips an element if that is null. Returns false if more bytes are needed. Throws UnreadableFile,
-  // or Error for a single element.
+  // Fills `element`, or skips an element if that is null. Returns false if more bytes are needed. Throws
+  // UnreadableFile, or Error for a single element.
   virtual bool next(void* element) = 0;
 
-  // The line where the last element of next() begins, and the line of the position. They count from 1, and 0 means unknown.
+  // record_line() is the line where the last element of next() begins, and next_line() is the line of the position.
+  // Lines count from 1, and 0 means unknown.
   std::uint64_t record_line() const { return record_line_; }
   virtual std::uint64_t next_line() const = 0;
 
   // Skips the elements before this position without reading all of them. Returns false if the parser cannot do that.
   virtual bool skip_to(FollowedFile& /*file*/, std::uint64_t /*position*/) { return false; }
 
-  // Where the next element begins, for another run.
+  // Says where the next element begins, so that another run can continue there.
   struct Place {
-    std::size_t unused_bytes;  // of those that it has got
+    std::size_t unused_bytes;  // the appended bytes from the start of the next element on
     std::string notes;         // for resume(); not empty
   };
   // Returns nothing if the parser cannot tell, for example because it converts the text.
   virtual std::optional<Place> place() const = 0;
-  // The options that decide which lines are elements. Without a place, another run finds its position by counting those.
+  // Describes the options that decide which lines are elements. Without a Place, another run finds its position by
+  // counting elements, so these options must not change.
   virtual std::string division() const { return ""; }
-  // Prepares a new parser for the bytes from that place on.
+  // Prepares a new parser for the bytes that follow the Place with these notes.
   virtual void resume(std::string_view notes) = 0;
 
   // ---- for blocks, which another parser reads on a worker: see text_blocks.hpp
 
   // The byte that usually ends a record, if there is one.
   virtual std::optional<char> record_end() const { return '\n'; }
+  // The state that a worker's parser needs to begin at the start of a block.
   struct BlockStart {
     std::string notes;               // for begin_block(); equal notes mean that the parser would read a block alike
-    std::optional<char> quote = {};  // record_end() has occurred between two of them
+    std::optional<char> quote = {};  // is set if record_end() has occurred between two such quotes
   };
-  // Returns nothing unless it has used all bytes, and a record begins next.
+  // Returns nothing unless the parser has used all bytes, and a record begins next.
   virtual std::optional<BlockStart> block_start() = 0;
-  // Goes on as if it had read these bytes.
+  // Continues as if the parser had read these bytes and lines, which a worker has parsed.
   virtual void pass_over(std::uint64_t bytes, std::uint64_t lines) = 0;
 
-  // For a new parser.
+  // Prepares a new parser for a block, with the notes of block_start().
   virtual void begin_block(std::string_view notes) { resume(notes); }
+  // How far the parser of a block has come.
   struct Progress {
     std::size_t unused_bytes;
     std::uint64_t lines;
-    std::uint64_t changes;  // it differs after the notes of block_start() may have changed
+    std::uint64_t changes;  // differs from its earlier value if the notes of block_start() may have changed
   };
   virtual Progress progress() = 0;
 
@@ -82,10 +88,10 @@ class FileParser : public BatchReader {
   std::uint64_t record_line_ = 0;
 };
 
-// Logs a warning of a parser.
+// Logs a warning of a parser or a source, subject to QuietParsing and RepeatedWarnings.
 void warn_of_input(const std::string& text);
 
-// While it exists, such warnings of this thread are only counted.
+// While it exists, warn_of_input() only counts the warnings of this thread. These objects cannot be nested.
 class QuietParsing {
  public:
   explicit QuietParsing(std::size_t& warnings);
@@ -94,12 +100,12 @@ class QuietParsing {
   QuietParsing& operator=(const QuietParsing&) = delete;
 };
 
-// Limits the warnings that many files have in common.
+// Limits the warnings that many files have in common, so that a large folder does not flood the log. Not thread-safe.
 class RepeatedWarnings {
  public:
-  static constexpr std::size_t kMostPerMinute = 5;  // of each kind
+  static constexpr std::size_t kMostPerMinute = 5;  // for each kind of warning
 
-  // While it exists, the warnings of this thread are limited.
+  // While it exists, warn_of_input() passes the warnings of this thread to `warnings`.
   class Scope {
    public:
     explicit Scope(RepeatedWarnings& warnings);

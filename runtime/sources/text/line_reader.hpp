@@ -1,4 +1,4 @@
-// Turns the bytes of one file into lines.
+// The parser of from_textfile(), which turns the bytes of one file into lines.
 #pragma once
 
 #include <cstddef>
@@ -16,12 +16,14 @@
 namespace penstock::detail {
 
 struct LineFormat {
-  std::string subject;                   // the start of error messages, such as "from_textfile('a.txt')"
-  std::optional<std::string> delimiter;  // without one, the file is text: it is decoded, and lines end with \n or \r\n
+  std::string subject;  // the start of error messages, such as "from_textfile('a.txt')"
+  // Without a delimiter, the file is text: it is decoded, and lines end with \n or \r\n.
+  std::optional<std::string> delimiter;
   Size max_line_bytes;
 };
 
-// Its elements are of type std::string.
+// A FileParser whose elements are of type std::string. A TextDecoder converts the text to UTF-8, and a LineSplitter
+// divides it. Not thread-safe.
 class LineReader final : public FileParser {
  public:
   // skip_to() looks this far back for the start of an unfinished line. It skips a longer line too.

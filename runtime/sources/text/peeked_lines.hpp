@@ -1,4 +1,4 @@
-// The lines of a batch, for a parser whose records are lines.
+// Finds the lines of a RecordBatch, for a parser whose records are lines.
 #pragma once
 
 #include <cstddef>
@@ -7,6 +7,8 @@
 
 namespace penstock::detail {
 
+// The lines that the last find() has found. They refer to the text of that call, which must stay unchanged while they
+// are used. Not thread-safe.
 class PeekedLines {
  public:
   // Finds the first complete lines, and returns their number. It stops before a line of more than `max_bytes`.
@@ -22,19 +24,20 @@ class PeekedLines {
     return starts_.size() - 1;
   }
 
-  // Without its last byte.
+  // Returns the line without the byte that ends it.
   std::string_view operator[](std::size_t line) const {
     return {text_.data() + starts_[line], starts_[line + 1] - starts_[line] - 1};
   }
 
-  // Returns the size of so many more lines.
+  // Passes this number of further lines, and returns their size in bytes.
   std::size_t pass(std::size_t lines) {
     passed_ += lines;
     return starts_[passed_] - starts_[passed_ - lines];
   }
 
  private:
-  static constexpr std::size_t kMostBytes = std::size_t{64} << 10;  // an unfinished line is searched again and again
+  // The search is limited to this size, because an unfinished line is searched again in each call.
+  static constexpr std::size_t kMostBytes = std::size_t{64} << 10;
 
   std::string_view text_;
   std::vector<std::size_t> starts_ = {0};

@@ -17,7 +17,7 @@ struct ByteOrderMark {
   bool big_endian;
 };
 
-// The mark of UTF-32 begins with that of UTF-16, so it comes first.
+// The mark of UTF-32 begins with that of UTF-16, so UTF-32 comes first.
 constexpr std::array<ByteOrderMark, 5> kByteOrderMarks{{{{"\xEF\xBB\xBF", 3}, 1, false},
                                                         {{"\xFF\xFE\0\0", 4}, 4, false},
                                                         {{"\0\0\xFE\xFF", 4}, 4, true},

@@ -34,6 +34,7 @@ struct ColumnOptions {
 
 namespace detail {
 
+// A member of a record, with the name of its column or key and its own spelling.
 struct CsvMember {
   std::string name;
   ShapeOf shape;
@@ -81,7 +82,7 @@ namespace detail {
 template <class T>
 inline constexpr bool kIsRowOfCells = std::is_same_v<T, std::vector<std::string>>;
 
-// The members that fit into a cell. With kAll, any other member is an error.
+// Returns the members of T that fit into a cell. With kAll, any other member is an error.
 template <class T, bool kAll>
 CsvMembers csv_members_of() {
   CsvMembers members;

@@ -51,7 +51,8 @@ namespace detail {
 
 struct ElementView;
 
-// While it exists, dead_letter_file() can write elements of this type.
+// Registers a type in a list of the process. While the object exists, dead_letter_file() can write elements of this
+// type. Thread-safe.
 class KnownElement {
  public:
   using Open = const void* (*)(const std::any& element);
@@ -71,13 +72,15 @@ class KnownElement {
   const Open open_;
 };
 
+// Holds the KnownElement of T, which is constructed when the program or its library is loaded.
 template <class T>
 struct [[gnu::visibility("hidden")]] LearnedElement {
   static const void* open(const std::any& element) { return std::any_cast<T>(&element); }
   inline static const KnownElement known{typeid(T), &shape_of<T, ShapeUse::kDescribe>, &open};
 };
 
-// See FailedElement. Its return type is deduced, so that naming it is enough to instantiate it.
+// Makes T known: see FailedElement. The return type is deduced, so that naming the function is enough to instantiate
+// it.
 template <class T>
 auto learn_type(FailedElement<T>) {
   static_cast<void>(sizeof(Anchor<&LearnedElement<T>::known>));

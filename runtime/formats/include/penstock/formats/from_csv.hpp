@@ -137,7 +137,7 @@ Source<T> from_csv(const std::string& path, const FromCsvOptions& options = {}) 
       detail::csv_setup(path, detail::csv_members_of<T, true>(), {}, options, &detail::renew_element<T>));
 }
 
-// The same with other names for some members.
+// Returns a source that emits the rows of a CSV file, with other names for some members.
 template <class T>
 Source<T> from_csv(const std::string& path, std::initializer_list<Column<T>> columns,
                    const FromCsvOptions& options = {}) {

@@ -86,7 +86,8 @@ Source<T> from_jsonl(const std::string& path, const FromJsonlOptions& options = 
   return detail::make_file_source<T>(detail::jsonl_setup(path, &detail::shape_of<T, detail::ShapeUse::kRead>, options));
 }
 
-// The same with other names for some members. It also takes a list of columns.
+// Returns a source that emits the lines of a JSON Lines file, with other names for some members. It also takes a list
+// of columns.
 template <class T, class Named = Key<T>>
   requires std::is_base_of_v<Key<T>, Named>
 Source<T> from_jsonl(const std::string& path, std::initializer_list<Named> keys, const FromJsonlOptions& options = {}) {

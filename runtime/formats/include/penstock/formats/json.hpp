@@ -48,7 +48,7 @@ struct ParseJsonOptions {
 
 namespace detail {
 
-// Null options are the default ones.
+// Reads the text into a value of this shape. If `options` is null, the defaults apply.
 void read_json(std::string_view text, const Shape& shape, void* value, const ParseJsonOptions* options,
                const CsvMembers& keys = {});
 void write_json(const Shape& shape, const void* value, std::string& out);
@@ -63,7 +63,8 @@ T parse_json(std::string_view text) {
   return value;
 }
 
-// The same with options. It has another name, because map() cannot take an overloaded function.
+// Reads a T from one JSON value, with options. It has another name than parse_json(), because map() cannot take an
+// overloaded function.
 template <class T>
 T parse_json_with(std::string_view text, const ParseJsonOptions& options) {
   T value{};
@@ -71,7 +72,7 @@ T parse_json_with(std::string_view text, const ParseJsonOptions& options) {
   return value;
 }
 
-// The same with other names for some members. It also takes a list of columns.
+// Reads a T from one JSON value, with other names for some members. It also takes a list of columns.
 template <class T, class Named = Key<T>>
   requires std::is_base_of_v<Key<T>, Named>
 T parse_json_with(std::string_view text, std::initializer_list<Named> keys, const ParseJsonOptions& options = {}) {

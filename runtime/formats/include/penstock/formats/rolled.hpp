@@ -52,20 +52,21 @@ namespace penstock {
 
 // Options of rolled_by() and rolled(). They may change between runs, except the time zone.
 struct RollOptions {
-  // Completes a file when its rows have reached this size before compression. From 1 GiB on, the rows of one block that a
-  // worker has encoded may exceed it. Default: 1 GiB.
+  // Completes a file when its rows have reached this size before compression. From 1 GiB on, the rows of one block that
+  // a worker has encoded may exceed it. Default: 1 GiB.
   Size max_bytes = std::size_t{1} << 30;
   // Completes a file when it has this number of rows. Default: 0, which means unlimited.
   Size max_rows = 0;
   // Completes a file so long after its first row has arrived, or after a restart. Default: unlimited.
   Interval max_age = Interval::kLongest;
-  // Completes the files of a period that has got no row for so long, unless it is the present period by the clock. The second
-  // time, that period waits twice as long, and so on up to 12 times. While unsorted rows arrive, all periods wait longer, up to
-  // 120 times. Default: 5 s.
+  // Completes the files of a period that has got no row for so long, unless it is the present period by the clock. The
+  // second time, that period waits twice as long, and so on up to 12 times. While unsorted rows arrive, all periods
+  // wait longer, up to 120 times. Default: 5 s.
   Interval idle = std::chrono::seconds{5};
   // The most incomplete files. They need no file descriptors. A further one completes the oldest. Default: 100,000.
   Size max_open_files = 100'000;
-  // Completes a file when the sink has got so many bytes since its first row. That limits the hidden folder. Default: 8 GiB.
+  // Completes a file when the sink has got so many bytes since its first row. That limits the hidden folder. Default: 8
+  // GiB.
   Size max_spool_bytes = std::size_t{8} << 30;
   // The time zone of the names, such as "Europe/Berlin". Default: UTC.
   std::string time_zone = {};
@@ -75,7 +76,7 @@ struct RollOptions {
 template <class... By>
 class Rolled {
  public:
-  // For the library.
+  // Only the library calls this constructor.
   explicit Rolled(RollOptions its_options, std::tuple<By...> its_functions)
       : options(std::move(its_options)), functions(std::move(its_functions)) {}
 
@@ -87,7 +88,7 @@ class Rolled {
 
   // The limits of the files.
   RollOptions options;
-  // They return the time and the keys of a row.
+  // The functions that return the time and the keys of a row.
   std::tuple<By...> functions;
 };
 
@@ -108,7 +109,8 @@ Sink attach_rolled(const Stream<T>& stream, const std::string& pattern, const Ro
                                                            how.functions);
 }
 
-// One file, which appears at the end of the stream and replaces an old one. Rows of later runs with the same state get further parts.
+// Attaches a sink for one file, which appears at the end of the stream and replaces an old one. Rows of later runs with
+// the same state get further parts.
 template <class T>
 Sink attach_whole_file(const Stream<T>& stream, const std::string& path, RolledFormat format) {
   return stream.template attach_sink<RolledSink<T>>(RolledTarget{path, std::move(format), true}, RollOptions(),

@@ -56,10 +56,12 @@ struct ToCsvOptions {
   bool byte_order_mark = false;
   // "\n" or "\r\n". Default: "\n".
   std::string end_of_line = "\n";
-  // Collects rows until they are larger than this number of bytes. Default: 0, which lets no row wait for further input.
+  // Collects rows until they are larger than this number of bytes. Default: 0, which lets no row wait for further
+  // input.
   Size buffer_bytes = 0;
-  // Writes ="00501" for texts that a spreadsheet could read as a number, date or truth value, and for integers with more than
-  // 15 digits. Such a text has at most 255 bytes and no quote. from_csv() reads that back, but other programs do not. Default: false.
+  // Writes ="00501" for texts that a spreadsheet could read as a number, date or truth value, and for integers with
+  // more than 15 digits. Such a text has at most 255 bytes and no quote. from_csv() reads that back, but other programs
+  // do not. Default: false.
   bool keep_text = false;
 };
 
@@ -77,7 +79,7 @@ inline auto to_csv(std::string path, ToCsvOptions options = {}) {
   };
 }
 
-// The same for exactly these columns.
+// Returns a sink for pipe() that writes a CSV file with exactly these columns.
 template <class T>
 auto to_csv(const std::string& path, std::initializer_list<Column<T>> columns, const ToCsvOptions& options = {}) {
   if (columns.size() == 0) throw Error("to_csv(): the list of columns is empty");
@@ -97,7 +99,7 @@ auto to_csv(std::string pattern, Rolled<By...> how, ToCsvOptions options = {}) {
   };
 }
 
-// The same for exactly these columns.
+// Returns a sink for pipe() that writes many CSV files with exactly these columns.
 template <class T, class... By>
 auto to_csv(const std::string& pattern, std::initializer_list<Column<T>> columns, Rolled<By...> how,
             const ToCsvOptions& options = {}) {

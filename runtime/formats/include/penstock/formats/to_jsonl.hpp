@@ -34,7 +34,8 @@ namespace penstock {
 struct ToJsonlOptions {
   // Removes the previous content of the file. Default: false, which appends to it.
   bool truncate = false;
-  // Collects lines until they are larger than this number of bytes. Default: 0, which lets no line wait for further input.
+  // Collects lines until they are larger than this number of bytes. Default: 0, which lets no line wait for further
+  // input.
   Size buffer_bytes = 0;
 };
 

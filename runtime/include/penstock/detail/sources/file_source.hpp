@@ -1,4 +1,6 @@
-// The node of from_textfile(), from_csv() and from_jsonl(). It reads bytes, and a FileParser makes elements of them.
+// The node of from_textfile(), from_csv(), from_jsonl() and from_parquet(). It gets records from a FileInput, which
+// reads a whole file, a tail, a pipe or a folder, and pushes them into the stream. Only FileNode<T> is a template, so
+// the rest is compiled once.
 #pragma once
 
 #include <functional>
@@ -26,24 +28,29 @@ class FileReader;
 class FollowedFile;
 struct Found;
 
+// The options of one source of files, and the functions that adapt it to its format. Each function such as from_csv()
+// fills one.
 struct FileSetup {
   const char* kind;
   std::string path;
-  std::function<std::unique_ptr<FileParser>()> make_parser;  // for each file
+  std::function<std::unique_ptr<FileParser>()> make_parser;  // makes the parser of each file
   bool tail = false;
   bool from_end = false;
   Interval poll_interval = {};
   LoopRef loop = {};
-  // For records: no policy skips the errors of a whole file, and the path may lead to any pipe or device.
+  // Formats with records set this. Then no policy skips the errors of a whole file, and the path may lead to any pipe
+  // or device.
   bool has_records = false;
-  bool may_stay_compressed = false;        // in a program that cannot decompress it
-  void (*renew)(void* element) = nullptr;  // replaces it with a fresh one
-  // For a worker: describe() encodes the arguments, and setup_from() decodes them or returns nothing.
+  bool may_stay_compressed = false;        // a program without decompressors reads compressed bytes as they are
+  void (*renew)(void* element) = nullptr;  // replaces the element with a default one
+  // These two functions bring the setup to a worker: describe() encodes the arguments, and setup_from() decodes them or
+  // returns nothing.
   std::function<void(std::string& out)> describe = {};
   std::optional<FileSetup> (*setup_from)(Decoder& in) = nullptr;
   std::function<std::shared_ptr<BlockRoute>()> find_route = {};  // the source sets it: see BlockTaker
 
-  // For a folder or a pattern. A format with random access has make_reader instead of parsers, also for one file.
+  // The following members are for a folder or a pattern. A format with random access has make_reader instead of
+  // parsers, also for one file.
   std::function<std::unique_ptr<FileParser>(const std::string& file)> parser_for = {};
   std::function<std::unique_ptr<FileReader>(const std::shared_ptr<FollowedFile>&)> make_reader = {};
   bool watch = false;
@@ -51,7 +58,7 @@ struct FileSetup {
   Shard shard = {};
   bool shard_by_folder = false;
   FileNameMember file_name = {};
-  bool counts_rows = false;  // its origins have the numbers of records, because these are no lines
+  bool counts_rows = false;  // origins have the numbers of records, because the file has no lines
 
   template <class Options>
   void set_folder_options(const Options& options) {
@@ -65,11 +72,14 @@ struct FileSetup {
   // Throws Error if file_name belongs to another type.
   void check_record_type(const std::type_info& type) const;
 
-  // The start of error messages, such as "from_csv('a.csv')".
+  // Returns the start of error messages, such as "from_csv('a.csv')".
   std::string subject() const { return subject_of(path); }
   std::string subject_of(const std::string& file) const;
 };
 
+// The part of the node that does not depend on the type of the records. It fills a RecordBatch without moving the
+// position of its input, pushes the records one by one, and then moves the position past the pushed ones. So a stop or
+// a snapshot may fall within a batch. It reads on the loop of the source, and chooses its input at the first use.
 class FileSource : public CoroutineNode {
  public:
   // Throws Error for invalid options.
@@ -82,9 +92,10 @@ class FileSource : public CoroutineNode {
 
   // ---- called by the FileInput ----
   using Next = absl::FunctionRef<Found(void* element)>;
-  // Emits until `next` finds nothing.
+  // Emits until `next` finds nothing. `next` reads one record, or returns the results of a worker.
   asio::awaitable<void> emit_all(Next next);
-  // The rate counts from the first figure, so the input must have skipped to its position.
+  // Begins to report the progress. The rate counts from the first figure, so the input must have skipped to its
+  // position.
   void show_progress() {
     if (!std::exchange(shows_progress_, true)) note_lag();
   }
@@ -113,17 +124,18 @@ class FileSource : public CoroutineNode {
   FileSetup setup_;
   std::once_flag chosen_;
   std::shared_ptr<FileInput> input_;
-  // Counts of the records of the batch.
+  // These three members count records of the batch.
   std::size_t filled_ = 0;
   std::size_t pushed_ = 0;
-  std::size_t passed_ = 0;  // by the position of the input
-  OriginId origin_ = 0;     // of the first record of the batch or the results
+  std::size_t passed_ = 0;  // the records that the position of the input has passed
+  OriginId origin_ = 0;     // the origin of the first record of the batch, or of a worker's results
   TimePoint next_lag_;
   bool shows_progress_ = false;
   ShapeWatch route_shape_;  // says when route_ is stale
   std::shared_ptr<BlockRoute> route_;
 };
 
+// Adds the type of the records to FileSource: it owns the batch, and pushes its records downstream.
 template <class T>
 class FileNode final : public FileSource, public Outlet<T> {
  public:

@@ -12,7 +12,8 @@
 
 namespace penstock::detail {
 
-// The first index from this one on that is small or a power of two.
+// Returns the first index from this one on that is small or a power of two. A sampled digest has only the elements at
+// such indexes.
 constexpr std::uint64_t next_sample(std::uint64_t index) {
   return index <= 16 || index > std::uint64_t{1} << 63U ? index : std::bit_ceil(index);
 }
@@ -22,10 +23,11 @@ inline constexpr bool kIsIota = false;
 template <class First, class Bound>
 inline constexpr bool kIsIota<std::ranges::iota_view<First, Bound>> = true;
 
-// It ignores elements that it cannot read or encode. The state file has its value, so the arithmetic must not change.
+// Hashes elements in their order, and ignores those that it cannot read or encode. The state file has its value, so the
+// arithmetic must not change. Not thread-safe.
 class RangeDigest {
  public:
-  // Digests can be compared if they have the same kind.
+  // Names the way in which elements of type T are hashed. Only digests of the same kind can be compared.
   template <class T>
   static std::string kind_of(bool is_sampled) {
     return (kIsText<T> ? "text" : kIsInteger<T> ? "integer" : stored_signature<T>()) + (is_sampled ? " sampled" : "");
@@ -50,7 +52,7 @@ class RangeDigest {
     }
   }
 
-  // Adds the element without moving it.
+  // Adds the element at the iterator without moving it.
   template <class T, class Iterator>
   void add_from(Iterator& at) {
     try {
@@ -59,11 +61,12 @@ class RangeDigest {
       } else if constexpr (std::is_constructible_v<T, decltype(*at)>) {
         add<T>(T(*at));
       }
-    } catch (...) {  // the source has skipped it
+    } catch (...) {  // the source has skipped this element too
     }
   }
 
-  // To load, first add the `count` elements again. Throws Error if they differ. If they `may_vary`, it only logs that.
+  // Saves or checks the digest. Before loading, add the first `count` elements again. Throws Error if they differ from
+  // the saved ones. If they `may_vary`, it only logs that.
   void saves(SavedState& saved, const std::string& kind, std::uint64_t count, bool may_vary);
 
  private:

@@ -1,4 +1,5 @@
-// The records that a reader of files fills at once: see BatchReader.
+// Lets a reader of files fill many records in one call, which is faster than one call for each. BatchReader at the end
+// of this file is the interface of such a reader.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +12,7 @@
 
 namespace penstock::detail {
 
-// An array of records, or one member of each.
+// A view of an array of records, or of one member of each record, without their type.
 struct RecordSpan {
   char* operator[](std::size_t index) const { return first + index * stride; }
   RecordSpan member(std::ptrdiff_t offset) const { return {first + offset, stride, count}; }
@@ -21,27 +22,29 @@ struct RecordSpan {
   std::size_t count = 0;
 };
 
-// Not thread-safe.
+// An array of records that a BatchReader fills, and that its user then takes one by one. A reader calls fresh() and
+// then keep(). The next fresh() invalidates all records. Not thread-safe.
 class RecordBatch {
  public:
   static constexpr std::size_t kMostRecords = 256;
-  static constexpr std::size_t kMostBytes = std::size_t{32} << 10;  // they stay in the cache
+  static constexpr std::size_t kMostBytes = std::size_t{32} << 10;  // so that the records stay in the cache
 
   explicit RecordBatch(std::size_t record_bytes) : records_{nullptr, record_bytes, 0} {}
   virtual ~RecordBatch() = default;
 
   void* operator[](std::size_t index) const { return records_[index]; }
-  // Whether the reader has given up at a record. Another peek() would only fail at the same one.
+  // Whether the reader has stopped before it had filled all records. Another peek() would only fail at the same record.
   bool is_cut() const { return is_cut_; }
-  // The line or row of the first record, or 0 if it is not known. Those of the others follow it.
+  // The line or row of the first record, or 0 if it is not known. The other records have the following numbers.
   std::uint64_t first_line() const { return first_line_; }
 
   // ---- for readers
 
   void set_first_line(std::uint64_t line) { first_line_ = line; }
-  // The number of records to try. It shrinks if many are unusual, because the work after such a record is lost.
+  // The number of records that a reader should try. It shrinks if many are unusual, because the work after such a
+  // record is lost.
   std::size_t room() const { return room_; }
-  // Replaces all records with so many that have their default values.
+  // Replaces all records with `count` records that have their default values.
   RecordSpan fresh(std::size_t count) {
     const bool reuses = count <= allocated_ && ++uses_ % kMostUses != 0;
     records_.first = static_cast<char*>(renew(count, reuses));
@@ -50,7 +53,7 @@ class RecordBatch {
     is_cut_ = false;
     return records_;
   }
-  // Says how many of those were filled, and returns that number.
+  // Notes how many of the fresh records were filled, and returns that number.
   std::size_t keep(std::size_t count) {
     is_cut_ = count < records_.count;
     room_ = std::min({is_cut_ ? count : 2 * room_, kMostRecords - 1, kMostBytes / records_.stride}) + 1;
@@ -71,6 +74,7 @@ class RecordBatch {
   bool is_cut_ = false;
 };
 
+// Owns the records of a RecordBatch, which have the type T.
 template <class T>
 class RecordBatchOf final : public RecordBatch {
  public:
@@ -95,13 +99,15 @@ class RecordBatchOf final : public RecordBatch {
   T* array_ = nullptr;  // owned; see owned.hpp for the cost of std::unique_ptr
 };
 
-// The fast way to read records. Its user calls next() of the same object if peek() finds none.
+// The fast way to read records. If peek() finds none, its user calls next() of the same object, which reads one record
+// and reports its errors and warnings.
 class BatchReader {
  public:
-  // Fills the batch with the next records, and returns their number. It stops before any record that is incomplete, fails,
-  // warns or changes how later ones are read. It does not move the position, so the records may be dropped.
+  // Fills the batch with the next records, and returns their number. It stops before any record that is incomplete,
+  // fails, warns or changes how later ones are read. It does not move the position, so the records may be dropped.
   virtual std::size_t peek(RecordBatch& /*batch*/) { return 0; }
-  // Moves the position past so many more of these records. Since peek(), the reader must only have been asked for its position.
+  // Moves the position past this number of further records of the last peek(). Since that call, the reader must only
+  // have been asked for its position.
   virtual void advance(std::size_t /*records*/) {}
 
  protected:

@@ -1,4 +1,5 @@
-// Decides how the coroutine of a source starts and stops.
+// Decides how the coroutine of a source starts and stops. It is a pure state machine, so tests can try each event in
+// each phase. CoroutineNode reports the events to handle(), and carries out the action that it returns.
 #pragma once
 
 #include <cstdint>
@@ -8,16 +9,16 @@ namespace penstock::detail {
 enum class SourcePhase : std::uint8_t {
   kIdle,  // there is no coroutine
   kRunning,
-  kSeekingPosition,  // it was stopped, and emits until its next position()
-  kFinishing,        // it was stopped, and emits the elements that it has accepted
+  kSeekingPosition,  // the source was stopped, and emits until its next position()
+  kFinishing,        // the source was stopped, and emits the elements that it has accepted
   kCancelled,
-  kWindingDown,  // it emits nothing more, and waits for its last tokens
+  kWindingDown,  // the source emits nothing more, and waits for its last tokens
 };
 
 enum class SourceEvent : std::uint8_t {
   kStart,
-  kStopBeforePosition,  // its position does not cover the last element
-  kStopWithBacklog,     // it has on_stop, and a node downstream listens
+  kStopBeforePosition,  // a stop while the position does not cover the last element
+  kStopWithBacklog,     // a stop of a source that has on_stop, while a node downstream listens
   kCancel,              // any other stop
   kWindDown,            // the coroutine calls wind_down()
   kReturn,              // the coroutine has ended, possibly with an exception
@@ -29,8 +30,8 @@ enum class SourceAction : std::uint8_t {
   kHurry,  // emit() no longer waits for deliveries
   kCallOnStop,
   kCancel,
-  kGiveUp,     // it has failed, so only a later start() runs it again
-  kEndStream,  // nothing has stopped it
+  kGiveUp,     // the source has failed, so only a later start() runs it again
+  kEndStream,  // the coroutine has ended without a stop
   kEndRun,     // the stream stays open for the next start()
 };
 

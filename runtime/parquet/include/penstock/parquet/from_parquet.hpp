@@ -37,8 +37,8 @@ namespace penstock {
 
 // Options of from_parquet().
 struct FromParquetOptions {
-  // Rounds integers and decimals that a float or double cannot hold exactly, and rounds down for dates and durations. Time points
-  // and doubles are always rounded, as in CSV. Default: false.
+  // Rounds integers and decimals that a float or double cannot hold exactly, and rounds down for dates and durations.
+  // Time points and doubles are always rounded, as in CSV. Default: false.
   bool allow_rounding = false;
   // The time between two searches for new files on file systems that do not report changes. Default: 100 ms.
   Interval poll_interval = std::chrono::milliseconds{100};
@@ -54,7 +54,8 @@ struct FromParquetOptions {
   bool shard_by_folder = false;
   // The member that gets the path of the file, such as &Ride::file. Default: none.
   FileNameMember file_name = {};
-  // The order of the parts of a date in a string. These four options are described in times.hpp. Default: DateOrder::kDetect.
+  // The order of the parts of a date in a string. These four options are described in times.hpp. Default:
+  // DateOrder::kDetect.
   DateOrder date_order = DateOrder::kDetect;
   // The spelling of times in strings, in the notation of strptime(). Default: the usual spellings.
   std::string time_format = {};

@@ -41,8 +41,8 @@ namespace penstock {
 struct ToParquetOptions {
   // "snappy", "zstd", "gzip", "lz4", "brotli" or "none". Default: "snappy".
   std::string compression = "snappy";
-  // The rows of a row group. A group also ends at 64 MiB before compression. Workers that encode rows end a group with each
-  // block of the input, unless this is above its default. Default: 131,072.
+  // The rows of a row group. A group also ends at 64 MiB before compression. Workers that encode rows end a group with
+  // each block of the input, unless this is above its default. Default: 131,072.
   Size row_group_rows = 1 << 17;
   // Whether time points keep their nanoseconds, which Spark refuses. Otherwise they are rounded down to microseconds.
   // Default: they do, except for the start and the end of a window.

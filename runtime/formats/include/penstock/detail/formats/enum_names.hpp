@@ -1,4 +1,5 @@
-// Finds the names of an enum's values. The compiler prints them in the name of a function template.
+// Finds the names of an enum's values, so that a cell can name one. The compiler prints them in the name of a function
+// template.
 #pragma once
 
 #include <array>
@@ -40,7 +41,7 @@ consteval EnumName enum_name() {
   }
 }
 
-// Values without a name have an empty one.
+// Returns an entry for each value that is tried. A value without a name has an empty one.
 template <class E>
 std::span<const EnumName> enum_names() {
   static constexpr auto kNames = []<int... kIndex>(std::integer_sequence<int, kIndex...>) {

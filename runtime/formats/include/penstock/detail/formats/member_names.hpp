@@ -1,5 +1,5 @@
-// Finds the names of a struct's members. The compiler prints them in the name of a function template whose argument is
-// the address of a member.
+// Finds the names of a struct's members, so that records need no macros. The compiler prints them in the name of a
+// function template whose argument is the address of a member.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +22,7 @@
 
 namespace penstock::detail {
 
-// Never defined, because only the compiler uses it.
+// Provides an object whose members have addresses. kSampleOf is never defined, because only the compiler uses it.
 template <class T>
 struct SampleOf {
   const T value;
@@ -63,13 +63,15 @@ consteval const char* signature_with() {
 // Takes the name out of the result of signature_with().
 std::string_view member_name_in(std::string_view signature);
 
-// Nothing calls the conversions. But clang wants a body if an optional converts to a type in an unnamed namespace.
+// Converts to any type, to test how many values initialise a struct. Nothing calls the conversions. But clang wants a
+// body if an optional converts to a type in an unnamed namespace.
 struct AnyMember {
   template <class M>
   operator M() const& {  // NOLINT: implicit by design
     __builtin_trap();
   }
 };
+// Converts to any type except a union, to detect a member that is one.
 struct AnyMemberButUnion {
   template <class M>
     requires(!std::is_union_v<M>)
@@ -78,7 +80,7 @@ struct AnyMemberButUnion {
   }
 
  private:
-  // Not deleted, because clang would then initialise the first member of the union.
+  // This conversion is private and not deleted, because clang would otherwise initialise the first member of the union.
   template <class M>
     requires std::is_union_v<M>
   operator M() const&;  // NOLINT
@@ -89,14 +91,15 @@ consteval bool takes(std::index_sequence<kIndex...>) {
   return requires { T{std::enable_if_t<kIndex + 1 != 0, Value>()...}; };
 }
 
-// Fails for bit-fields and packed members.
+// Whether all members have addresses, which bit-fields and packed members lack.
 template <class T, std::size_t... kIndex>
 consteval bool has_addresses(std::index_sequence<kIndex...>) {
   return (requires { signature_with<T, member_address<T, kIndex>()>(); } && ...);
 }
 
-// Never causes an error, because dead_letter_file() asks it for the elements of all nodes. A struct takes more values than
-// field_count() if it has a C array, or a member that cannot be counted.
+// Whether the names of all members can be found. The test never causes an error, because dead_letter_file() asks it for
+// the elements of all nodes. A struct takes more values than field_count() if it has a C array, or a member that cannot
+// be counted.
 template <class T>
 concept HasMemberNames = PlainAggregate<T> && !takes<T, AnyMember>(std::make_index_sequence<field_count<T>() + 1>()) &&
                          takes<T, AnyMemberButUnion>(std::make_index_sequence<field_count<T>()>()) &&

@@ -1,4 +1,5 @@
-// The file and the node of to_csv() and to_jsonl().
+// Writes the single file of to_csv() and to_jsonl(). RecordSink is their node: it passes each record, or the lines that
+// a worker has encoded, to a RecordFile. That class is no template, so it is compiled only once.
 #pragma once
 
 #include <cstddef>
@@ -14,33 +15,35 @@
 
 namespace penstock::detail {
 
-// Appends one line for each record. Not thread-safe.
+// Appends one line for each record to a TextFile. It begins an empty file with the header, and refuses to append below
+// another header. Not thread-safe.
 class RecordFile {
  public:
+  // The options of the sink, and the functions that adapt it to its format.
   struct Setup {
     const char* kind;
     std::string path;
     bool truncate = false;
     Size buffer_bytes = 0;
-    std::function<void(const void* record, std::string& out)> format = {};  // appends
+    std::function<void(const void* record, std::string& out)> format = {};  // appends the line of a record to `out`
     std::string end_of_line = "\n";
     std::string header = {};  // the first line of the file, if it is not empty
     bool byte_order_mark = false;
-    std::string layout = {};                              // rows with another one must not be in the same file
-    std::function<void(std::string& out)> describe = {};  // a SinkEncoder that makes the same lines
+    std::string layout = {};                              // rows with another layout must not be in the same file
+    std::function<void(std::string& out)> describe = {};  // describes a SinkEncoder that makes the same lines
   };
 
   // Throws Error if the file cannot be opened, or has another header.
   explicit RecordFile(const Setup& setup, bool has_finite_input = false);
   ~RecordFile();
 
-  // These throw Unavailable.
+  // These three functions throw Unavailable if the file cannot be written.
   void write(const void* record, const Token& token, const Loop* loop);
   void write_lines(std::string_view lines, const Token& token, const Loop* loop) {
     file_->append(lines, "", token, setup_.buffer_bytes, loop);
   }
   void flush() { file_->flush(); }
-  // The policy of the sink applies to an error.
+  // Ends the output. The error policy of the sink applies to an error.
   void end(NodeBase& sink, Delivery& delivery);
 
   void saves(SavedState& saved);

@@ -1,4 +1,5 @@
-// The node of rolled output. It finds the time and the keys of each row, and leaves the rest to RolledOutput.
+// The node of rolled output, which writes a dataset. RolledSink finds the time and the keys of each row with the
+// functions of rolled_by(). It leaves the rest to RolledOutput, which is no template and is compiled only once.
 #pragma once
 
 #include <bit>
@@ -32,14 +33,15 @@ struct LabelMember {
   void (*add)(RowLabel& label, const void* member) = nullptr;
 };
 
+// Describes the files that a sink writes: their pattern, their format, and whether rows have a time and keys.
 struct RolledTarget {
   std::string pattern;
   RolledFormat format;
-  bool is_whole_file = false;  // then the pattern is a plain path
+  bool is_whole_file = false;  // the sink writes one file, and the pattern is a plain path
   bool has_time = false;
   std::size_t keys = 0;
-  std::vector<LabelMember> members =
-      {};  // for workers. They get no function, because it may use the state of the program.
+  // Workers find the file of a row by these members. They get no function, because it may use the state of the program.
+  std::vector<LabelMember> members = {};
 };
 
 // Says to which file a row belongs.
@@ -59,11 +61,12 @@ struct RowLabel {
   void add_text(std::string_view key);
   void add_cell(const Shape& shape, const void* key);
 
-  std::int64_t seconds = 0;  // since 1970
+  std::int64_t seconds = 0;  // the time of the row, since 1970
   std::string keys;          // each is encoded for a path, and ends with a slash
 };
 
-// Its functions are those of its node.
+// Does the work of a RolledSink, which forwards its own functions of the same names, and receive() as write().
+// runtime/formats/rolled/output.cpp implements it.
 class RolledOutput {
  public:
   static RolledOutput* make(NodeBase& node, const RolledTarget& target, const RollOptions& options);
@@ -81,7 +84,8 @@ class RolledOutput {
   virtual NodeBase::Holdup holdup() const = 0;
 };
 
-// Lines of text, compressed if the path asks for it. Throws Error for options that only a single file has.
+// Returns the format for lines of text, which are compressed if the path asks for it. Throws Error for options that
+// only a single file has.
 RolledFormat rolled_lines(const RecordFile::Setup& setup);
 
 template <class T, class... By>

@@ -1,4 +1,5 @@
-// Describes a C++ type to the readers and writers of CSV and JSON, so that they are compiled only once.
+// Describes a C++ type to the readers and writers of CSV, JSON and Parquet. Templates only make this description. So
+// the code that parses and writes is compiled once, and programs include none of its libraries.
 #pragma once
 
 #include <array>
@@ -30,15 +31,18 @@ namespace penstock::detail {
 struct Shape;
 using ShapeOf = const Shape& (*)();  // a function, because a struct may contain a vector of itself
 
+// One member of a struct or tuple.
 struct MemberShape {
   std::string_view name;  // empty in a tuple
   ShapeOf shape;
   std::ptrdiff_t offset;
 };
 
+// The description of one type: its kind, its parts, and functions for those operations that need the type itself.
+// shape_of() returns a constant for each type, which lives as long as the program. Any thread may use it.
 struct Shape {
   enum class Kind : std::uint8_t {
-    // These fit into a cell.
+    // The kinds up to kOptional fit into a cell.
     kBool,
     kChar,
     kSigned,
@@ -48,7 +52,7 @@ struct Shape {
     kTime,
     kDate,  // year_month_day
     kOptional,
-    // These do not.
+    // The following kinds do not fit into a cell.
     kList,
     kArray,
     kMap,
@@ -61,7 +65,7 @@ struct Shape {
   using Fill = absl::FunctionRef<void(void* key, void* item)>;
   using Visit = absl::FunctionRef<void(const void* key, const void* item)>;
 
-  // A template, because a std::span takes long to compile and only the library needs it.
+  // This function is a template, because a std::span takes long to compile and only the library needs it.
   template <class Member = const MemberShape>
   std::span<Member> members() const {
     return {first_member(), member_count};
@@ -74,20 +78,21 @@ struct Shape {
   ShapeOf key = nullptr;
   const MemberShape* (*first_member)() = nullptr;
   std::size_t member_count = 0;
-  // For optionals, lists and maps.
+  // Optionals, lists and maps have these functions. Only a shape for reading has `clear` and `add`.
   void (*clear)(void* all) = nullptr;
   void (*add)(void* all, Fill fill) = nullptr;
   void (*each)(const void* all, Visit visit) = nullptr;
-  // For kJson and kText.
+  // kJson has both of these functions, and kText has `text`.
   std::string (*text)(const void* value) = nullptr;
   void (*parse)(void* value, std::string_view text) = nullptr;
-  const std::type_info* type = nullptr;            // for kOther
-  std::span<const EnumName> (*names)() = nullptr;  // for an enum: see ShapeUse
-  std::int64_t unit = 0;                           // of a duration, in nanoseconds; 0 unless that is a whole number
-  bool is_window = false;                          // then its first two members are the bounds
+  const std::type_info* type = nullptr;            // is set for kOther
+  std::span<const EnumName> (*names)() = nullptr;  // is set for an enum: see ShapeUse
+  std::int64_t unit = 0;   // the tick of a duration in nanoseconds; 0 unless that is a whole number
+  bool is_window = false;  // the result of a window, whose first two members are the bounds
 };
 
-// kDescribe is for dead letters: it accepts every type. kWriteNames also has the names of enums, which cost time to compile.
+// Says what a shape is for. kDescribe is for dead letters: it accepts every type. kRead and kWriteNames also have the
+// names of enums, which cost time to compile.
 enum class ShapeUse : std::uint8_t { kRead, kWrite, kDescribe, kWriteNames };
 
 template <class T, ShapeUse kUse>
