@@ -10,7 +10,7 @@
 
 namespace penstock::client {
 
-// Thread-safe.
+// A list of weak references to the cells of such tasks. A cell receives the result of its task. Thread-safe.
 class OptionalTasks {
  public:
   void add(const detail::CellPtr& cell) {

@@ -14,12 +14,13 @@
 
 namespace penstock::client {
 
-// Thread-safe.
+// Adds the names and build-ids of these libraries to each plan. It lists them again only after a library was loaded or
+// unloaded. Thread-safe.
 class OwnBuild {
  public:
   explicit OwnBuild(bool is_exact) : is_exact_(is_exact) {}
 
-  // Named tasks are not this program's code, so its libraries do not count for them.
+  // Adds the libraries to the plan. Named tasks are not this program's code, so its libraries do not count for them.
   void add_to(v1::PlanDefinition& plan) {
     const auto is_named = [](const std::string& module) { return module.starts_with(detail::kNamedTask); };
     if (std::all_of(plan.modules().begin(), plan.modules().end(), is_named)) return;

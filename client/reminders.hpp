@@ -1,4 +1,5 @@
-// Functions that the link's thread calls at a given time. See TaskPort::remind().
+// The timers of a client: functions that the thread of its link to the scheduler calls at a given time. See
+// TaskPort::remind().
 #pragma once
 
 #include <map>
@@ -11,7 +12,8 @@
 
 namespace penstock::client {
 
-// Thread-safe. Each stream, each plan and each task has at most one reminder.
+// A queue of reminders, ordered by time. They are called without the lock. Each stream, each plan and each task has at
+// most one reminder, which bounds the queue. Thread-safe.
 class Reminders {
  public:
   using Reminder = absl::AnyInvocable<void(TimePoint)>;
@@ -26,7 +28,7 @@ class Reminders {
     waiting_.erase(std::pair(at, key));
   }
 
-  // Returns whether any was due.
+  // Calls and removes the reminders that are due. Returns whether there was any.
   bool call_due(TimePoint now) {
     std::vector<Reminder> due;
     {

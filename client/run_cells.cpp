@@ -6,6 +6,7 @@
 namespace penstock::detail {
 namespace {
 
+// Settles the cell of each element as soon as the run, or the part that has the element, has its outcome.
 void settle_each(const CellPtr& cell, std::vector<CellPtr> each) {
   if (each.size() == 1) return forward(cell, each.front());
   each.front()->follow(cell);

@@ -1,4 +1,6 @@
-// Makes the cells of runs, and takes them apart.
+// Makes the cells of runs, and takes them apart. A *run* is a group of consecutive elements that travel as one task,
+// and a *cell* receives the outcome of a task. A run's cell has either the values of all its elements, or *parts*,
+// which are further cells.
 #pragma once
 
 #include <cstddef>
@@ -14,17 +16,17 @@ namespace penstock::detail {
 
 using RunValues = std::span<const std::string_view>;
 
-// The outcome of one or more elements. A single value is copied.
+// Returns the outcome of one or more elements with these values, whose memory `owner` keeps. A single value is copied.
 Outcome outcome_of(std::vector<std::string_view> values, std::shared_ptr<const void> owner, Duration each = {});
 
-// Collects the outcomes of consecutive elements.
+// Collects the outcomes of consecutive elements into one cell. Neighbouring values share a part. It is not thread-safe.
 class RunBuilder {
  public:
   RunBuilder(std::shared_ptr<const void> owner, Duration each, std::size_t expected);
 
   void add(std::string_view value) { values_.push_back(value); }
   void add(std::size_t elements, CellPtr cell);
-  // At least one element must have been added.
+  // Returns the cell of all elements. At least one element must have been added.
   CellPtr take();
 
  private:
@@ -36,7 +38,8 @@ class RunBuilder {
   std::vector<Run::Part> parts_;
 };
 
-// For the settled cell of so many elements. Returns no parts if it has the values of all of them, or is that of one.
+// Returns the parts of the settled cell of so many elements. There are none if the cell has the values of all of them,
+// or belongs to a single element.
 std::vector<Run::Part> parts_of(const CellPtr& cell, std::size_t elements);
 
 // Returns one cell for each element of a run, whose cell need not have settled.

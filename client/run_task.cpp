@@ -36,7 +36,8 @@ std::optional<std::vector<proto_batch::Item>> items_of(const detail::Outcome& ou
   return items;
 }
 
-// The elements of a run, and how they are to be run.
+// Submits runs of one plan, and handles their outcomes. It is a small value that each callback copies. Elements that
+// are submitted again keep the position of their run in the queue.
 class RunTask {
  public:
   RunTask(PlanPtr plan, detail::Want want, TaskId position)
@@ -61,7 +62,7 @@ class RunTask {
   }
 
  private:
-  // The number of inputs that are small enough for one run, or 1.
+  // Returns the number of inputs that are small enough for one run, or 1.
   static std::size_t fitting(RunValues inputs) {
     std::size_t count = 0;
     for (std::size_t bytes = 0; count < inputs.size() && bytes < 2 * kRunBytes; bytes += inputs[count++].size()) {
@@ -71,7 +72,7 @@ class RunTask {
   }
 
   void add_alone(RunPort& port, std::string_view input, InRun before, RunBuilder& all) const {
-    if (input.empty()) return all.add(std::string_view());  // dropped before
+    if (input.empty()) return all.add(std::string_view());  // a filter has dropped the element before
     all.add(1, port.submit_one(plan_, std::string(input), want_, std::move(before)));
   }
 
@@ -111,6 +112,8 @@ class RunTask {
     return result;
   }
 
+  // Returns the cell for the elements of a finished task. It submits failed elements alone, and those that have not
+  // begun as new runs.
   CellPtr finished(RunPort& port, RunPort::Submitted& task, std::size_t elements) const {
     const detail::Outcome& outcome = task.cell->outcome();
     if (outcome.error) return split(port, task, static_cast<const FailedRun&>(*outcome.failed).failure);
@@ -139,6 +142,7 @@ class RunTask {
     return all.take();
   }
 
+  // Makes each element of a run that has failed as a whole a separate task.
   CellPtr split(RunPort& port, RunPort::Submitted& task, const Failure& failure) const {
     RunBuilder all(nullptr, {}, 0);
     for (const std::string_view input : inputs_of(task)) {
@@ -157,7 +161,7 @@ class RunTask {
 
   PlanPtr plan_;
   detail::Want want_;
-  TaskId position_;               // in the queue; 0: after all earlier tasks
+  TaskId position_;               // the position in the queue; 0 means after all earlier tasks
   std::size_t divided_from_ = 1;  // for a straggler, the length of its run
 };
 

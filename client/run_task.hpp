@@ -1,10 +1,12 @@
-// Runs a plan on a run of elements as one task, and gives each element its own outcome.
+// Runs a plan on a run of elements as one task, and gives each element its own outcome. A *run* is a group of
+// consecutive elements of a stream, and a plan lists the functions of a task.
 //
-// The core treats the run like any other task, so it survives lost workers and connections. An element that fails in
-// it becomes a task of its own, and the core decides whether it runs again. If the whole run fails, for example because
-// it kills its workers, that happens to all of its elements.
+// The core treats the run like any other task, so it survives lost workers and connections. An element that fails in it
+// becomes a task of its own, and the core decides whether it runs again. If the whole run fails, for example because it
+// kills its workers, that happens to all of its elements.
 //
-// If a worker divides the run, the task continues with the slow element, and the later ones become a new run.
+// If a worker divides the run, the task continues with the slow element, the *straggler*, and the later ones become a
+// new run.
 #pragma once
 
 #include <cstddef>
@@ -18,19 +20,19 @@
 
 namespace penstock::client {
 
-// In the outcome of a run that has failed as a whole, unless it was cancelled.
+// The cause in the outcome of a run that has failed as a whole, unless it was cancelled.
 struct FailedRun final : detail::FailedTask {
   explicit FailedRun(Failure why) : failure(std::move(why)) {}
   const Failure failure;
 };
 
-// The access of runs to the core. The driver and the simulation implement it. Thread-safe.
+// The interface through which runs use the client's core. The driver and the simulation implement it. Thread-safe.
 class RunPort {
  public:
   struct Submitted {
     detail::CellPtr cell;
     absl::Cord batch;                     // shares its bytes with the task
-    detail::CellPtr straggler = nullptr;  // as in TaskSubmitted
+    detail::CellPtr straggler = nullptr;  // gets the result of the slow element if the run is divided
   };
 
   virtual ~RunPort() = default;
@@ -45,7 +47,7 @@ class RunPort {
   virtual std::weak_ptr<RunPort> weak_port() = 0;
 };
 
-// See TaskPort::submit_run().
+// Submits the inputs in one or more runs, and returns one cell for all of them. See TaskPort::submit_run().
 detail::CellPtr submit_run(RunPort& port, const PlanPtr& plan, detail::RunValues inputs, detail::Want want);
 
 }  // namespace penstock::client

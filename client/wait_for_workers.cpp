@@ -1,4 +1,4 @@
-// Client::wait_for_workers(), which also starts the workers of an uploaded program.
+// Implements Client::wait_for_workers(), which also starts the workers of an uploaded program.
 #include <algorithm>
 #include <chrono>
 #include <string>
@@ -11,7 +11,8 @@
 namespace penstock {
 namespace {
 
-// Hosts start an offered program only when a task waits for it. Throws CodeNotAvailable if it does not run there.
+// Submits a trivial task, because hosts start an offered program only when a task waits for it. Throws CodeNotAvailable
+// if the program does not run there.
 void start_upload(const Client& client, Interval timeout) {
   const Future<int> task = client.scatter(0);
   if (!task.wait_for(timeout)) return task.cancel();

@@ -1,5 +1,5 @@
-// gRPC's headers use absl::Mutex. Without NDEBUG, its destructor calls a function that a release build of Abseil does not
-// contain, because it is empty there. This file adds it. CMake compiles the file only for such an Abseil.
+// gRPC's headers use absl::Mutex. Without NDEBUG, its destructor calls a function that a release build of Abseil does
+// not contain, because it is empty there. This file adds it. CMake compiles the file only for such an Abseil.
 #undef NDEBUG
 #include <absl/synchronization/mutex.h>
 

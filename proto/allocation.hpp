@@ -1,5 +1,5 @@
-// Amounts of resources and of their named units, in the form that client, scheduler and worker share. Does not depend on
-// protobuf.
+// Amounts of resources and of their named units, in the form that client, scheduler and worker share. A *unit* is one
+// item of a resource, such as a particular GPU. This header does not depend on protobuf.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +11,7 @@
 
 namespace penstock::proto_resources {
 
-inline constexpr std::size_t kMostUnits = 1024;  // of one resource
+inline constexpr std::size_t kMostUnits = 1024;  // the most units of one resource
 
 // One whole resource or unit, in thousandths.
 inline constexpr std::int64_t kWhole = 1000;

@@ -1,7 +1,7 @@
 // The form of an uploaded file: the program, and then each of its own libraries with a label after it.
 //
-// The kernel ignores bytes at the end of a program. So a host that knows no labels runs the file with its own libraries, and the
-// scheduler need not know them. The SHA-256 of the file changes with each library.
+// The kernel ignores bytes at the end of a program. So a host that knows no labels runs the file with its own
+// libraries, and the scheduler need not know them. The SHA-256 of the file changes with each library.
 #pragma once
 
 #include <algorithm>
@@ -16,13 +16,14 @@ namespace penstock::proto_upload {
 // Each library takes a file descriptor in the client and in each host.
 inline constexpr std::size_t kMaxLibraries = 200;
 
-// It has the byte order of the program.
+// The label that follows each library, so that a host can read the file from its end. It has the byte order of the
+// program.
 struct LibraryLabel {
   static constexpr std::array<char, 24> kMark{"\177penstock own library 1"};
 
-  std::uint64_t size = 0;          // of the library
+  std::uint64_t size = 0;          // the size of the library
   std::array<char, 256> name{};    // its file name, filled up with zeros
-  std::array<char, 256> folder{};  // on the client's machine
+  std::array<char, 256> folder{};  // its folder on the client's machine
   std::array<char, 24> mark{};
 };
 

@@ -22,7 +22,7 @@ inline std::size_t field_size(std::size_t bytes) {
   return size;
 }
 
-// Returns the end of what it has written.
+// Writes the tag and the length of a field, and returns their end.
 inline char* write_head(char* to, char tag, std::size_t bytes) {
   *to++ = tag;
   for (; bytes >= 0x80; bytes >>= 7) *to++ = static_cast<char>(bytes | 0x80);
@@ -30,7 +30,7 @@ inline char* write_head(char* to, char tag, std::size_t bytes) {
   return to;
 }
 
-// The size of a TaskBatch with these inputs, and a function that writes it.
+// batch_size() returns the size of a TaskBatch with these inputs, and write_batch() writes it.
 inline std::size_t batch_size(std::span<const std::string_view> inputs) {
   std::size_t size = 0;
   for (const std::string_view input : inputs) size += field_size(input.size());
@@ -62,7 +62,8 @@ inline void append_head(const Item& item, std::string& results) {
   results.append(head.data(), write_head(head.data(), item));
 }
 
-// Reads bytes that may contain anything. The functions return false at the end, and if the bytes are invalid.
+// Reads the inputs of a TaskBatch or the items of a TaskBatchResult, without copying them. The bytes may contain
+// anything. The functions return false at the end, and if the bytes are invalid.
 class Reader {
  public:
   explicit Reader(std::string_view bytes) : left_(bytes) {}

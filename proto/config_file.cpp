@@ -19,7 +19,7 @@ namespace {
 constexpr std::size_t kShortestSetting = 3;  // shorter lines, such as the Ctrl-Z at the end of a file, are ignored
 constexpr absl::string_view kNameLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_";
 
-// `bytes` begin with a byte order mark.
+// Converts UTF-16 to UTF-8. `bytes` begin with a byte order mark.
 absl::StatusOr<std::string> from_utf16(absl::string_view bytes) {
   const absl::Status broken = absl::InvalidArgumentError("the file is not valid UTF-16. Save it as UTF-8");
   if (bytes.size() % 2 != 0) return broken;
@@ -80,7 +80,8 @@ std::string option_name(absl::string_view written) {
   return absl::StrReplaceAll(absl::AsciiStrToLower(written), {{"_", "-"}});
 }
 
-// The line may be a token that stands alone, so this repeats its first word only if that is clearly a name.
+// Explains why the line sets no known option. The line may be a token that stands alone, so this repeats its first word
+// only if that is clearly a name.
 std::string why_unknown(absl::string_view line, const KnownOptions& options) {
   if (line[0] == '[' && line.back() == ']') return "the file cannot have sections. Remove this line";
   const absl::string_view word = line.substr(0, line.find_first_not_of(kNameLetters));
@@ -102,6 +103,8 @@ bool sets_a_secret(absl::string_view value, const KnownOptions& options) {
   });
 }
 
+// Turns the lines of one file into settings, and stops at the first error. Only a list in brackets may span several
+// lines.
 class ConfigReader {
  public:
   ConfigReader(std::vector<std::string> lines, const KnownOptions& options)

@@ -18,7 +18,7 @@ constexpr std::size_t kMaxConfigBytes = 1 << 20;
 
 struct KnownOption {
   Kind kind = Kind::kText;
-  bool is_overridden = false;  // by the command line or the environment, so its value in the file is not read
+  bool is_overridden = false;  // the command line or the environment sets it, so its value in the file is not read
 };
 using KnownOptions = std::map<std::string, KnownOption>;  // by name, without the dashes
 
@@ -27,7 +27,8 @@ struct Setting {
   std::vector<std::string> values;  // only a list can have more than one
 };
 
-// Accepts UTF-8, and UTF-16 with a byte order mark. An error names the line, and never contains a value.
+// Returns the settings of the file. Accepts UTF-8, and UTF-16 with a byte order mark. An error names the line, and
+// never contains a value.
 absl::StatusOr<std::vector<Setting>> read_config(std::istream& input, const KnownOptions& options);
 
 }  // namespace penstock::proto_command_line

@@ -59,10 +59,11 @@ std::vector<std::string> split_list(string_view text) {
   return values;
 }
 
+// A value between quotes.
 struct Quoted {
   char quote;
   string_view inside;
-  string_view rest;  // of the line
+  string_view rest;  // the rest of the line
 };
 
 bool is_end_of_value(string_view rest) {
@@ -81,7 +82,7 @@ std::optional<Quoted> find_quoted(string_view text) {
     if (!found || !is_escaped) found = Quoted{text[0], text.substr(1, end - 1), text.substr(end + 1)};
     if (!is_escaped) break;
   }
-  if (found && found->quote == '`' && !has_separator(found->inside)) return std::nullopt;  // they belong to the word
+  if (found && found->quote == '`' && !has_separator(found->inside)) return std::nullopt;  // backticks belong to a word
   return found;
 }
 

@@ -1,4 +1,5 @@
-// Reads the text after the `=` in a configuration file: its quotes, comment and list.
+// Reads the text after the `=` in a configuration file: its quotes, comment and list. config_file.hpp handles the lines
+// and the names.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +26,7 @@ absl::StatusOr<std::vector<std::string>> read_values(absl::string_view text, Kin
 // Returns the text before the first # that is not between quotes.
 absl::string_view without_comment(absl::string_view text);
 
-// The same, and without the parts that are between quotes.
+// Returns the text before the comment, without the parts that are between quotes.
 std::string unquoted_part(absl::string_view text);
 
 }  // namespace penstock::proto_command_line

@@ -26,7 +26,7 @@ inline constexpr Feature kOwnAnswers{"own answers", "mark its answers, which tel
 inline constexpr std::array kAll{kManyStreams,    kStreamEnds, kBuilds, kProfiles,
                                  kAbandonedTasks, kUnits,      kOutput, kOwnAnswers};
 
-// `greeting` is a ClientHello, a WorkerHello or a Welcome.
+// Lists all features in the greeting, which is a ClientHello, a WorkerHello or a Welcome.
 template <class Greeting>
 void announce(Greeting& greeting) {
   for (const Feature& feature : kAll) greeting.add_features(std::string(feature.name));

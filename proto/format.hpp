@@ -1,5 +1,5 @@
-// Includes fmt, without compiling its formatter again. Otherwise each file that logs compiles hundreds of functions which
-// the shared library of fmt 9.1 already has. This is tested only with that version and with g++.
+// Includes fmt, without compiling its formatter again. Otherwise each file that logs compiles hundreds of functions
+// which the shared library of fmt 9.1 already has. This is tested only with that version and with g++.
 #pragma once
 
 #include <spdlog/fmt/fmt.h>

@@ -16,7 +16,7 @@ absl::StatusOr<std::string> local_address_towards(const std::string& address);
 // Returns up to 16 IPv4 addresses of this machine without loopback, the one of the default route first.
 std::vector<std::string> own_hosts();
 
-// Accepts IPv6 addresses with and without brackets.
+// Whether the host is this machine's loopback. It accepts IPv6 addresses with and without brackets.
 inline bool is_loopback(const std::string& host) {
   return host == "localhost" || host == "::1" || host == "[::1]" || host.starts_with("127.");
 }

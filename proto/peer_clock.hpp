@@ -1,8 +1,8 @@
 // Converts deadlines from the monotonic clock of a peer to that of this process. The clocks need not be equal.
 //
-// A remaining time would not do, because a message can wait for long in a buffer or in a stopped process. So each message
-// says when it was sent, and the quickest recent one gives the difference of the clocks. A converted deadline is late by
-// the travel time of that message.
+// A remaining time would not do, because a message can wait for long in a buffer or in a stopped process. So each
+// message says when it was sent, and the quickest recent one gives the difference of the clocks. A converted deadline
+// is late by the travel time of that message.
 #pragma once
 
 #include <algorithm>
@@ -14,11 +14,13 @@ namespace penstock::proto_clock {
 
 using TimePoint = std::chrono::steady_clock::time_point;
 
-// A time as it is sent. 0 stands for TimePoint::max(), which means none.
+// Returns a time as it is sent. 0 stands for TimePoint::max(), which means none.
 inline std::uint64_t number_of(TimePoint time) {
   return time == TimePoint::max() ? 0 : static_cast<std::uint64_t>(time.time_since_epoch().count());
 }
 
+// Keeps the smallest difference between the arrival and the departure of one peer's messages, over the last two
+// periods. It reads no clock, and is not thread-safe.
 class PeerClock {
  public:
   void observe(std::uint64_t sent_ns, TimePoint now) {
@@ -31,7 +33,7 @@ class PeerClock {
     current_ = std::min(current_, now.time_since_epoch() - sent);
   }
 
-  // Returns TimePoint::max() for 0, and before the first message.
+  // Converts a time of the peer. Returns TimePoint::max() for 0, and before the first message.
   TimePoint local(std::uint64_t time_ns) const {
     if (time_ns == 0 || current_ == Duration::max()) return TimePoint::max();
     return TimePoint(plausible(time_ns) + std::min(previous_, current_));

@@ -19,13 +19,13 @@
 namespace penstock::detail {
 namespace {
 
-// $1 is the group, and $2 is kill_after in tenths of a second. The guard exits as soon as the group is empty, because
-// the number of the group may then be reused.
+// The script of the guard. $1 is the group, and $2 is kill_after in tenths of a second. The guard exits as soon as the
+// group is empty, because the number of the group may then be reused.
 constexpr const char* kGuardScript =
     "trap '' HUP INT TERM; read -r line; kill -TERM -$1 || exit; left=$2; "
     "while [ $left -gt 0 ]; do sleep 0.1; kill -0 -$1 || exit; left=$((left - 1)); done; kill -KILL -$1";
 
-// The write end of the pipe to each guard. Use it with guards_mutex().
+// Returns the write end of the pipe to each guard. Hold guards_mutex() while you use it.
 std::map<const GroupGuard*, int>& guard_pipes() {
   static auto* const pipes = new std::map<const GroupGuard*, int>;  // loops may still run while the program exits
   return *pipes;

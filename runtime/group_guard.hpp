@@ -7,8 +7,9 @@
 
 namespace penstock::detail {
 
-// The guard is a shell in its own session, so Ctrl-C does not reach it. It waits for the end of a pipe that only this
-// program has open. Then it sends SIGTERM to the group, and SIGKILL to the processes that are left after `kill_after`.
+// Owns the guard of one process group. The guard is a shell in its own session, so Ctrl-C does not reach it. It waits
+// for the end of a pipe that only this program has open. Then it sends SIGTERM to the group, and SIGKILL to the
+// processes that are left after `kill_after`.
 //
 // PR_SET_PDEATHSIG would not do: it reaches no grandchildren, and it fires when the thread that started the child
 // exits. A fork() of this program as the guard would keep a copy of all its memory.

@@ -1,4 +1,4 @@
-// The last line of a terminal, which a progress bar rewrites.
+// Lets the log and a progress bar share a terminal. The bar rewrites the last line, which is the *status line*.
 #pragma once
 
 #include <atomic>
@@ -7,7 +7,7 @@ namespace penstock::detail {
 
 inline constexpr const char* kEraseStatusLine = "\r\033[K";
 
-// While it is not 0, the log erases the line before it writes.
+// While this count is not 0, the log erases the status line before it writes.
 inline std::atomic<int> shown_status_lines{0};
 
 }  // namespace penstock::detail

@@ -15,10 +15,10 @@
 namespace penstock::worker {
 namespace {
 
-constexpr std::size_t kShownFailures = 8;  // of one batch, on the dashboard
+constexpr std::size_t kShownFailures = 8;  // failures of one batch that the dashboard shows
 constexpr std::size_t kMostCopied = 2048;  // a larger result is copied only when the batch ends
 
-// Has a resolution of a few milliseconds, and is cheap enough to be read for each element.
+// Reads a clock that has a resolution of a few milliseconds, and is cheap enough to be read for each element.
 Duration coarse_time() {
   timespec time{};
   clock_gettime(CLOCK_MONOTONIC_COARSE, &time);
@@ -34,6 +34,8 @@ std::optional<std::size_t> count_inputs(std::string_view batch) {
 
 }  // namespace
 
+// Writes the results of a batch as a TaskBatchResult, one item for each input in order. Large values stay apart until
+// take(), so that they are copied only once. Only the thread that RunningBatch names as the owner may use it.
 class BatchResults {
  public:
   explicit BatchResults(std::size_t expected_bytes) { bytes_.reserve(expected_bytes + proto_batch::kLongestItemHead); }
@@ -42,7 +44,7 @@ class BatchResults {
 
   std::string& spare() { return spare_; }
 
-  // Leaves spare() alone, because a running function uses it.
+  // Forgets all results. It leaves spare() alone, because a running function uses it.
   void clear() {
     bytes_.clear();
     large_.clear();
@@ -64,7 +66,7 @@ class BatchResults {
 
   void add(std::string_view value) { add(proto_batch::Item{value}); }
 
-  // If the worker is going to store the results, they are written straight to shared memory.
+  // Returns all results. If the worker is going to store them, they are written straight to shared memory.
   Result take(bool may_share) {
     if (has_value_) detail::task_context().evidence.was_cut_short = false;
     bytes_.resize(used_);
@@ -122,11 +124,11 @@ class BatchResults {
 
   std::string bytes_;
   std::vector<std::pair<std::size_t, std::string>> large_;  // values, and where they belong in bytes_
-  std::size_t used_ = 0;                                    // of bytes_
+  std::size_t used_ = 0;                                    // the used part of bytes_
   std::size_t large_bytes_ = 0;
   std::string spare_;
   std::vector<Failure> shown_;
-  bool has_value_ = false;  // a function has returned one, and no filter has dropped it
+  bool has_value_ = false;  // a function has returned a value, and no filter has dropped it
 };
 
 void RunningBatch::reset(std::span<const std::uint32_t> skipped) {

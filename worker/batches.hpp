@@ -1,4 +1,5 @@
-// Runs several inputs of one plan as one task: a batch of futures' tasks, or a run of a stream's elements.
+// Runs several inputs of one plan as one task: a batch of futures' tasks, or a run of a stream's elements. That saves
+// the cost of a message and a task for each short input.
 #pragma once
 
 #include <array>
@@ -13,34 +14,36 @@
 
 namespace penstock::worker {
 
-// As in the message Plan.
+// The settings of a plan whose tasks are batches. The message Plan in cluster.proto explains `runs` and `longest_run`.
 struct BatchTerms {
   std::string last;  // the name of the plan's last stage
   bool runs = false;
   Duration longest_run{};
-  bool keeps = false;  // as in RunnablePlan
+  bool keeps = false;  // the worker may store large results, as in RunnablePlan
 };
 
 class BatchResults;
 
-// The batch that one thread runs. Another thread can skip its inputs and divide it. A mutex would cost more than a short
-// function, so the running thread lends its results out only while it is in the user's function.
+// The batch that one thread runs. Another thread can skip its inputs and divide it. A mutex would cost more than a
+// short function, so the running thread lends its results out only while it is in the user's function.
 class RunningBatch {
  public:
+  // The two parts into which divide() splits a batch with a slow input.
   struct Division {
-    Result results;       // of the inputs that have finished
-    std::string running;  // a TaskBatch
+    Result results;       // the results of the inputs that have finished
+    std::string running;  // a TaskBatch with only the running input
   };
 
-  // Call it before each task of the thread.
+  // Prepares for a batch, of which these inputs are cancelled. Call it before each task of the thread.
   void reset(std::span<const std::uint32_t> skipped);
   Result run(const PlanFunction& one, const BatchTerms& terms, std::string_view batch);
 
   // ---- for one other thread at a time
   void skip(std::uint32_t input);
-  // run() then returns only the result of the input that runs now. Returns nothing if none runs, or if there is no other.
+  // Takes the finished results out, and ends the batch early. run() then returns only the result of the input that runs
+  // now. Returns nothing if none runs, or if there is no other.
   std::optional<Division> divide();
-  // As in BatchObserved. Both are 0 before run().
+  // These functions return the number of inputs that have begun, and that of all inputs. Both are 0 before run().
   std::size_t begun() const { return begun_.load(std::memory_order_relaxed); }
   std::size_t size() const { return size_.load(std::memory_order_relaxed); }
 
@@ -51,7 +54,7 @@ class RunningBatch {
   bool is_skipped(std::size_t input) const;
   Result call(const PlanFunction& one, std::string_view input, BatchResults& results);
 
-  std::atomic<Owner> owner_{Owner::kRunner};  // of the next two members
+  std::atomic<Owner> owner_{Owner::kRunner};  // the thread that may use the next two members
   BatchResults* results_ = nullptr;
   std::string_view input_;
   std::atomic<std::size_t> begun_{0};

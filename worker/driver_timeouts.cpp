@@ -1,4 +1,5 @@
-// The part of the driver that stops tasks, and watches the timeouts and grace periods of tasks.
+// The part of the worker's driver that asks tasks to stop, and watches their timeouts. A task that was asked has a
+// *grace period* to return. After it, the task's thread counts as lost.
 #include <algorithm>
 #include <chrono>
 #include <string>
@@ -82,7 +83,8 @@ void Driver::begin_grace(Slot& slot) {
 // Returns true once, when the task has not stopped within its grace period.
 bool Driver::is_overdue(std::uint32_t thread, TimePoint now, std::vector<std::stop_source>& to_stop) {
   Slot& slot = slots_[thread];
-  // The task may wait for a setup that a client still needs. A new process would begin that again, and perhaps never finish it.
+  // The task may wait for a setup that a client still needs. A new process would begin that again, and perhaps never
+  // finish it.
   const auto is_in_setup = [](const Slot& any) { return !any.setup.empty() && !any.orphaned; };
   if (slot.grace_end <= now &&
       (std::ranges::any_of(slots_, is_in_setup) || (slot.orphaned && core_.has_older_neighbour(thread)))) {

@@ -39,7 +39,8 @@ constexpr std::chrono::seconds kThreadLocalTimeout{3};
 // The time for writing the buffers of C's files, if the destructors do not run to their end.
 constexpr std::chrono::microseconds kFlushTimeout{500'000};
 
-// The guard takes no lock and allocates nothing, because a halted thread may hold any lock.
+// The state of the *guard*, the thread that watches the supervisor and the time limit of the exit. The guard takes no
+// lock and allocates nothing, because a halted thread may hold any lock.
 struct Guard {
   const pid_t process;
   const pid_t supervisor;
@@ -126,7 +127,8 @@ void handle_broken_pipe(int) {
   raise(SIGPIPE);
 }
 
-// Until now, the kernel would kill only this process. SIGCONT lets the guard act even if the process is frozen.
+// Replaces the kernel's signal for the death of the supervisor, which would kill only this process. SIGCONT lets the
+// guard act even if the process is frozen.
 void leave_killing_to_guard() {
   struct sigaction action {};
   if (sigaction(SIGPIPE, nullptr, &action) == 0 && action.sa_handler == SIG_DFL) {
@@ -149,13 +151,15 @@ void stand_guard() {
   flush_and_exit(guard->timeout_warning);
 }
 
-// Other tasks would compute their results with objects that exit() has destroyed.
+// Halts the other tasks when a task calls exit(). They would compute their results with objects that exit() has
+// destroyed.
 void prepare_exit_of_task() {
   if (!guard->is_exiting.exchange(true)) record_exit();
   if (halt_task_threads(Clock::now()) == Halted::kFailed) flush_and_exit();
 }
 
-// For exit() on a thread that a task has started. Static objects that tasks have created are destroyed before this runs.
+// Handles exit() on a thread that a task has started. Static objects that tasks have created are destroyed before this
+// runs.
 void prepare_exit_of_other_thread() {
   if (getpid() == guard->process && !guard->is_exiting) prepare_exit_of_task();
 }
@@ -190,7 +194,8 @@ void announce_exit(int code) {
 void exit_in_order(int code) {
   announce_exit(code);
   const Halted halted = halt_task_threads(Clock::now() + kThreadLocalTimeout);
-  // Flushes first, because a destructor may crash. Not the other files: a thread that waits for input holds their lock.
+  // The output is flushed first, because a destructor may crash. Other files are not, because a thread that waits for
+  // input holds their lock.
   if (halted == Halted::kNone) std::fflush(stdout);
   if (halted != Halted::kFailed) std::exit(code);
   log().warn("the worker exits without running destructors, because a task cannot be halted");

@@ -16,7 +16,8 @@ inline constexpr std::chrono::seconds kExitTimeout{5};
 // Starts a thread that enforces kExitTimeout, also if a task calls exit(). Call it once, before the functions below.
 //
 // If the supervisor dies, the thread kills this process and those that its tasks have started. It also obeys the orders
-// of a supervisor that may not send signals, because its program has given up root. `supervisor` can be 0, and `black_box` can be null.
+// of a supervisor that may not send signals, because its program has given up root. `supervisor` can be 0, and
+// `black_box` can be null.
 void guard_process(pid_t supervisor, std::shared_ptr<BlackBox> black_box);
 
 // Starts the time limit, and tells the supervisor that the process exits by its own decision.

@@ -63,6 +63,7 @@ void enlarge_futex_table() {
   if (slots > 0 && std::cmp_less(slots, kSlots)) prctl(kFutexHash, kSetSlots, kSlots, 0UL, 0UL);
 }
 
+// One thread for tasks, as halt_task_threads() sees it.
 struct TaskThread {
   std::function<void()> run;
   std::function<void()> ended;
@@ -85,7 +86,8 @@ TaskThreads& task_threads() {
 constinit thread_local TaskThread* own_thread = nullptr;
 constinit std::atomic<void (*)()> exit_handler{nullptr};
 
-// The first thread_local object of its thread, so it is destroyed last: at the end of the thread, or by exit().
+// Registers its thread, and notices when a task calls exit(). It is the first thread_local object of the thread, so it
+// is destroyed last: at the end of the thread, or by exit().
 class ThreadLife {
  public:
   explicit ThreadLife(TaskThread* thread) {
@@ -139,7 +141,7 @@ void start_task_thread(std::function<void()> run, std::function<void()> ended) {
   pthread_attr_t attributes;
   pthread_attr_init(&attributes);
   pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-  std::size_t usual = 0;  // the program may have raised it
+  std::size_t usual = 0;  // the default stack size, which the program may have raised
   pthread_attr_getstacksize(&attributes, &usual);
   int error = EAGAIN;
   for (std::size_t bytes = std::max(stack_bytes(), usual); error == EAGAIN && bytes >= kLeastStack; bytes /= 2) {
@@ -149,7 +151,7 @@ void start_task_thread(std::function<void()> run, std::function<void()> ended) {
   }
   pthread_attr_destroy(&attributes);
   if (error != 0) throw std::system_error(error, std::generic_category(), "cannot start a thread for tasks");
-  static_cast<void>(thread.release());  // its ThreadLife deletes it
+  static_cast<void>(thread.release());  // its ThreadLife deletes the object
 }
 
 void note_in_task(bool is_in_task) { own_thread->is_in_task.store(is_in_task, std::memory_order_relaxed); }

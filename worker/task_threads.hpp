@@ -10,7 +10,7 @@ namespace penstock::worker {
 // large as that of a main thread may become, and at least 8 MiB. Throws std::system_error if it cannot start.
 void start_task_thread(std::function<void()> run, std::function<void()> ended);
 
-// Tells whether the calling thread runs a task. Call it only in run().
+// Notes whether the calling thread runs a task. Call it only in run().
 void note_in_task(bool is_in_task);
 
 // Sets a function that is called if a task calls exit(), before the destructors of static objects.
@@ -18,8 +18,8 @@ void on_exit_in_task(void (*handler)());
 
 // Makes sure that no task runs while static objects are destroyed. Call it only before the process exits.
 //
-// Threads that run a task are halted at once: they sleep wherever they are, and keep their locks. The other threads have
-// until the deadline to end, and are then halted too. The calling thread continues.
+// Threads that run a task are halted at once: they sleep wherever they are, and keep their locks. The other threads
+// have until the deadline to end, and are then halted too. The calling thread continues.
 enum class Halted {
   kNone,    // all threads have ended
   kSome,    // no thread runs any more

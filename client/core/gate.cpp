@@ -26,8 +26,8 @@ bool Gate::enter(const Entry& entry, TimePoint now, Steps& out) {
   return begin_passing(Passes::kAll);
 }
 
-// Another thread may have opened a run since close_run(). The mark ends it, because the elements of a run must have consecutive
-// sequence numbers.
+// Another thread may have opened a run since close_run(). The mark ends it, because the elements of a run must have
+// consecutive sequence numbers.
 bool Gate::enter_mark(const Entry& entry, Steps& out) {
   const bool ends_run = open_.elements > 0;
   if (ends_run || passes_ != Passes::kNothing || !waiting_.empty()) {
@@ -134,8 +134,8 @@ bool Gate::wake() {
   return begin_passing(Passes::kAll);
 }
 
-// After the limit was reached, a quarter of the slots must be free. So an emitting thread wakes once for many elements and
-// not once for each.
+// After the limit was reached, a quarter of the slots must be free. So an emitting thread wakes once for many elements
+// and not once for each.
 bool Gate::may_take_waiting() const {
   if (waiting_.empty() || (was_full_ && in_flight_.elements() > in_flight_.capacity() * 3 / 4)) return false;
   return waiting_.front().kind == Entry::Kind::kMark || (has_room(waiting_.front()) && is_in_pace());

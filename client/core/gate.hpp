@@ -1,12 +1,13 @@
-// The decisions of a scatter gate: which entry gets a slot, joins a run or waits, and what passes next. Pure: the owner
-// guards it with a lock.
+// Makes the decisions of a *scatter gate*, which applies the in-flight limit of a scatter(): which entry gets a slot,
+// joins a run or waits, and what passes next. A *run* is a group of consecutive elements that travel as one task, and a
+// *ticket* refers to the slots of an element or a run.
 //
 //   enter() --> waiting --> open run --> ready --> pass()
 //               no slot     have their slots
 //
-// The owner stores the entries in these three places, and moves them as the steps say. An entry skips every place that it
-// does not need. Only one caller passes at a time, so that the order is kept. If a function returns true for "passes",
-// its caller must call pass() until that returns false.
+// The owner stores the entries in these three places, and moves them as the steps say. An entry skips every place that
+// it does not need. Only one caller passes at a time, so that the order is kept. If a function returns true for
+// "passes", its caller must call pass() until that returns false.
 #pragma once
 
 #include <chrono>
@@ -21,16 +22,19 @@
 
 namespace penstock::client {
 
+// The state machine of one gate. It only counts entries, and appends the steps that its owner must carry out. It uses
+// no clock or thread, and the owner guards it with a lock.
 class Gate {
  public:
   using Duration = std::chrono::nanoseconds;
   using TimePoint = std::chrono::steady_clock::time_point;
 
+  // Describes something that enters the gate, without its data.
   struct Entry {
     enum class Kind : std::uint8_t {
       kElement,
-      kLoneElement,  // cannot be copied into a run
-      kResults,      // of a block; they need one free slot, and take all of theirs
+      kLoneElement,  // an element that cannot be copied into a run
+      kResults,      // the results of a block; they need one free slot, and take all of theirs
       kMark,
     };
     Kind kind = Kind::kElement;
@@ -38,26 +42,26 @@ class Gate {
     std::size_t slots = 1;
   };
 
-  // "The entry" is that of enter(), or that of the last kTakeWaiting. The last three steps end their list, and run without the
-  // lock.
+  // "The entry" is that of enter(), or that of the last kTakeWaiting. The last three steps end their list, and run
+  // without the lock.
   enum class Step : std::uint8_t {
     kWait,           // the entry becomes the last waiting one, and its emit() blocks
     kTakeWaiting,    // the first waiting entry becomes the entry
     kOpenRun,        // a kJoinRun follows
     kJoinRun,        // the entry joins the open run
     kCloseRun,       // the open run gets a ticket and becomes the last ready one
-    kMakeReady,      // the same for the entry alone
+    kMakeReady,      // the entry alone gets a ticket and becomes the last ready one
     kRemind,         // call is_run_due() at leaves_at()
-    kPassEntry,      // with its own ticket, unless it is a mark
-    kPassReady,      // the first one
-    kPassWatermark,  // the last one that has entered
+    kPassEntry,      // pass the entry on, with its own ticket unless it is a mark
+    kPassReady,      // pass the first ready element or run on
+    kPassWatermark,  // pass on the last watermark that has entered
   };
   using Steps = std::vector<Step>;
 
   explicit Gate(InFlightLimits limits) : in_flight_(limits) {}
 
-  // The usual case under load: takes a slot for an element that joins the open run, which stays open after it.
-  // Otherwise returns false, and the caller uses enter().
+  // Handles the usual case under load. It takes a slot for an element that joins the open run, which stays open after
+  // it. Otherwise returns false, and the caller uses enter().
   bool join_run(std::size_t bytes) {
     if (open_.elements == 0 || open_.elements + 1 >= run_length_ || open_.bytes + bytes >= run_bytes_ ||
         !waiting_.empty() || !makes_runs_ || !in_flight_.has_room(bytes))
@@ -68,22 +72,22 @@ class Gate {
     return true;
   }
 
-  // ---- These return whether the caller passes.
+  // ---- The next five functions return whether the caller passes.
 
-  // Call close_run() before a mark, so that the mark need not wait for the open run.
+  // Takes an entry. Call close_run() before a mark, so that the mark need not wait for the open run.
   [[nodiscard]] bool enter(const Entry& entry, TimePoint now, Steps& out);
-  // It passes when no element is left in the gate.
+  // Takes a watermark, which passes when no element is left in the gate.
   [[nodiscard]] bool enter_watermark();
-  // If another caller is passing, it also passes this run.
+  // Closes the open run. If another caller is passing, that caller also passes this run.
   [[nodiscard]] bool close_run(Steps& out);
-  // Answers wakes().
+  // Call it after wakes() has returned true.
   [[nodiscard]] bool wake();
   [[nodiscard]] bool pass(TimePoint now, Steps& out);
 
-  // Call it after slots or tickets have become free, and after the last pass(). If it returns true, call wake() soon, on a
-  // thread that may complete an emit().
+  // Call it after slots or tickets have become free, and after the last pass(). If it returns true, call wake() soon,
+  // on a thread that may complete an emit().
   [[nodiscard]] bool wakes();
-  // Answers kRemind. If it returns true, call close_run().
+  // Call it at the time that kRemind has asked for. If it returns true, call close_run().
   [[nodiscard]] bool is_run_due(TimePoint now, Steps& out);
 
   // Takes slots and one ticket, even if the limit is reached.
@@ -99,7 +103,7 @@ class Gate {
     run_bytes_ = in_flight_.run_bytes();
   }
   void make_no_runs() { makes_runs_ = false; }
-  // From now on, an entry that has a slot also waits while this returns false.
+  // From now on, an entry that has a slot also waits while `is_in_pace` returns false: see snapshot_pace.hpp.
   void keep_pace(std::function<bool()> is_in_pace) { is_in_pace_ = std::move(is_in_pace); }
 
   const InFlight& in_flight() const { return in_flight_; }
@@ -112,13 +116,14 @@ class Gate {
   // The number of elements to reserve memory for at kOpenRun.
   std::size_t expected_length(std::size_t first_bytes) const;
 
-  // Totals.
+  // These functions return totals since the gate was made.
   std::uint64_t entered() const { return entered_; }  // slots that were taken
   std::uint64_t readied() const { return readied_; }
-  std::uint64_t passed() const { return passed_; }  // of readied()
+  std::uint64_t passed() const { return passed_; }  // the part of readied() that has passed
 
  private:
-  // A waiting entry completes its emit() when it passes, which can run users' functions. So not every thread may pass it.
+  // A waiting entry completes its emit() when it passes, which can run users' functions. So not every thread may pass
+  // it.
   enum class Passes : std::uint8_t { kNothing, kReady, kAll };
 
   bool begin_passing(Passes what);
@@ -153,14 +158,14 @@ class Gate {
   std::deque<Entry> waiting_;  // at most one for each emit() in progress, except in cycles
 
   std::function<bool()> is_in_pace_;
-  std::size_t tickets_ = 0;  // of single elements and runs that are in flight
+  std::size_t tickets_ = 0;  // the single elements and runs that are in flight
   std::size_t ready_ = 0;
   std::uint64_t readied_ = 0;
   std::uint64_t passed_ = 0;
   std::size_t last_length_ = 1;
   TimePoint leaves_at_;
   Passes passes_ = Passes::kNothing;
-  bool has_watermark_ = false;  // that has not passed yet
+  bool has_watermark_ = false;  // a watermark has entered, and not passed yet
   bool is_reminded_ = false;
   bool is_waking_ = false;
   bool was_full_ = false;  // the limit was reached; cleared when a quarter of it is free

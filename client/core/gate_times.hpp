@@ -1,4 +1,5 @@
-// How long emit() has waited at a scatter gate, and how old its oldest element is. Pure: the owner guards it with a lock.
+// Measures for reports how long emit() has waited at the in-flight limit of a scatter(), and how old the oldest element
+// in flight is.
 #pragma once
 
 #include <chrono>
@@ -8,6 +9,7 @@
 
 namespace penstock::client {
 
+// The times of one scatter gate. It reads no clock, and the owner guards it with a lock.
 class GateTimes {
  public:
   using Duration = std::chrono::nanoseconds;
@@ -20,7 +22,8 @@ class GateTimes {
   }
   Duration blocked(TimePoint now) const { return since_ && now > *since_ ? blocked_ + (now - *since_) : blocked_; }
 
-  // Takes the total numbers of elements. The age is as exact as the calls are frequent.
+  // Returns the age of the oldest element, from the total numbers of elements. The age is as exact as the calls are
+  // frequent.
   Duration oldest(std::uint64_t entered, std::uint64_t finished, TimePoint now) {
     while (!counts_.empty() && counts_.front().entered <= finished) counts_.pop_front();
     if (counts_.empty() || counts_.back().entered < entered) counts_.push_back({now, entered});
@@ -30,12 +33,12 @@ class GateTimes {
  private:
   struct Count {
     TimePoint at;
-    std::uint64_t entered;  // by then
+    std::uint64_t entered;  // the elements that had entered at that time
   };
 
   std::deque<Count> counts_;  // of earlier calls, if elements that had entered by then are still in flight
   std::optional<TimePoint> since_;
-  Duration blocked_{};  // before since_
+  Duration blocked_{};  // the total before since_
 };
 
 }  // namespace penstock::client

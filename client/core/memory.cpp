@@ -1,8 +1,10 @@
-// The memory that futures keep in the program after their tasks have finished: results that have come here, and the
-// arguments from which a stored result can be made again.
+// The part of the client's Core that counts the memory that futures keep in the program after their tasks have
+// finished. That is the results that have come here, and the *recipes*: the arguments from which a stored result can be
+// made again.
 //
-// Only the program can free it, so submit() must not wait for that, or a program that holds many futures would block
-// forever. The core warns instead. And if a stored result is much smaller than its recipe, a copy of it becomes the recipe.
+// Only the program can free this memory, so submit() must not wait for that, or a program that holds many futures would
+// block forever. The core warns instead. And if a stored result is much smaller than its recipe, a copy of it becomes
+// the recipe.
 #include <string>
 #include <utility>
 
@@ -29,7 +31,8 @@ void Core::on(ResultDropped&& event, Actions& out) {
   check_memory(out);
 }
 
-// The results of streams do not count, because their in-flight limit covers them.
+// Counts a result that the program keeps, and returns whether it has done so. The results of streams do not count,
+// because their in-flight limit covers them.
 bool Core::count_result(const Task& task, const Outcome& outcome, Actions& out) {
   const auto* const value = std::get_if<std::string>(&outcome);
   if (value == nullptr || value->size() < kLeastCountedResult || task.wanted_here) return false;
@@ -39,7 +42,8 @@ bool Core::count_result(const Task& task, const Outcome& outcome, Actions& out) 
   return true;
 }
 
-// Call it for a new value, while its task still holds its inputs.
+// Counts the recipe of a new value, and fetches the value if it is much smaller. Call it while the value's task still
+// holds its inputs.
 void Core::count_recipe(ValueId id, Value& value, Actions& out) {
   value.lineage = value.counted = value.recipe.bytes.size();
   memory_.recipes += value.counted;
@@ -56,7 +60,8 @@ void Core::count_recipe(ValueId id, Value& value, Actions& out) {
   read(task, *ledger_.find(task), out);
 }
 
-// The value stays on its worker. If it is lost there, a task stores these bytes on another one.
+// Makes the fetched bytes of a value its recipe. The value stays on its worker. If it is lost there, a task stores
+// these bytes on another one.
 void Core::replace_recipe(Value& value, const SharedText& bytes, Actions& out) {
   if (memory_.store == nullptr || memory_.store->handle.expired()) return;
   Input copy{absl::MakeCordFromExternal({bytes->data(), bytes->size()}, [bytes] {})};

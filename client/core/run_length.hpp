@@ -13,7 +13,7 @@ namespace penstock::client {
 
 // A run should take long enough to make the cost of sending it negligible. Its bytes should fit into a core's cache.
 inline constexpr std::chrono::nanoseconds kRunTime = std::chrono::milliseconds(10);
-// For streams whose results may overtake each other. A slow element delays the others of its run.
+// This run time is for streams whose results may overtake each other. A slow element delays the others of its run.
 inline constexpr std::chrono::nanoseconds kShortRunTime = std::chrono::microseconds(200);
 inline constexpr std::size_t kRunBytes = std::size_t{512} << 10;
 inline constexpr std::size_t kMostInRun = 2048;
@@ -21,7 +21,7 @@ inline constexpr std::size_t kMostInRun = 2048;
 // A larger element travels alone, because copying it into a run would cost more than its own task.
 inline constexpr std::size_t kLargestInRun = kRunBytes / 4;
 
-// For elements whose function runs for this time, and whose results have this size.
+// Returns the length of a run, for elements whose function runs for the time `each`, and whose results have this size.
 inline std::size_t run_length(std::chrono::nanoseconds each, double bytes, std::chrono::nanoseconds time = kRunTime) {
   if (bytes > static_cast<double>(kLargestInRun)) return 1;
   const auto by_time = static_cast<std::size_t>(time / std::max(each, std::chrono::nanoseconds(1)));

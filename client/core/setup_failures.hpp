@@ -1,5 +1,5 @@
-// Decides when the tasks of a plan fail without running, because workers cannot prepare what all of them need, such as a
-// per_worker() object. Otherwise each task would cost three workers, or another slow attempt. Pure.
+// Decides when the tasks of a plan fail without running, because workers cannot prepare what all of them need, such as
+// a per_worker() object. Otherwise each task would cost three workers, or another slow attempt.
 #pragma once
 
 #include <algorithm>
@@ -12,9 +12,11 @@
 
 namespace penstock::client {
 
+// Adds up the time that failed setups of one plan have wasted, and refuses new tasks for a pause that doubles. A
+// success resets it. It reads no clock, and is not thread-safe.
 class SetupFailures {
  public:
-  // A failure counts with its run time up to this, and with all of it if it has killed workers.
+  // A failure counts with its run time, up to this limit. If it has killed workers, it counts with the whole limit.
   static constexpr Duration kCostly = std::chrono::seconds(1);
   static constexpr Duration kFirstPause = std::chrono::seconds(1);
   static constexpr Duration kLongestPause = std::chrono::minutes(1);

@@ -1,9 +1,9 @@
-// Limits the elements in flight of a persisted stream, because each snapshot waits for them. Pure: the owner guards it with
-// a lock.
+// Limits the elements in flight of a persisted stream, because each snapshot waits for them.
 //
-// The limit is the number of elements that have finished in the last period. So the elements before a cut need about one
-// more period. Unlike the run times of tasks, this count also covers chains of tasks and nodes that run one task at a time.
-// The limit starts with two tasks for each thread, and doubles with each round trip while tasks are quick.
+// The limit is the number of elements that have finished in the last period. So the elements before a barrier need
+// about one more period. Unlike the run times of tasks, this count also covers chains of tasks and nodes that run one
+// task at a time. The limit starts with two tasks for each thread, and doubles with each round trip while tasks are
+// quick.
 #pragma once
 
 #include <algorithm>
@@ -14,6 +14,8 @@
 
 namespace penstock::client {
 
+// Keeps this limit for one group of elements in flight. Elements that wait for something other than a task stop
+// counting. The object reads no clock, and the owner guards it with a lock.
 class SnapshotPace {
  public:
   using Duration = std::chrono::nanoseconds;
@@ -25,9 +27,9 @@ class SnapshotPace {
 
   // The work that the cluster has from the graph.
   struct Work {
-    std::size_t threads = 0;       // of all workers
-    std::size_t tasks = 0;         // without an outcome
-    std::size_t serial_tasks = 0;  // those of them whose node makes later elements wait, such as accumulate()
+    std::size_t threads = 0;       // the threads of all workers
+    std::size_t tasks = 0;         // the tasks that have not finished
+    std::size_t serial_tasks = 0;  // those tasks whose node makes later elements wait, such as accumulate()
   };
 
   // `batch` is the number of elements that one task needs, or 0.
@@ -44,8 +46,9 @@ class SnapshotPace {
     finish(std::min(elements - stored, working_), now);  // some may have entered before persist()
   }
 
-  // Call it repeatedly while there is no room. If threads lack work, then the elements without a task wait for something
-  // else, such as a timer or the other input of a join. They no longer count, because they may be waiting for later elements.
+  // Call it repeatedly while there is no room. If threads lack work, then the elements without a task wait for
+  // something else, such as a timer or the other input of a join. They no longer count, because they may be waiting for
+  // later elements.
   void look(const Work& work, TimePoint now) {
     threads_ = std::max<std::size_t>(work.threads, 1);
     if (work.tasks >= threads_ || work.serial_tasks > 0) return;
@@ -60,7 +63,7 @@ class SnapshotPace {
     was_full_ = working_ >= limit() - (was_full_ ? (limit() - least()) / 4 : 0);
     return !was_full_;
   }
-  // The same without a clock, as of the last call that had one.
+  // Whether there was room at the last call that had a time. It needs no clock.
   bool had_room() const { return working_ < limit(); }
   // The results of a block enter together, so they must be a small part of the limit.
   bool suits_blocks() const { return limit() >= 2 * kMostInRun; }
@@ -87,10 +90,10 @@ class SnapshotPace {
   std::size_t batch_;
   std::size_t threads_;
   std::size_t working_ = 0;          // elements in flight that count
-  std::size_t stored_ = 0;           // the other ones
-  TimePoint begin_;                  // of the current period
-  std::size_t finished_ = 0;         // in the current period
-  std::size_t finished_before_ = 0;  // in the period before it
+  std::size_t stored_ = 0;           // elements in flight that no longer count
+  TimePoint begin_;                  // the beginning of the current period
+  std::size_t finished_ = 0;         // elements that have finished in the current period
+  std::size_t finished_before_ = 0;  // elements that have finished in the period before
   bool was_full_ = false;
 };
 

@@ -16,7 +16,8 @@ class TravelCost {
   bool add_task(std::uint64_t elements, std::uint64_t result_bytes, Duration run) {
     return add(Duration(500 * elements + 3 * result_bytes), run, std::chrono::milliseconds{50});
   }
-  // For a round of keyed_process(). The workers took `coding` to decode and encode large states, and so does the client.
+  // For a round of keyed_process(). The workers took `coding` to decode and encode large states, and so does the
+  // client.
   bool add_round(std::int64_t calls, std::int64_t state_bytes, Duration coding, Duration run) {
     return add(Duration(200 * calls + state_bytes) + 2 * coding, run, std::chrono::milliseconds{200});
   }

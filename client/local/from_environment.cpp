@@ -1,4 +1,5 @@
-// Client::from_environment(): chooses between the cluster that the environment names and a local one.
+// Implements Client::from_environment(), which chooses between the cluster that the environment names and a local one.
+// So one program runs on both without a change.
 #include <cstdlib>
 #include <utility>
 

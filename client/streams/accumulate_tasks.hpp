@@ -12,12 +12,13 @@
 
 namespace penstock::detail {
 
-// Limits for one task, so that other tasks get their turn: the number of elements of one state, and the bytes of elements
-// and results. Each result may be as large as the state.
+// Limits for one task, so that other tasks get their turn: the number of elements of one state, and the bytes of
+// elements and results. Each result may be as large as the state.
 inline constexpr std::size_t kAccumulatedElements = 4096;
 inline constexpr std::size_t kAccumulatedBytes = std::size_t{4} << 20;
 
-// Uses only `priority`, `worker` and `resources` of the options, because the elements of a task succeed or fail separately.
+// Uses only `priority`, `worker` and `resources` of the options, because the elements of a task succeed or fail
+// separately.
 PlanPtr accumulate_plan(const PortPtr& port, Stage stage, const TaskOptions& options, const NodeBase& node);
 // Returns the same plan with another name for its only stage.
 PlanPtr renamed(const PortPtr& port, const Plan& plan, std::string name);

@@ -20,6 +20,8 @@ void submit_parts(const BatchCall& call, const BatchElements& elements, std::siz
   }
 }
 
+// Submits a failed batch again in smaller parts. The elements fail only if the batch has one element, or if the error
+// is an outage or no TaskError.
 void batch_failed(const BatchCall& call, const BatchElements& elements, std::exception_ptr error, Duration run) {
   try {
     std::rethrow_exception(error);
@@ -31,7 +33,7 @@ void batch_failed(const BatchCall& call, const BatchElements& elements, std::exc
     }
     error = make_task_error({failed.kind(), failed.type(), failed.text(), failed.task(), failed.worker(),
                              failed.attempt(), failed.is_outage(), call.node, failed.output()});
-  } catch (...) {  // it has no name for the node
+  } catch (...) {  // other errors have no field for the node's name
   }
   for (const BatchElement& element : elements) element.result->settle({"", error, run});
 }
@@ -50,7 +52,8 @@ void batch_finished(const BatchCall& call, const BatchElements& elements, const 
   }
 }
 
-// If only some elements are cancelled, the others still need the task.
+// Cancels the task when all of its results have settled. If only some elements are cancelled, the others still need the
+// task.
 void cancel_with_last_result(const PortPtr& port, const CellPtr& task, const BatchElements& elements) {
   struct Interest {
     std::weak_ptr<TaskPort> port;

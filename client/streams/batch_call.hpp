@@ -9,19 +9,21 @@
 
 namespace penstock::detail {
 
+// One element of a batch: where its input is, and the cell that gets its result.
 struct BatchElement {
   CellPtr input;      // has settled with a value, or with the values of a run
-  std::size_t index;  // in that run
+  std::size_t index;  // the element's index in that run
   CellPtr result;
 };
 
+// The data that all batches of one node share.
 struct BatchCall {
   PortPtr port;
   PlanPtr plan;      // has a batch_stage()
-  std::string node;  // its name, for errors
+  std::string node;  // the node's name, for errors
 };
 
-// Settles the result of each element later.
+// Submits the elements as one task, and settles the result of each element later.
 void submit_batch(const BatchCall& call, std::vector<BatchElement> elements);
 
 }  // namespace penstock::detail

@@ -12,8 +12,8 @@
 namespace penstock::detail {
 namespace {
 
-// After a node that does not keep runs, the watermark of an Origin may be too far ahead. But such a node has passed all
-// watermarks as marks.
+// Whether the node gets its runs from a scatter() through nodes that keep them whole. After any other node, the
+// watermark of an Origin may be too far ahead. But such a node has passed all watermarks as marks.
 bool has_runs_of_scatter(NodeBase& node) {
   const std::vector<NodePtr> chain = chain_before(node);
   const auto first = std::ranges::find_if(chain, [](const NodePtr& before) { return !before->facts().keeps_runs; });

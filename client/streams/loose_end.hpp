@@ -1,5 +1,5 @@
-// Takes the place of gather() for the snapshots, at a node that runs tasks and has no downstream node. It keeps each mark
-// behind the tasks before it, and reports their errors.
+// Takes the place of gather() for the snapshots, at a node that runs tasks and has no downstream node. It keeps each
+// mark behind the tasks before it, and reports their errors.
 #pragma once
 
 #include <memory>
@@ -11,7 +11,8 @@
 
 namespace penstock::detail {
 
-// A member of its node. Thread-safe.
+// A member of a node that may have no downstream node. It queues the node's tasks and marks in order, and takes them on
+// the client's loop. Its destructor cancels the remaining tasks. Thread-safe.
 class LooseEnd {
  public:
   LooseEnd(NodeBase& node, PortPtr port);
@@ -19,10 +20,11 @@ class LooseEnd {
   LooseEnd(const LooseEnd&) = delete;
   LooseEnd& operator=(const LooseEnd&) = delete;
 
-  // For a node with so many downstream nodes. A persisted graph cannot change, so the answer stays true.
+  // Whether a node with so many downstream nodes needs this queue. A persisted graph cannot change, so the answer stays
+  // true.
   bool is_needed(std::size_t branches) const { return branches == 0 && node_->snapshotter() != nullptr; }
 
-  // The element's task must have been submitted.
+  // Queues an element, whose task must have been submitted.
   void add(RemoteElement element);
   void add(Mark mark, Delivery delivery);
 

@@ -1,4 +1,5 @@
-// Collects the elements of a run until it leaves the scatter gate.
+// Collects the elements of a run until it leaves the scatter gate. A *run* is a group of consecutive elements that
+// travel as one task.
 #pragma once
 
 #include <algorithm>
@@ -15,6 +16,8 @@
 
 namespace penstock::detail {
 
+// The values, stamps and origins of one run. Small values are copied into one buffer, which saves an allocation for
+// each, and large ones keep their own. The class is not thread-safe.
 class OpenRun {
  public:
   static constexpr std::size_t kMostCopied = 2048;
@@ -23,7 +26,7 @@ class OpenRun {
   std::size_t size() const { return elements_.size(); }
   std::size_t bytes() const { return bytes_; }
 
-  // For elements of about this size.
+  // Reserves memory for so many elements of about the size `each`.
   void reserve(std::size_t elements, std::size_t each) {
     elements_.reserve(elements);
     if (each <= kMostCopied) memory_.small.reserve(elements * each);
@@ -40,7 +43,7 @@ class OpenRun {
     count(memory_.large.emplace_back(value.take()).size(), std::move(stamp), std::move(origin));
   }
 
-  // Must not be empty.
+  // Turns the run into one RemoteElement, whose ticket has the slots of all elements. The run must not be empty.
   RemoteElement close(std::shared_ptr<SlotOwner> owner) && {
     if (size() == 1) {
       return {Ticket(std::move(owner), std::move(elements_)),
@@ -71,7 +74,7 @@ class OpenRun {
   }
 
   struct Memory {
-    std::string small;  // one after the other
+    std::string small;  // the small values, one after the other
     std::vector<std::string> large;
   };
 

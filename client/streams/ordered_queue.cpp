@@ -109,7 +109,7 @@ void OrderedQueue::release_finished(std::uint64_t number, Added& added, std::vec
   const Item& item = found->second.item;
   const std::uint64_t turn = item.turn;
   if (!item.overtakes && turns_.begin()->first != turn) return;
-  // A run that has become late behind a cut leaves as a whole, so none of its keys may have to wait.
+  // A run that has become late behind a barrier leaves as a whole, so none of its keys may have to wait.
   if (!item.overtakes && found->second.links.all.size() > 1 && found != pending_.begin()) return;
   auto parts = item.overtakes ? parts_of(item.cell, item.ticket.size()) : std::vector<Run::Part>();
   if (parts.empty() && order_ == Order::kKey) {

@@ -60,8 +60,8 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
 
   // The cell is that of one element or a run. `key` is used with Order::kKey only, and a run has the keys of its ticket.
   void push(Ticket ticket, CellPtr cell, std::uint64_t key = 0);
-  // In the orders kKey and kCompletion, later elements may overtake a mark that is no cut. But an element whose time is behind the
-  // watermark waits for all earlier ones, because its position decides whether it is late.
+  // In the orders kKey and kCompletion, later elements may overtake a mark that is no barrier. But an element whose
+  // time is behind the watermark waits for all earlier ones, because its position decides whether it is late.
   void push_mark(Mark mark, Delivery delivery);
   // Adds a value that is not an element and is returned in order.
   void push_state(std::string value);
@@ -133,7 +133,8 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
   KeyOrder key_order_ PENSTOCK_GUARDED_BY(mutex_);
   std::map<std::uint64_t, Turn> turns_ PENSTOCK_GUARDED_BY(mutex_);  // by number
   std::deque<WaitingProbe> probes_ PENSTOCK_GUARDED_BY(mutex_);
-  // Set while a cut waits in those orders: everything that has come after it, with its key. Their tasks run meanwhile.
+  // Set while a barrier waits in those orders: everything that has come after it, with its key. Their tasks run
+  // meanwhile.
   std::optional<std::deque<std::pair<Item, std::uint64_t>>> behind_barrier_ PENSTOCK_GUARDED_BY(mutex_);
   EventNanos watermark_ PENSTOCK_GUARDED_BY(mutex_) = kUntimed;
   std::uint64_t last_number_ PENSTOCK_GUARDED_BY(mutex_) = 0;

@@ -11,8 +11,8 @@
 namespace penstock::detail {
 namespace {
 
-// The longest time that a thread lacks work because of the pace. It is a timer, because the tasks of other nodes and new
-// workers change the answer without freeing a slot.
+// The longest time that a thread lacks work because of the pace. It is a timer, because the tasks of other nodes and
+// new workers change the answer without freeing a slot.
 constexpr std::chrono::milliseconds kBetweenPaceLooks{10};
 
 }  // namespace
@@ -37,7 +37,7 @@ bool Pacer::has_room() {
   const TimePoint now = std::chrono::steady_clock::now();
   if (pace_.has_room(now)) return true;
   if (std::exchange(is_looking_, true)) return false;
-  // On the loop, so that the nodes have submitted the tasks that are due.
+  // The count runs on the loop, so that the nodes have submitted the tasks that are due.
   auto look = [weak = std::weak_ptr(terms_.port), graph = terms_.graph, looked = looked_] {
     if (const PortPtr port = weak.lock())
       looked({port->threads(), port->tasks_of(graph->nodes), port->tasks_of(graph->serial_nodes)});

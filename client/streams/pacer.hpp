@@ -1,4 +1,5 @@
-// Connects a SnapshotPace with the clock and the cluster.
+// Limits the elements in flight of a persisted stream, so that its snapshots do not wait long for them. SnapshotPace
+// (client/core/snapshot_pace.hpp) decides, and this code connects it with the clock and the cluster.
 #pragma once
 
 #include <chrono>
@@ -18,13 +19,14 @@ class NodeBase;
 // Describes a persisted graph, which cannot change.
 struct PacedGraph {
   Duration period{};
-  std::vector<std::uint64_t> nodes;         // as in Stage::node, sorted
-  std::vector<std::uint64_t> serial_nodes;  // the same for those that run one task at a time, or one for each key
+  std::vector<std::uint64_t> nodes;         // the ids of its nodes, as in Stage::node, sorted
+  std::vector<std::uint64_t> serial_nodes;  // the ids of those that run one task at a time, or one for each key
 };
-// The node's graph must be persisted.
+// Describes the graph of the node, which must be persisted.
 std::shared_ptr<const PacedGraph> paced_graph_of(NodeBase& node);
 
-// The owner guards it with a lock.
+// Drives one SnapshotPace. While there is no room, it regularly asks how much work the cluster has, with at most one
+// question in flight. The owner guards it with a lock.
 class Pacer {
  public:
   using Work = client::SnapshotPace::Work;
@@ -34,8 +36,8 @@ class Pacer {
     std::size_t batch = 0;  // the sizes of all map_batches() together
   };
 
-  // Soon after has_room() has returned false, calls `looked` on the client's loop. That function must call look(), and then
-  // has_room() if something still waits.
+  // Soon after has_room() has returned false, calls `looked` on the client's loop. That function must call look(), and
+  // then has_room() if something still waits.
   Pacer(Terms terms, std::function<void(const Work&)> looked);
 
   const Terms& terms() const { return terms_; }

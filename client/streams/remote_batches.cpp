@@ -72,6 +72,8 @@ PlanPtr RemoteBatchNode::plan() {
   return plan_;
 }
 
+// Moves finished elements from the queue into the batch. A watermark waits among the elements, and any other mark
+// closes the batch.
 void RemoteBatchNode::pump() {
   const std::size_t slots = gate_->limit().capacity();  // a batch that needs more would always wait for its timeout
   for (int turn = 0; turn < kBatchedInARow; ++turn) {
@@ -111,6 +113,7 @@ void RemoteBatchNode::add(OrderedQueue::Item item) {
   batch_.push_back({std::move(item.cell), item.first, std::move(result)});
 }
 
+// Submits the batch, and passes its elements and watermarks on in their order.
 void RemoteBatchNode::close_batch() {
   const Flight flight = std::move(flight_);
   if (!batch_.empty()) {

@@ -1,4 +1,5 @@
-// map_batches() of distributed streams.
+// The node of map_batches() on a distributed stream. It groups elements in the client, so that a worker can call the
+// function once for each batch.
 #pragma once
 
 #include <map>
@@ -30,7 +31,7 @@ class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteEl
   void mark_now(Mark mark, Delivery& delivery) override;
   void report(NodeReport& report) const override;
 
-  // These affect the batches that are submitted from now on.
+  // These two functions affect the batches that are submitted from now on.
   void set_options(TaskOptions options);
   void set_name(std::string name) override;
 
@@ -44,7 +45,7 @@ class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteEl
   const PortPtr port_;
   const std::shared_ptr<ScatterGate> gate_;
   const BatchOptions options_;
-  const std::string function_;  // its name
+  const std::string function_;  // the name of the user's function
   std::shared_ptr<OrderedQueue> queue_;
 
   Mutex mutex_;
@@ -53,10 +54,10 @@ class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteEl
   PlanPtr plan_ PENSTOCK_GUARDED_BY(mutex_);
   bool is_plan_outdated_ PENSTOCK_GUARDED_BY(mutex_) = true;
 
-  // On the client's loop only.
+  // Only the client's loop uses the remaining members.
   std::vector<BatchElement> batch_;
   std::vector<RemoteElement> waiting_;            // the elements of the batch, and the failed ones between them
-  std::map<std::size_t, EventNanos> watermarks_;  // by the number of those that come before them
+  std::map<std::size_t, EventNanos> watermarks_;  // by the number of waiting elements before each
   Loop::Timer timer_;
   Flight flight_;
   FilteredRows filtered_;

@@ -214,7 +214,7 @@ void BeforeLocal::push_around(const Ticket& ticket, CellPtr failed, Delivery& de
   const std::int64_t barrier_before = snapshotter() != nullptr ? snapshotter()->last_barrier() : 0;
   auto push = [this, barrier_before,
                failure = RemoteElement{ticket, {}, std::move(failed), nullptr}](Delivery& own) mutable {
-    // The cut of another input of a join may have passed already, and nothing records this way.
+    // The barrier of another input of a join may have passed already, and nothing records this way.
     NodeBase& after = around_->node();
     if (snapshotter() != nullptr)
       after.snapshotter()->abort_since(barrier_before, "a failed element was in flight to '" + after.name() + "'");

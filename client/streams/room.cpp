@@ -51,7 +51,7 @@ std::vector<Delivery> Room::take_unless_full() {
   return waiting_.empty() || is_full() ? std::vector<Delivery>() : std::exchange(waiting_, {});
 }
 
-// Not on this thread, which may not be allowed to run the graph.
+// Releases the deliveries on the gate's loop, because this thread may not be allowed to run the graph.
 void Room::release(std::vector<Delivery> over) {
   if (!over.empty()) gate_->loop()->post([over = std::move(over)]() mutable { over.clear(); });
 }

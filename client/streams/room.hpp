@@ -1,4 +1,5 @@
-// Limits the elements that nodes make between scatter() and gather().
+// Limits the elements that nodes make between scatter() and gather(). The in-flight limit of the scatter() alone would
+// not bound them, because one element may have any number of results.
 #pragma once
 
 #include <cstddef>
@@ -21,7 +22,7 @@ class Room final : public SlotOwner, public std::enable_shared_from_this<Room> {
     return std::shared_ptr<Room>(new Room(std::move(gate)));
   }
 
-  // See ScatterGate::admit().
+  // Gives slots to new elements, even if the limit is reached. See ScatterGate::admit().
   Ticket admit(std::vector<Ticket::Element> elements);
   Ticket admit(Stamp stamp, Origin origin = {}) {
     return admit({Ticket::Element{std::move(stamp), std::move(origin)}});
@@ -45,7 +46,8 @@ class Room final : public SlotOwner, public std::enable_shared_from_this<Room> {
   Mutex mutex_;
   std::size_t made_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // results in flight
   std::vector<Delivery> waiting_ PENSTOCK_GUARDED_BY(mutex_);
-  // In a persisted graph. It is not that of the gate, because one result may need much more time than one element.
+  // Only a persisted graph has a pacer. It is not that of the gate, because one result may need much more time than one
+  // element.
   std::optional<Pacer> pacer_ PENSTOCK_GUARDED_BY(mutex_);
 };
 

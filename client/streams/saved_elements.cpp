@@ -8,7 +8,7 @@
 namespace penstock::detail {
 namespace {
 
-// One of these comes before the value or the message.
+// One of these letters comes before the saved value or error message.
 constexpr char kSavedValue = 'v';
 constexpr char kSavedError = 'e';
 
@@ -38,7 +38,8 @@ void SavedElements::save(const RemoteElement& element, SavedState& saved) const 
     std::string text = saved_text_of(cell.outcome());
     return saved.text(text);
   }
-  // The ticket keeps an early end from cancelling the task. Its token may block, which the thread of the connection must not.
+  // The ticket keeps an early end from cancelling the task. Its token may block, which the thread of the connection
+  // must not.
   when_here(
       form_.port, element.cell,
       [later = saved.work().later(), ticket = element.ticket, loop = form_.port->loop()](const CellPtr& here) mutable {

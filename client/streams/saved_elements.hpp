@@ -22,6 +22,7 @@ inline constexpr bool kRetriable<KeyedElement> = false;
 template <>
 inline constexpr bool kIsEncodedElement<KeyedElement> = true;
 
+// Describes the elements of one stream, as far as saving and loading them needs it.
 struct ElementForm {
   PortPtr port;
   std::shared_ptr<ScatterGate> gate;  // null if the elements give up their slots
@@ -29,7 +30,8 @@ struct ElementForm {
   std::string (*key_signature)() = nullptr;  // set for a KeyedElement
 };
 
-// A base class of the nodes before local nodes. The snapshot stays open until the values have come to the client.
+// A base class of the nodes before local nodes, which saves and loads the elements that these store. An element is
+// saved as its value or its error, so the snapshot stays open until the values have come to the client.
 class SavedElements : public EncodedElements {
  public:
   explicit SavedElements(ElementForm form) : form_(std::move(form)) {}

@@ -1,4 +1,5 @@
-// The node of scatter().
+// Implements the node of scatter(), where a local stream becomes a distributed one. It encodes each element and gives
+// it to the ScatterGate, which applies the in-flight limit and groups elements into runs.
 #include <utility>
 
 #include "client/blocks/block_results.hpp"
@@ -82,7 +83,8 @@ NodeBase::Holdup Scatter::holdup() const {
   return {.why = "waits for results from the cluster", .from_outside = true};
 }
 
-// Keys that collide keep their order too, which is harmless. Snapshots store the result.
+// Hashes the key of scatter_by(). Keys that collide keep their order too, which is harmless. Snapshots store the
+// result.
 std::uint64_t Scatter::hash_of(const std::string& key) { return Checksum().add(key).value(); }
 
 std::shared_ptr<const std::any> Scatter::kept(std::any element) {
@@ -94,7 +96,8 @@ void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origi
   count_single();
   tracker_of(*this)->hold_if_paused(delivery);
   origin.watermark = watermark_.load(std::memory_order_relaxed);
-  // Saves an allocation for each element that the gate copies into a run. Several threads may emit at the same time.
+  // The spare buffer saves an allocation for each element that the gate copies into a run. Several threads may emit at
+  // the same time, so only one gets it.
   const bool has_spare = !spare_is_taken_.exchange(true, std::memory_order_acquire);
   struct Return {
     std::atomic<bool>* taken;
@@ -120,7 +123,8 @@ void Scatter::enter(Mark mark, Delivery& delivery) {
   if (const EventNanos last = watermark_.load(std::memory_order_relaxed); mark.is_barrier() && last != kUntimed)
     gate_->enter(Mark::watermark(last), delivery);
   if (!mark.is_watermark()) return gate_->enter(mark, delivery);
-  // A join downstream needs the position of each watermark among the elements of its other inputs. A run cannot tell that.
+  // A join downstream needs the position of each watermark among the elements of its other inputs. A run cannot tell
+  // that.
   const bool ends_run = tracker_of(*this)->orders_watermarks();
   if (ends_run) tracker_of(*this)->hold_if_paused(delivery);
   watermark_.store(ends_run ? kUntimed : mark.time, std::memory_order_relaxed);
@@ -141,7 +145,8 @@ void Scatter::set_lacks_workers(bool lacks) {
   if (lacks) has_lacked_workers_ = true;
 }
 
-// The count may miss an element if several threads emit.
+// Counts an element that travels outside of a block, and warns if a large input is read that way. The count may miss an
+// element if several threads emit.
 void Scatter::count_single() {
   const std::size_t singles = singles_.load(std::memory_order_relaxed) + 1;
   const bool is_large = singles >= block_sizes().large_input;

@@ -10,6 +10,8 @@
 
 namespace penstock::detail {
 
+// The shared state of the elements that have entered together. Each element counts the tickets that refer to it, and
+// the ticket that releases the last element deletes this object.
 struct Ticket::Slots {
   struct Notice {
     absl::AnyInvocable<void()> call;
@@ -34,7 +36,7 @@ struct Ticket::Slots {
   const std::shared_ptr<SlotOwner> owner;
   std::vector<Element> elements;
   std::atomic<std::size_t> taken;         // the elements that a ticket refers to
-  std::atomic<Notice*> notices{nullptr};  // an owned list
+  std::atomic<Notice*> notices{nullptr};  // an owned list of the calls of when_unused()
   Mutex mutex;
   std::multimap<std::uint32_t, Report> reports PENSTOCK_GUARDED_BY(mutex);  // by the index of the element
 };

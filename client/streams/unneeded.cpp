@@ -19,7 +19,8 @@ void cancel_unfinished(TaskPort& port, CellPtr cell, bool with_inputs) {
   }
 }
 
-// A map with one downstream leaves it to that node to submit the task.
+// Whether only this node needs the tasks of its elements. A map with one downstream leaves it to that node to submit
+// the task.
 bool submits_own_tasks(NodeBase& node) {
   return std::ranges::all_of(upstreams_of(node), [](const NodePtr& upstream) {
     const auto* const map = dynamic_cast<RemoteMapNode*>(upstream.get());
@@ -39,7 +40,7 @@ void drop_unneeded(const Cancellable& node, const PortPtr& port, Ticket ticket, 
   if (cell) ticket.when_unused([port, cell = std::move(cell)] { cancel_unfinished(*port, cell, true); });
 }
 
-// The newest first, so that a worker does not start the next task while it is being cancelled.
+// Drops the newest element first, so that a worker does not start the next task while it is being cancelled.
 void drop_queued(NodeBase& node, const PortPtr& port, OrderedQueue& queue) {
   const bool has_own_tasks = submits_own_tasks(node);
   for (std::vector<OrderedQueue::Item> items = queue.take_elements(); !items.empty(); items.pop_back()) {

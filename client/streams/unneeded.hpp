@@ -6,8 +6,8 @@
 
 namespace penstock::detail {
 
-// Other branches may wait for the same tasks. So these are cancelled only when no copy of the ticket is left. The cell
-// may be null.
+// Drops the elements of the ticket. Other branches may wait for the same tasks, so these are cancelled only when no
+// copy of the ticket is left. The cell may be null.
 void drop_unneeded(const Cancellable& node, const PortPtr& port, Ticket ticket, CellPtr cell);
 
 // Drops the elements of the node's queue. Tasks that serve only this node are cancelled at once.

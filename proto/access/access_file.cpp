@@ -50,7 +50,7 @@ absl::Status read_part(const nlohmann::json& file, const char* name, const std::
   return absl::OkStatus();
 }
 
-// `path` is that of the text, or empty.
+// Parses and checks an access file. `path` is the file that has the text, or empty.
 absl::StatusOr<Access> parse_file(std::string_view text, const std::string& folder, const std::string& path) {
   if (text.find('\0') != std::string_view::npos)
     return absl::InvalidArgumentError("it is not in UTF-8. Save it in that encoding");

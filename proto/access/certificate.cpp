@@ -20,8 +20,8 @@ namespace {
 constexpr std::size_t kMaxAttributeBytes = 200;
 constexpr std::size_t kMaxSerialBytes = 20;
 
-// Other threads may still free a connection while the process exits, so OpenSSL must not free its tables then. This works
-// only before the first use of OpenSSL.
+// Other threads may still free a connection while the process exits, so OpenSSL must not free its tables then. This
+// works only before the first use of OpenSSL.
 [[maybe_unused]] const int kOutlivesExit = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 
 std::vector<std::string> attributes(const X509_NAME* name, int kind) {
@@ -106,7 +106,8 @@ absl::Status rejection(const Holder& holder, int error, const X509* last, const 
 void free_list(STACK_OF(X509) * list) { sk_X509_free(list); }
 using CertificateList = Owner<STACK_OF(X509), free_list>;
 
-// OpenSSL takes the first issuer that fits, so the one with the last end comes first.
+// Returns the possible issuers, or only those that are valid now. OpenSSL takes the first issuer that fits, so the one
+// with the last end comes first.
 CertificateList issuers_in(std::span<const CertificatePtr> all, bool only_current) {
   const WallTime now = wall_now();
   const auto end_of = [](const X509* each) { return time_of(X509_get0_notAfter(each)); };
@@ -186,7 +187,7 @@ absl::Status check_kind_of_key(std::string_view key) {
   std::array<char, 64> curve{};
   if (kind == EVP_PKEY_EC) EVP_PKEY_get_group_name(secret.get(), curve.data(), curve.size(), nullptr);
   ERR_clear_error();
-  // Those of TLS 1.3 (RFC 8446, 4.2.3), except Ed448, with which the handshakes of gRPC fail.
+  // These are the kinds of TLS 1.3 (RFC 8446, 4.2.3), except Ed448, with which the handshakes of gRPC fail.
   constexpr std::array kUsable{EVP_PKEY_RSA,         EVP_PKEY_RSA_PSS, EVP_PKEY_ED25519,
                                NID_X9_62_prime256v1, NID_secp384r1,    NID_secp521r1};
   const int exact = kind == EVP_PKEY_EC ? OBJ_sn2nid(curve.data()) : kind;

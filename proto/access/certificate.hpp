@@ -15,14 +15,15 @@ namespace penstock::proto_access {
 
 enum class Use : std::uint8_t { kConnects, kListens };
 
-// Does not verify anything. Fails if the certificate has no name or no role.
+// Returns the holder of the chain, and verifies nothing. Fails if the certificate has no name or no role.
 absl::StatusOr<Holder> holder_of(std::string_view chain);
 
 // Checks the signatures and the purpose of the chain, but not its dates. `authority` may have several certificates, and
 // they need not be roots. If several chains are possible, it prefers one that is valid now.
 absl::StatusOr<Holder> verify(std::string_view chain, std::string_view authority, Use use);
 
-// `clock` names the machine that has told the time: "this machine".
+// Checks that the certificate is valid at `now`. For the message, `clock` names the machine that has told the time,
+// such as "this machine".
 absl::Status check_dates(const Holder& holder, WallTime now, std::string_view clock);
 
 absl::Status check_key(std::string_view chain, std::string_view key);

@@ -29,7 +29,7 @@ namespace {
 
 namespace tls = grpc::experimental;
 
-// gRPC wraps the message of a verifier in several others.
+// These tags enclose the message of a verifier, because gRPC wraps that message in several others.
 constexpr std::string_view kCauseBegins = "<cause>";
 constexpr std::string_view kCauseEnds = "</cause>";
 
@@ -52,7 +52,7 @@ class MemoryFile {
   bool is_open() const { return number_ >= 0; }
   std::string path_in(const std::string& process) const { return absl::StrCat("/proc/", process, "/fd/", number_); }
 
-  // The path stays the same, and a reader sees either the old or the new content.
+  // Replaces the content. The path stays the same, and a reader sees either the old or the new content.
   absl::Status replace(const std::string& content) {
     if (!is_open()) number_ = take_spare();
     const int next = memfd_create("penstock-access", MFD_CLOEXEC);
@@ -73,7 +73,7 @@ class MemoryFile {
     detail::Mutex mutex;
     std::vector<int> numbers;
   };
-  // Never destroyed, because servers may stop while the process exits.
+  // The list is never destroyed, because servers may stop while the process exits.
   static Spare& spare() {
     static auto* const all = new Spare;
     return *all;
@@ -132,6 +132,7 @@ tls::TlsServerCredentialsOptions server_options(std::shared_ptr<tls::Certificate
 }
 #endif
 
+// Checks the certificates of a server during the handshake, with Credentials::check_server(). gRPC calls it.
 class ServerVerifier final : public tls::ExternalCertificateVerifier {
  public:
   ServerVerifier(Credentials own, Role role) : own_(std::move(own)), role_(role) {}
@@ -200,6 +201,8 @@ std::shared_ptr<grpc::Channel> first_to_answer(const std::shared_ptr<grpc::Chann
 
 }  // namespace
 
+// The state that all copies of one Credentials object share. The members before the mutex do not change after the
+// construction.
 struct Credentials::State {
   absl::Status take(Access&& next) PENSTOCK_REQUIRES(mutex) {
     if (for_server.is_open() && next.certificate != access->certificate) {
@@ -213,14 +216,14 @@ struct Credentials::State {
   }
 
   std::string path;
-  Role role = Role::kClient;  // that the process needs
+  Role role = Role::kClient;  // the role that the process needs
   std::string first_address;
-  std::string default_address;  // of the container image
-  MemoryFile content;           // of from_text()
+  std::string default_address;  // the default address of the container image
+  MemoryFile content;           // the text of from_text()
   detail::Mutex mutex;
   std::shared_ptr<const Access> access PENSTOCK_GUARDED_BY(mutex);
   std::string reached PENSTOCK_GUARDED_BY(mutex);  // the last choice between these addresses
-  std::string remark PENSTOCK_GUARDED_BY(mutex);   // for errors, if neither has answered
+  std::string remark PENSTOCK_GUARDED_BY(mutex);   // added to errors if neither address has answered
   Revoked revoked PENSTOCK_GUARDED_BY(mutex);
   MemoryFile for_server PENSTOCK_GUARDED_BY(mutex);  // gRPC changes the certificate of a server only through files
   MemoryFile last_usable PENSTOCK_GUARDED_BY(mutex);
@@ -286,7 +289,7 @@ absl::Status Credentials::read_again() const {
   if (absl::IsUnauthenticated(next.status())) return absl::InvalidArgumentError(next.status().message());
   if (!next.ok()) return next.status();
   const std::shared_ptr<const Access> current = access();
-  // The same text has another end when a later authority in it has begun.
+  // The same text has another expiry date when a later authority in it has become valid.
   if (text_of(*next) == text_of(*current) && next->holder.expires == current->holder.expires) return absl::OkStatus();
   if (const std::string why = objection_to(*next, *current, state_->role, *this); !why.empty()) {
     return absl::FailedPreconditionError(
@@ -417,7 +420,7 @@ absl::StatusOr<std::shared_ptr<grpc::ServerCredentials>> Credentials::for_server
   if (absl::Status status = state_->for_server.replace(own.key + "\n" + own.certificate); !status.ok()) return status;
   const std::string file = state_->for_server.path_in("self");
   auto options = server_options(std::make_shared<tls::FileWatcherCertificateProvider>(file, file, 1));
-  // The Gate verifies it before a call can send anything, and tells the peer what is wrong.
+  // The Gate verifies the peer's certificate before a call can send anything, and tells the peer what is wrong.
   options.set_cert_request_type(GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_BUT_DONT_VERIFY);
   return tls::TlsServerCredentials(options);
 }

@@ -1,4 +1,4 @@
-// How a process shows that it belongs to a cluster: with a token, with an access file, or not at all.
+// Lets a process show that it belongs to a cluster: with a token, with an access file (access_file.hpp), or not at all.
 #pragma once
 
 #include <memory>
@@ -19,7 +19,8 @@ class Status;
 
 namespace penstock::proto_access {
 
-// Copies share their state. Thread-safe.
+// The token and the access file of a process, from which it makes its channels and servers. Copies share their state.
+// Thread-safe.
 //
 // With an access file, all connections of the process use TLS. It then never sends a token that it has as well, but its
 // servers accept that token.
@@ -27,11 +28,13 @@ class Credentials {
  public:
   Credentials() = default;
   explicit Credentials(std::string token) : token_(std::move(token)) {}
-  // `path` is as for file_at(). If it is empty, the result has only the token. `last_usable` is empty, or the
-  // last_usable_path() of a parent process. The result then has that content until refresh() accepts the file.
+  // Reads the access file. `path` is as for file_at(). If it is empty, the result has only the token. `last_usable` is
+  // empty, or the last_usable_path() of a parent process. The result then has that content until refresh() accepts the
+  // file.
   static absl::StatusOr<Credentials> from_file(const std::string& path, Role role, std::string token = "",
                                                const std::string& last_usable = "");
-  // From the content of an access file. Child processes can read it at path(), but it is never written to a disk.
+  // Makes credentials from the content of an access file. Child processes can read it at path(), but it is never
+  // written to a disk.
   static absl::StatusOr<Credentials> from_text(const std::string& text, std::string token = "");
 
   bool uses_tls() const { return state_ != nullptr; }
@@ -42,7 +45,7 @@ class Credentials {
   // Returns whether somebody can renew the file.
   bool is_renewable() const;
 
-  // Returns the last usable content of the file. The pointer changes only with the content. Only with TLS.
+  // Returns the last usable content of the file. The pointer changes only with the content. Call it only with TLS.
   std::shared_ptr<const Access> access() const;
   // Returns a path at which child processes can read that content, or an empty string.
   std::string last_usable_path() const;
@@ -52,29 +55,31 @@ class Credentials {
   absl::Status refresh() const;
   // Returns the address in the file now, if `address` is empty or was the one in the file at first.
   std::string current_address(const std::string& address) const;
-  // The same, but if connect() has two addresses to choose from, returns the one that answered last.
+  // Returns current_address(), but if connect() has two addresses to choose from, returns the one that answered last.
   std::string reached_address(const std::string& address) const;
 
   // The scheduler tells each peer which names are revoked. Neither callers nor servers are then accepted with them.
   void set_revoked(Revoked names) const;
   bool has_revoked(const Holder& holder) const;
 
-  // `server` is kScheduler or kWorker. Uses a new channel, because gRPC delays a reconnect on an old one.
+  // Returns a channel to the server. `server` is kScheduler or kWorker. The channel is always new, because gRPC delays
+  // a reconnect on an old one.
   //
-  // An address that equals PENSTOCK_DEFAULT_SCHEDULER is only the default of a container image, so the one in the file is
-  // tried first. That can block for 2 s. Each call chooses again, because the file may have the IP address of a container
-  // that is replaced later.
+  // An address that equals PENSTOCK_DEFAULT_SCHEDULER is only the default of a container image, so the one in the file
+  // is tried first. That can block for 2 s. Each call chooses again, because the file may have the IP address of a
+  // container that is replaced later.
   std::shared_ptr<grpc::Channel> connect(const std::string& address, Role server = Role::kScheduler) const;
   // Checks the certificates of a server in the same way as connect().
   absl::StatusOr<Holder> check_server(std::string_view chain, Role server) const;
-  // Call it for each call.
+  // Adds the token to a call, unless TLS is used. Call it for each call.
   void show(grpc::ClientContext& context) const;
   // Returns why the two sides do not trust each other, or an empty string if the call failed for another reason.
   std::string distrust_in(const grpc::Status& status) const;
   // Returns the message of a failed call for people.
   std::string explain(const grpc::Status& status) const;
 
-  // For a server. Only with TLS. After refresh() has found a new certificate, it is used within a second.
+  // Returns the credentials for a server. Call it only with TLS. After refresh() has found a new certificate, it is
+  // used within a second.
   absl::StatusOr<std::shared_ptr<grpc::ServerCredentials>> for_server() const;
 
  private:

@@ -15,13 +15,15 @@
 
 namespace penstock::proto_access {
 
+// A peer whose call was accepted.
 struct Caller {
   Holder holder;
   std::string chain = {};                       // empty without a certificate
   std::shared_ptr<const Access> verifier = {};  // has the authority that has accepted the chain
 };
 
-// Thread-safe.
+// Identifies the callers of one server. It caches the verification of each chain, but checks dates and revocations at
+// every call. Thread-safe.
 class Gate {
  public:
   explicit Gate(Credentials own) : own_(std::move(own)) {}
@@ -29,7 +31,7 @@ class Gate {
   // A caller with the token is an admin, and so is every caller if there is neither a token nor TLS. Errors:
   // PERMISSION_DENIED for a revoked certificate, and otherwise UNAUTHENTICATED.
   absl::StatusOr<Caller> identify(const grpc::ServerContextBase& call);
-  // The same for the certificates of a call.
+  // Identifies a caller by the certificates of its call, with the same errors.
   absl::StatusOr<Caller> identify(const std::string& chain);
   // Returns whether identify() may now give another answer for this caller. It is fast.
   bool doubts(const Caller& caller) const;
@@ -46,7 +48,7 @@ class Gate {
   detail::Mutex mutex_;
   // Verifying takes long, and a peer can make many calls on one connection. So the results are kept, by chain.
   std::map<std::string, Verdict> known_ PENSTOCK_GUARDED_BY(mutex_);
-  std::string authority_ PENSTOCK_GUARDED_BY(mutex_);  // of `known_`
+  std::string authority_ PENSTOCK_GUARDED_BY(mutex_);  // the authority that has verified `known_`
 };
 
 }  // namespace penstock::proto_access

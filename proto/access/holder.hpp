@@ -1,4 +1,4 @@
-// The holder of a certificate, and its role in a cluster.
+// Describes the holder of a certificate and its role in a cluster, which decide what a peer may do.
 #pragma once
 
 #include <array>
@@ -18,13 +18,14 @@ inline WallTime wall_now() { return std::chrono::floor<std::chrono::seconds>(std
 
 enum class Role : std::uint8_t { kClient, kWorker, kAdmin, kScheduler };
 
-// In the order of Role. A certificate has its role in the subject, as "OU=penstock-worker".
+// The names are in the order of Role. A certificate has its role in the subject, as "OU=penstock-worker".
 inline constexpr std::array<std::string_view, 4> kRoleNames{"client", "worker", "admin", "scheduler"};
 inline constexpr std::string_view kRolePrefix = "penstock-";
 
 inline std::string name_of(Role role) { return std::string(kRoleNames.at(static_cast<std::size_t>(role))); }
 std::optional<Role> role_named(std::string_view name);
 
+// The facts that a certificate and its chain state about a peer. The default is an admin without a certificate.
 struct Holder {
   std::string name;  // the last common name; empty: a peer without a certificate
   Role role = Role::kAdmin;
@@ -33,7 +34,7 @@ struct Holder {
   std::string serial = {};                    // in hexadecimal
   WallTime begins = WallTime::min();          // the last beginning in its chain
   WallTime expires = WallTime::max();         // the first end in its chain
-  std::chrono::seconds lifetime{0};           // of its own certificate
+  std::chrono::seconds lifetime{0};           // the lifetime of its own certificate
   std::vector<std::string> other_names = {};  // earlier common names, such as "Users" from a directory
 
   bool is_named(const std::string& wanted) const;
@@ -44,10 +45,10 @@ struct Holder {
   bool expires_soon(WallTime now) const;
 };
 
-// Has a name once for each time that it was revoked.
+// The revoked names. The set has a name once for each time that it was revoked.
 using Revoked = std::multiset<std::string>;
 
-// Each of the holder's names counts.
+// Whether any of the holder's names was revoked after the certificate was issued.
 bool is_revoked(const Holder& holder, const Revoked& revoked);
 
 // Returns "2026-03-01 12:00:00 UTC".

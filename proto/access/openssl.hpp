@@ -1,4 +1,4 @@
-// Owns the objects of OpenSSL, and reads them from PEM.
+// Smart pointers for the objects of OpenSSL, and functions that read them from PEM.
 #pragma once
 
 #include <openssl/err.h>
@@ -26,7 +26,7 @@ inline BioPtr reader_of(std::string_view text) {
   return BioPtr(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
-// Without it, OpenSSL would ask on the terminal.
+// Refuses to give a password. Without this callback, OpenSSL would ask on the terminal.
 inline int no_password(char* /*buffer*/, int /*size*/, int /*writes*/, void* /*data*/) { return -1; }
 
 // These functions clear OpenSSL's errors, because gRPC would take them for those of its connection on this thread.

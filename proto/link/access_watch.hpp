@@ -1,5 +1,5 @@
-// Reads the access file of a connected client or worker from time to time. Moves the session to renewed certificates, warns
-// before one expires, and notices when the scheduler is no longer trusted.
+// Reads the access file of a connected client or worker from time to time. Moves the session to renewed certificates,
+// warns before one expires, and notices when the scheduler is no longer trusted.
 #pragma once
 
 #include <spdlog/logger.h>
@@ -13,7 +13,8 @@
 
 namespace penstock::proto_link {
 
-// Not thread-safe.
+// Watches the certificates of one link. Its owner calls look() at next_look(). At most one Renewal runs at a time. The
+// class is not thread-safe.
 class AccessWatch {
  public:
   using TimePoint = std::chrono::steady_clock::time_point;
@@ -26,8 +27,9 @@ class AccessWatch {
   void end_session() { renewal_.reset(); }
 
   TimePoint next_look() const { return next_look_; }
-  // Returns an error if the session must end. `first_chain` has the scheduler's certificates from the session's
-  // handshake. It is empty within one process.
+  // Checks the access file and the scheduler's certificate, and begins a renewal if one is due. Returns an error if the
+  // session must end. `first_chain` has the scheduler's certificates from the session's handshake. It is empty within
+  // one process.
   absl::Status look(TimePoint now, const std::string& first_chain);
 
  private:
@@ -41,12 +43,12 @@ class AccessWatch {
   TimePoint next_look_ = TimePoint::max();
   TimePoint next_warning_{};
   TimePoint next_renewal_warning_{};
-  std::string warning_;  // the last one
+  std::string warning_;  // the last warning
   std::string serial_;
 
-  // Of the session:
+  // The remaining members describe the current session.
   std::string key_;
-  std::shared_ptr<const proto_access::Access> shown_;  // to the scheduler
+  std::shared_ptr<const proto_access::Access> shown_;  // the access that the scheduler has seen
   std::string scheduler_chain_;
   std::shared_ptr<Renewal> renewal_;
 };

@@ -25,7 +25,7 @@ class Refusal final : public Call {
   explicit Refusal(AcceptedPtr accepted) : Call(std::move(accepted)) {}
 };
 
-// Returns an empty string if the call has none.
+// Returns the session key in the call's metadata, or an empty string if it has none.
 std::string session_key_of(const Accepted& call) {
   constexpr std::size_t kMaxKeyBytes = 64;
   const auto& metadata = call.context.client_metadata();
@@ -52,7 +52,7 @@ absl::StatusOr<std::unique_ptr<GuardedServer>> GuardedServer::start(std::unique_
   std::unique_ptr<GuardedServer> made(new GuardedServer(std::move(listener), std::move(options)));
   grpc::ServerBuilder builder;
   builder.RegisterAsyncGenericService(&made->service_);
-  // Must come before the other arguments, because gRPC uses the first value.
+  // This argument must come before the others, because gRPC uses the first value.
   builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, static_cast<int>(made->options_.idle_timeout.count()));
   proto_channel::each_server_argument([&](const char* name, int value) { builder.AddChannelArgument(name, value); });
   builder.SetMaxReceiveMessageSize(proto_limits::kMaxMessageBytes);  // otherwise gRPC uses its default
@@ -167,6 +167,7 @@ void GuardedServer::list(Accepted& call, CallerPtr caller) {
   admitted_.emplace(&call, Admitted{std::move(caller), session_key_of(call)});
 }
 
+// Moves the open call with this session key to the caller's certificate: see renewal.hpp.
 grpc::Status GuardedServer::renew(const std::string& session_key, const CallerPtr& caller) {
   const detail::MutexLock lock(mutex_);
   for (auto& [call, admitted] : admitted_) {

@@ -1,4 +1,6 @@
-// Makes and reads the packets of a resumable session: see Packet in cluster.proto. The bytes of batches are never copied.
+// Makes and reads the packets of a resumable session: see Packet in cluster.proto. A *batch* is one message of a
+// client, a worker or the scheduler. It travels in *pieces*, so that a new connection can continue in its middle. The
+// bytes of batches are never copied.
 #pragma once
 
 #include <grpcpp/support/byte_buffer.h>
@@ -17,13 +19,14 @@ namespace penstock::proto_link {
 
 // The contents of a packet that has arrived.
 struct Arrival {
-  std::optional<proto_frame::Slices> batch;  // if the packet completes one
-  std::vector<std::uint64_t> cancels;        // as in Packet
+  std::optional<proto_frame::Slices> batch;  // set if the packet completes a batch
+  std::vector<std::uint64_t> cancels;        // the tasks whose cancellation has overtaken its batch
   bool has_piece = false;
-  bool is_last_connection = false;  // as in Packet
+  bool is_last_connection = false;  // the other end will not resume the session
 };
 
-// One end of a session. Not thread-safe.
+// One end of a session. It turns outgoing batches into packets, and incoming packets into batches. Its Transfer decides
+// which piece leaves next. The class is not thread-safe.
 class Packets {
  public:
   void add(proto_frame::Slices batch);
@@ -35,12 +38,12 @@ class Packets {
   // All further packets say that this end will not resume the session.
   void note_last_connection() { is_due_ = is_last_connection_ = true; }
 
-  // Returns false if no packet is due.
+  // Makes the next packet. Returns false if none is due.
   bool next(grpc::ByteBuffer& packet);
   // Returns nothing if the bytes are no packet, or do not fit the session.
   std::optional<Arrival> take(const grpc::ByteBuffer& packet);
 
-  // These are those of Transfer.
+  // These functions forward to Transfer, which explains them.
   std::uint64_t sent() const { return transfer_.sent(); }
   bool is_queued(std::uint64_t position) const { return transfer_.is_queued(position); }
   std::uint64_t received() const { return transfer_.received(); }

@@ -14,7 +14,8 @@
 
 namespace penstock::proto_link {
 
-// The state of Poller::take_over(): the queue is lent to one other thread, the guest.
+// The state of Poller::take_over(): the queue is lent to one other thread, the guest. While there is a guest, and for a
+// short pause after it, the poller's own thread waits. Thread-safe.
 class Loan {
  public:
   using Clock = std::chrono::steady_clock;
@@ -32,7 +33,7 @@ class Loan {
     return true;
   }
 
-  // The guest is likely to come back soon.
+  // The guest leaves, but is likely to come back soon. So the poller's thread keeps waiting for a moment.
   void pause(Deferred& deferred) {
     const detail::MutexLock lock(mutex_);
     has_guest_ = false;
@@ -57,8 +58,8 @@ class Loan {
 
   bool is_lent() const { return is_lent_.load(std::memory_order_relaxed); }
 
-  // For a thread of the poller, before it sleeps. No guest can begin afterwards, so nothing that a guest defers is
-  // forgotten. It gets what the last one has deferred.
+  // Waits until the loan has ended. A thread of the poller calls it before it sleeps. No guest can begin afterwards, so
+  // nothing that a guest defers is forgotten. The caller gets the operations that the last guest has deferred.
   void wait_for_end(Deferred& deferred) {
     detail::UniqueLock lock(mutex_);
     for (Clock::time_point now = Clock::now(); has_guest_ || now < ends_at_; now = Clock::now()) {
@@ -81,10 +82,12 @@ class Loan {
   Deferred deferred_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
+// Takes operations from the queue on one thread, which is the poller's own or a guest.
+//
 // Waking a thread on an idle core takes longer than handling a message. So while messages follow each other closely, as
-// in a series of round trips, the thread looks for the next one for a moment before it sleeps. It yields its core to any
-// other thread meanwhile, and stops looking for a while if such a thread has much to do. It does not look
-// if the messages come from many connections, because then other threads need the cores.
+// in a series of round trips, the thread looks for the next one for a moment before it sleeps. It yields its core to
+// any other thread meanwhile, and stops looking for a while if such a thread has much to do. It does not look if the
+// messages come from many connections, because then other threads need the cores.
 class PollingThread {
  public:
   PollingThread(grpc::CompletionQueue& queue, Loan& loan) : queue_(queue), loan_(loan) { current = this; }
@@ -140,7 +143,7 @@ class PollingThread {
 
   bool is_hurried(Clock::time_point now) const { return soon_ == kSoonInARow && now >= paused_until_; }
 
-  // Returns the time afterwards.
+  // Yields the core, and returns the time afterwards.
   Clock::time_point yield() {
     const Clock::time_point before = Clock::now();
     std::this_thread::yield();
@@ -156,7 +159,7 @@ class PollingThread {
     return false;
   }
 
-  // Returns false after the shutdown.
+  // Waits for the next operation. Returns false after the shutdown.
   bool wait() {
     const Clock::time_point begin = Clock::now();
     loan_.offer(is_hurried(begin));
@@ -183,9 +186,9 @@ class PollingThread {
   Loan& loan_;
   void* tag_ = nullptr;
   bool ok_ = false;
-  int soon_ = 0;  // the last waits that were short
+  int soon_ = 0;  // the number of short waits in a row
   Clock::time_point paused_until_;
-  RecentSenders senders_;  // by the tags of their reads
+  RecentSenders senders_;  // identified by the tags of their reads
 };
 
 Poller::Poller(std::unique_ptr<grpc::CompletionQueue> queue)

@@ -1,7 +1,7 @@
 // The threads that read and write the messages of gRPC calls, and handle them.
 //
-// gRPC's own callback threads hand each event from one to the other, which doubles the context switches of a round trip.
-// Here the thread that has read a message also handles it.
+// gRPC's own callback threads hand each event from one to the other, which doubles the context switches of a round
+// trip. Here the thread that has read a message also handles it.
 #pragma once
 
 #include <grpcpp/completion_queue.h>
@@ -24,7 +24,7 @@ class Operation {
     started_.fetch_add(1, std::memory_order_release);  // clang would turn an exchange into a store, which orders less
     return this;
   }
-  // For the poller.
+  // The poller calls this function when the operation has completed.
   void finish(bool ok) {
     static_cast<void>(started_.load(std::memory_order_acquire));
     done(ok);
@@ -59,7 +59,8 @@ class OperationOf final : public Operation {
 
 class Loan;
 
-// A completion queue and its threads. Operations must not block them. Everything that uses the queue shares this object.
+// A completion queue and its threads. Operations must not block them. Everything that uses the queue shares this
+// object.
 class Poller {
  public:
   explicit Poller(std::unique_ptr<grpc::CompletionQueue> queue = std::make_unique<grpc::CompletionQueue>());
@@ -70,25 +71,27 @@ class Poller {
 
   // Returns the running poller that connections of this process may share. It ends with its last user.
   //
-  // gRPC lets one thread of the process wait for all sockets, and passes this role on after each message. With a thread for
-  // each of many sockets, most of the time goes into waking them.
+  // gRPC lets one thread of the process wait for all sockets, and passes this role on after each message. With a thread
+  // for each of many sockets, most of the time goes into waking them.
   static std::shared_ptr<Poller> shared();
 
   // Calls done(true) after the few operations that are done already. Call it only on a thread of a poller.
   //
-  // This is for starting the next read, which makes gRPC 1.51 send a window update. Forwarding the message is more urgent.
+  // This is for starting the next read, which makes gRPC 1.51 send a window update. Forwarding the message is more
+  // urgent.
   static void defer(Operation& operation);
   // Tells this thread's poller the size of a message that it has read. Large ones are not worth looking for.
   static void has_read(std::size_t bytes);
 
-  // Handles operations on the calling thread until is_done(), or until no further one follows soon. This saves a hand-off
-  // for a thread that would otherwise sleep until a message wakes it. It does nothing unless messages follow each other
-  // closely. After is_done(), the poller's own thread waits for up to a millisecond for the next call. The poller must have only one thread.
+  // Handles operations on the calling thread until is_done(), or until no further one follows soon. This saves a
+  // hand-off for a thread that would otherwise sleep until a message wakes it. It does nothing unless messages follow
+  // each other closely. After is_done(), the poller's own thread waits for up to a millisecond for the next call. The
+  // poller must have only one thread.
   void take_over(absl::FunctionRef<bool()> is_done);
-  // Ends that wait, because no such call follows. Does not block.
+  // Ends the wait of the poller's thread after take_over(), because no further call follows. It does not block.
   void hand_back();
 
-  // Call it once.
+  // Starts the threads. Call it once.
   void start(unsigned threads = 1);
   grpc::CompletionQueue* queue() const { return queue_.get(); }
 

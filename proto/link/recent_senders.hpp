@@ -7,6 +7,7 @@
 
 namespace penstock::proto_link {
 
+// A ring of the last kFew different senders. It is not thread-safe.
 class RecentSenders {
  public:
   static constexpr std::size_t kFew = 32;

@@ -1,8 +1,9 @@
 // Moves a session to the certificates that both sides have now, without ending it.
 //
 // TLS checks certificates only in its handshake. So a session begins with a secret key in its metadata. Later, the peer
-// makes a second connection, and calls kRenew with the same key and without a message. The server then judges the session
-// by the certificate of that call, which must have the same role. NOT_FOUND: there is no such session.
+// makes a second connection, and calls kRenew with the same key and without a message. The server then judges the
+// session by the certificate of that call, which must have the same role. It answers NOT_FOUND if there is no such
+// session.
 #pragma once
 
 #include <grpcpp/grpcpp.h>

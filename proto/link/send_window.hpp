@@ -1,8 +1,10 @@
-// Limits the bytes that a session has in flight, and chooses the size of their pieces. Pure: no I/O, no clock, no threads.
+// Limits the bytes that a session has in flight, and chooses the size of their pieces. A *piece* is the part of a batch
+// that one packet carries.
 //
-// The buffers of gRPC, of the kernel and of proxies take many megabytes. On a slow link, a cancellation would wait behind them for
-// minutes. So the sender keeps only so many bytes in flight that they queue for about a quarter of a second. It learns that from
-// the one-way delay, because a round trip would also include the queue of the other direction.
+// The buffers of gRPC, of the kernel and of proxies take many megabytes. On a slow link, a cancellation would wait
+// behind them for minutes. So the sender keeps only so many bytes in flight that they queue for about a quarter of a
+// second. It learns that from the one-way delay, because a round trip would also include the queue of the other
+// direction.
 #pragma once
 
 #include <algorithm>
@@ -11,6 +13,8 @@
 
 namespace penstock::proto_link {
 
+// The congestion window of one direction of a connection. Each measurement sets both sizes again, within fixed bounds.
+// The class uses no I/O, clock or thread.
 class SendWindow {
  public:
   using Duration = std::chrono::nanoseconds;
@@ -20,8 +24,9 @@ class SendWindow {
   // The largest piece that travels quickly enough to be a sign of life.
   std::size_t piece() const { return piece_; }
 
-  // A piece has arrived. `in_flight` bytes were unacknowledged when it had been sent. `one_way` is the difference between the
-  // receiver's clock at its arrival and the sender's clock at its departure, so only its changes have a meaning.
+  // A piece has arrived. `in_flight` bytes were unacknowledged when it had been sent. `one_way` is the difference
+  // between the receiver's clock at its arrival and the sender's clock at its departure, so only its changes have a
+  // meaning.
   void measured(std::size_t in_flight, Duration round_trip, Duration one_way) {
     // A delay that stays when next to nothing is in flight comes from other traffic or from another route.
     quickest_ = in_flight <= kLeastBytes ? one_way : std::min(quickest_, one_way);
@@ -47,7 +52,8 @@ class SendWindow {
   static constexpr std::size_t kFirstBytes = std::size_t{16} << 10;
   static constexpr std::size_t kMostBytes = std::size_t{16} << 20;
   static constexpr std::size_t kLargestPiece = std::size_t{1} << 20;
-  // The window has at least so many pieces. It grows no faster, so that no piece is larger than a flight that has arrived.
+  // The window has at least so many pieces. It grows no faster, so that no piece is larger than a flight that has
+  // arrived.
   static constexpr std::size_t kPieces = 4;
   static constexpr double kFastestGrowth = kPieces;
 

@@ -1,4 +1,5 @@
-// The server's side of one gRPC call, which reads and writes messages as bytes.
+// The server's side of one gRPC call, which reads and writes messages as bytes. GuardedServer starts such calls after
+// it has checked the caller.
 #pragma once
 
 #include <grpcpp/generic/async_generic_service.h>
@@ -20,22 +21,23 @@ struct Accepted {
   using Clock = std::chrono::steady_clock;
   static constexpr Clock::time_point kNever = Clock::time_point::max();
 
-  std::shared_ptr<void> counted;  // the server waits for it when it stops
+  std::shared_ptr<void> counted;  // the server waits for its release when it stops
   grpc::GenericServerContext context;
   grpc::GenericServerAsyncReaderWriter stream{&context};
-  proto_access::Holder holder;  // when the call began
+  proto_access::Holder holder;  // the caller when the call began
   // The end of the certificate in the peer's file, as the peer tells it. It is only for warnings.
   std::atomic<proto_access::WallTime> expires{};
-  std::atomic<bool> is_distrusted{false};  // the server has cancelled it, because its certificate is no longer valid
+  std::atomic<bool> is_distrusted{false};  // cancelled, because its certificate is no longer valid
   // The server cancels calls whose peer is too slow. Sessions have heartbeats instead, after their first message.
-  std::atomic<Clock::time_point> silent_since{Clock::now()};  // until the first message
-  std::atomic<Clock::time_point> unread_since{kNever};        // while a part of an answer waits for the peer
-  std::shared_ptr<void> listed;                               // in the server; destroyed first
+  std::atomic<Clock::time_point> silent_since{Clock::now()};  // kNever after the first message
+  std::atomic<Clock::time_point> unread_since{kNever};        // set while a part of an answer waits for the peer
+  std::shared_ptr<void> listed;                               // lists the call in the server; destroyed first
 };
 using AcceptedPtr = std::unique_ptr<Accepted>;
 
-// There may be one read and one write at a time. Every call must be finished once, and not during a write. The virtual
-// functions are called on the threads of the server's Poller.
+// The base of all calls that a server handles. By default, a call deletes itself when it is finished and no operation
+// is pending. There may be one read and one write at a time. Every call must be finished once, and not during a write.
+// The virtual functions are called on the threads of the server's Poller.
 class Call {
  public:
   Call(const Call&) = delete;
@@ -54,7 +56,7 @@ class Call {
     next_ = &to;
     read_next(true);
   }
-  // The same, when the poller has handled what is more urgent. Call it only in on_read().
+  // Reads like read(), but only when the poller has handled what is more urgent. Call it only in on_read().
   void read_soon(grpc::ByteBuffer& to) {
     ++open_;
     next_ = &to;
@@ -64,7 +66,7 @@ class Call {
     ++open_;
     accepted_->stream.Write(message, writing_.start());
   }
-  // The same, for a peer that must read it in time.
+  // Writes like write(), but the server cancels the call unless the peer reads the message in time.
   void write_part(const grpc::ByteBuffer& message) {
     accepted_->unread_since = Accepted::Clock::now();
     write(message);
@@ -79,7 +81,7 @@ class Call {
 
   virtual void on_read(bool /*ok*/) {}
   virtual void on_written(bool /*ok*/) {}
-  // The last call, after finish() and all operations are done.
+  // Is called last, after finish() and all operations are done.
   virtual void on_done() { delete this; }
 
  private:
@@ -101,7 +103,7 @@ class Call {
   }
 
   const AcceptedPtr accepted_;
-  std::atomic<int> open_{1};  // operations, and finish() from the start
+  std::atomic<int> open_{1};  // the pending operations; finish() counts from the start
   Operation reading_{*this, &Call::was_read};
   Operation next_read_{*this, &Call::read_next};
   grpc::ByteBuffer* next_ = nullptr;
@@ -118,7 +120,7 @@ class RequestCall : public Call {
  protected:
   using Call::Call;
 
-  // Must end the call with answer() or finish(). It can write messages before finish().
+  // Handles the request. It must end the call with answer() or finish(), and can write messages before finish().
   virtual void requested(Request&& request) = 0;
 
   template <class Response>

@@ -126,13 +126,15 @@ void SessionBase::say_goodbye() {
   begin_farewell();
 }
 
+// Sends the *farewell*, a packet which says that this end will not resume the session.
 void SessionBase::begin_farewell() {
   if (farewell_ == Farewell::kNone) farewell_ = Farewell::kDue;
   packets_.note_last_connection();
   write_next();
 }
 
-// The session stays usable, because the destructors of static objects may still need it.
+// Sends the farewell during exit(), and waits until it has left. The session stays usable, because the destructors of
+// static objects may still need it.
 void SessionBase::note_exit(Connection::Clock::time_point deadline) {
   detail::UniqueLock lock(mutex_);
   const std::uint64_t position = packets_.sent();

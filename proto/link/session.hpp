@@ -1,5 +1,6 @@
-// One session of a client or a worker with its scheduler. A resumable session outlives its connections, and its owner notices a
-// broken one only as a write that takes long. Other sessions send each batch as one message, and end with their connection.
+// One session of a client or a worker with its scheduler. A resumable session outlives its connections, and its owner
+// notices a broken one only as a write that takes long. Other sessions send each batch as one message, and end with
+// their connection.
 #pragma once
 
 #include <grpcpp/support/byte_buffer.h>
@@ -19,17 +20,19 @@
 
 namespace penstock::proto_link {
 
-// The part of a session that does not depend on the types of its batches. Thread-safe.
+// The part of a session that does not depend on the types of its batches. Its *owner* sends batches, one at a time, and
+// its *link* attaches connections and passes their events in. At most one write is pending. Thread-safe.
 class SessionBase {
  public:
-  // `key` is that of the Welcome.
+  // `key` is the session key from the scheduler's Welcome. It is empty if the session cannot be resumed.
   SessionBase(std::shared_ptr<Connection> connection, std::string key);
 
   // ---- for the owner
 
-  // No more batches will be sent. The scheduler then ends the session. It must wait for written(), as a batch does.
+  // Says that no more batches will be sent. The scheduler then ends the session. The call must wait for written(), as a
+  // batch does.
   void finish();
-  // As in Packets.
+  // Lets the cancellation of this task overtake a batch that has to wait: see Packets::hurry_cancel().
   void hurry_cancel(std::uint64_t task);
   Poller& poller() const { return *poller_; }
 
@@ -38,14 +41,15 @@ class SessionBase {
   bool is_resumable() const { return !key_.empty(); }
   // Returns the request for the next connection.
   v1::Resume next_resume();
-  // Returns false if the scheduler's position is impossible.
+  // Continues the session on a new connection. Returns false if the scheduler's position `received` is impossible.
   [[nodiscard]] bool attach(std::shared_ptr<Connection> connection, std::uint64_t received);
   void detach();
   const std::shared_ptr<Poller>& shared_poller() const { return poller_; }
 
   // Returns nothing if the message is unreadable. Call flush() when its contents have been handled.
   std::optional<Arrival> take(const grpc::ByteBuffer& message);
-  // The connection has written a message. Returns whether the owner may send its next batch now. Call flush() afterwards.
+  // The connection has written a message. Returns whether the owner may send its next batch now. Call flush()
+  // afterwards.
   bool was_written();
   // The next flush() sends something, unless a batch leaves before it.
   void beat();
@@ -71,14 +75,14 @@ class SessionBase {
   Packets packets_ PENSTOCK_GUARDED_BY(mutex_);
   std::uint64_t attempts_ PENSTOCK_GUARDED_BY(mutex_) = 0;
   bool is_writing_ PENSTOCK_GUARDED_BY(mutex_) = false;
-  bool owner_waits_ PENSTOCK_GUARDED_BY(mutex_) = false;  // for the end of its batch
+  bool owner_waits_ PENSTOCK_GUARDED_BY(mutex_) = false;  // the owner waits for the end of its batch
   enum class Farewell : std::uint8_t { kNone, kDue, kSent } farewell_ PENSTOCK_GUARDED_BY(mutex_) = Farewell::kNone;
   bool is_finished_ PENSTOCK_GUARDED_BY(mutex_) = false;  // the connection ends after the last batch
-  bool is_hung_up_ PENSTOCK_GUARDED_BY(mutex_) = false;   // it ends without waiting for batches
+  bool is_hung_up_ PENSTOCK_GUARDED_BY(mutex_) = false;   // the connection ends without waiting for batches
   std::condition_variable farewell_left_;
 };
 
-// `Up` is the type of the batches that go to the scheduler.
+// A session that encodes its batches. `Up` is the type of the batches that go to the scheduler.
 template <class Up>
 class Session final : public SessionBase {
  public:
@@ -94,7 +98,7 @@ class Session final : public SessionBase {
   // The next batch tells the scheduler of a renewed certificate.
   void note_renewal(proto_access::WallTime expires) { renewed_ = expires.time_since_epoch().count(); }
 
-  // For the owner, which has one outgoing batch at a time.
+  // The owner collects its next batch here. It has one outgoing batch at a time.
   proto_frame::Frame<Up> outgoing;
 
  private:

@@ -1,9 +1,10 @@
-// Brings the batches of a session to its other end once and in order, over any number of connections. Both ends have one.
-// Pure: no I/O, no clock, no threads.
+// Brings the batches of a session to its other end once and in order, over any number of connections. Both ends have a
+// Transfer.
 //
-// Batches travel in pieces, and each packet acknowledges the position up to which its sender has received the other direction.
-// A position counts the bytes of all batches so far, and one more for the end of each batch. A batch stays here until it is
-// acknowledged. So after a reconnect, each direction continues with the first byte that has not arrived.
+// Batches travel in pieces, and each packet acknowledges the position up to which its sender has received the other
+// direction. A position counts the bytes of all batches so far, and one more for the end of each batch. A batch stays
+// here until it is acknowledged. So after a reconnect, each direction continues with the first byte that has not
+// arrived.
 #pragma once
 
 #include <algorithm>
@@ -25,11 +26,14 @@ struct Piece {
   bool is_probe = false;  // the receiver answers at once, and says when the piece has arrived
 };
 
+// Tells the other end how much has arrived. Each packet has one.
 struct Acknowledgement {
-  std::uint64_t received = 0;                // a position
+  std::uint64_t received = 0;                // the position up to which everything has arrived
   std::chrono::nanoseconds probe_arrived{};  // on the receiver's clock; 0: no probe has arrived since the last packet
 };
 
+// One end of the transfer. The acknowledged position is never beyond the sent one, and a SendWindow limits their
+// distance. The class uses no I/O, clock or thread, and is not thread-safe.
 template <class Batch>
 class Transfer {
  public:
@@ -70,7 +74,8 @@ class Transfer {
     return Departure{piece, &stored.batch, offset};
   }
 
-  // Returns false if the other end claims a position that it cannot have.
+  // Takes an acknowledgement, and frees the batches that have arrived. Returns false if the other end claims a position
+  // that it cannot have.
   [[nodiscard]] bool take(const Acknowledgement& acknowledgement, TimePoint now) {
     if (acknowledgement.received < acknowledged_ || acknowledgement.received > sent_) return false;
     acknowledged_ = acknowledgement.received;
@@ -83,7 +88,8 @@ class Transfer {
     return true;
   }
 
-  // A new connection begins, and the other end has received everything before this position. Returns false as take() does.
+  // A new connection begins, and the other end has received everything before this position. Returns false as take()
+  // does.
   [[nodiscard]] bool resume(std::uint64_t received) {
     if (!take({received}, {})) return false;
     sent_ = acknowledged_;
@@ -102,7 +108,7 @@ class Transfer {
   std::uint64_t received() const { return answer_.received; }
   // Returns whether a packet is due, even if it has no piece.
   bool owes_answer() const { return answer_.probe_arrived.count() != 0; }
-  // Call it for each packet that leaves.
+  // Returns the acknowledgement for a packet. Call it for each packet that leaves.
   Acknowledgement acknowledge() { return {answer_.received, std::exchange(answer_.probe_arrived, {})}; }
 
  private:
@@ -124,7 +130,7 @@ class Transfer {
   std::uint64_t acknowledged_ = 0;
   std::uint64_t sent_ = 0;
   std::uint64_t end_ = 0;
-  std::deque<Probe> probes_;  // without an answer
+  std::deque<Probe> probes_;  // the probes that have no answer yet
   SendWindow window_;
   Acknowledgement answer_;
 };

@@ -1,4 +1,5 @@
-// The functions of elfutils' libdw, which is loaded when it is first needed.
+// The functions of elfutils' libdw, which is loaded when it is first needed. So programs also start on machines that
+// lack it.
 #pragma once
 
 #include <dlfcn.h>
@@ -10,6 +11,7 @@
 
 namespace penstock::proto_profile {
 
+// Has a pointer to each function. They may be called only if `is_complete` is set.
 struct Libdw {
   void* const library = dlopen("libdw.so.1", RTLD_NOW | RTLD_LOCAL);
   bool is_complete = library != nullptr;
@@ -59,7 +61,7 @@ inline const Libdw& libdw() {
   return loaded;
 }
 
-// Returns -1 unless it is a regular file.
+// Opens the file for reading, and returns its descriptor. Returns -1 unless it is a regular file.
 inline int open_regular_file(const std::string& path) {
   struct stat status {};
   if (stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return -1;

@@ -15,7 +15,7 @@ inline constexpr std::chrono::seconds kLongestProfile{60};
 // Stands for the rarest stacks if a limit is reached.
 inline constexpr const char* kOtherStacks = "[other stacks]";
 
-// As in the message ProfilePart.
+// The sampled stacks of one process, and the reason if some are missing, as in the message ProfilePart.
 struct Part {
   struct Stack {
     std::string frames;

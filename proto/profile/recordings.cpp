@@ -22,15 +22,16 @@ namespace penstock::proto_profile {
 
 using Clock = std::chrono::steady_clock;
 
+// One profile that is being recorded. Its owner and the threads that sample and name its stacks share it.
 struct Recording {
   detail::Mutex mutex;
   Subject subject PENSTOCK_GUARDED_BY(mutex);
   std::atomic<bool> is_cancelled{false};
   std::atomic<bool> is_finished{false};  // from then on, `part` belongs to the owner
 
-  // Of the sampling thread, and then of the thread that looks up the names:
+  // The remaining members belong to the sampling thread, and then to the thread that looks up the names.
   Clock::duration left{};
-  bool runs_task = false;  // in this round
+  bool runs_task = false;  // a thread runs the subject's work in this round
   SampleCounts counts;
   Part part;
 };
@@ -45,6 +46,7 @@ constexpr std::chrono::milliseconds kLongestPause{100};
 
 using RecordingList = std::vector<std::shared_ptr<Recording>>;
 
+// The recordings that the sampling thread has not taken yet.
 struct Requests {
   detail::Mutex mutex;
   RecordingList waiting PENSTOCK_GUARDED_BY(mutex);
@@ -100,6 +102,8 @@ Clock::duration own_cpu_time() {
   return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
 
+// The work of the one thread that samples for all recordings. In each round it pauses, takes the stacks, and counts
+// each for the recordings that it belongs to. The thread ends when no recording is left.
 class SamplingThread {
  public:
   void run(const WorkOffsets& offsets) {
@@ -152,7 +156,7 @@ class SamplingThread {
     for (const auto& recording : active_) recording->part.problem = problem;
   }
 
-  // Its length varies, so that the samples do not keep step with a periodic function.
+  // Sleeps between two rounds. The length varies, so that the samples do not keep step with a periodic function.
   void pause(Clock::duration cost) {
     const auto least = std::clamp<Clock::duration>(cost * kPausePerCost, kSamplePeriod, kLongestPause);
     std::this_thread::sleep_for(least * std::uniform_real_distribution(1.0, 1.3)(random_));

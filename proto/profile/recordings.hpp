@@ -18,11 +18,11 @@ class Graph;
 
 namespace penstock::proto_profile {
 
-// The work that belongs to a stream.
+// Says which work of this process belongs to the stream that is profiled.
 struct Subject {
   const void* worker = nullptr;   // as in TaskWork; null for the program
-  std::set<std::uint64_t> plans;  // on that worker
-  std::set<const void*> meters;   // in the program
+  std::set<std::uint64_t> plans;  // the stream's plans on that worker
+  std::set<const void*> meters;   // the meters of the stream's nodes in the program
   // Whether CPU time outside of all nodes and tasks counts, such as that of sources, or of threads that tasks start.
   bool has_other_threads = true;
 
@@ -31,12 +31,13 @@ struct Subject {
 
 struct Recording;
 
-// Thread-safe. No function waits for a recording.
+// The recordings of one client or worker, by their ids. Each stays until its part was taken, or until cancel(). The
+// class is thread-safe, and no function waits for a recording.
 class Recordings {
  public:
   ~Recordings() { cancel(); }
 
-  // If a recording has this id, it only gets the further plans.
+  // Begins a recording. If one already has this id, it only gets the further plans.
   void start(std::uint64_t id, std::chrono::milliseconds duration, const Subject& subject);
   // Returns each part once, by its id.
   std::map<std::uint64_t, Part> take_finished();

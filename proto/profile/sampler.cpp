@@ -30,7 +30,7 @@ struct Mailbox {
   enum State { kClosed, kEmpty, kFilling, kFull, kReading };
   std::atomic<State> state{kClosed};
   std::atomic<pid_t> thread{0};
-  std::atomic<std::uint64_t> samples{0};  // since it was emptied; they all count for its stack
+  std::atomic<std::uint64_t> samples{0};  // the samples since it was emptied, which all count for its stack
   std::atomic<std::uint64_t> random{0};
   const OwnMemory* memory = nullptr;
   WorkOffsets offsets;
@@ -39,7 +39,7 @@ struct Mailbox {
   ThreadWork work;
 };
 
-// They and the handler stay, because a signal may arrive after the end of its timer.
+// The mailboxes and the handler are never removed, because a signal may arrive after the end of its timer.
 constinit std::array<Mailbox, kMostSampledThreads> mailboxes;
 
 void copy_stack(const Mailbox& of, StackCopy& copy) {
@@ -72,6 +72,7 @@ constexpr std::pair kOldestLinux{INT32_MAX, 0};
 void copy_registers(const mcontext_t&, StackCopy&) {}
 #endif
 
+// The signal handler. It copies the registers and the stack of its thread into that thread's mailbox.
 void fill_mailbox(int, siginfo_t* info, void* context) {
   const auto index = static_cast<std::size_t>(info->si_value.sival_int);
   if (info->si_code != SI_TIMER || index >= mailboxes.size()) return;
@@ -119,7 +120,7 @@ bool has_safe_timers() {
          version >= kOldestLinux;
 }
 
-// The same as pthread_getcpuclockid(), which needs a pthread_t.
+// Returns the CPU clock of a thread, like pthread_getcpuclockid(), which needs a pthread_t.
 clockid_t cpu_clock_of(pid_t thread) {
   constexpr unsigned kRunTimeOfThread = 6;
   return static_cast<clockid_t>(~static_cast<unsigned>(thread) << 3 | kRunTimeOfThread);
@@ -131,7 +132,7 @@ std::pair<time_t, long> cpu_time_of(pid_t thread) {
   return {time.tv_sec, time.tv_nsec};
 }
 
-// Returns an empty text if the thread has ended.
+// Reads a file of the thread in /proc. Returns an empty text if the thread has ended.
 std::string thread_file(pid_t thread, const char* name) {
   const int file = open(("/proc/self/task/" + std::to_string(thread) + "/" + name).c_str(), O_RDONLY | O_CLOEXEC);
   if (file < 0) return "";
@@ -141,7 +142,8 @@ std::string thread_file(pid_t thread, const char* name) {
   return {bytes.data(), static_cast<std::size_t>(std::max<ssize_t>(size, 0))};
 }
 
-// Says "running", or ends with the stack pointer and the program counter.
+// Reads the stack pointer and the program counter of a waiting thread. Returns false if it runs. The file says
+// "running", or ends with these two numbers.
 bool read_wait(pid_t thread, StackCopy& to) {
   const std::string text = thread_file(thread, "syscall");
   const std::size_t last_two = text.rfind(' ', text.rfind(' ') - 1);
@@ -224,7 +226,7 @@ std::string Sampler::add(pid_t id) {
 }
 
 std::string Sampler::start_timer(pid_t id, Thread& thread) const {
-  // Otherwise sigwait() or ppoll() could get the signal later.
+  // A thread that blocks the signal gets no timer. Otherwise sigwait() or ppoll() could get the signal later.
   if (blocks_signal(id, signal_)) {
     const ThreadWork work = offsets_.read(memory_, mailboxes[thread.mailbox].anchor);
     const bool matters = work.task.plan != 0 || work.meter != nullptr;

@@ -24,7 +24,8 @@ namespace penstock::proto_profile {
 // Threads with this name are not sampled.
 inline constexpr const char* kProfileThread = "penstock-prof";
 
-// Only one may exist at a time. Not thread-safe.
+// Keeps a timer and a buffer for each thread of the process, and collects the stacks. Only one Sampler may exist at a
+// time. It is not thread-safe.
 class Sampler {
  public:
   using Wants = std::function<bool(const ThreadWork&)>;

@@ -1,4 +1,5 @@
-// The registers and the stack of a thread at one moment.
+// The registers and the stack of a thread at one moment. The sampler only copies them, and the unwinder finds the calls
+// later, outside of the signal handler.
 #pragma once
 
 #include <array>
@@ -7,7 +8,7 @@
 
 namespace penstock::proto_profile {
 
-// It has no initialisers, so that its unused pages take no memory.
+// The struct has no initialisers, so that its unused pages take no memory.
 struct StackCopy {
   static constexpr std::size_t kMostBytes = std::size_t{256} << 10;
   // Registers have the numbers of DWARF.

@@ -54,7 +54,7 @@ std::string frame_name(const SourceLine& source, const detail::LoadedModule& mod
   // The debug information has no scope for an inlined function that is local to its file.
   if (!is_mangled) name.insert(0, library_of_file(source.file));
   if (name == "operator()") name += " in " + source.file.substr(source.file.rfind('/') + 1);
-  // Without that information, only the name of the caller tells of an inlined lambda.
+  // Without debug information, only the name of the caller tells of an inlined lambda.
   if (source.line == 0 && is_library_name(name)) {
     if (const std::string lambda = lambda_in(whole); !lambda.empty()) name += " with " + lambda;
   }
@@ -62,7 +62,8 @@ std::string frame_name(const SourceLine& source, const detail::LoadedModule& mod
   return std::string(proto_text::beginning(name, kLongestFrame));
 }
 
-// libdw does not tell how much it allocates. Mapped files do not count, because the kernel can evict them.
+// Returns the resident memory of this process that belongs to no file. libdw does not tell how much it allocates.
+// Mapped files do not count, because the kernel can evict them.
 std::int64_t anonymous_bytes() {
   std::int64_t size = 0;
   std::int64_t resident = 0;
@@ -71,6 +72,8 @@ std::int64_t anonymous_bytes() {
   return (resident - of_files) * sysconf(_SC_PAGESIZE);
 }
 
+// Names the stacks of one profile, and looks each frame up only once. After its limit of time or memory, it uses only
+// symbol tables, and problem() says so.
 class StackNamer {
  public:
   explicit StackNamer(std::int64_t most_bytes) : memory_limit_(anonymous_bytes() + most_bytes) {}

@@ -22,7 +22,8 @@ using SampleCounts = std::map<SampledStack, std::uint64_t>;
 
 inline constexpr std::int64_t kMostLookupBytes = std::int64_t{256} << 20U;
 
-// It can take seconds to read large debug information. It reads no more once the process has grown by `most_bytes`.
+// Returns the stacks with their names. It can take seconds to read large debug information. The function reads no more
+// of it once the process has grown by `most_bytes`.
 Part with_names(const SampleCounts& counts, std::int64_t most_bytes = kMostLookupBytes);
 
 // Removes the return type, and the arguments of the function and of templates, from a demangled name.

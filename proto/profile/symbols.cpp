@@ -44,11 +44,13 @@ int find_debug_file(Dwfl_Module* module, void** data, const char* name, Dwarf_Ad
   return -1;
 }
 
+// Implements Symbols with one session of libdw. It caches the functions of each compilation unit, and the ranges of
+// symbols.
 class DwarfSymbols final : public Symbols {
  public:
   ~DwarfSymbols() override { dw_.dwfl_end(session_); }
 
-  // Takes the descriptor.
+  // Opens the file, and takes over its descriptor. Returns false if it cannot be read or has another build-id.
   bool read(int file, const std::string& path, std::string_view build_id) {
     if (session_ != nullptr) module_ = dw_.dwfl_report_elf(session_, path.c_str(), path.c_str(), file, 0, true);
     if (module_ == nullptr) {
@@ -99,7 +101,8 @@ class DwarfSymbols final : public Symbols {
   }
 
  private:
-  // clang writes no index of the addresses.
+  // Returns the compilation unit that has the address. It may have to search all units, because clang writes no index
+  // of the addresses.
   Dwarf_Die* unit_at(Dwarf_Addr address, Dwarf_Addr& bias) {
     Dwarf_Die* unit = dw_.dwfl_module_addrdie(module_, address, &bias);
     if (unit != nullptr && dw_.dwarf_haspc(unit, address - bias) > 0) return unit;
@@ -109,7 +112,8 @@ class DwarfSymbols final : public Symbols {
     return unit;
   }
 
-  // Code can be in a namespace, and that of a lambda in another function, where dwarf_getscopes() does not look.
+  // Appends all functions below `parent` that have code. Code can be in a namespace, and that of a lambda in another
+  // function, where dwarf_getscopes() does not look.
   void list_functions(Dwarf_Die parent, std::vector<Dwarf_Die>& functions) {
     Dwarf_Die child;
     for (int end = dw_.dwarf_child(&parent, &child); end == 0; end = dw_.dwarf_siblingof(&child, &child)) {
@@ -160,7 +164,7 @@ class DwarfSymbols final : public Symbols {
   const Dwfl_Callbacks callbacks_{nullptr, find_debug_file, nullptr, nullptr};
   Dwfl* const session_ = dw_.dwfl_begin(&callbacks_);
   Dwfl_Module* module_ = nullptr;
-  std::map<const void*, std::vector<Dwarf_Die>> functions_;               // that have code, by their unit
+  std::map<const void*, std::vector<Dwarf_Die>> functions_;               // the functions that have code, by their unit
   std::map<std::uint64_t, std::pair<std::uint64_t, const char*>> names_;  // the beginnings and names, by their ends
 };
 

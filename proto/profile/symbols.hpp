@@ -17,7 +17,7 @@ struct SourceLine {
   int line = 0;
 };
 
-// Not thread-safe.
+// The symbols and the debug information of one program or library. It is not thread-safe.
 class Symbols {
  public:
   // Whether libdw is installed.

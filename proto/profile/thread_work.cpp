@@ -10,10 +10,11 @@
 
 namespace penstock::detail {
 
+// Gives the profiler access to the private members of NodeRun, which says which node a thread runs.
 struct SampledNodeRun {
   static const void* variable() { return static_cast<const void*>(&NodeRun::current); }
 
-  // It reads a copy, because the run may end at any moment.
+  // Reads the meter from a copy of the NodeRun, because the original may end at any moment.
   static const void* meter_of(const proto_profile::OwnMemory& memory, std::uintptr_t run) {
     alignas(NodeRun) std::array<std::byte, sizeof(NodeRun)> copy{};
     if (run == 0 || memory.read(run, copy.data(), copy.size()) != copy.size()) return nullptr;

@@ -1,4 +1,5 @@
-// Tells from outside which task or node a thread runs, even if the thread sleeps. Threads do not register for this.
+// Tells from outside which task or node a thread runs, even if the thread sleeps. The profiler needs that to assign
+// each sample to a stream. Threads do not register for this.
 #pragma once
 
 #include <sys/types.h>
@@ -13,12 +14,12 @@ struct TaskWork {
   std::uint64_t plan = 0;        // 0 between tasks
 };
 
-// That of the calling thread. Workers set it.
+// Returns the TaskWork of the calling thread. Workers set it.
 TaskWork& task_work();
 
 struct ThreadWork {
   TaskWork task;
-  const void* meter = nullptr;  // of the node that the thread runs
+  const void* meter = nullptr;  // the meter of the node that the thread runs
 };
 
 // Reads this process through the kernel, so a bad address is an error and not a crash.
@@ -37,17 +38,18 @@ class OwnMemory {
   const int file_;
 };
 
-// Returns an address in the descriptor of a thread, or 0. glibc keeps the descriptor above the thread's stack.
+// Returns the thread's *anchor*, an address in its descriptor, or 0. glibc keeps the descriptor above the thread's
+// stack.
 std::uintptr_t anchor_of(pid_t thread);
 
-// The distances from a thread's anchor to its thread_local variables. They are the same for all threads, unless dlopen()
-// has loaded Penstock.
+// The distances from a thread's anchor to its thread_local variables. They are the same for all threads, unless
+// dlopen() has loaded Penstock.
 struct WorkOffsets {
   std::uintptr_t task = 0;
   std::uintptr_t node_run = 0;
 
   static WorkOffsets of_this_thread();
-  // A signal handler may call it.
+  // Reads the work of the thread with this anchor. A signal handler may call it.
   ThreadWork read(const OwnMemory& memory, std::uintptr_t anchor) const;
   bool operator==(const WorkOffsets&) const = default;
 };

@@ -20,13 +20,13 @@ namespace penstock::proto_profile {
 namespace {
 
 constexpr std::size_t kMostFrames = 256;
-constexpr std::size_t kMostRemembered = 100'000;  // addresses
+constexpr std::size_t kMostRemembered = 100'000;  // addresses whose module is cached
 
-constexpr std::size_t kMostSearchedBytes = 16'384;  // for a frame pointer
+constexpr std::size_t kMostSearchedBytes = 16'384;  // the part of a stack that is searched for a frame pointer
 constexpr int kMostGuesses = 8;
-constexpr std::uintptr_t kEntryBytes = 64;  // of _start
+constexpr std::uintptr_t kEntryBytes = 64;  // the assumed size of _start
 
-// All threads but the first one have the same outermost frame.
+// Returns the address of this thread's outermost call. All threads but the first one have the same outermost frame.
 std::uintptr_t outermost_call() {
   std::uintptr_t address = 0;
   const auto note = [](_Unwind_Context* context, void* last) {
@@ -39,6 +39,8 @@ std::uintptr_t outermost_call() {
 
 std::uintptr_t address_of(const Frame& frame) { return frame.module->base + frame.address; }
 
+// Implements Unwinder with libdw, which reads the registers and the memory from the copy through callbacks. It begins a
+// new session of libdw whenever the set of modules changes.
 class DwarfUnwinder final : public Unwinder {
  public:
   ~DwarfUnwinder() override { dw_.dwfl_end(session_); }
@@ -87,7 +89,7 @@ class DwarfUnwinder final : public Unwinder {
                                                &copy.registers[first]);
   }
 
-  // Returns whether it has reached the beginning of the thread.
+  // Fills frames_. Returns whether the walk has reached the beginning of the thread.
   bool unwind(Dwarf_Word frame_pointer) {
     frame_pointer_ = frame_pointer;
     do {
@@ -99,8 +101,8 @@ class DwarfUnwinder final : public Unwinder {
     return last == outermost_call_ || last - getauxval(AT_ENTRY) < kEntryBytes;
   }
 
-  // /proc does not tell the frame pointer of a waiting thread. It points to the word before a return address, somewhere
-  // above the known frames.
+  // Guesses the frame pointer, and returns whether a guess has led to a complete stack. /proc does not tell the frame
+  // pointer of a waiting thread. It points to the word before a return address, somewhere above the known frames.
   bool search_frame_pointer(const std::vector<Frame>& known) {
     const Dwarf_Addr lowest = copy_->registers[StackCopy::kStackPointer];
     bool is_above = known.size() == 1;
@@ -169,7 +171,7 @@ class DwarfUnwinder final : public Unwinder {
                                        .memory_read = read_word,
                                        .set_initial_registers = set_registers};
   const std::uintptr_t outermost_call_ = outermost_call();
-  Dwarf_Word frame_pointer_ = 0;  // a guess; 0: none
+  Dwarf_Word frame_pointer_ = 0;  // a guess, or 0 for none
   Dwfl* session_ = nullptr;
   bool is_outdated_ = false;  // the session lacks a module, or has one too many
   std::uint64_t generation_ = 0;

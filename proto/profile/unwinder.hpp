@@ -1,4 +1,5 @@
-// Finds the calls in the copy of a stack, with libdw. It reads the tables for exceptions, so it needs no frame pointers.
+// Finds the calls in the copy of a stack, with libdw. It reads the tables for exceptions, so it needs no frame
+// pointers.
 #pragma once
 
 #include <compare>
@@ -12,12 +13,12 @@
 namespace penstock::proto_profile {
 
 struct Frame {
-  std::shared_ptr<const detail::LoadedModule> module;  // null: unknown
+  std::shared_ptr<const detail::LoadedModule> module;  // null if it is unknown
   std::uint64_t address = 0;                           // within the instruction, relative to the module
   auto operator<=>(const Frame&) const = default;
 };
 
-// Not thread-safe.
+// Turns copies of this process's stacks into frames. It remembers the modules that it has seen, and is not thread-safe.
 class Unwinder {
  public:
   // Returns null without libdw.

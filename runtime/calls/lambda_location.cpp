@@ -13,7 +13,8 @@
 namespace penstock::detail {
 namespace {
 
-// Both have at most one entry for each call in the program's source.
+// The locations of the lambdas that nodes have got. Both containers have at most one entry for each call in the
+// program's source.
 struct KnownLambdas {
   std::set<std::string> texts;
   std::map<const std::type_info*, const char*> of_types;
@@ -52,7 +53,7 @@ bool is_lambda_of_penstock(const std::type_info& type) {
   return name.starts_with('Z') && scope != std::string_view::npos && name.substr(scope).starts_with("8penstock");
 }
 
-// Some functions of Penstock pass the program's lambda on.
+// Whether the call is in the program's own source. Some functions of Penstock pass the program's lambda on.
 bool is_call_of_program(const NoExtra& call) {
   return call.file != nullptr && std::string_view(call.file).find("include/penstock/") == std::string_view::npos;
 }

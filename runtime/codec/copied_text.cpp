@@ -10,6 +10,7 @@ namespace {
 constexpr std::size_t kMostLastingTexts = 65'536;
 constexpr std::size_t kMostLastingBytes = std::size_t{4} << 20;
 
+// The copies that lasting_text() has made. They are never freed, so their number and size are limited.
 struct LastingTexts {
   Mutex mutex;
   std::unordered_set<std::string> all PENSTOCK_GUARDED_BY(mutex);

@@ -1,4 +1,5 @@
-// The life of an Exchange: its start, its snapshots, its waits and its end.
+// The life of an Exchange: its start, its snapshots, its waits and its end. sending.cpp and receiving.cpp have the rest
+// of the class.
 #include "runtime/exchange/exchange.hpp"
 
 #include <algorithm>
@@ -44,10 +45,12 @@ void Exchange::open(std::shared_ptr<MailReader> reader, std::size_t shard, Durat
   node_.earlier_watermark_ = passed_;
   awaits_absent_until_ = node_.loop()->now() + takeover_after;
   note_positions(reader_->mailbox->look(channel_));
-  survey_graph();
+  find_neighbours();
 }
 
-void Exchange::survey_graph() {
+// Finds the sources, clocks and other exchanges that this exchange must pause or wait for. A persisted graph cannot
+// change, so one search is enough.
+void Exchange::find_neighbours() {
   const auto throttle_of_root = [](NodeBase& root) {
     const auto* const source = root.as_source();
     return source != nullptr ? source->throttle() : nullptr;
@@ -101,7 +104,7 @@ void Exchange::saves(SavedState& saved) {
   });
 }
 
-// Nodes without a state have forgotten the watermark.
+// Sends the last watermark again, because nodes without a state have forgotten it.
 void Exchange::on_restored(Delivery& delivery) {
   if (passed_ != kUntimed) node_.pass_down(Mark::watermark(passed_), delivery);
 }
@@ -111,6 +114,7 @@ void Exchange::dismantle() {
   end_.reset();
 }
 
+// Polls the mail, checks what the shard waits for, and sets the timer for the next tick.
 void Exchange::tick() {
   using std::chrono::milliseconds;
   if (!is_listening()) return;
@@ -127,6 +131,8 @@ void Exchange::tick() {
   for (IdleWatermark& clock : clocks_) clock.offer(incoming_.highest_watermark());
 }
 
+// Delivers the next watermark or letter if it can, asks for a snapshot if one is due, and ends the stream if it is
+// complete.
 void Exchange::step() {
   if (has_ended_) return skip_empty_letters();
   limit_input();
@@ -136,7 +142,7 @@ void Exchange::step() {
     return;
   }
   try {
-    // Its elements may end the pause of another input of a join.
+    // The delivered elements may end the pause of another input of a join, so all exchanges take a step.
     if (deliver_next()) std::ranges::for_each(all_, &Exchange::step_soon);
   } catch (...) {
     return fail(std::current_exception());
@@ -170,7 +176,8 @@ void Exchange::fail(const std::exception_ptr& error) {
   StoppedSources().stop_all(*node_.graph());
 }
 
-// After a failure, the other shards must wait for the next run of this one.
+// Holds the end until the other shards have ended too. If the input is incomplete, the end passes at once and is not
+// announced, so that the other shards wait for the next run of this one.
 void Exchange::input_ends(Delivery& delivery) {
   if (input_end_of(node_) != InputEnd::kComplete) {
     has_ended_ = true;
@@ -226,6 +233,7 @@ std::optional<Exchange::Wait> Exchange::find_wait() const {
   return std::nullopt;
 }
 
+// Updates the figures for report(), and warns if a shard that this one waits for has sent nothing for a long time.
 void Exchange::watch_wait() {
   constexpr std::chrono::minutes kBetweenWarnings{5};
   const std::optional<Wait> wait = find_wait();

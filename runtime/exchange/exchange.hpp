@@ -1,12 +1,16 @@
-// Sends and receives the mail of one exchange in one shard.
+// Sends and receives the mail of one exchange() in one shard. An exchange routes each element to the shard of its key.
+// The elements travel through the state store in *letters* (letter.hpp), and *mail* is the word for all of these.
+// README.md gives the reasons for this design.
 //
-// A cut passes the node at once. Its snapshot commits all mail that was sent before it, and deletes the letters that were delivered
-// before it. So the snapshots of the shards stay independent, and each element counts once, whichever shard dies.
+// A snapshot's barrier passes the node at once. That snapshot commits all mail that was sent before the barrier, and
+// deletes the letters that were delivered before it. So the snapshots of the shards stay independent, and each element
+// counts once, whichever shard dies.
 //
-// - Too much unread mail pauses the sources, and not the elements in flight. So cuts still come, and the shard still reads.
+// - Too much unread mail pauses the sources, and not the elements in flight. So barriers still come, and the shard
+//   still reads.
 // - The end of the input waits in the node until all shards have ended, and have taken the elements of this one.
-// - A finite job may run again with more input. A shard that starts then cannot tell whether the others are about to start too, or
-//   whether it only repeats its own end after a crash. So it waits for them for `takeover_after`.
+// - A finite job may run again with more input. A shard that starts then cannot tell whether the others are about to
+//   start too, or whether it only repeats its own end after a crash. So it waits for them for `takeover_after`.
 #pragma once
 
 #include <atomic>
@@ -29,7 +33,8 @@
 
 namespace penstock::detail {
 
-// The exchanges of a graph share one connection, and the thread that uses it.
+// The connection through which a shard reads its mail, and the thread that makes the blocking calls. All exchanges of a
+// graph share one MailReader.
 struct MailReader {
   explicit MailReader(std::unique_ptr<Mailbox> its_mailbox) : mailbox(std::move(its_mailbox)) {}
   ~MailReader() { mailbox->cancel(); }
@@ -40,17 +45,22 @@ struct MailReader {
   const BlockingThreads thread;
 };
 
-// Use it on the loop of its node, which all exchanges of a graph share.
+// Does the work of an ExchangeNode when there are several shards. It collects the node's input in letters, polls the
+// store for the letters to this shard, and emits their elements and the smallest watermark of all senders. At most one
+// poll is in flight, and a delivery that waits downstream holds back the next one. Use the object on the loop of its
+// node, which all exchanges of a graph share.
 class Exchange {
  public:
   Exchange(ExchangeNode& node, std::size_t shards);
 
   // ---- for persist(), in this order ----
 
-  // For a node that is the only one after the exchange. `signature` describes its state. Returns whether it can get
-  // partial results.
+  // Lets the exchange *fold* for `window`, which means that it sends partial aggregates instead of elements. The window
+  // must be the only node after the exchange, and `signature` describes its state. Returns whether it can get partial
+  // results.
   bool fold_for(const NodeBase& window, const std::string& signature);
-  // After the state was loaded. Throws Error if it does not fit those of the other shards.
+  // Connects the exchange to its mail. Call it after the state was loaded. Throws Error if that state does not fit
+  // those of the other shards.
   void open(std::shared_ptr<MailReader> reader, std::size_t shard, Duration takeover_after);
 
   // ---- for the node ----
@@ -71,15 +81,15 @@ class Exchange {
 
  private:
   struct Answer;
-  // The shard that this one waits for.
+  // The shard that this one waits for, and the reason as a clause for the warning.
   struct Wait {
     std::size_t shard;
     const char* what;
     bool operator==(const Wait&) const = default;
   };
 
-  // These are in exchange.cpp.
-  void survey_graph();
+  // These functions are defined in exchange.cpp.
+  void find_neighbours();
   SnapshotCoordinator& snapshots() const;
   bool is_draining() const;
   bool is_stopping() const;
@@ -94,13 +104,13 @@ class Exchange {
   std::optional<Wait> find_wait() const;
   void watch_wait();
 
-  // These are in sending.cpp.
+  // These functions are defined in sending.cpp.
   SenderStatus status() const;
   void seal_everything();
   void limit_input();
   void let_barrier_in();
 
-  // These are in receiving.cpp.
+  // These functions are defined in receiving.cpp.
   void poll();
   void take(Answer& answer);
   void note_positions(MailPositions positions);
@@ -114,20 +124,21 @@ class Exchange {
 
   ExchangeNode& node_;
   const MailLimits limits_ = mail_limits();
-  std::string channel_;  // the first name of the node, because the mail is not renamed with it
+  std::string channel_;  // the node's first name, because the mail is not renamed with the node
   std::size_t shard_ = 0;
   const std::uint64_t element_signature_;
   std::optional<std::uint64_t> partial_signature_;
 
-  std::vector<Exchange*> all_;                                  // of the graph
-  std::vector<Exchange*> feeders_;                              // the nearest ones before it
-  std::vector<NodeBase*> roots_;                                // before it, sorted
-  std::vector<std::shared_ptr<SourceThrottle>> throttles_;      // of these
-  std::vector<std::shared_ptr<SourceThrottle>> own_throttles_;  // of those without an exchange in between
+  std::vector<Exchange*> all_;      // all exchanges of the graph, including this one
+  std::vector<Exchange*> feeders_;  // the nearest exchanges before this one
+  std::vector<NodeBase*> roots_;    // the nodes without an input that feed this one, sorted by id
+  std::vector<std::shared_ptr<SourceThrottle>> throttles_;  // the throttles of all sources before the node
+  // The throttles of the sources that reach the node without passing another exchange.
+  std::vector<std::shared_ptr<SourceThrottle>> own_throttles_;
   std::list<IdleWatermark> clocks_;
   bool takes_emits_ = false;
   bool feeds_exchange_ = false;
-  bool aligns_senders_ = false;  // the mail of those that are far ahead waits
+  bool aligns_senders_ = false;  // whether the mail of senders that are far ahead in event time waits
 
   OutgoingMail outgoing_;
   EventNanos folded_since_ = kUntimed;  // the watermark before all partial results that are not sent yet
@@ -142,7 +153,7 @@ class Exchange {
   bool has_begun_ = false;
   bool is_polling_ = false;
   bool is_in_outage_ = false;
-  bool is_pushing_ = false;  // so the position lacks some elements
+  bool is_pushing_ = false;  // a letter is being emitted, so the read position lacks some emitted elements
   bool is_delivering_ = false;
 
   bool is_step_posted_ = false;
@@ -165,7 +176,7 @@ class Exchange {
 
 // Returns null unless the node is an exchange().
 ExchangeNode* as_exchange(const NodeBase& node);
-// Null unless the node is an exchange between several shards.
+// Returns null unless the node is an exchange between several shards.
 Exchange* exchange_of(const NodeBase& node);
 
 }  // namespace penstock::detail

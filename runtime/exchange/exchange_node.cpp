@@ -37,7 +37,7 @@ Exchange& ExchangeNode::activate(std::size_t shards) {
   need_loop({});
   shards_ = shards;
   Owned<Exchange> made(new Exchange(*this, shards));
-  const MutexLock lock(shape_mutex());  // for report()
+  const MutexLock lock(shape_mutex());  // report() reads exchange_ under this lock
   std::swap(exchange_, made);
   return *exchange_;
 }
@@ -57,7 +57,7 @@ void ExchangeNode::pass_with_route(absl::FunctionRef<std::uint64_t()> hash, absl
   try {
     routed_->hash = hash();
     routed_->add(*routed_->hash);
-  } catch (...) {  // one shard needs no key
+  } catch (...) {  // with one shard, a key function that throws must not fail the element
   }
   pass();
 }
@@ -78,7 +78,8 @@ void ExchangeNode::input_ends(Delivery& delivery) {
   is_active() && snapshotter() != nullptr ? exchange_->input_ends(delivery) : pass_down(kEndMark, delivery);
 }
 
-// The end is no watermark, because the next run may have more input.
+// An active node keeps the watermark for its letters, and passes none on. The end of the input does not count as a
+// watermark, because the next run may have more input.
 EventNanos ExchangeNode::on_watermark(EventNanos watermark, Delivery& /*delivery*/) {
   if (!is_active()) return watermark;
   if (watermark != kEndOfTime) watermark_ = std::max(watermark_, watermark);

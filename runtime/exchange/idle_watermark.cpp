@@ -30,6 +30,7 @@ void IdleWatermark::offer(EventNanos highest) {
   send_probe(clock_, std::move(probe));
 }
 
+// Returns whether this input of the clock has no elements that the new watermark could make late.
 bool IdleWatermark::has_nothing(NodeBase& root) {
   if (has_passed_end(root)) return input_end_of(root) == InputEnd::kComplete;
   const bool is_idle = root.loop() == clock_.loop() && clock_.is_silent(start_);
@@ -48,7 +49,8 @@ bool IdleWatermark::has_nothing(NodeBase& root) {
   return is_idle && std::ranges::all_of(all, [](const auto& each) { return each.second.is_caught_up; });
 }
 
-// The last elements of the sources may still be in a queue or on a worker.
+// Moves the watermark to the goal after a second probe, because the last elements of the sources may still be in a
+// queue or on a worker.
 void IdleWatermark::follow() {
   Probe probe = probe_to(clock_);
   probe.then = [this] {

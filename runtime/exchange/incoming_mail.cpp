@@ -39,8 +39,9 @@ bool IncomingMail::add(Letter letter) {
   return true;
 }
 
-// The slowest sender of an exchange never waits for its readers. But another exchange may have paused its sources, and may wait
-// for a sender that is ahead here.
+// The slowest sender of an exchange never waits for its readers. But another exchange may have paused that sender's
+// sources, and may wait for a sender that is ahead here. So no mail waits while the slowest sender has the flag
+// kIsFull.
 std::optional<IncomingMail::Reading> IncomingMail::next(bool takes_all) {
   const std::optional<std::size_t> last = slowest();
   const bool may_wait =
@@ -75,7 +76,7 @@ void IncomingMail::advance(std::size_t sender, std::size_t bytes) {
   channel.letters.pop_front();
 }
 
-// An absent sender may be about to start, and to find new input.
+// An absent sender still counts, because it may be about to start, and to find new input.
 std::optional<std::size_t> IncomingMail::slowest() const {
   std::optional<std::size_t> found;
   for (std::size_t i = 0; i < channels_.size(); ++i) {

@@ -1,5 +1,7 @@
-// The channels from all shards of an exchange to one shard. It decides which letter comes next, and what the watermark is.
-// It has no clock, thread or node.
+// The receiving side of an exchange in one shard. It decides which letter is delivered next, and what the watermark is.
+//
+// A *letter* is a batch of encoded elements from one shard (letter.hpp). A *channel* is the sequence of letters from
+// one sender, and positions in it count bytes.
 #pragma once
 
 #include <cstddef>
@@ -15,24 +17,28 @@
 
 namespace penstock::detail {
 
+// Has one channel from each shard. In each channel, the position that was taken (delivered) is never beyond the one
+// that was fetched from the store. Only the taken position and the sender's status are saved, so a restart fetches the
+// rest again. The class has no clock, thread or node, and is not thread-safe.
 class IncomingMail {
  public:
   explicit IncomingMail(std::size_t shards) : channels_(shards) {}
 
-  // Without it, a sender that has ended still holds the watermark back: it was only stopped, and its input goes on.
+  // Lets senders that have ended stop counting for the watermark. Without this call, such a sender still holds the
+  // watermark back: it was only stopped, and its input continues in its next run.
   void note_finite_input() { is_finite_ = true; }
 
   // ---- from the mailbox ----
 
-  // The positions of the letters for which there is room.
+  // For each sender, the range of positions to fetch next. The limit `read_ahead` bounds it.
   struct Wanted {
     std::vector<std::uint64_t> from;
     std::vector<std::uint64_t> to;
   };
   Wanted wanted() const;
-  // Whether the mailbox is known to have such letters.
+  // Whether the mailbox is known to have further letters for which there is room.
   bool wants_more() const;
-  // These return false if a letter is missing or damaged.
+  // These two functions take what a poll has found. They return false if a letter is missing or damaged.
   bool note_sent(std::size_t sender, std::uint64_t position);
   bool add(Letter letter);
   std::uint64_t fetched(std::size_t sender) const { return channels_[sender].fetched; }
@@ -42,25 +48,27 @@ class IncomingMail {
   struct Reading {
     std::size_t sender;
     std::uint64_t signature;
-    std::string_view records;  // that are not delivered yet
+    std::string_view records;  // the records of the letter that are not delivered yet
   };
-  // The slowest sender comes first. The mail of those that are far ahead of it waits, unless `takes_all`.
+  // Returns the letter to deliver next, if there is one. The slowest sender comes first. The mail of senders that are
+  // far ahead of it waits, unless `takes_all` is set.
   std::optional<Reading> next(bool takes_all);
-  // Finishes the letter if no record is left.
+  // Notes that so many bytes of the sender's first letter were delivered. Finishes the letter if no record is left.
   void advance(std::size_t sender, std::size_t bytes);
 
   EventNanos watermark() const;
   EventNanos highest_watermark() const;
-  // The sender that holds the watermark back.
+  // Returns the sender that holds the watermark back.
   std::optional<std::size_t> slowest() const;
-  // A sender whose input has not ended, or whose mail is not delivered.
+  // Returns a sender whose input has not ended, or whose mail is not delivered.
   std::optional<std::size_t> open_sender() const;
-  // Whether a sender has left before this run began, and has not come back.
+  // Whether a sender is *absent*: its exchange had ended before this run began, and it has not come back.
   bool has_absent_sender() const;
   bool has_left(std::size_t sender) const { return channels_[sender].status.has(SenderStatus::kHasLeft); }
 
   std::vector<std::uint64_t> taken() const;
-  // In bytes.
+  // These functions return bytes: the mail that was sent here and is not taken yet, and the records that were delivered
+  // since the last save.
   std::uint64_t waiting() const;
   std::uint64_t unsaved() const { return unsaved_; }
 
@@ -73,7 +81,7 @@ class IncomingMail {
 
     SenderStatus status;
     std::uint64_t taken = 0;
-    std::uint64_t offset = 0;  // in the records of the letter at `taken`
+    std::uint64_t offset = 0;  // the delivered bytes of the records of the letter at `taken`
     std::uint64_t fetched = 0;
     std::uint64_t sent = 0;
     std::optional<std::uint64_t> sent_at_start;

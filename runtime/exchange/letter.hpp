@@ -1,7 +1,9 @@
-// The bytes of a letter: its records, its Envelope, and a checksum of its position and both.
+// The format of a *letter*, which is a batch of elements that one shard sends to another through an exchange. A letter
+// has its records, then its Envelope, and then a checksum of its position and both.
 //
-// A record is the time and the encoding of an element. For a partial result, it is a key, the oldest and the newest time, the number of
-// elements, and the state of the aggregate. All numbers have 8 bytes. docs/state-file.md has the same.
+// A record is the time and the encoding of an element. For a partial result, it is a key, the oldest and the newest
+// time, the number of elements, and the state of the aggregate. All numbers have 8 bytes. docs/state-file.md describes
+// this format too.
 #pragma once
 
 #include <cstddef>
@@ -14,11 +16,11 @@
 
 namespace penstock::detail {
 
-// Of a sender, after the records of its letter.
+// The watermark and the state of the sending shard. They apply once all records of the letter have been delivered.
 struct SenderStatus {
-  static constexpr std::uint64_t kHasEnded = 1;  // its input
-  static constexpr std::uint64_t kHasLeft = 2;   // its exchange has ended too, so its next letter is of another run
-  static constexpr std::uint64_t kIsFull = 4;    // another of its exchanges has paused its input
+  static constexpr std::uint64_t kHasEnded = 1;  // the sender's input has ended
+  static constexpr std::uint64_t kHasLeft = 2;   // its exchange has ended too, so its next letter is from another run
+  static constexpr std::uint64_t kIsFull = 4;    // another exchange of the sender has paused its input
 
   bool has(std::uint64_t flag) const { return (flags & flag) != 0; }
   bool operator==(const SenderStatus&) const = default;
@@ -27,25 +29,26 @@ struct SenderStatus {
   std::uint64_t flags = 0;
 };
 
+// The fixed part that follows the records of a letter. It is stored as its raw bytes.
 struct Envelope {
   SenderStatus status;
   std::uint64_t signature = 0;  // the checksum of the type of the records, which also tells their kind
 };
 
-// The letter has only its records so far.
+// Appends the envelope and the checksum to a letter that has only its records so far.
 void seal_letter(Letter& letter, const Envelope& envelope);
 // Returns nothing if the letter is damaged.
 std::optional<Envelope> envelope_of(const Letter& letter);
 std::string_view records_of(const Letter& letter);
 
-// In bytes, for each exchange of a shard. Tests use smaller ones.
+// The limits of the mail in bytes, for each exchange of a shard. Tests use smaller ones.
 struct MailLimits {
   std::size_t letter = std::size_t{256} << 10;
-  std::size_t until_snapshot = std::size_t{16} << 20;  // sent or taken since the last one
+  std::size_t until_snapshot = std::size_t{16} << 20;  // mail sent or taken that causes a snapshot
   std::size_t uncommitted = std::size_t{64} << 20;
   std::size_t unread = std::size_t{256} << 20;
-  std::size_t read_ahead = std::size_t{16} << 20;  // fetched, and not delivered
-  std::size_t lead = std::size_t{32} << 20;        // delivered, and ahead of the watermark
+  std::size_t read_ahead = std::size_t{16} << 20;  // mail that is fetched, and not delivered
+  std::size_t lead = std::size_t{32} << 20;        // mail that is delivered, and ahead of the watermark
 };
 MailLimits& mail_limits();
 

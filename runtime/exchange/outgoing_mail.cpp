@@ -9,7 +9,8 @@ void OutgoingMail::seal(std::size_t target, const Envelope& envelope) {
   Channel& channel = channels_[target];
   const bool has_records = !channel.records.empty();
   if (!has_records && envelope.status == channel.status) return;
-  // The clock can move a watermark while the sources are paused.
+  // The clock can move a watermark while the sources are paused. So a full channel gets no empty letter for a watermark
+  // alone.
   const bool has_room = channel.unread() < limits_.unread / channels_.size();
   if (!has_records && !has_room && envelope.status.flags == channel.status.flags) return;
 
@@ -52,7 +53,8 @@ std::uint64_t OutgoingMail::unread() const {
   return bytes;
 }
 
-// A shard that has left has taken all records, but never takes the empty letters that follow them.
+// A shard whose exchange has ended has taken all records, but never takes the empty letters that follow them. So those
+// letters do not count.
 bool OutgoingMail::is_full() const {
   std::uint64_t bytes = 0;
   for (const Channel& channel : channels_) bytes += channel.taken < channel.end_of_records ? channel.unread() : 0;

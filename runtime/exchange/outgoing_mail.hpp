@@ -1,4 +1,5 @@
-// The channels from one shard of an exchange to all shards. It has no clock, thread or node.
+// The sending side of an exchange in one shard. It collects encoded elements (*records*) for each shard, and seals them
+// into letters (letter.hpp), which the next snapshot commits.
 #pragma once
 
 #include <cstddef>
@@ -14,27 +15,31 @@
 
 namespace penstock::detail {
 
+// Has one *channel* to each shard: a sequence of letters, in which positions count bytes. It keeps each letter until a
+// snapshot with it is durable, and tells when too much mail is uncommitted or unread. The class has no clock, thread or
+// node, and is not thread-safe.
 class OutgoingMail {
  public:
   explicit OutgoingMail(std::size_t shards) : channels_(shards) {}
 
-  // Those of the next letter.
+  // Returns the records of the next letter to this shard, so that the caller can append one.
   std::string& records(std::size_t target) { return channels_[target].records; }
-  // Makes a letter of the records, if there are any or the status is news.
+  // Makes a letter of the records, if there are any or the status has changed.
   void seal(std::size_t target, const Envelope& envelope);
   void seal_all(const Envelope& envelope);
 
   std::vector<std::uint64_t> sent() const;
-  // Each snapshot gets all of them, because the one before it may fail.
+  // Returns the letters that are not durable yet. Each snapshot gets all of them, because the one before it may fail.
   std::vector<std::shared_ptr<const Letter>> uncommitted() const { return {letters_.begin(), letters_.end()}; }
   void note_committed(const std::vector<std::uint64_t>& sent);
   void note_taken(const std::vector<std::uint64_t>& taken);
 
-  // In bytes.
+  // These functions return bytes: the mail that was sealed since the last save, and the mail that no shard has taken
+  // yet.
   std::uint64_t unsaved() const { return unsaved_; }
   std::uint64_t unread() const;
   bool is_full() const;
-  // Of the shards that have not taken all records, the one with the most unread mail.
+  // Among the shards that have not taken all records, returns the one with the most unread mail.
   std::optional<std::size_t> slowest_reader() const;
 
   void saves(SavedState& saved);
@@ -44,7 +49,7 @@ class OutgoingMail {
     std::uint64_t unread() const { return sent - taken; }
 
     std::string records;
-    SenderStatus status;  // in the last letter
+    SenderStatus status;  // the status in the last letter
     std::uint64_t sent = 0;
     std::uint64_t end_of_records = 0;
     std::uint64_t taken = 0;

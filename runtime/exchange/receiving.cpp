@@ -1,4 +1,5 @@
-// The half of an Exchange that receives.
+// The half of an Exchange (exchange.hpp) that receives. It polls the store for the letters from all shards, checks that
+// none is missing, and emits their elements and the common watermark.
 #include <algorithm>
 #include <utility>
 
@@ -13,13 +14,15 @@
 
 namespace penstock::detail {
 
+// The question and the result of one poll. The reader's thread fills it, and then the loop takes it.
 struct Exchange::Answer {
   IncomingMail::Wanted wanted;
   MailPositions positions = {};
   std::vector<Letter> letters = {};
 };
 
-// Another input may keep the graph running, while restarted shards repeat their ends. A reshard waits for these letters.
+// Returns whether the exchange still polls. It may do so after its end: another input may keep the graph running, while
+// restarted shards repeat their ends. A reshard waits until those letters are taken.
 bool Exchange::is_listening() const { return !has_ended_ || (has_left_ && any_source_runs(*node_.graph())); }
 
 void Exchange::skip_empty_letters() {
@@ -85,7 +88,8 @@ void Exchange::refuse_channel(std::size_t shard) const {
               ".name");
 }
 
-// A join pauses the sources of an input that it cannot use yet. The mail stands for these sources.
+// A join pauses the sources of an input that it cannot use yet. The mail stands for these sources, so it waits while
+// all of them are paused.
 bool Exchange::may_deliver() {
   if (is_delivering_ || full_successors_ > 0) return false;
   has_begun_ = has_begun_ || has_input_ended_ || takes_emits_ || any_source_runs(*node_.graph());
@@ -94,7 +98,8 @@ bool Exchange::may_deliver() {
   return is_draining() || (has_begun_ && !is_paused_by_join);
 }
 
-// Returns false if there is nothing to do now.
+// Delivers the watermark if it has advanced, and otherwise the next records. Returns false if there is nothing to do
+// now.
 bool Exchange::deliver_next() {
   if (!may_deliver()) return false;
   if (const EventNanos watermark = incoming_.watermark(); watermark > passed_) {

@@ -1,4 +1,5 @@
-// The half of an Exchange that sends.
+// The half of an Exchange (exchange.hpp) that sends. It seals encoded elements and partial results into letters for the
+// shards, and pauses the input while too much of that mail is uncommitted or unread.
 #include <algorithm>
 #include <utility>
 
@@ -31,7 +32,8 @@ void Exchange::send_partials() {
   limit_input();
 }
 
-// After a signal, the next run may find more input. And another exchange may have paused the same sources.
+// Returns the status for the next letters. After a signal, the input does not count as ended, because the next run may
+// find more. The status also tells whether another exchange is full, which may have paused the same sources.
 SenderStatus Exchange::status() const {
   if (has_left_ || (has_input_ended_ && !node_.life()->is_interrupted()))
     return {node_.watermark_, SenderStatus::kHasEnded | (has_left_ ? SenderStatus::kHasLeft : 0)};
@@ -39,6 +41,7 @@ SenderStatus Exchange::status() const {
   return {node_.watermark_, std::ranges::any_of(all_, pauses_this) ? SenderStatus::kIsFull : 0};
 }
 
+// Seals all records and partial results, and tells each shard the present status.
 void Exchange::seal_everything() {
   if (!node_.may_fold_) return outgoing_.seal_all({status(), element_signature_});
   try {
@@ -50,12 +53,13 @@ void Exchange::seal_everything() {
     outgoing_.seal_all({status(), partial_signature_.value_or(0)});
     writes_partials_ = false;
     folded_since_ = node_.watermark_;
-  } catch (...) {  // another attempt would send some of them twice
+  } catch (...) {  // another attempt would send some partial results twice
     if (node_.snapshotter() != nullptr) fail(std::current_exception());
     throw;
   }
 }
 
+// Pauses or resumes the sources, emits and earlier exchanges when the outgoing mail becomes full or has room again.
 void Exchange::limit_input() {
   const bool is_full = outgoing_.is_full() && !has_input_ended_ && !has_ended_ && !is_stopping();
   if (std::exchange(is_full_, is_full) == is_full) return;
@@ -69,7 +73,8 @@ void Exchange::limit_input() {
   const std::vector<Delivery> released = std::exchange(held_emits_, {});  // an emit that ends may emit again
 }
 
-// A cut may wait for the position of a paused source, or in a queue behind an emit() that waits here.
+// Releases the paused input once while a snapshot waits. Its barrier may wait for the position of a paused source, or
+// in a queue behind an emit() that waits here.
 void Exchange::let_barrier_in() {
   if (!is_full_ || !snapshots().waits_for_barriers()) return;
   for (Exchange* const each : all_) {

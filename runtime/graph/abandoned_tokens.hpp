@@ -1,9 +1,10 @@
-// Keeps the elements of windows that were never emitted from counting as done.
+// Keeps the elements of windows that were never emitted from counting as done. Otherwise a source could commit them,
+// although they are in no result.
 #pragma once
 
 namespace penstock::detail {
 
-// While it exists, each token that this thread releases is not done.
+// While this scope exists, each token that its thread releases is marked as not done.
 class AbandonedTokens {
  public:
   AbandonedTokens();

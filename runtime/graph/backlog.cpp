@@ -10,6 +10,7 @@
 
 namespace penstock::detail {
 
+// The marks that wait, in their order. `left` counts the elements that have left since this object was made.
 struct Backlog::Marks {
   struct Waiting {
     Mark mark;
@@ -61,7 +62,7 @@ void Backlog::keep(NodeBase& node, Mark mark, Delivery& delivery) {
   const std::uint64_t turn = marks_->left + size_;
   if (mark.is_watermark() && !waiting.empty() && waiting.back().mark.is_watermark() && waiting.back().turn == turn)
     waiting.pop_back();
-  // The end may wait for later elements, which must not overtake a cut.
+  // The end may wait for later elements, which must not overtake a barrier.
   const bool precedes_end = (mark.is_barrier() || mark.is_probe()) && !waiting.empty() && waiting.back().mark.is_end();
   waiting.insert(waiting.end() - (precedes_end ? 1 : 0),
                  {mark, mark.is_watermark() ? Delivery() : delivery.hold(), turn});

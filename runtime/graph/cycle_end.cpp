@@ -19,11 +19,14 @@
 namespace penstock::detail {
 namespace {
 
-// Each flush of a node may give it a new element, indefinitely.
+// Bounds the flushes, because each flush of a node may give it a new element, indefinitely.
 constexpr unsigned kMostFlushesOfANode = 1000;
 
 std::atomic<bool> has_any_cycle{false};
 
+// Ends one cycle in rounds. Each round probes all nodes, and then probes again, flushes one node, or lets the end enter
+// at the *heads*: the inlets where the cycle closes, or that no stream feeds. The pending callbacks own the object. It
+// decides on the loop of the first head, if that has one.
 class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
  public:
   // Returns null if the cycle may get further elements.
@@ -76,7 +79,7 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
     if (phase != Upstreams::Passage::Cycle::kOpen) return phase == Upstreams::Passage::Cycle::kEnding;
     phase = Upstreams::Passage::Cycle::kEnding;
     for (const Entry& entry :
-         heads_) {  // the last snapshot comes before any flush, also if the cuts start in the cycle
+         heads_) {  // the last snapshot comes before any flush, also if the barriers start in the cycle
       if (const NodePtr node = entry.life->pin(); node && node->snapshotter() != nullptr)
         node->snapshotter()->input_ends(&delivery);
     }
@@ -102,14 +105,16 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
     return all;
   }
 
-  // Windows in event time come last, because other nodes may still have elements for them.
+  // Considers the node for the next flush. Windows in event time come last, because other nodes may still have elements
+  // for them.
   void note(NodeBase& node) {
     if ((storing_ && (!is_flush_final_ || node.has_final_flush())) || !node.awaits_flush()) return;
     storing_ = node.life();
     is_flush_final_ = node.has_final_flush();
   }
 
-  // Elements that have just passed the last edge enter in the next round, so the decision waits for that.
+  // Probes all nodes of the cycle, and then calls decide(). Elements that have just passed the last edge enter in the
+  // next round of deliveries, so the decision waits for that round.
   void look(Mark probe, Delivery& delivery) {
     const NodePtr head = heads_.front().life->pin();
     if (!head) return end(delivery);
@@ -159,12 +164,12 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
   }
 
   NodeLives nodes_;
-  std::vector<Entry> heads_;    // where the end must enter
-  std::vector<Entry> entries_;  // where elements can come back
+  std::vector<Entry> heads_;    // the inlets where the end must enter
+  std::vector<Entry> entries_;  // the inlets where elements can come back
   std::uint64_t returns_before_ = 0;
   Shared<NodeLife> storing_;  // the node to flush next
   bool is_flush_final_ = false;
-  std::map<std::uint64_t, unsigned> flushes_;  // by the ids of the nodes
+  std::map<std::uint64_t, unsigned> flushes_;  // the number of flushes, by the id of the node
 };
 
 }  // namespace

@@ -253,7 +253,8 @@ void Downstreams::pass(Mark mark, Delivery& delivery, OutletBase& outlet) {
   if (mark.is_end() && node.awaits_flush()) delivery.fail(unflushed_error(node));
   const bool is_early_end = mark.is_end() && ends_early(node);
   if (is_early_end) tell_of_end(outlet);  // before the ends downstream stop the sources
-  // A sink may hold the end until the next snapshot, whose cut may wait behind the element that has ended the stream.
+  // A sink may hold the end until the next snapshot, whose barrier may wait behind the element that has ended the
+  // stream.
   std::optional<Delivery> apart;
   Delivery& waiting =
       is_early_end && node.snapshotter() != nullptr && node.loop() != nullptr ? apart.emplace() : delivery;

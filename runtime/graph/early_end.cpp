@@ -17,7 +17,8 @@ bool has_no_listener(NodeBase& node) {
   return outlet != nullptr && !outlet->downstreams().anybody_listens();
 }
 
-// A source that has emitted all of its elements has nothing to stop, but it may still wait for their tokens.
+// Whether the nodes without a listener lead from a source to the ended node, and do not branch. A source that has
+// emitted all of its elements has nothing to stop, but it may still wait for their tokens.
 bool is_only_branch_of_source(const std::vector<NodeBase*>& unheard, const NodeBase& ended) {
   const auto is_source = [](NodeBase* node) { return node->as_source() != nullptr; };
   const auto branches = [&ended](NodeBase* node) {
@@ -26,8 +27,8 @@ bool is_only_branch_of_source(const std::vector<NodeBase*>& unheard, const NodeB
   return std::ranges::any_of(unheard, is_source) && std::ranges::none_of(unheard, branches);
 }
 
-// A cut may have reached the ended node through another input. In that snapshot the stream is still open, so it needs
-// all elements before the cut.
+// Returns the last barrier that the node must pass before it may drop elements. A barrier may have reached the ended
+// node through another input. In that snapshot the stream is still open, so it needs all elements before the barrier.
 std::int64_t last_barrier_before_end(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
   if (node.snapshotter() == nullptr) return 0;
   std::int64_t last = 0;
@@ -44,7 +45,8 @@ std::vector<NodePtr> Cancellable::mark_before(NodeBase& ended, bool stops_source
   if (!ends_early(ended)) return marked;
   std::vector<NodeBase*> unheard = walk({&ended}, Direction::kUp, has_no_listener);
   stops_source = stops_source || is_only_branch_of_source(unheard, ended);
-  // While the source goes on, an earlier join needs its elements, or it would never release the tokens of its last ones.
+  // While the source continues, an earlier join needs its elements, or it would never release the tokens of its last
+  // ones.
   const auto is_in_vain = [](NodeBase& node) { return has_no_listener(node) && node.facts().role != Role::kJoin; };
   if (!stops_source) unheard = walk({&ended}, Direction::kUp, is_in_vain);
   for (NodeBase* const node : unheard) {
@@ -60,7 +62,7 @@ std::vector<NodePtr> Cancellable::mark_before(NodeBase& ended, bool stops_source
   return marked;
 }
 
-// A node that was connected after the end listens again.
+// The answer can become false again, because a node that was connected after the end listens.
 bool Cancellable::may_drop() const {
   OutletBase& outlet = *outlet_;
   const NodeSnapshotter* const snapshotter = outlet.node().snapshotter();

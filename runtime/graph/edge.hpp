@@ -11,11 +11,12 @@ namespace penstock::detail {
 
 // Says who must see the elements of an edge, besides its node.
 struct EdgeUse {
-  bool is_recorded = false;  // by the snapshots
+  bool is_recorded = false;  // the snapshots see them
   bool is_measured = false;
   bool is_sampled = false;
 };
 
+// An element without its type, and the functions that push, keep or free it.
 struct ElementOnEdge {
   void* value;
   bool may_move;  // otherwise the value is const
@@ -34,7 +35,8 @@ inline void enter_element(const NodeBase& from, Upstreams& inlet, const ElementO
                      : element.calls.push(inlet, element.value, element.may_move, delivery);
 }
 
-// A dead-letter stream does not end with the nodes whose errors it gets.
+// Passes the mark into the inlet. An end on an edge of dead letters does not enter, because a dead-letter stream does
+// not end with the nodes whose errors it gets.
 inline void enter_mark(NodeBase& from, Upstreams& inlet, Mark mark, bool has_dead_letters, Delivery& delivery) {
   if (!has_dead_letters || !mark.is_end()) return inlet.pass(mark, from, delivery);
   if (!end_cycle(inlet.node(), &from, delivery)) inlet.stop_counting(from, delivery);

@@ -13,7 +13,8 @@ namespace penstock::detail {
 
 bool any_source_runs(Graph& graph);
 
-// The sources that an error has stopped. It may come between the starts of two sources, so they continue together.
+// Stops the sources of a graph after an error, and remembers those that were running. The error may come between the
+// starts of two sources, so they continue together. It is not thread-safe.
 class StoppedSources {
  public:
   void stop_all(Graph& graph);

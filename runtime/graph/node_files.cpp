@@ -26,7 +26,7 @@ NodeFiles::Inputs checked_inputs_of(Graph& graph) PENSTOCK_REQUIRES(shape_mutex(
   return inputs;
 }
 
-// A terminal or a socket may be both input and output.
+// Throws Error if the source would read the sink's file. A terminal or a socket may be both input and output.
 void refuse_if_read(const DeclaredInput& input, const std::string& path, const std::string& sink) {
   std::error_code missing;
   if (std::filesystem::is_other(path, missing) || !input.finds(path)) return;
@@ -34,7 +34,8 @@ void refuse_if_read(const DeclaredInput& input, const std::string& path, const s
               "'. Move it to another folder, or use a pattern that does not match it");
 }
 
-// A dataset declares only an example of its files, so the output need not be the file that was found.
+// Whether a link in the path that was found leads to the output. A dataset declares only an example of its files, so
+// the output need not be the file that was found.
 bool leads_to_output(const DeclaredInput& input, const std::filesystem::path& found, const std::string& output) {
   namespace fs = std::filesystem;
   std::error_code missing;

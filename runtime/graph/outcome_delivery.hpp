@@ -1,4 +1,5 @@
-// Tells a scatter() whether an element is a result of an earlier one, or was emitted by a function that handles such a result.
+// Tells a scatter() whether an element is a result of an earlier one, or was emitted by a function that handles such a
+// result. The *outcome* of an element is its result or its error.
 #pragma once
 
 #include <utility>
@@ -8,14 +9,15 @@
 
 namespace penstock::detail {
 
-// While it exists, this thread delivers an element's outcome into the local stream with this delivery.
+// Marks the scope in which this thread delivers an element's outcome into the local stream with this delivery. Scopes
+// may nest.
 class OutcomeDelivery {
  public:
   explicit OutcomeDelivery(const Delivery& delivery) : before_(std::exchange(current, &delivery)) {}
   ~OutcomeDelivery() { current = before_; }
   OutcomeDelivery(const OutcomeDelivery&) = delete;
   OutcomeDelivery& operator=(const OutcomeDelivery&) = delete;
-  // Null if there is none.
+  // Returns the delivery of this thread's innermost scope, or null if there is none.
   static const Delivery* in_progress() { return current; }
 
  private:

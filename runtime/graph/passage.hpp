@@ -1,4 +1,5 @@
-// The state of an inlet for retries, watermarks and cycles. Most inlets never need it. Use it on the node's thread only.
+// The state of an inlet for retries, watermarks and cycles. Most inlets never need it. Use it on the node's thread
+// only.
 #pragma once
 
 #include <cstddef>
@@ -13,17 +14,20 @@
 
 namespace penstock::detail {
 
+// The watermarks of one inlet. It keeps one for each *feeder*, which is a node with an edge to the inlet, and passes on
+// the smallest. The inlet's watermark never decreases. watermarks.cpp has the functions.
 struct InputTimes {
   struct Feeder {
     std::uint64_t node;
     EventNanos watermark;
   };
 
-  // Follows changes of the graph.
+  // Returns the times of the inlet. It creates them at the first call, and updates the feeders if the graph has
+  // changed.
   static InputTimes& of(Upstreams& inlet);
-  // Null unless a watermark has come.
+  // Returns null unless a watermark has come.
   static InputTimes* existing(const Upstreams& inlet);
-  // Returns the smallest watermark of the feeders if it has advanced.
+  // Notes the watermark of one feeder. Returns the smallest watermark of the feeders if it has advanced.
   std::optional<EventNanos> note(NodeBase& from, EventNanos watermark);
   EventNanos watermark_of(const NodeBase& from) const;
   // Tells the node the smallest watermark of its inputs, and passes its answer on.
@@ -32,20 +36,21 @@ struct InputTimes {
   // make their emit() wait.
   static void pass_detached(NodeBase& node, absl::FunctionRef<void(Delivery&)> pass);
 
-  EventNanos entered = kUntimed;  // it may still wait for retries
+  EventNanos entered = kUntimed;  // the inlet's latest watermark, which may still wait for retries
   EventNanos arrived = kUntimed;
   std::size_t detached = 0;
-  std::vector<Delivery> waiting;  // for the detached ones
+  std::vector<Delivery> waiting;  // the emits that wait for the detached watermarks
 
  private:
   void refresh(Upstreams& inlet);
 
   ShapeWatch shape_;
-  std::vector<Feeder> feeders_;     // that have times
-  std::vector<Upstreams*> inputs_;  // of the node, that have times
+  std::vector<Feeder> feeders_;     // only the feeders that have times
+  std::vector<Upstreams*> inputs_;  // the inlets of the node that have times
   OutletBase* outlet_ = nullptr;
 };
 
+// The rarely needed state of an inlet, which Upstreams::passage() creates on demand.
 struct Upstreams::Passage {
   enum class Cycle : std::uint8_t { kOpen, kEnding, kEnded };
 
@@ -53,8 +58,8 @@ struct Upstreams::Passage {
 
   std::optional<Attempts> attempts;
   std::optional<InputTimes> times;
-  // See cycle_end.hpp.
-  std::uint64_t returns = 0;  // the elements and cuts that have come through an edge that closes a cycle
+  // The last two members serve the end of a cycle: see cycle_end.hpp.
+  std::uint64_t returns = 0;  // the elements and barriers that have come through an edge that closes a cycle
   Cycle cycle = Cycle::kOpen;
 };
 

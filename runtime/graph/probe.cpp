@@ -9,13 +9,15 @@
 namespace penstock::detail {
 namespace {
 
+// Continues the probe at the node with the index `next`. It changes loops as needed, and returns whenever it has to
+// wait.
 void probe_from(std::size_t next, NodeBase& origin, Probe probe) {
   const auto later = [&] {
     return [next, &origin, probe = std::move(probe)]() mutable { probe_from(next, origin, std::move(probe)); };
   };
   const auto move_to = [&](Loop& loop) {
     loop.post(origin.while_alive([life = origin.life(), go_on = later()]() mutable {
-      if (const NodePtr pinned = life->pin()) go_on();  // its own loop may destroy it meanwhile
+      if (const NodePtr pinned = life->pin()) go_on();  // the origin's own loop may destroy it meanwhile
     }));
   };
   while (next < probe.nodes.size()) {

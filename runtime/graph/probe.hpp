@@ -1,4 +1,5 @@
-// Waits until the elements that are in some nodes now have left them, while later elements keep coming.
+// A *probe* waits until the elements that are in some nodes now have left them, while later elements keep coming. The
+// end of a cycle and idle watermarks use it to learn that nothing earlier is in flight.
 #pragma once
 
 #include <vector>
@@ -9,13 +10,16 @@
 
 namespace penstock::detail {
 
-// The probe visits one node after the other, so feeders must come first. It waits in each behind the queued elements.
+// Describes one probe. It visits one node after the other, so each node must come after those that feed it. It waits in
+// each behind the queued elements.
 struct Probe {
   NodeLives nodes;
   Mark mark = Mark::probe();
-  // Runs before the probe enters a node, on that node's loop if it has one. The probe also waits for holds of the delivery.
+  // Runs before the probe enters a node, on that node's loop if it has one. The probe also waits for holds of the
+  // delivery.
   absl::AnyInvocable<void(NodeBase&, Delivery&)> visit;
-  // Runs on the loop of the origin, unless that was destroyed. If nothing is queued, it may run inside send_probe().
+  // Runs after the last node, on the loop of the origin, unless that was destroyed. If nothing is queued, it may run
+  // inside send_probe().
   absl::AnyInvocable<void()> then;
 };
 
@@ -24,7 +28,8 @@ Probe probe_to(NodeBase& node);
 // Returns a probe that follows the elements which are in flight to this inlet. It does not wait for incomplete batches.
 Probe probe_to(Upstreams& inlet);
 
-// `origin` must have a loop. Call it there. drain() does not wait for the probe.
+// Starts the probe. `origin` must have a loop, and the call must come from that loop. drain() does not wait for the
+// probe.
 void send_probe(NodeBase& origin, Probe probe);
 
 }  // namespace penstock::detail

@@ -7,6 +7,7 @@
 
 namespace penstock::detail {
 
+// The interface of an object that has such rows in flight for a sink.
 class RowsInFlight {
  public:
   virtual ~RowsInFlight() = default;
@@ -15,7 +16,7 @@ class RowsInFlight {
   virtual void before_dismantle(const NodeBase& sink) const = 0;
 };
 
-// Check under the same lock that the sink has not been destroyed.
+// Registers rows for the sink. Check under the same lock that the sink has not been destroyed.
 void note_rows_in_flight(const NodeLife& sink, std::weak_ptr<const RowsInFlight> rows) PENSTOCK_REQUIRES(shape_mutex());
 
 }  // namespace penstock::detail

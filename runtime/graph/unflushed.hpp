@@ -8,14 +8,15 @@
 
 namespace penstock::detail {
 
-// Names the node. Call it on its thread.
+// Returns the error that names the node. Call it on the node's thread.
 std::exception_ptr unflushed_error(NodeBase& node);
 
-// For the end of run(): returns a dead-letter stream that can get no further failure and has not ended, or null.
+// Returns a dead-letter stream that can get no further failure and has not ended, or null. run() calls it at its end.
 NodePtr spent_dead_letter_stream(Graph& graph);
-// For the end of run(), when nothing is in flight. Returns null if no node has such elements.
+// Returns the error for a node that has such elements, or null. run() calls it at its end, when nothing is in flight.
 std::exception_ptr find_unflushed(Graph& graph);
-// For the nodes of a graph that is being destroyed. It logs nothing for streams that the program has left open.
+// Logs such elements for the nodes of a graph that is being destroyed. It logs nothing for streams that the program has
+// left open.
 void log_unflushed(const std::vector<NodePtr>& nodes);
 
 }  // namespace penstock::detail

@@ -96,7 +96,7 @@ void InputTimes::pass_detached(NodeBase& node, absl::FunctionRef<void(Delivery&)
   for (Upstreams* const inlet : node.inlets()) ++all.emplace_back(&of(*inlet))->detached;
   finish_later(node, std::move(delivery), [all = std::move(all)] {
     for (InputTimes* const times : all) {
-      if (--times->detached == 0) std::exchange(times->waiting, {}).clear();  // their emit() calls may emit again
+      if (--times->detached == 0) std::exchange(times->waiting, {}).clear();  // a released emit() may emit again
     }
   });
 }
@@ -138,7 +138,8 @@ void Upstreams::upstream_ends(NodeBase& from, Delivery& delivery) {
     if (!has_ended_early_ && !end_cycle(node(), &from, delivery)) stop_counting(from, delivery);
   } else if (!has_ended_early_.exchange(false)) {
     pass_after_retries(kEndMark, delivery);
-    if (node().as_inlet() != this) end_cycle(node(), &from, delivery);  // through the join's other inputs
+    // A cycle may lead through the join's other inputs.
+    if (node().as_inlet() != this) end_cycle(node(), &from, delivery);
   }
 }
 
@@ -148,8 +149,8 @@ void Upstreams::end_early(Delivery& delivery) {
   pass_after_retries(kEndMark, delivery);
 }
 
-// Other threads push into the nodes of distributed streams, whose queues are thread-safe. Other nodes have a queue only with a
-// loop.
+// Lets a probe wait behind the node's queued elements. Other threads push into the nodes of distributed streams, whose
+// queues are thread-safe. Other nodes have a queue only with a loop.
 void Upstreams::take_probe(Mark probe, Delivery& delivery) {
   if (!node().can_be_destroyed()) return mark_now(probe, delivery);
   if (node().loop() == nullptr) return;

@@ -13,7 +13,8 @@
 namespace penstock::detail {
 namespace {
 
-// Slow functions can make one step of the loop long. After this time, the next line is written at once, with all before it.
+// Slow functions can make one step of the loop long. After this time, the next line is written at once, with all before
+// it.
 constexpr std::chrono::milliseconds kLongestBurst{10};
 
 thread_local WriteBurst* open_burst = nullptr;

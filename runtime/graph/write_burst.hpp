@@ -1,7 +1,7 @@
 // Lets the lines that one step of a loop appends to a regular file share a system call.
 //
-// A file source opens a burst for each turn, gather() for its ready results, and each node for the end of its stream. So no line
-// waits for further input. The lines of several sinks for one file keep their order.
+// A file source opens a burst for each turn, gather() for its ready results, and each node for the end of its stream.
+// So no line waits for further input. The lines of several sinks for one file keep their order.
 #pragma once
 
 #include <chrono>
@@ -14,10 +14,12 @@ namespace penstock::detail {
 
 class BufferedOutput;
 
-// Lives on the stack of the loop's thread, and never across a suspension. A burst within another one of its loop does nothing.
+// A scope in which lines wait in the buffers of their files. They are written when the scope ends, or earlier if it
+// lasts long. The object lives on the stack of the loop's thread, and never across a suspension. A burst within another
+// one of its loop does nothing.
 class WriteBurst {
  public:
-  // Without a loop, no line waits while it exists.
+  // If `loop` is null, no line waits while the burst exists.
   explicit WriteBurst(const Loop* loop);
   ~WriteBurst();  // writes the lines, and reports an error to the graph
   WriteBurst(const WriteBurst&) = delete;
@@ -33,6 +35,7 @@ class WriteBurst {
   static void forget(const BufferedOutput& file);
 
  private:
+  // A file that has lines in its buffer.
   struct Waiting {
     BufferedOutput* file = nullptr;
     Shared<Graph> graph = {};

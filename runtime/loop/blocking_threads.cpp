@@ -1,3 +1,5 @@
+// Implements BlockingThreads, a pool that runs blocking functions outside of an event loop, and reports their end on
+// that loop.
 #include "penstock/blocking_threads.hpp"
 
 #include <condition_variable>
@@ -15,7 +17,8 @@
 
 namespace penstock {
 
-// Each thread owns the pool too, because a function may destroy the BlockingThreads.
+// The queue of jobs and its threads. A thread starts only if no idle one can take a job. Each thread owns the pool too,
+// because a function may destroy the BlockingThreads. Thread-safe.
 struct BlockingThreads::Pool : std::enable_shared_from_this<Pool> {
   explicit Pool(std::size_t threads) : most_threads(threads) {}
 

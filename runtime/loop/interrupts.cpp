@@ -19,9 +19,10 @@
 namespace penstock::detail {
 namespace {
 
-// timeout(1) sends its signal to the program and then to its group.
+// Signals within this time count as one, because timeout(1) sends its signal to the program and then to its group.
 constexpr std::int64_t kSameSignalMs = 100;
 
+// The state that all Interrupts objects share with the signal handler, which uses only the atomic members.
 struct InterruptState {
   Mutex mutex;
   int users PENSTOCK_GUARDED_BY(mutex) = 0;

@@ -7,10 +7,11 @@
 
 namespace penstock::detail {
 
-// How long a part may delay the exit. Docker kills a container 10 s after its signal.
+// The time for which one part of a graph may delay the exit. Docker kills a container 10 s after its signal.
 inline constexpr std::chrono::seconds kPatienceAfterSignal{5};
 
-// The program's own handlers return when the last of these objects is destroyed.
+// Handles the two signals while it exists. The program's own handlers return when the last of these objects is
+// destroyed.
 class Interrupts {
  public:
   // Calls on_signal(number) at most once, on a separate thread. Throws Error if the process has no free descriptor.

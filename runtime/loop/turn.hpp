@@ -6,11 +6,12 @@
 
 namespace penstock::detail {
 
+// Measures one *turn*: the time since its construction, in which a loop has not looked at its timers.
 class LoopTurn {
  public:
   bool is_over() const { return now() - began_ > kLongest; }
 
-  // This clock takes only a few nanoseconds.
+  // Reads a coarse clock, which takes only a few nanoseconds.
   static std::chrono::nanoseconds now() {
     timespec time{};
     ::clock_gettime(CLOCK_MONOTONIC_COARSE, &time);

@@ -1,4 +1,5 @@
-// The rows that an outbox sends in one transaction.
+// The rows that an outbox sends in one transaction. An outbox keeps the rows of a sink until a snapshot has them: see
+// README.md.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +13,8 @@
 
 namespace penstock::detail {
 
+// One batch, with a stamp for each row in the same order. A batch with a marker (marker.hpp) is part of the node's
+// state, and may be sent once the save with its last change is durable. Use it on the loop of the sink.
 struct OutboxBatch {
   // Moves the rows with these indices to the empty batch `to`.
   void move_rows(const std::vector<std::size_t>& indices, OutboxBatch& to) {
@@ -25,9 +28,9 @@ struct OutboxBatch {
 
   std::shared_ptr<OutboxRows> rows;
   std::vector<Stamp> stamps = {};
-  std::string marker = {};      // empty if it is sent at once
-  std::uint64_t save = 0;       // that has its last change
-  std::uint64_t opened_at = 0;  // on the clock of CommitOrder
+  std::string marker = {};      // empty if the batch is sent at once, without a snapshot
+  std::uint64_t save = 0;       // the number of the save that has its last change
+  std::uint64_t opened_at = 0;  // a time of the clock of CommitOrder
   bool is_in_doubt = false;
   bool has_lost_rows = false;
   bool is_continued = false;  // the next batch has its postponed rows, and marks wait for that one

@@ -1,4 +1,5 @@
-// Connects a sink that commits to its graph: timers, the thread, snapshots, outages and errors. CommitPhase decides.
+// Connects a sink that commits after snapshots to its graph: to timers, a thread, snapshots, outages and errors. The
+// outbox and datasets share this code. The decisions are made by CommitPhase (commit_phase.hpp).
 #pragma once
 
 #include <exception>
@@ -14,7 +15,8 @@
 
 namespace penstock::detail {
 
-// A sink that keeps its output until a snapshot has it. Each step calls advance(), uncommitted(), and one of the next two.
+// The interface of a sink that keeps its output until a snapshot has it. Each step of the driver calls advance() and
+// uncommitted(), and then either settle() or give_up(). All calls come on the node's loop.
 class CommittingSink {
  public:
   // Begins the next call that recovers, prepares or commits, if the driver allows one.
@@ -22,10 +24,10 @@ class CommittingSink {
   virtual Uncommitted uncommitted() const = 0;
   // Releases the emits and marks that need not wait any more.
   virtual void settle() = 0;
-  // Releases all of them. It must halt() the driver, except for kForbidden and kOutOfTime.
+  // Releases all waiting emits and marks. It must halt() the driver, except for kForbidden and kOutOfTime.
   virtual void give_up(CommitPhase::Verdict why) = 0;
 
-  // A step follows each of these.
+  // The driver takes a step after each of these two calls.
   virtual void on_tick() = 0;
   virtual void on_snapshot_over() {}
 
@@ -33,7 +35,9 @@ class CommittingSink {
   ~CommittingSink() = default;
 };
 
-// Use it on the node's loop.
+// Runs a CommittingSink in steps. In each step, the sink advances, and the driver asks CommitPhase whether to begin a
+// snapshot or to give up. Blocking calls of the destination run one at a time on the driver's thread. Use the driver on
+// the node's loop.
 class CommitDriver {
  public:
   static constexpr Duration kTick = std::chrono::milliseconds{50};
@@ -45,29 +49,30 @@ class CommitDriver {
   bool may_call() const { return phase_.may_call(moment()); }
   bool is_call_overdue() const { return phase_.is_call_overdue(moment()); }
   bool is_forbidden() const { return phase_.is_forbidden(moment()); }
-  // Of the outage or the failure.
+  // Returns the error that has caused the outage or the failure.
   const std::exception_ptr& cause() const { return cause_; }
 
-  // Call it between two elements, because it may begin a snapshot.
+  // Takes one step. Call it between two elements, because it may begin a snapshot.
   void step();
   void step_soon();
   void tick_later() {
     if (!is_ticking_) start_timer();
   }
 
-  // Call it in saves().
+  // Numbers this save, and takes a step when its snapshot is over. Call it in saves().
   void note_save(const StateWork& work);
-  // Call it if elements come although an earlier run has written rows after its last cut.
+  // Logs that batches and windows may be written in two parts. Call it if elements come although an earlier run has
+  // written rows after its last barrier.
   void warn_of_earlier_flush() const;
 
   // Calls `work` on the thread. Then it calls `done` on the loop, and takes a step.
   void call(Loop::Callback work, Loop::Done done);
-  // Waits for the call, after which no other may come.
+  // Waits for the running call and ends the thread. No further call may follow.
   void join() { thread_.reset(); }
   bool has_joined() const { return !thread_; }
   void pause(Duration time) { phase_.pause_until(now() + time); }
 
-  // The next step acts on these.
+  // These functions record an event, on which the next step acts.
   void note_success();
   void note_outage(const std::exception_ptr& error);
   void note_failure(const std::exception_ptr& error);

@@ -9,7 +9,7 @@ namespace penstock::detail {
 namespace {
 
 bool is_outbox_writing(const PeerOutbox* outbox) {
-  return !outbox->batches().empty() && outbox->may_send() && outbox->precedence().postponed().empty();
+  return !outbox->batches().empty() && outbox->may_send() && outbox->commit_order().postponed().empty();
 }
 
 std::uint64_t start_of_next_batch(const PeerOutbox& outbox) {
@@ -35,7 +35,7 @@ std::vector<PeerOutbox*> CommitOrder::others() const {
   return found;
 }
 
-// An outbox without markers holds up the snapshot that the other one needs.
+// An outbox without markers cannot wait for one that needs a snapshot, because it holds up that snapshot itself.
 bool CommitOrder::can_wait_for(const PeerOutbox& other) const { return own_.uses_markers() || other.may_send(); }
 
 std::vector<PeerOutbox*> CommitOrder::awaited() const {
@@ -89,7 +89,7 @@ CommitOrder::Step CommitOrder::send_with(Shipment::Patience patience) {
 
 CommitOrder::Step CommitOrder::next_step() {
   if (turn_.postponed.empty()) return Step::kSend;
-  // Only with persist() does the next run have these rows.
+  // Only with persist() does the next run have the rows of a halted outbox, so only then does this one halt too.
   if (node_.snapshotter() != nullptr && std::ranges::any_of(others(), &PeerOutbox::is_halted)) return Step::kHalt;
   const std::vector<PeerOutbox*> ahead = awaited();
   if (ahead.empty()) return send_with(Shipment::Patience::kNone);
@@ -101,7 +101,7 @@ CommitOrder::Step CommitOrder::next_step() {
   }
   if (!is_stuck()) return Step::kDivide;
   const auto goes_first = [&](const PeerOutbox* other) {
-    return !other->precedence().is_stuck() || start_of_next_batch(*other) < start_of_next_batch(own_);
+    return !other->commit_order().is_stuck() || start_of_next_batch(*other) < start_of_next_batch(own_);
   };
   return std::ranges::any_of(ahead, goes_first) ? Step::kWait : send_with(Shipment::Patience::kNone);
 }

@@ -1,7 +1,9 @@
-// Decides how long the postponed rows of an outbox wait for the other outboxes of its graph.
+// Decides how long the postponed rows of an outbox wait for the other outboxes of its graph. Each sink has its own
+// transactions, so a row may reach a database before the row that it refers to. Its sink then *postpones* it.
 //
-// They wait for all rows that the others had at that moment. If outboxes wait for each other, each commits the rows that it can.
-// If none can commit a row, the one whose next batch is the oldest refuses its rows: all rows before them have had their attempt.
+// Postponed rows wait for all rows that the other outboxes had at that moment. If outboxes wait for each other, each
+// commits the rows that it can. If none can commit a row, the one whose next batch is the oldest refuses its rows: all
+// rows before them have had their attempt.
 #pragma once
 
 #include <atomic>
@@ -17,37 +19,40 @@ namespace penstock::detail {
 
 class CommitOrder;
 
-// An outbox, as the others see it.
+// The interface through which the CommitOrder of one outbox sees the other outboxes on the same loop.
 class PeerOutbox : public Outbox {
  public:
-  virtual const CommitOrder& precedence() const = 0;
+  virtual const CommitOrder& commit_order() const = 0;
   virtual const std::list<OutboxBatch>& batches() const = 0;
   virtual bool is_independent() const = 0;
   virtual bool is_halted() const = 0;
   virtual bool uses_markers() const = 0;
-  // False while its first batch waits for a snapshot.
+  // Returns false while the first batch waits for a snapshot.
   virtual bool may_send() const = 0;
-  // Further elements go into a new batch.
+  // Makes further elements go into a new batch.
   virtual void close_batch() = 0;
   virtual void ask_for_snapshot() = 0;
 };
 
-// Use it on the node's loop.
+// Decides for one outbox what happens to its first batch: it is sent, waits, or is divided into postponed and other
+// rows, or the outbox halts. The object describes only that batch, so reset() it for the next one. Use it on the node's
+// loop.
 class CommitOrder {
  public:
   enum class Step : std::uint8_t { kSend, kWait, kDivide, kHalt };
 
   CommitOrder(NodeBase& node, PeerOutbox& own) : node_(node), own_(own) {}
 
-  // A clock that advances when any outbox opens a batch. Thread-safe.
+  // These functions advance a logical clock of the process, which orders the batches of all outboxes by when they were
+  // opened. Thread-safe.
   static std::uint64_t advance_clock() { return ++clock_; }
   static void advance_clock_to(std::uint64_t time);
 
-  // These are about the first batch.
+  // This function and the following ones are about the first batch of the outbox.
   Step next_step();
-  // Whether its rows wait, and no outbox can go on without a snapshot.
+  // Whether the batch has postponed rows, and no outbox can continue without a snapshot.
   bool waits_for_snapshot() const;
-  // For the attempt after kSend.
+  // Returns whether the attempt after kSend may postpone rows.
   Shipment::Patience patience() const { return turn_.patience; }
   void postpone(std::vector<std::size_t> rows);
   const std::vector<std::size_t>& postponed() const { return turn_.postponed; }
@@ -55,11 +60,12 @@ class CommitOrder {
   void reset() { turn_ = {}; }
 
  private:
+  // The attempts of the first batch so far.
   struct Turn {
     Shipment::Patience patience = Shipment::Patience::kFirstAttempt;
     std::vector<std::size_t> postponed;
-    std::uint64_t horizon = 0;             // it waits for the batches that were opened until then
-    std::optional<std::size_t> rows_left;  // in those batches, before its last complete attempt
+    std::uint64_t horizon = 0;             // the rows wait for the batches that were opened until this time
+    std::optional<std::size_t> rows_left;  // the rows of those batches, before the last complete attempt
   };
 
   std::vector<PeerOutbox*> others() const;

@@ -21,7 +21,7 @@ CommitPhase::Verdict CommitPhase::decide(const Uncommitted& output, const Moment
     if (is_busy()) patient_since_ = at.now;
   }
   if (output.is_blocked && is_forbidden(at)) return Verdict::kForbidden;
-  // Only a program that goes on can wait until snapshots work again.
+  // Only a program that keeps running can wait until snapshots work again.
   if (output.is_blocked && dropped_in_a_row_ >= kMostDropped && (has_seen_last_ || at.is_interrupted))
     return Verdict::kSnapshotsFail;
   if (output.may_be_left && exit_deadline_ && at.now >= *exit_deadline_) return Verdict::kOutOfTime;

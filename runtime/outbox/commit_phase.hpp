@@ -1,10 +1,12 @@
-// Decides for a sink that commits: when it needs a snapshot, when it calls its destination again, and when it gives up.
+// Decides for a sink that commits its output after snapshots: when it needs a snapshot, when it calls its destination
+// again, and when it gives up.
 //
 //   kWorking <--> kOutage
 //       |            |  a further failure after a signal, or any other error
 //       +------> kFailing --> kHalted --(a source starts)--> kWorking
 //
-// It has no clock, thread or node. CommitDriver carries its decisions out.
+// The code has no clock, thread or node, so tests can drive it directly. CommitDriver (commit_driver.hpp) carries its
+// decisions out.
 #pragma once
 
 #include <chrono>
@@ -18,13 +20,16 @@ struct Uncommitted {
   bool exists = false;
   bool is_blocked = false;   // nothing more happens without a snapshot
   bool is_unsaved = false;   // a snapshot would help
-  bool is_awaited = false;   // by drain(), a mark or the end
-  bool is_growing = false;   // the sink prepares more of it
-  bool is_urgent = false;    // it needs a snapshot, even if nothing waits
-  bool may_be_left = false;  // to the next run, if the program ends
-  bool needs_ticks = false;  // even if none exists
+  bool is_awaited = false;   // drain(), a mark or the end waits for the output
+  bool is_growing = false;   // the sink is preparing more output
+  bool is_urgent = false;    // the output needs a snapshot, even if nothing waits
+  bool may_be_left = false;  // the output may be left to the next run, if the program ends
+  bool needs_ticks = false;  // the driver's timer must run, even if no output exists
 };
 
+// The state machine of one sink. The on_...() functions record events, and decide() returns what to do next. A *save*
+// is a call of the node's saves() for a snapshot. It later becomes durable or is dropped. The object asks for no
+// snapshot while an earlier one is open. It is not thread-safe.
 class CommitPhase {
  public:
   using Time = std::chrono::steady_clock::time_point;
@@ -33,13 +38,14 @@ class CommitPhase {
   enum class Verdict : std::uint8_t {
     kGoOn,
     kTakeSnapshot,
-    // The others make the sink give up.
+    // The remaining verdicts make the sink give up.
     kFailed,
     kSignalInOutage,
     kSnapshotsFail,
     kForbidden,  // another part of the graph has reported why
     kOutOfTime,
   };
+  // The time and the situation of the graph at one decision.
   struct Moment {
     Time now;
     bool is_interrupted = false;
@@ -47,25 +53,25 @@ class CommitPhase {
     bool is_cut_short = false;
   };
 
-  // `patience` is the time that a call or the last snapshot gets after a signal.
+  // `after_signal` is the time that a call or the last snapshot gets after a signal.
   explicit CommitPhase(Span after_signal) : patience_(after_signal) {}
 
   Verdict decide(const Uncommitted& output, const Moment& at);
 
-  // ---- snapshots. The saves of a run are numbered from 1. ----
-  // Returns its number.
+  // ---- snapshots ----
+  // Notes a save, and returns its number. The saves of a run are numbered from 1.
   std::uint64_t on_save(bool is_last, Time now);
   void on_durable(std::uint64_t save);
   void on_dropped(std::uint64_t save, bool is_for_good, Time now);
 
-  // The save that will have a change that is made now.
+  // Returns the number of the save that will have a change that is made now.
   std::uint64_t next_save() const { return saves_ + 1; }
   bool is_durable(std::uint64_t save) const { return save <= durable_; }
-  // Whether the cut of kTakeSnapshot is still upstream.
+  // Whether the barrier of kTakeSnapshot is still upstream.
   bool awaits_barrier() const { return awaits_barrier_; }
-  // Whether the cut at the end of the input has passed.
+  // Whether the barrier at the end of the input has passed.
   bool has_seen_last() const { return has_seen_last_; }
-  // Whether that snapshot is durable, and no other is open.
+  // Whether the snapshot at the end of the input is durable, and no other is open.
   bool is_after_last() const { return has_seen_last_ && durable_ == saves_ && !awaits_barrier_; }
   // Whether no further change may become durable.
   bool is_forbidden(const Moment& at) const;
@@ -74,7 +80,7 @@ class CommitPhase {
   void on_call(Time now) { patient_since_ = now; }
   void on_return() { patient_since_.reset(); }
   void pause_until(Time time) { paused_until_ = time; }
-  // These two return whether the user should be told.
+  // on_outage() and on_success() return whether the user should be told.
   bool on_outage(bool has_output, const Moment& at);
   bool on_success();
   void on_failure();

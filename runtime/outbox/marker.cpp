@@ -79,7 +79,8 @@ std::size_t Markers::compare(const std::string& found, std::span<const std::stri
               "or a copy of it was used. Put the newest one back. To accept duplicates, call " + forget);
 }
 
-// Call it just before arrived_ is saved.
+// Lets the snapshot replace the saved arrived_ if a later marker arrives before the program exits. Call it just before
+// arrived_ is saved.
 void Markers::offer_amendment(const StateWork& work) const {
   work.changes->amend = [receipt = receipt_, known = receipt_->get(), offset = work.out->bytes.size(),
                          size = sizeof(std::uint64_t) + arrived_.size()](std::string& state) {

@@ -1,7 +1,5 @@
-// The queue of transactional(). The elements between two cuts are one batch, and one transaction.
-//
-// A batch is sent only in a form that is durable. If rows are refused, the batch waits for another snapshot. Otherwise a crash
-// could take their dead letters back, while the marker says that the batch is done.
+// The *outbox* of transactional(), which keeps a sink's rows until a snapshot has them. The rows between two barriers
+// are one batch, which is committed with a marker (marker.hpp), and only in a durable form. README.md explains why.
 #include "penstock/detail/outbox/outbox.hpp"
 
 #include <algorithm>
@@ -31,6 +29,9 @@ namespace {
 
 constexpr std::size_t kLetInEachTick = 1000;
 
+// Keeps the batches of one sink, and sends them in order, one at a time. Only the last batch may take further elements.
+// Without persist(), or with at_once, batches have no marker and do not wait for a snapshot. After an error that
+// waiting does not mend, the outbox *halts* until a source starts again. It runs on the node's loop.
 class BatchOutbox final : public PeerOutbox, CommittingSink {
  public:
   BatchOutbox(NodeBase& node, std::shared_ptr<Destination> to, const OutboxOptions& options, MakeRows make_rows)
@@ -90,7 +91,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   }
 
   void saves(SavedState& saved, std::size_t slot) override {
-    if (is_merging(saved)) {  // the rows of the former shards have arrived, and this one gets a new id
+    if (is_merging(saved)) {  // the former shards' rows have arrived, and this shard gets a new id
       Markers(false).saves(saved);
       warns_of_flush_ = has_saved_flush_ = saved.flag(false) || has_saved_flush_;
       return;
@@ -143,12 +144,12 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   NodeBase::Holdup holdup() const override {
     if (backlog_.empty() && !phase().is_busy()) return {};
-    if (!precedence_.postponed().empty()) return {.why = "waits for the rows of another sink", .from_outside = true};
+    if (!commit_order_.postponed().empty()) return {.why = "waits for the rows of another sink", .from_outside = true};
     return {.why = may_send() ? "waits until its rows are committed" : "waits for a snapshot", .from_outside = true};
   }
 
  private:
-  // A start of a source begins the work, also after a halt.
+  // Makes the outbox begin its work when a source starts, also after a halt.
   struct SourceWatcher : GraphWatcher {
     explicit SourceWatcher(BatchOutbox& own)
         : outbox(&own), life(own.node_.life()), loop(own.node_.context().domain->shared_loop()) {}
@@ -160,7 +161,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     std::weak_ptr<Loop> loop;
   };
 
-  // Connects, after the first snapshot of persist(), the start of a source, or the first element.
+  // Connects to the destination, after the first snapshot of persist(), the start of a source, or the first element.
   void begin() {
     if (std::exchange(has_begun_, true)) return;
     if (options_.needs_persist && node_.snapshotter() == nullptr)
@@ -214,7 +215,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     driver_.warn_of_earlier_flush();
   }
 
-  // An amended snapshot still has them.
+  // Drops the loaded batches that have arrived. A snapshot that was amended with a later marker still has them.
   void drop_arrived() {
     if (markers_.arrived().empty()) return;
     for (; std::ranges::count(batches_, markers_.arrived(), &OutboxBatch::marker) > 0; batches_.pop_front())
@@ -230,7 +231,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   // ---- for the other outboxes ----
 
-  const CommitOrder& precedence() const override { return precedence_; }
+  const CommitOrder& commit_order() const override { return commit_order_; }
   const std::list<OutboxBatch>& batches() const override { return batches_; }
   bool is_independent() const override { return options_.independent; }
   bool is_halted() const override { return halt_ != nullptr; }
@@ -239,7 +240,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   // ---- for the driver ----
 
-  bool needs_snapshot() const { return !may_send() || precedence_.waits_for_snapshot(); }
+  bool needs_snapshot() const { return !may_send() || commit_order_.waits_for_snapshot(); }
   bool is_blocked() const { return !may_send() && !phase().is_busy(); }
   bool needs_no_further_snapshot() const {
     return options_.idempotent && phase().is_after_last() && (!options_.avoids_repeats || has_flushed_rows_);
@@ -290,7 +291,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     halt(nullptr);
   }
 
-  // The cut has passed this node, but another copy of it may be behind an element that waits here.
+  // The barrier has passed this node, but its copy on another branch may be behind an element that waits here.
   void on_tick() override {
     if (!halt_ && room_.is_full() && needs_snapshot() && !phase().awaits_barrier() &&
         node_.snapshotter()->coordinator().waits_for_barriers())
@@ -305,7 +306,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     while (!batches_.empty() && may_send() && batches_.front().rows->size() == 0) finish_first();
     if (!sender_.has_recovered() && (wants_check_ || !batches_.empty())) return recover();
     if (batches_.empty() || !may_send()) return;
-    const CommitOrder::Step step = precedence_.next_step();
+    const CommitOrder::Step step = commit_order_.next_step();
     if (step == CommitOrder::Step::kHalt) return halt(nullptr);
     if (step == CommitOrder::Step::kDivide) return divide_first();
     if (step != CommitOrder::Step::kSend) return;
@@ -314,7 +315,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     batch.is_in_doubt = true;
     room_.stop_letting_in();
     const auto shipment = std::make_shared<Shipment>(Shipment{omits_markers_ ? "" : batch.marker});
-    shipment->patience = precedence_.patience();
+    shipment->patience = commit_order_.patience();
     shipment->is_repeated_after_restart = batch.marker.empty() && node_.snapshotter() != nullptr;
     shipment->has_omitted_marker = shipment->marker != batch.marker;
     sender_.commit(batch.rows, shipment, [this, shipment](const std::exception_ptr& error) {
@@ -324,7 +325,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
       } else if (!error && shipment->needs_marker) {
         options_.idempotent = omits_markers_ = false;
       } else if (!error && shipment->refused.empty()) {
-        precedence_.postpone(std::move(shipment->postponed));
+        commit_order_.postpone(std::move(shipment->postponed));
       } else if (!error) {
         fail_rows(shipment->refused);
       }
@@ -363,7 +364,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     const std::size_t rows = batches_.front().rows->size();
     const bool is_continued = batches_.front().is_continued;
     batches_.pop_front();
-    precedence_.reset();
+    commit_order_.reset();
     is_awaited_ = is_awaited_ && !batches_.empty();
     driver_.note_progress();
     const Flight until_done(node_.graph());
@@ -371,11 +372,11 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     room_.remove(rows);
   }
 
-  // The postponed rows become a batch of their own. Markers ascend, so all batches get new ones.
+  // Moves the postponed rows of the first batch into a second batch. Markers ascend, so all batches get new ones.
   void divide_first() {
     OutboxBatch& first = batches_.front();
     OutboxBatch& second = *batches_.emplace(std::next(batches_.begin()), make_rows_());
-    first.move_rows(precedence_.postponed(), second);
+    first.move_rows(commit_order_.postponed(), second);
     second.marker = first.marker;
     second.opened_at = first.opened_at;
     second.is_continued = std::exchange(first.is_continued, true);
@@ -383,7 +384,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     for (OutboxBatch& batch : batches_) {
       if (!batch.marker.empty()) give_marker(batch);
     }
-    precedence_.reset();
+    commit_order_.reset();
     driver_.step_soon();
   }
 
@@ -410,14 +411,14 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   // ---- after an error that waiting does not mend ----
 
-  // `error` is null if the reason has been reported. Snapshots still get the batches that have markers.
+  // Stops the sources. `error` is null if it has been reported. Snapshots still get the batches that have markers.
   void halt(const std::exception_ptr& error) {
     const Flight until_done(node_.graph());
     halt_ = std::make_exception_ptr(
         Unavailable(error ? text_of_cause(error) : "'" + node_.name() + "' has stopped, because its graph has"));
     fails_emits_ = input_of(node_).takes_emits;
     sender_.reset();
-    precedence_.reset();
+    commit_order_.reset();
     driver_.halt(error);
     release_tokens();
     open_ = nullptr;
@@ -432,7 +433,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     ends_.clear();
   }
 
-  // The elements that were in flight when the sources stopped cause no further errors.
+  // Returns whether to keep the element. Those that were in flight when the sources stopped cause no further errors.
   bool keeps_while_halted(Delivery& delivery) {
     delivery.token().mark_not_done();
     if (!fails_emits_ && !uses_markers()) room_.add_abandoned(1);
@@ -461,16 +462,16 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   Backlog backlog_;              // counts the batches, except after a halt
   OutboxRoom room_;
   Markers markers_;
-  CommitOrder precedence_{node_, *this};
+  CommitOrder commit_order_{node_, *this};
   std::shared_ptr<SourceWatcher> watcher_;
-  std::vector<Delivery> ends_;  // wait for the first recover()
-  std::exception_ptr halt_;     // for the elements that come afterwards
+  std::vector<Delivery> ends_;  // the ends that wait for the first recover()
+  std::exception_ptr halt_;     // while halted, the error for further elements
   bool has_begun_ = false;
   bool has_source_run_ = false;
   bool has_ended_ = false;
   bool wants_check_ = false;    // recover() is due, also without rows
   bool is_awaited_ = false;     // a mark waits for the batches
-  bool omits_markers_ = false;  // after the last snapshot of an idempotent sink
+  bool omits_markers_ = false;  // set after the last snapshot of an idempotent sink
   bool has_flushed_rows_ = false;
   bool has_saved_flush_ = false;
   bool warns_of_flush_ = false;

@@ -1,4 +1,4 @@
-// Makes emits wait while an outbox is full.
+// Back-pressure for an outbox, which keeps the rows of a sink until a snapshot has them. Emits wait while it is full.
 #pragma once
 
 #include <cstddef>
@@ -8,7 +8,9 @@
 
 namespace penstock::detail {
 
-// A full outbox may need a snapshot, whose cut may be in a queue behind the element that waits. So it can let further elements in.
+// Counts the rows of one outbox, and holds the deliveries that have filled it. A full outbox may need a snapshot, whose
+// barrier may be in a queue behind the element that waits. So the room can *let in* further elements, up to a fixed
+// bound. Use it on the node's loop.
 class OutboxRoom {
  public:
   OutboxRoom(const NodeBase& node, std::size_t limit) : node_(node), limit_(limit) {}
@@ -17,7 +19,7 @@ class OutboxRoom {
   std::size_t size() const { return size_; }
   bool is_full() const { return size_ >= limit_; }
 
-  // Throws if too many elements were let in.
+  // Throws NodeIsFull if too many elements were let in.
   void check() const;
   void add(Delivery& delivery);
   void add_loaded(std::size_t rows) { resize(size_ + rows); }

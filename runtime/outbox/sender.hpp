@@ -1,4 +1,4 @@
-// Calls the destination of an outbox, and cancels its calls.
+// Calls the destination of an outbox, such as a database, on the thread of the CommitDriver, and cancels those calls.
 #pragma once
 
 #include <exception>
@@ -12,10 +12,12 @@
 
 namespace penstock::detail {
 
-// Use it on the node's loop.
+// Owns the link between one node and its Destination. One call runs at a time, and each checks first that this copy of
+// the program is still in charge. After any commit that was not accepted, the next call must be recover(). Use the
+// object on the node's loop.
 class Sender {
  public:
-  // Gets null after a success.
+  // Runs on the loop after a call, with its error. It gets null after a success.
   using Then = std::function<void(const std::exception_ptr&)>;
 
   // Throws Error if another node has the destination.
@@ -34,9 +36,9 @@ class Sender {
 
   void recover(std::string id, std::function<void(const std::string& marker)> use, Then then);
   void commit(std::shared_ptr<const OutboxRows> rows, const std::shared_ptr<Shipment>& shipment, Then then);
-  // `are_all` says whether their batch has no other row.
+  // Warns if the destination refuses all rows for a long time. `are_all` says whether their batch has no other row.
   void note_failed_rows(const Shipment::Refusals& refused, bool are_all);
-  // The next call must be recover().
+  // Requires that the next call is recover().
   void reset() { has_recovered_ = false; }
 
  private:

@@ -1,3 +1,5 @@
+// Implements run(), which is the whole life of a job. It starts the sources, waits for their end or a signal, saves or
+// flushes the graphs, and turns the first error into a log line and an exit code.
 #include "penstock/run.hpp"
 
 #include <algorithm>
@@ -26,7 +28,7 @@
 
 namespace penstock::detail {
 
-// Wakes run() when a source has stopped or a signal has arrived.
+// Wakes run() when a source has stopped or a signal has arrived. Thread-safe.
 class RunBell : public GraphWatcher {
  public:
   void wake() override {
@@ -34,7 +36,8 @@ class RunBell : public GraphWatcher {
     rung_.notify_all();
   }
 
-  // A loop without a thread runs here. It gives no notice when another thread posts to it, so it gets regular turns.
+  // Blocks until is_over(). A loop without a thread runs here. It gives no notice when another thread posts to it, so
+  // it gets regular turns.
   void wait(const std::vector<Loop*>& loops_in_calls, absl::FunctionRef<bool()> is_over) {
     constexpr std::chrono::milliseconds kTurn{1};
     while (!is_over()) {
@@ -50,6 +53,8 @@ class RunBell : public GraphWatcher {
   std::condition_variable rung_;
 };
 
+// Carries out one call of run(). It keeps the first error and continues, so that sinks still deliver their elements. It
+// runs on the calling thread, except for interrupt(), which runs on the thread that waits for signals.
 class Runner {
  public:
   explicit Runner(const std::vector<NodeHandle>& nodes) {
@@ -123,6 +128,7 @@ class Runner {
   }
 
  private:
+  // A node at which elements enter a graph: a source, or a Stream that gets them from emit().
   struct Start {
     explicit Start(const NodePtr& pinned)
         : handle(GraphHold(pinned->graph()), pinned.get()), node(pinned), control(pinned->as_source()) {}
@@ -139,7 +145,7 @@ class Runner {
     return nodes;
   }
 
-  // A join would wait in vain for an input whose source nobody starts.
+  // Adds the sources of the other inputs of joins. A join would wait in vain for an input whose source nobody starts.
   void add_other_inputs(const std::vector<NodePtr>& sources) {
     for (const NodePtr& node : nodes_before(nodes_after(sources, kOnlyStreams), kOnlyStreams)) {
       const auto* const control = node->as_source();
@@ -189,7 +195,8 @@ class Runner {
     bell_->wait(loops, is_over);
   }
 
-  // After a failure, a table that is still being refreshed must not keep the program alive.
+  // Waits until the sources have stopped or a signal has come. After a failure, a table that is still being refreshed
+  // must not keep the program alive.
   void wait_for_sources() {
     std::vector<Start> inputs = sources_;
     std::erase_if(inputs, [](const Start& each) { return only_feeds_tables(*each.node); });
@@ -200,7 +207,8 @@ class Runner {
     });
   }
 
-  // Without a signal or an outage, the program itself has stopped the source, and wants the results so far.
+  // Marks the finite sources that were not read to their end, so that windows and sinks know that their input is
+  // incomplete. Without a signal or an outage, the program itself has stopped the source, and wants the results so far.
   void note_unread_input() {
     for (const Start& source : sources_) {
       if (!is_cut_short(source) || continues_in_next_run(source)) continue;
@@ -218,7 +226,8 @@ class Runner {
     return std::string(". The next run does not retry failed elements. After you have corrected one, ") + kStartAfresh;
   }
 
-  // A persisted graph keeps its incomplete batches and windows for the next run.
+  // Takes a last snapshot of each persisted graph after a signal. Such a graph keeps its incomplete batches and windows
+  // for the next run.
   void save_all() {
     set_interrupted(true);  // the last snapshot depends on this, and the thread of the signal may not have set it yet
     std::map<SnapshotCoordinator*, const Start*> graphs;
@@ -248,7 +257,8 @@ class Runner {
     });
   }
 
-  // If all inputs have ended, the graph is flushing, and no later run may come to finish that.
+  // Whether the stream stays open, because a later run continues from its snapshot. If all inputs have ended, the graph
+  // is flushing, and no later run may come to finish that.
   bool continues_in_next_run(const Start& start) const {
     const auto is_open = [&start](const Start& other) {
       return &*other.node->graph() == &*start.node->graph() && !other.node->life()->refuses();
@@ -263,7 +273,7 @@ class Runner {
     for (const Start& start : starts) attempt([&] { start.handle.drain(); });
   }
 
-  // Nothing else ends a dead-letter stream.
+  // Closes the dead-letter streams, which nothing else ends, and fails if a node still stores elements.
   void account_for_the_rest(const Start& source) {
     if (continues_in_next_run(source)) return;
     Graph& graph = *source.node->graph();

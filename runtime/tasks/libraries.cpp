@@ -16,7 +16,7 @@
 namespace penstock::detail {
 namespace {
 
-// FNV-1a, which is the same in every process.
+// Computes the hash FNV-1a, which is the same in every process.
 class BuildHash {
  public:
   void add(std::string_view bytes) {
@@ -38,7 +38,8 @@ struct LibraryMapping {
   std::string path;
 };
 
-// By their ends. Unlike the linker's paths, these are absolute, and show whether the file still exists.
+// Returns the mapped files of the process, by the addresses of their ends. Unlike the linker's paths, these paths are
+// absolute, and show whether the file still exists.
 std::map<std::uintptr_t, LibraryMapping> library_mappings() {
   std::map<std::uintptr_t, LibraryMapping> mappings;
   std::ifstream maps("/proc/self/maps");
@@ -58,7 +59,8 @@ std::map<std::uintptr_t, LibraryMapping> library_mappings() {
   return mappings;
 }
 
-// The memory of a library would not do, because its variables change. A file that is gone equals only itself.
+// Hashes the file of a library. Its memory would not do, because its variables change. A file that is gone equals only
+// itself.
 std::string hash_of_library(const std::string& path, const std::string& inode) {
   BuildHash hash;
   std::ifstream file(path, std::ios::binary);
@@ -80,7 +82,7 @@ bool belongs_to_system(std::string_view soname, std::string_view path) {
   return path.find('/') == std::string_view::npos || path.find("-linux-") < path.find('/');
 }
 
-// Remembers the hashes of loaded libraries, because their files may be replaced.
+// Remembers the hashes of loaded libraries, because their files may be replaced. Thread-safe.
 class LibraryHashes {
  public:
   std::string of(const std::string& path, const LibraryMapping& mapping) {

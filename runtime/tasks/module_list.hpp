@@ -1,4 +1,4 @@
-// Lists the modules that the dynamic linker has loaded.
+// Lists the modules that the dynamic linker has loaded: the program and its shared libraries.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +12,10 @@ namespace penstock::detail {
 struct ListedModule {
   LoadedModule module;
   std::string soname;          // can be empty
-  std::uintptr_t address = 0;  // in its mapped file
+  std::uintptr_t address = 0;  // an address in its mapped file
 };
 
-// The program comes first.
+// Returns all modules. The program comes first.
 std::vector<ListedModule> list_modules();
 
 }  // namespace penstock::detail

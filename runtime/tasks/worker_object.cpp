@@ -15,6 +15,8 @@
 
 namespace penstock::detail {
 
+// Owns the instances behind all equal handles: one for the process, or one for each thread. Each instance is made at
+// its first use, and a failed construction is tried again. Thread-safe.
 class WorkerObject : public std::enable_shared_from_this<WorkerObject> {
  public:
   WorkerObject(const ObjectKind& kind, std::string arguments) : kind_(kind), arguments_(std::move(arguments)) {}
@@ -46,16 +48,17 @@ namespace {
 // A handle keeps the plans of so many different functions and options.
 constexpr std::size_t kMostKeptPlans = 64;
 
+// Finds the existing WorkerObject for a kind and its encoded arguments. It owns none of them.
 struct KnownObjects {
   struct Entry {
-    const WorkerObject* owner;  // of the text in the key
+    const WorkerObject* owner;  // the object that owns the text in the key
     std::weak_ptr<WorkerObject> object;
   };
   Mutex mutex;
   std::map<std::pair<const ObjectKind*, std::string_view>, Entry> by_arguments PENSTOCK_GUARDED_BY(mutex);
 };
 
-// Never destroyed, because handles in static objects use it while the process exits.
+// The table is never destroyed, because handles in static objects use it while the process exits.
 KnownObjects& known_objects() {
   static auto& known = *new KnownObjects;
   return known;

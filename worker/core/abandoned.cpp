@@ -1,4 +1,5 @@
-// Follows the tasks that still run, although the scheduler has forgotten them.
+// The part of the worker's Core that follows *abandoned* tasks, which still run although the scheduler has forgotten
+// them. They keep their threads and resources, so the worker reports them.
 #include <algorithm>
 
 #include "worker/core/core.hpp"

@@ -1,7 +1,8 @@
-// Keeps a slow task from holding up others. Its batch is divided, and if all threads run slow tasks, the queue is returned.
+// The part of the worker's Core that keeps a slow task from holding up others. Its batch is divided, so that the other
+// inputs can run elsewhere. If all threads run slow tasks, the queue is returned to the scheduler.
 //
-// A task, or an input of a batch, is slow when it has run several times as long as the last tasks of its plan. The system
-// may also have suspended its thread for a moment. So the more there is to move, the longer the core waits.
+// A task, or an input of a batch, is slow when it has run several times as long as the last tasks of its plan. The
+// system may also have suspended its thread for a moment. So the more there is to move, the longer the core waits.
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -31,7 +32,8 @@ Duration wait_for_inputs(std::size_t inputs) { return wait_to_move(std::min(inpu
 
 }  // namespace
 
-// The shorter one of two runs counts, so that one slow task does not excuse the next.
+// Updates the plan's *patience*: the time after which its tasks count as slow. The shorter one of two runs counts, so
+// that one slow task does not excuse the next.
 void Core::learn_patience(PlanId plan, Duration run) {
   const auto found = plans_.find(plan);
   if (found == plans_.end()) return;
@@ -53,7 +55,7 @@ void Core::watch_queue(const Queued& added) {
   if (added.movable && !std::exchange(watches_queue_, true)) next_tick_ = std::min(next_tick_, return_time());
 }
 
-// When the queue is returned, unless a thread makes progress before.
+// Returns the time at which the queue is returned, unless a thread makes progress before.
 TimePoint Core::return_time() const {
   TimePoint all_slow = TimePoint::min();
   for (const std::optional<Running>& running : threads_) {

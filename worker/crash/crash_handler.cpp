@@ -28,7 +28,7 @@ constexpr std::uintptr_t kNullPage = 4096;
 constexpr unsigned kMostWalkedFrames = 10'000;  // a stack that has overflowed may have millions
 constexpr unsigned kRecordingSeconds = 10;      // in case the crash has left a lock of the dynamic linker locked
 
-// Written before the handler is installed.
+// These variables are written before the handler is installed.
 CrashRecord* crash_record = nullptr;
 pid_t crash_owner = 0;
 std::optional<timer_t> recording_timer;  // sends SIGKILL, because the program may handle or block any other signal
@@ -54,6 +54,7 @@ std::uint32_t note_module(CrashRecord& record, const detail::ModuleView& module,
   return record.module_count++;
 }
 
+// Writes the frames of a crashed thread into the record. It runs in the signal handler, so it allocates nothing.
 struct StackWalk {
   CrashRecord& record;
   std::array<std::uintptr_t, CrashRecord::kMaxModules> bases{};
@@ -110,7 +111,7 @@ CrashRecord::Cause cause_of(std::uintptr_t bad_address) {
   return is_below_stack ? CrashRecord::Cause::kStackOverflow : CrashRecord::Cause::kUnknown;
 }
 
-// 0 seconds stop the timer.
+// Kills the process after so many seconds. 0 seconds stop the timer.
 void limit_recording(unsigned seconds) {
   const itimerspec time{{}, {seconds, 0}};
   if (recording_timer) timer_settime(*recording_timer, 0, &time, nullptr);

@@ -1,4 +1,5 @@
-// Records the stack when a worker process crashes. The process then dies of the same signal, with a core dump if enabled.
+// Records the stack when a worker process crashes. The process then dies of the same signal, with a core dump if
+// enabled.
 #pragma once
 
 #include <cstdint>
@@ -7,13 +8,15 @@
 
 namespace penstock::worker {
 
-// Call it once. It leaves alone the signals for which the program or a sanitizer has a handler.
+// Installs the signal handlers, which write to this record. Call it once. It leaves alone the signals for which the
+// program or a sanitizer has a handler.
 void record_crashes(CrashRecord& record);
 
 // Records that the calling thread has called exit(), or that a sanitizer ends the process from this thread.
 void record_exit();
 
-// While it exists, the handler knows the number of this thread, and can run after its stack has overflowed.
+// Gives the calling thread a separate stack for signals. While the object exists, the handler knows the number of this
+// thread, and can run after the thread's own stack has overflowed.
 class CrashStack {
  public:
   explicit CrashStack(std::uint32_t thread);

@@ -1,5 +1,5 @@
-// The stack of a thread that has crashed, as the dying process leaves it in the black box. It has only addresses, because
-// that process cannot be trusted to look up symbols.
+// The stack of a thread that has crashed, as the dying process leaves it in the black box, which its supervisor reads
+// afterwards. It has only addresses, because that process cannot be trusted to look up symbols.
 #pragma once
 
 #include <algorithm>
@@ -10,7 +10,7 @@
 
 namespace penstock::worker {
 
-// The reader must not trust the sizes, because the crashed process may have overwritten them.
+// A text in a fixed buffer. The reader must not trust the size, because the crashed process may have overwritten it.
 template <std::size_t kCapacity>
 struct FixedText {
   std::uint32_t size;
@@ -20,7 +20,7 @@ struct FixedText {
   std::string_view view() const { return {bytes.data(), std::min<std::size_t>(size, kCapacity)}; }
 };
 
-// A new one has only zeros.
+// The plain data of one crash. The signal handler of the first crashing thread writes it. A new record has only zeros.
 struct CrashRecord {
   static constexpr std::size_t kMaxFrames = 64;
   static constexpr std::size_t kMaxModules = 16;

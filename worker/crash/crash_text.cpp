@@ -19,7 +19,7 @@ using proto_profile::brief_name;
 using proto_profile::SourceLine;
 using proto_profile::Symbols;
 
-// The dashboard shows 2,000 bytes of an error.
+// The limit leaves room within the 2,000 bytes of an error that the dashboard shows.
 constexpr std::size_t kLongestStack = 1600;
 constexpr std::size_t kLongestFunction = 120;
 constexpr std::chrono::seconds kLookupTime{5};
@@ -42,6 +42,8 @@ bool is_task_machinery(const StackLine& line) {
          line.location.find("include/penstock/task.hpp") != std::string::npos;
 }
 
+// Looks up the names of one record's frames, within a time limit, and leaves out the frames of Penstock's task
+// machinery. It opens each module once.
 class StackReader {
  public:
   StackReader(const CrashRecord& record, const std::string& program) : record_(record), program_(program) {}
@@ -52,7 +54,8 @@ class StackReader {
     for (std::size_t i = 0; i < std::min<std::size_t>(record_.frame_count, CrashRecord::kMaxFrames); ++i) {
       for (StackLine& line : lines_of(record_.frames[i], std::chrono::steady_clock::now() < deadline)) {
         if (line.function == "penstock::detail::BoundPlan::run") return stack;
-        if (line.function == "abort" || line.function == "__GI_abort") stack.clear();  // the signal that it raises
+        // The frames that raise the signal are dropped.
+        if (line.function == "abort" || line.function == "__GI_abort") stack.clear();
         const bool throws = line.function == "__cxa_throw" || line.function == "_Unwind_Resume";
         if (throws && !stack.empty() && stack.front().function.ends_with("abort"))
           stack = {{"std::terminate", "libstdc++"}};  // instead of the search for a handler, which has no symbols

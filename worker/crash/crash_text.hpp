@@ -1,4 +1,4 @@
-// Describes a crash for people.
+// Turns the record of a crashed worker into a stack trace with names and lines, for the error of its task.
 #pragma once
 
 #include <string>

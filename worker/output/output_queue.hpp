@@ -1,5 +1,5 @@
-// The lines that tasks have printed for their clients, until the next message to the scheduler takes them. Beyond a limit,
-// lines are only counted, so a task never waits for its client. Thread-safe.
+// The lines that tasks have printed for their clients, until the next message to the scheduler takes them. Beyond a
+// limit, lines are only counted, so a task never waits for its client. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -15,13 +15,15 @@
 
 namespace penstock::worker {
 
-// As in the message TaskOutput.
+// The lines for one client, and the number of lines that were dropped after them, as in the message TaskOutput.
 struct PrintedLines {
   ClientId account{};
   std::string lines = {};
   std::uint64_t dropped = 0;
 };
 
+// Collects the lines of all task threads by client, for the current session with the scheduler. No line follows a
+// dropped one until take() has reported the count.
 class OutputQueue {
  public:
   // The limit for each client, from one heartbeat to the next.
@@ -38,7 +40,7 @@ class OutputQueue {
  private:
   struct Waiting {
     PrintedLines printed;
-    std::size_t bytes = 0;  // since the last heartbeat, or since the oldest line that waits
+    std::size_t bytes = 0;  // the bytes since the last heartbeat, or since the oldest line that waits
   };
 
   std::atomic<std::uint64_t> session_{0};

@@ -22,7 +22,8 @@ void note_printed(std::string_view bytes) {
   if (output != nullptr && !detail::cluster_stayed_in_parent()) output->write(bytes);
 }
 
-// Stands before the buffer of a C++ stream. It has no buffer of its own, so each call comes from the thread that prints.
+// Stands before the buffer of a C++ stream. It has no buffer of its own, so each call comes from the thread that
+// prints.
 class WatchedBuffer final : public std::streambuf {
  public:
   explicit WatchedBuffer(std::streambuf* original) : original_(original) {}
@@ -42,7 +43,8 @@ class WatchedBuffer final : public std::streambuf {
   std::streambuf* const original_;
 };
 
-// The same for a C stream.
+// Stands before a C stream. Its unbuffered replacement copies each text to the task's output, and writes it to the
+// original.
 struct WatchedFile {
   std::FILE* original = nullptr;
   std::FILE* spare = nullptr;  // only lends its state for wide characters
@@ -65,8 +67,8 @@ void watch_file(std::FILE*& stream, WatchedFile& file) {
   if (file.spare != nullptr) file.replacement = fopencookie(&file, "w", functions);
   if (file.replacement == nullptr) return;
   std::setvbuf(file.replacement, nullptr, _IONBF, 0);
-  // For this kind of stream, fileno() and wprintf() would fail, and freopen() would crash. With these members, the last two
-  // turn it into an ordinary file.
+  // For this kind of stream, fileno() and wprintf() would fail, and freopen() would crash. With these members, the last
+  // two turn it into an ordinary file.
   file.replacement->_fileno = fileno(stream);
   file.replacement->_wide_data = file.spare->_wide_data;
   file.replacement->_mode = 0;
@@ -80,7 +82,7 @@ void replace_buffer(std::ostream& stream, std::streambuf* buffer) {
   stream.clear(state);
 }
 
-// With the argument true, libstdc++ changes nothing.
+// Whether the C++ streams are still synchronised with C's. With the argument true, libstdc++ changes nothing.
 bool is_synchronised() { return std::ios::sync_with_stdio(true); }
 
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): it describes the global streams
@@ -99,7 +101,8 @@ void watch_standard_streams() {
   watch_file(stderr, files[1]);
 }
 
-// The streams write to the watched C streams from then on, because their new buffers are not thread-safe.
+// After sync_with_stdio(false), the C++ streams are made to write to the watched C streams, because their new buffers
+// are not thread-safe.
 void keep_watching_standard_streams() {
   if (!watches_synchronised_streams || is_synchronised() || !watches_synchronised_streams.exchange(false)) return;
   for (std::ostream* const stream : {&std::cout, &std::cerr, &std::clog}) {

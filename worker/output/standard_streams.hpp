@@ -1,5 +1,5 @@
-// Lets the worker see which task prints what. All threads of a process share its descriptors 1 and 2, so a pipe cannot tell
-// that, and tasks of different clients may run side by side.
+// Lets the worker see which task prints what. All threads of a process share its descriptors 1 and 2, so a pipe cannot
+// tell that, and tasks of different clients may run side by side.
 #pragma once
 
 namespace penstock::worker {

@@ -1,5 +1,5 @@
-// Collects the text that the task on one thread prints. The last lines are kept for its error, also in the black box in case it crashes. All
-// lines go to its client, if that wants them. Only last_lines() may be called by other threads.
+// Collects the text that the task on one thread prints. The last lines are kept for its error, also in the black box,
+// which the supervisor reads after a crash. All lines go to its client, if that wants them.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,8 @@ namespace penstock::worker {
 
 class BlackBox;
 
+// The output of the tasks of one thread. It is current() on that thread from begin() to end(). Only last_lines() may be
+// called by other threads.
 class TaskOutput {
  public:
   TaskOutput();
@@ -24,7 +26,7 @@ class TaskOutput {
 
   // The calling thread begins a task. `black_box` can be null. `session` is that of the queue when the task arrived.
   void begin(OutputQueue& queue, std::uint64_t session, Account account, BlackBox* black_box, std::uint32_t thread);
-  // Returns the same as finish().
+  // Ends the task, and returns its last lines as finish() does.
   std::string end() {
     current_ = nullptr;
     return finish();

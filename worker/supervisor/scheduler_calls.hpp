@@ -1,4 +1,5 @@
-// Rules for the calls that hosts and launchers make to the scheduler again and again.
+// Connects hosts and launchers, which start worker processes, to the scheduler. They call it again and again, so they
+// must notice renewed certificates and tell refusals from outages.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
@@ -12,14 +13,15 @@
 
 namespace penstock::worker {
 
-// Reads the access file again first.
+// Reads the access file again, and returns a new channel to the scheduler.
 inline std::shared_ptr<grpc::Channel> connect_anew(const SupervisorOptions& worker) {
   worker.credentials.refresh().IgnoreError();  // the last usable certificate may still work
   return worker.credentials.connect(worker.settings.scheduler);
 }
 
-// Keeps its connection until a call fails. TLS checks certificates only in its handshake, so with TLS it also reconnects
-// when the access file has changed, and once a minute. Not thread-safe.
+// A stub for repeated calls of the scheduler. It keeps its connection until a call fails. TLS checks certificates only
+// in its handshake, so with TLS it also reconnects when the access file has changed, and once a minute. Not
+// thread-safe.
 class SchedulerStub {
  public:
   // `worker` must outlive the stub.
@@ -38,15 +40,15 @@ class SchedulerStub {
     return stub_.get();
   }
 
-  // Call it after a failure, because gRPC would delay a reconnect on the old channel. Returns whether the access file has
-  // changed since the connection began. Then the failure says nothing about the next call.
+  // Call it after a failure, because gRPC would delay a reconnect on the old channel. Returns whether the access file
+  // has changed since the connection began. Then the failure says nothing about the next call.
   bool disconnect() {
     stub_.reset();
     return current_access() != used_;
   }
 
-  // Call one of these two after each call. The second returns whether trying again does not help. It does if somebody can
-  // renew a certificate or correct a clock.
+  // Call one of these two functions after each call. is_refusal() returns whether trying again does not help. Trying
+  // again does help if somebody can renew a certificate or correct a clock.
   void note_success(const grpc::ClientContext& call) { refusals_.accepted(proto_link::is_own_answer(call)); }
   bool is_refusal(const grpc::ClientContext& call, const grpc::Status& status) const {
     return refusals_.is_final(status, proto_link::is_own_answer(call)) &&
@@ -66,7 +68,7 @@ class SchedulerStub {
   std::shared_ptr<const proto_access::Access> used_;
   proto_link::Refusals refusals_;
   Clock::time_point connected_;
-  Clock::time_point looked_;  // at the access file
+  Clock::time_point looked_;  // the last look at the access file
 };
 
 }  // namespace penstock::worker

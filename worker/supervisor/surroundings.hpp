@@ -8,9 +8,10 @@
 
 namespace penstock::worker {
 
+// A copy of the environment and an open descriptor of the working directory. Neither changes after the construction.
 class Surroundings {
  public:
-  // Takes those that this process has now.
+  // Takes the working directory and the environment that this process has now.
   Surroundings();
   ~Surroundings();
   Surroundings(const Surroundings&) = delete;

@@ -58,7 +58,8 @@ absl::Status UploadedLibraries::take_from(ProgramFile& program) {
     if (!status.ok()) return status;
   }
   if (folder_.empty()) return absl::OkStatus();
-  // The program's libraries could load plugins from its DT_RPATH. A DT_RUNPATH does not serve them, so these folders join the search path.
+  // The program's libraries could load plugins from its DT_RPATH. A DT_RUNPATH does not serve them, so these folders
+  // join the search path.
   for (const absl::string_view folder : absl::StrSplit(demote_rpath(program), ':', absl::SkipEmpty()))
     used_folders_.push_back(absl::StrCat(absl::StartsWith(folder, "/") ? "" : "/proc/self/cwd/", folder));
   return absl::OkStatus();
@@ -90,7 +91,7 @@ absl::Status UploadedLibraries::add(const std::string& name, ProgramFile file) {
   return absl::OkStatus();
 }
 
-// Even a read-only container can write to /dev/shm.
+// Creates the private folder in the first place that works. Even a read-only container can write to /dev/shm.
 absl::Status UploadedLibraries::make_folder(const ProgramFile& program) {
   const std::string chosen(Surroundings().value_of("TMPDIR"));
   for (const char* parent : {chosen.c_str(), "/dev/shm", "/tmp"}) {

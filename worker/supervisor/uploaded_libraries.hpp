@@ -1,6 +1,6 @@
-// The libraries that came with an uploaded program. They stay in memory, like the program. The dynamic linker finds them
-// through a private folder of links. That also works on a file system with noexec, and keeps the order of the libraries, which
-// LD_PRELOAD would change.
+// Makes the libraries that came with an uploaded program available to it. They stay in memory, like the program. The
+// dynamic linker finds them through a private folder of links. That also works on a file system with noexec, and keeps
+// the order of the libraries, which LD_PRELOAD would change.
 //
 // The tools that a task starts inherit LD_LIBRARY_PATH, but must not get these libraries. So its entries have the form
 // FOLDER/$ORIGIN, and only the origin of the uploaded program exists in that folder.
@@ -16,10 +16,12 @@
 
 namespace penstock::worker {
 
+// Owns the libraries of one program and their folder of links, which its destructor removes. So it must live as long as
+// the program may load them. It is not thread-safe.
 class UploadedLibraries {
  public:
-  // If this machine has the same library at the same path below one of these folders, the program uses that file. It may need the
-  // files beside it. Other folders do not count, because a build may change them at any time.
+  // If this machine has the same library at the same path below one of these folders, the program uses that file. It
+  // may need the files beside it. Other folders do not count, because a build may change them at any time.
   explicit UploadedLibraries(std::vector<std::string> installed = {"/opt/", "/usr/local/"})
       : installed_(std::move(installed)) {}
   ~UploadedLibraries();
@@ -37,7 +39,8 @@ class UploadedLibraries {
   absl::Status make_folder(const ProgramFile& program);
 
   const std::vector<std::string> installed_;
-  std::vector<std::string> used_folders_;  // of installed libraries, and then those of the program's DT_RPATH
+  // The folders of installed libraries, and then those of the program's DT_RPATH.
+  std::vector<std::string> used_folders_;
   std::vector<ProgramFile> files_;
   std::string folder_;  // empty without libraries
   std::string links_;   // the folder below it that has the links

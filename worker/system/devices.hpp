@@ -18,8 +18,8 @@ inline std::optional<std::string> visible_devices() {
   return list != nullptr ? std::optional<std::string>(list) : std::nullopt;
 }
 
-// Returns the number that CUDA has for the GPU with this name, if that is known. Workers that are threads of one process
-// see the same GPUs, so it may differ from the position among a worker's units.
+// Returns the number that CUDA has for the GPU with this name, if that is known. Workers that are threads of one
+// process see the same GPUs, so it may differ from the position among a worker's units.
 inline std::optional<unsigned> device_number(const std::string& name, const std::optional<std::string>& visible) {
   unsigned number = 0;
   if (!visible) return absl::SimpleAtoi(name, &number) ? std::optional(number) : std::nullopt;
@@ -37,8 +37,8 @@ inline bool names_other_gpus(const std::string& resources, const std::string& vi
          !std::ranges::includes(proto_resources::units_of("[" + visible + "]"), all->units.at("gpu"));
 }
 
-// Returns CUDA_VISIBLE_DEVICES if the resource "gpu" has named units. If it has none, but `hides_others` is set, the value is
-// empty, so that the process sees no GPU.
+// Returns CUDA_VISIBLE_DEVICES if the resource "gpu" has named units. If it has none, but `hides_others` is set, the
+// value is empty, so that the process sees no GPU.
 inline Variables device_variables(const std::string& resources, bool hides_others) {
   const auto all = proto_resources::parse_with_units(resources);
   if (all.ok() && all->units.contains("gpu"))

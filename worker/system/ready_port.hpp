@@ -9,6 +9,7 @@
 
 namespace penstock::worker {
 
+// Owns the socket of the port, which is bound from the start, and listens from the first answer() on.
 class ReadyPort {
  public:
   // Takes the port on all addresses of this machine, or returns why it cannot.

@@ -11,19 +11,22 @@ namespace penstock::worker {
 
 struct WorkerSettings {
   std::string scheduler = "127.0.0.1:8786";  // host:port
-  std::string name{};                        // empty: a unique name
-  unsigned threads = 0;                      // 0: one for each CPU that it may use
-  std::uint64_t memory_limit = 0;  // resident bytes; 0: unlimited. A worker that exceeds it by 20 % is restarted
-  std::string resources{};         // that its tasks can take: "gpu=1, licence=2"
-  std::string resource_group{};    // workers with the same group share their resources; empty: the worker's name
-  // For all stored results; empty: half of the memory limit, or without one, half of the machine's memory.
+  std::string name{};                        // empty means a unique name
+  unsigned threads = 0;                      // 0 means one for each CPU that the worker may use
+  // The limit of the resident memory in bytes. 0 means unlimited. A worker that exceeds it by 20 % is restarted.
+  std::uint64_t memory_limit = 0;
+  std::string resources{};       // for its tasks, such as "gpu=1, licence=2"
+  std::string resource_group{};  // workers with the same group share their resources; empty: the worker's name
+  // The limit for all stored results. The default is half of the memory limit, or without one, half of the machine's
+  // memory.
   std::optional<std::uint64_t> max_value_bytes{};
   std::vector<std::string> load{};  // shared libraries with tasks
-  // For running tasks after SIGTERM. penstock-worker has a longer default, and a supervisor gives its child a little less.
+  // The time that running tasks get after SIGTERM. penstock-worker has a longer default, and a supervisor gives its
+  // child a little less.
   std::chrono::milliseconds grace{1700};
   std::chrono::milliseconds reconnect_timeout{0};  // as in WorkerOptions
   std::chrono::milliseconds leave_when_idle{0};    // as in WorkerOptions
-  std::string launcher{};                          // as in WorkerParts
+  std::string launcher{};                          // the name of the launcher that has started the worker, if any
   std::string access{};                            // the path of the access file; empty: no TLS
   std::string last_access{};  // the path of its last usable content in the parent process, or empty
 };

@@ -8,12 +8,12 @@
 
 namespace penstock::detail {
 
-// Not thread-safe.
+// Admits at most kMostLines errors in each period, and counts the others. It is not thread-safe.
 class ErrorLog {
  public:
   using Clock = std::chrono::steady_clock;
 
-  static constexpr unsigned kMostLines = 10;  // in each period
+  static constexpr unsigned kMostLines = 10;  // the errors that are logged in each period
   static constexpr std::chrono::seconds kPeriod{10};
 
   // Counts an error. If it should be logged, returns the text that follows its message. `now` must never decrease.

@@ -15,7 +15,7 @@ namespace penstock {
 namespace detail {
 namespace {
 
-// std::exception_ptr has no hash.
+// Returns a key for the exception, because std::exception_ptr has no hash.
 std::uintptr_t address_of_exception(const std::exception_ptr& error) {
   std::uintptr_t address = 0;
   static_assert(sizeof address == sizeof error);
@@ -37,9 +37,10 @@ std::size_t bytes_of_exception(const std::exception_ptr& error) {
   }
 }
 
+// The remembered errors of the process. The oldest are evicted at either limit. shape_mutex() guards the only instance.
 struct ErrorOrigins {
   struct Entry {
-    std::exception_ptr error;  // so that no other exception gets its address
+    std::exception_ptr error;  // kept, so that no other exception gets its address
     const NodeBase* node;
     ElementOrigin origin;
     std::size_t bytes;
@@ -118,7 +119,7 @@ void forget_error_origins(const NodeBase& node) {
 std::string message_with_origin(const std::exception_ptr& error) {
   const std::string message = Failure{error, ""}.message();
   const ElementOrigin origin = origin_of(error);
-  const bool is_of_source = message.find("('" + origin.file + "'): ") != std::string::npos;  // it has the line
+  const bool is_of_source = message.find("('" + origin.file + "'): ") != std::string::npos;  // has the line
   return !origin || is_of_source ? message : message + " (from " + origin.text() + ")";
 }
 

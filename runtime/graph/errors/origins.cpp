@@ -19,6 +19,7 @@ namespace {
 
 constexpr std::uint64_t kSpanNumbers = (std::uint64_t{1} << kOriginNumberBits) / kPositionsOfSpan;
 
+// Says which positions of which file or partition the kPositionsOfSpan numbers of one span stand for.
 struct OriginSpan {
   std::uint64_t number = 0;
   std::string name = {};
@@ -27,7 +28,7 @@ struct OriginSpan {
   std::uint64_t first = 0;
 };
 
-// Their numbers are consecutive.
+// Returns the last spans of the process, the oldest first. Their numbers are consecutive.
 std::deque<OriginSpan>& origin_spans() PENSTOCK_REQUIRES(shape_mutex()) {
   static auto* const spans = new std::deque<OriginSpan>;  // clients report during exit()
   return *spans;
@@ -71,7 +72,7 @@ ElementOrigin find_origin(OriginId id) {
   return {.topic = span.name, .partition = span.partition, .offset = static_cast<std::int64_t>(position)};
 }
 
-// Custom nodes declare no facts.
+// Custom nodes declare no facts, so a node with the default facts is trusted only if it has no state or no input.
 bool keeps_origins(NodeBase& node) {
   const NodeFacts facts = node.facts();
   if (facts.borrows_origin) return false;
@@ -85,7 +86,7 @@ bool gets_true_origins(NodeBase& node) {
     std::uint64_t shape = 0;
     bool are_true = false;
   };
-  static constinit std::array<Answer, 64> answers{};  // because a node may fail for very many elements
+  static constinit std::array<Answer, 64> answers{};  // cached, because a node may fail for very many elements
   const std::uint64_t id = node.life()->id();
   Answer& known = answers[id % answers.size()];
   if (known.node == id && known.shape == shape_version()) return known.are_true;

@@ -1,7 +1,8 @@
-// Turns the positions of elements into the numbers in their stamps, and back.
+// An *origin* says where an element came from, such as a file and a line, for error messages. This code turns origins
+// into the numbers in the stamps of elements, and back.
 //
-// A source reserves a span of consecutive numbers for consecutive positions, so an element costs it only an addition. The process
-// remembers its last spans. The numbers repeat after 2^44, long after their span was forgotten.
+// A source reserves a span of consecutive numbers for consecutive positions, so an element costs it only an addition.
+// The process remembers its last spans. The numbers repeat after 2^44, long after their span was forgotten.
 #pragma once
 
 #include <atomic>
@@ -16,7 +17,7 @@ namespace penstock::detail {
 inline constexpr std::uint64_t kPositionsOfSpan = std::uint64_t{1} << 16U;
 // Each path of filenames() takes a span, so there must be more spans than scatter() has elements in flight by default.
 inline constexpr std::uint64_t kMostOriginSpans = 32'768;
-// It stays unknown if a number below kPositionsOfSpan is added.
+// Stands for an origin that is not known. It stays unknown if a number below kPositionsOfSpan is added.
 inline constexpr OriginId kUnknownOrigin = kOriginBit;
 
 // Makes the origins of one file or partition. Not thread-safe.
@@ -40,24 +41,27 @@ class OriginMaker {
   OriginId at_zero_ = 0;
   std::uint64_t begin_ = 0;
   std::uint64_t end_ = 0;
-  std::uint64_t renews_at_ = 0;  // busier sources would otherwise push its span out
+  std::uint64_t renews_at_ = 0;  // when to reserve again, before busier sources push the span out
 };
 
 // Returns the origin of an element that stands for a whole file. It takes one span. Thread-safe.
 OriginId origin_of_file(const std::string& path);
 
-// Returns both for Stamp::partition, or only the partition if its id does not fit.
+// Packs an origin and a partition into the word for Stamp::partition. Returns only the partition if its id does not
+// fit.
 inline OriginId with_partition(OriginId origin, std::uint64_t partition) {
   return partition < (kOriginBit >> kOriginNumberBits) ? origin | partition << kOriginNumberBits : partition;
 }
 
-// Whether the elements that enter the node have their own origins. A custom node may emit an element with the delivery of another.
+// Whether the elements that enter the node have their own origins. A custom node may emit an element with the delivery
+// of another.
 bool gets_true_origins(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
-// Whether the node itself keeps them true.
+// Whether the elements that the node emits still have their own origins.
 bool keeps_origins(NodeBase& node);
-// The result is empty if the span has been forgotten.
+// Returns the origin with this number. The result is empty if its span has been forgotten.
 ElementOrigin find_origin(OriginId id) PENSTOCK_REQUIRES(shape_mutex());
-// For the element that enters the node with this delivery. Thread-safe.
+// Returns the origin of the element that enters the node with this delivery, or an empty one if it cannot be trusted.
+// Thread-safe.
 ElementOrigin origin_at(NodeBase& node, const Delivery& delivery);
 
 }  // namespace penstock::detail

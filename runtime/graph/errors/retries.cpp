@@ -1,4 +1,5 @@
-// The functions of NodeBase for retry() and wait_out().
+// The functions of NodeBase for the error policies retry() and wait_out(). They decide whether a failed call is tried
+// again and after which pause, and end a pause for an outage early after a signal.
 #include <algorithm>
 #include <chrono>
 #include <optional>

@@ -13,7 +13,7 @@ class ShardReplaced : public Unavailable {
   using Unavailable::Unavailable;
 };
 
-// Whether the error is a ShardReplaced. It may be null.
+// Whether the error is a ShardReplaced. `error` may be null.
 inline bool is_shard_replaced(const std::exception_ptr& error) try {
   if (error) std::rethrow_exception(error);
   return false;

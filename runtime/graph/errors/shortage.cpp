@@ -14,13 +14,15 @@
 namespace penstock::detail {
 namespace {
 
-// Its pages are never touched. It is small enough to come from the heap that small allocations use.
+// The size of the memory that is set aside. Its pages are never touched. It is small enough to come from the heap that
+// small allocations use.
 constexpr std::size_t kSpareBytes = std::size_t{96} << 10U;
 
 std::atomic<void*> spare_memory{nullptr};
 std::atomic<std::terminate_handler> earlier_terminate{nullptr};
 
-// Without memory for the exception itself, none is active.
+// Whether std::terminate() was called for lack of memory. Without memory for the exception itself, no exception is
+// active, so a trial allocation decides.
 bool terminates_for_memory() {
   if (const std::exception_ptr error = std::current_exception()) return cause_of(error) == Cause::kNoMemory;
   void* const volatile trial = std::malloc(kSpareBytes);
@@ -39,7 +41,7 @@ bool terminates_for_memory() {
   std::abort();
 }
 
-// has() spares each further eviction an atomic write.
+// Returns true once for each node. Asking has() first spares each further eviction an atomic write.
 bool is_first_eviction(const NodeLife& life) {
   return !life.has(NodeLife::kEvictsKeys) && life.tells_first(NodeLife::kEvictsKeys);
 }

@@ -1,4 +1,5 @@
-// Failures that are not the element's own: a node has reached its limit, or the memory has run out.
+// Tells the failures of an element from *shortages*, which are not its fault: a node has reached its limit, or the
+// memory has run out. The difference decides whether a snapshot may move past the element.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +12,7 @@ namespace penstock::detail {
 
 class NodeBase;
 
+// The error of a node that cannot store a further element.
 class NodeIsFull : public Error {
  public:
   using Error::Error;
@@ -18,12 +20,12 @@ class NodeIsFull : public Error {
 
 enum class Cause : std::uint8_t { kElement, kOutage, kFullNode, kNoMemory };
 Cause cause_of(const std::exception_ptr& error);
-// The message of the error, with plain words for std::bad_alloc.
+// Returns the message of the error, with plain words for std::bad_alloc.
 std::string text_of_cause(const std::exception_ptr& error);
 
 // Whether no snapshot and no commit may move past the element. A shortage counts as an outage, except under skip() or
-// dead_letter() in a graph without persist(): there the program has chosen to go on, and no later run could do better. It turns
-// the error of a full node into Unavailable.
+// dead_letter() in a graph without persist(): there the program has chosen to go on, and no later run could do better.
+// It turns the error of a full node into Unavailable.
 bool ends_as_outage(const NodeBase& node, Cause cause, std::exception_ptr& error);
 
 // Sets memory aside for the messages about a lack of it, and makes std::terminate() explain such an end. Thread-safe.

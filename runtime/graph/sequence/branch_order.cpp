@@ -9,7 +9,8 @@
 namespace penstock::detail {
 namespace {
 
-// The ranks are above any count of children. So the number of an element comes before those of all its branches.
+// Returns the rank of a new branch. The ranks are above any count of children. So the number of an element comes before
+// those of all its branches.
 std::uint64_t rank_for(Upstreams& inlet) PENSTOCK_REQUIRES(shape_mutex()) {
   static std::uint64_t last = std::uint64_t{1} << 62U;
   return inlet.node().facts().is_transparent ? 0 : ++last;

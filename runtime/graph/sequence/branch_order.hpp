@@ -1,15 +1,16 @@
 // Keeps the order of branches when scatter() or gather() stands between a node and some of them.
 //
-// A local graph has neither node, so it takes the branches in the order in which the program has connected them. On workers,
-// all branches after one gather() would take their turn together:
+// A local graph has neither node, so it takes the branches in the order in which the program has connected them. On
+// workers, all branches after one gather() would take their turn together:
 //
 //   const auto results = s.gather();     local: s --> a, b, c      on workers: s --> gather --> a, c
 //   results.map(a);                                                              --> b
 //   s.map(b);
 //   results.map(c);
 //
-// If the two orders differ, the node and these transparent ones form a *fork*. An element gets one sequence number for the whole
-// fork. Each branch then adds its rank to that number, whenever the element gets there.
+// If the two orders differ, the node and these *transparent* ones, scatter() and gather(), form a *fork*. An element
+// gets one sequence number (sequence_tracker.hpp) for the whole fork. Each branch then adds its rank to that number,
+// whenever the element gets there.
 #pragma once
 
 #include <atomic>
@@ -31,11 +32,12 @@ struct BranchOrder {
   };
 
   std::vector<Branch> branches PENSTOCK_GUARDED_BY(sequence_mutex());  // in the order of the edges
-  Shared<SequenceTracker> tracker;     // of the first node of a fork; it is set before `is_ranked`, and never replaced
+  // Only the first node of a fork has a tracker. It is set before `is_ranked`, and never replaced.
+  Shared<SequenceTracker> tracker;
   std::atomic<bool> is_ranked{false};  // the node is part of a fork that leads to a join
 };
 
-// Call them after the edge has changed.
+// These functions update the branches of a node. Call them after the edge was added or removed.
 void note_branch(OutletBase& from, Upstreams& inlet) PENSTOCK_REQUIRES(shape_mutex());
 void forget_branch(NodeBase& from, const Upstreams& inlet) PENSTOCK_REQUIRES(shape_mutex());
 
@@ -52,7 +54,7 @@ class BranchVisit {
   void hold_if_paused(Delivery& delivery) {
     if (numbers_) order_->tracker->hold_if_paused(delivery);
   }
-  // Call it before each edge.
+  // Gives the next branch its rank. Call it before each edge.
   void next_branch() {
     if (order_ != nullptr) enter_next();
   }

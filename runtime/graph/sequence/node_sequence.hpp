@@ -1,4 +1,5 @@
-// The part that one node has in keeping the order of a local graph.
+// The objects with which one node helps to keep the order of a local graph, although some elements wait for workers.
+// sequence_tracker.hpp explains the mechanism.
 #pragma once
 
 #include <atomic>
@@ -10,20 +11,21 @@
 
 namespace penstock::detail {
 
-// Only the queues of distributed streams, the joins after them, and the nodes directly before scatter() and gather() have one.
+// The tracker, the sequencer and the branch order of one node. Only the queues of distributed streams, the joins after
+// them, and the nodes directly before scatter() and gather() have a NodeSequence.
 struct NodeSequence {
   NodeSequence() = default;
   ~NodeSequence() { delete sequencer.load(); }
   NodeSequence(const NodeSequence&) = delete;
   NodeSequence& operator=(const NodeSequence&) = delete;
 
-  Shared<SequenceTracker> tracker;             // of the node's own queue; set in the node's constructor
+  Shared<SequenceTracker> tracker;             // tracks the node's own queue; set in the node's constructor
   std::atomic<Sequencer*> sequencer{nullptr};  // owned, and never replaced
   BranchOrder branch_order;
   bool has_unordered_queue = false;  // its elements may overtake each other; set in the node's constructor
 };
 
-// These return null if the node has none.
+// These functions return null if the node has no sequencer or no tracker.
 inline Sequencer* sequencer_of(const NodeBase& node) {
   const NodeSequence* const sequence = node.sequence();
   return sequence != nullptr ? sequence->sequencer.load(std::memory_order_acquire) : nullptr;

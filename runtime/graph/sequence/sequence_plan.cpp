@@ -17,18 +17,21 @@ using SequenceUse = SequenceTracker::Use;
 
 // Describes the queues before a node, and their use after it.
 struct PlannedNode {
-  std::vector<GraphEdge> edges;  // that lead to it and close no cycle
-  UpstreamQueues before_queue;   // without its own queue
-  UpstreamQueues before_output;  // with it
+  std::vector<GraphEdge> edges;  // the edges that lead to the node and close no cycle
+  UpstreamQueues before_queue;   // the queues before the node, without its own
+  UpstreamQueues before_output;  // the queues before the node, with its own
   UpstreamQueues before_fork;
   const NodeBase* last_queue = nullptr;  // the last node up to here in which elements may wait; null if there is none
   bool joins_queues = false;
   bool shares_queues = false;  // a queue before it also feeds another branch
   bool is_in_fork = false;
-  std::vector<NodeBase*> fork;              // that begins with it
-  SequenceUse use = SequenceUse::kNothing;  // of its output
+  std::vector<NodeBase*> fork;              // the nodes of the fork that begins with this node
+  SequenceUse use = SequenceUse::kNothing;  // the use of the node's output by later sequencers
 };
 
+// Plans one graph in two passes, while shape_mutex() is held. The first pass goes downstream, finds the queues before
+// each node, and creates sequencers. The second goes upstream, and tells each tracker what the sequencers after it
+// need.
 class SequencePlanner {
  public:
   explicit SequencePlanner(Graph& graph) PENSTOCK_REQUIRES(shape_mutex())
@@ -43,7 +46,7 @@ class SequencePlanner {
   }
 
  private:
-  // The nodes before this one have been visited.
+  // Takes the node through the first pass. The nodes before it have been visited.
   void find_queues(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
     PlannedNode& planned = planned_[&node];
     for (const GraphEdge& edge : edges_into(node)) {
@@ -78,7 +81,8 @@ class SequencePlanner {
       add_trackers(planned.before_output.all, planned.before_output.nearest);
     }
     if (tracker != nullptr || planned.joins_queues) planned.last_queue = &node;
-    // Such results are like those of a source. But if they waited for another branch of their queues, they could block it.
+    // Results that may overtake each other are like those of a source. But if they waited for another branch of their
+    // queues, they could block that branch.
     if (node.sequence() != nullptr && node.sequence()->has_unordered_queue && !planned.shares_queues) {
       planned.before_output = {};
       planned.last_queue = nullptr;
@@ -97,7 +101,7 @@ class SequencePlanner {
     add_trackers(planned.before_output.nearest, {tracker});  // dead letters and late elements do not pass the fork
   }
 
-  // The first node comes last, because a thread may be pushing an element.
+  // Turns the ranks of a fork on or off. The first node comes last, because a thread may be pushing an element.
   static void plan_fork(NodeBase& node, PlannedNode& planned) PENSTOCK_REQUIRES(shape_mutex()) {
     if (node.sequence() != nullptr && !planned.is_in_fork) node.sequence()->branch_order.is_ranked = false;
     if (planned.fork.empty()) return;
@@ -113,7 +117,7 @@ class SequencePlanner {
     });
   }
 
-  // The nodes after this one have been visited.
+  // Takes the node through the second pass. The nodes after it have been visited.
   void apply(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
     PlannedNode& planned = planned_[&node];
     if (SequenceTracker* const tracker = tracker_of(node)) {
@@ -130,7 +134,8 @@ class SequencePlanner {
     }
   }
 
-  // Returns whether it is needed. Before another join, it also keeps the cuts of its ended inputs in order.
+  // Gives the node's sequencer its inputs, and returns whether it is needed. Before another join, it also keeps the
+  // barriers of its ended inputs in order.
   bool plan_sequencer(NodeBase& node, const PlannedNode& planned) PENSTOCK_REQUIRES(shape_mutex()) {
     Sequencer& sequencer = *sequencer_of(node);
     const std::vector<NodeBase*> after = has_cycles_ ? walk({&node}, Direction::kDown) : std::vector<NodeBase*>();

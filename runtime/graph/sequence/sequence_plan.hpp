@@ -1,7 +1,8 @@
-// Decides from the shape of a graph which nodes need a Sequencer, and which queues must number their elements for it.
+// Decides from the shape of a graph which nodes need a Sequencer, and which queues must number their elements for it. A
+// sequencer gives a join its input in the order of a local graph, although some elements wait for workers.
 //
-// A node needs one if its inputs come from different queues, or only some of them from a queue. Inputs that come from one
-// queue are in order already, so a chain and the local nodes after its gather() pay nothing.
+// A node needs one if its inputs come from different queues, or only some of them from a queue. Inputs that come from
+// one queue are in order already, so a chain and the local nodes after its gather() pay nothing.
 #pragma once
 
 #include "penstock/detail/graph/node.hpp"
@@ -12,7 +13,7 @@
 namespace penstock::detail {
 
 void plan_sequences(Graph& graph) PENSTOCK_REQUIRES(shape_mutex());
-// Call it after an edge that leads to this node was added or removed.
+// Plans again if that is necessary. Call it after an edge that leads to this node was added or removed.
 void replan_sequences_at(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
 
 // Returns the nodes before this one that have a tracker or a sequencer, each after those that feed it.

@@ -51,7 +51,8 @@ void SequenceTracker::plan(Use use, UpstreamQueues upstream) {
   upstream_ = std::move(upstream);
 }
 
-// A queue further up may have an earlier number for a moment, while it pushes a run into its other branches.
+// Returns the tracker whose earliest number is the parent of a new one, or null. The nearest queues come first, because
+// a queue further up may have an earlier number for a moment, while it pushes a run into its other branches.
 SequenceTracker* SequenceTracker::find_parent() const {
   SequenceTracker* const of_fork = BranchScope::current_tracker();
   if (of_fork != nullptr && !of_fork->numbers_.empty() &&

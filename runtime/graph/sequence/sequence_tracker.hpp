@@ -1,15 +1,17 @@
-// Remembers when a local graph would have passed on the elements that wait for workers. A Sequencer restores that order.
+// Remembers when a local graph would have passed on the elements that wait for workers. A Sequencer restores that
+// order.
 //
-// A local graph takes each element through all of its branches, depth first, before the next one. So its calls form a tree,
-// and a sequence number is a path in that tree. An element that enters a queue gets the next number below that of the element
-// from which it was made:
+// A local graph takes each element through all of its branches, depth first, before the next one. So its calls form a
+// tree, and a sequence number is a path in that tree. An element that enters a queue gets the next number below that of
+// the element from which it was made:
 //
 //   emit(x) --> scatter 7 --+--> map(slow) --> queue 7.0 --+
 //                           +----------------> queue 7.1 --+--> join: takes 7.0.0 before 7.1.0, and both before 8.0.0
 //
-// Elements do not carry their numbers. Each queue passes its elements on in order, and keeps the number of an element until it
-// has been pushed. So the parent of a new number is the earliest number in the nearest queue upstream that has any. That rule
-// also serves an element that a timer emits: it comes before all that is still upstream, so it never waits for its own queue.
+// Elements do not carry their numbers. Each queue passes its elements on in order, and keeps the number of an element
+// until it has been pushed. So the parent of a new number is the earliest number in the nearest queue upstream that has
+// any. That rule also serves an element that a timer emits: it comes before all that is still upstream, so it never
+// waits for its own queue.
 #pragma once
 
 #include <atomic>
@@ -43,23 +45,23 @@ using SequenceTrackers = std::vector<Shared<SequenceTracker>>;
 // The queues from which elements can come to some point of a graph.
 struct UpstreamQueues {
   SequenceTrackers all;
-  SequenceTrackers nearest;  // that of the last queue, or those of the inputs of the last sequencer
+  SequenceTrackers nearest;  // the last queue, or the inputs of the last sequencer
 };
 
 // Lets a tracker tell a sequencer that the element for which it has waited has moved on.
 struct SequenceWaiter {
   std::function<void()> wake;                                   // runs on any thread, without the lock
-  bool is_woken PENSTOCK_GUARDED_BY(sequence_mutex()) = false;  // until the sequencer has looked again
+  bool is_woken PENSTOCK_GUARDED_BY(sequence_mutex()) = false;  // stays set until the sequencer has looked again
 };
 
-// Has the sequence numbers of the elements and marks in one queue. It does nothing unless a sequencer downstream needs them.
-// Thread-safe.
+// Has the sequence numbers of the elements and marks in one queue. It does nothing unless a sequencer downstream needs
+// them. Thread-safe. Each number is held by a Reservation, and the earliest one tells a sequencer how far the queue is.
 class SequenceTracker : public Counted {
  public:
   // Says what the sequencers downstream put in order.
   enum class Use : std::uint8_t {
     kNothing,
-    kDeadLetters,  // watermarks need no numbers, so they may merge and travel within runs
+    kDeadLetters,  // only dead letters; watermarks need no numbers, so they may merge and travel within runs
     kResults,
   };
 
@@ -73,12 +75,13 @@ class SequenceTracker : public Counted {
 
   // Gives numbers to so many elements or marks that enter the queue. The result is empty if the tracker is not used.
   Reservation reserve(std::size_t count);
-  // The same with the lock, and also if it is not used.
+  // Gives numbers like reserve(), but needs the lock, and also works if the tracker is not used.
   Reservation reserve_locked(std::size_t count) PENSTOCK_REQUIRES(sequence_mutex());
-  // Whether it has so many numbers that watermarks, which take no slot of an in-flight limit, must make their emit() wait.
+  // Whether the tracker has so many numbers that watermarks, which take no slot of an in-flight limit, must make their
+  // emit() wait.
   bool is_crowded() const;
 
-  // Tells the trackers of a graph apart. A few may have the same one.
+  // Returns a label that tells the trackers of a graph apart. A few may have the same one.
   std::uint16_t label() const { return label_; }
   // The label of the first queue that the earliest element, or the one from which it was made, has entered.
   std::uint16_t label_of_first_queue() const PENSTOCK_REQUIRES(sequence_mutex()) {
@@ -88,7 +91,7 @@ class SequenceTracker : public Counted {
   // Wakes the waiter once, when the earliest number has been released.
   void notify_later(const std::shared_ptr<SequenceWaiter>& waiter) PENSTOCK_REQUIRES(sequence_mutex());
 
-  // The in-flight limit of the queue, if it is the gate of a scatter(). Otherwise 0.
+  // Returns the in-flight limit of the queue if it is the gate of a scatter(), and otherwise 0.
   std::size_t capacity() const { return capacity_.load(std::memory_order_relaxed); }
   void set_capacity(std::size_t elements) { capacity_.store(elements, std::memory_order_relaxed); }
 
@@ -115,15 +118,15 @@ class SequenceTracker : public Counted {
   std::atomic<std::size_t> capacity_{0};
   std::atomic<std::size_t> pauses_{0};
   UpstreamQueues upstream_ PENSTOCK_GUARDED_BY(sequence_mutex());
-  // They increase. A released number is empty, and stays until those before it are released too.
+  // The numbers increase. A released number is empty, and stays until those before it are released too.
   std::deque<SequenceNumber> numbers_ PENSTOCK_GUARDED_BY(sequence_mutex());
-  std::uint64_t first_ PENSTOCK_GUARDED_BY(sequence_mutex()) = 0;  // the index of the first one
+  std::uint64_t first_ PENSTOCK_GUARDED_BY(sequence_mutex()) = 0;  // the index of the first number
   std::vector<std::shared_ptr<SequenceWaiter>> waiters_ PENSTOCK_GUARDED_BY(sequence_mutex());
   std::vector<Delivery> paused_ PENSTOCK_GUARDED_BY(sequence_mutex());
 };
 
-// Owns the numbers of consecutive elements of a queue. Joins downstream take nothing later while it exists. So destroy it
-// after its elements were pushed or dropped, and before the queue pushes the next ones.
+// Owns the numbers of consecutive elements of a queue. Joins downstream take nothing later while it exists. So destroy
+// it after its elements were pushed or dropped, and before the queue pushes the next ones.
 class Reservation {
  public:
   Reservation() = default;
@@ -176,8 +179,8 @@ inline Reservation SequenceTracker::reserve(std::size_t count) {
   return reserve_locked(count);
 }
 
-// Exists while this thread pushes a run, which takes each branch as a whole. It numbers the elements as if each had taken all
-// branches before the next one.
+// Exists while this thread pushes a run: consecutive elements that travel together. A run takes each branch as a whole.
+// It numbers the elements as if each had taken all branches before the next one.
 class RunScope {
  public:
   // Without a reservation, the elements were made of the one that is being pushed, as in flatten().
@@ -186,7 +189,7 @@ class RunScope {
   RunScope(const RunScope&) = delete;
   RunScope& operator=(const RunScope&) = delete;
 
-  // Of the run that this thread pushes, or 1.
+  // Returns the length of the run that this thread pushes, or 1.
   static std::size_t current_elements();
 
  private:
@@ -197,7 +200,7 @@ class RunScope {
   RunScope* const outer_;
   const std::size_t elements_;
   const Reservation reservation_;
-  // These describe the common parent, for a run without numbers of its own.
+  // These members describe the common parent, for a run without numbers of its own.
   SequenceNumber parent_;
   Shared<SequenceTracker> parent_tracker_;
   std::uint64_t parent_index_ = 0;
@@ -212,9 +215,10 @@ class BranchScope {
   BranchScope(const BranchScope&) = delete;
   BranchScope& operator=(const BranchScope&) = delete;
 
-  // Null if this thread is in no fork.
+  // Returns null if this thread is in no fork.
   static SequenceTracker* current_tracker();
-  // The children of the element get this rank. With 0, the next queue is a part of the fork, and gets the element's own number.
+  // The children of the element get this rank. With 0, the next queue is a part of the fork, and gets the element's own
+  // number.
   void set_rank(std::uint64_t rank) { rank_ = rank; }
 
  private:

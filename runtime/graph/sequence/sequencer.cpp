@@ -15,8 +15,8 @@
 namespace penstock::detail {
 namespace {
 
-// So many elements of an input may wait. A queue of its own keeps the others, within its in-flight limit. Any other sender
-// also feeds the tasks for which the elements wait, so it must get ahead of them.
+// So many elements of an input may wait here. If the input has a queue of its own, that queue keeps the others, within
+// its in-flight limit. Any other sender also feeds the tasks for which the elements wait, so it must get ahead of them.
 constexpr std::size_t kMostWaitingAfterOwnQueue = 16;
 constexpr std::size_t kMostWaitingOtherwise = 1024;
 constexpr std::size_t kMostWaitingWithWatermarks = 65'536;
@@ -30,7 +30,8 @@ std::size_t largest_capacity(const SequenceTrackers& trackers) {
 // Pauses the first queues before an input while it exists. Destroy it without sequence_mutex().
 class Pause {
  public:
-  // With a label, it pauses only that queue. An element of a timer may have none of them.
+  // With a label, only the first queue with that label is paused. If none has it, as for an element of a timer, all are
+  // paused.
   Pause(const Shared<SequenceTracker>& input, std::optional<std::uint16_t> label) PENSTOCK_REQUIRES(sequence_mutex())
       : queues_(input->upstream().empty() ? SequenceTrackers{input} : input->upstream()) {
     const auto is_later = [](const Shared<SequenceTracker>& queue)
@@ -58,11 +59,12 @@ struct Unpaired {
 
 }  // namespace
 
+// An element, mark or action that waits for its turn.
 struct Sequencer::Entry {
   std::optional<Mark> mark = {};
   bool is_row = false;  // it counts in waiting_elements()
   Action pass = {};
-  Delivery delivery = {};  // the sender waits for an end or a cut; otherwise it only has the stamp
+  Delivery delivery = {};  // the sender waits for an end or a barrier; otherwise it only has the stamp
   Reservation reservation = {};
   std::uint64_t arrival = 0;
 
@@ -70,10 +72,11 @@ struct Sequencer::Entry {
   bool is_end() const { return mark && mark->is_end(); }
 };
 
+// One edge that leads to the node, with the entries that wait on it in their order.
 struct Sequencer::Input {
   Input(std::uint64_t its_from, const Upstreams& its_inlet) : from(its_from), inlet(&its_inlet) {}
 
-  const std::uint64_t from;  // the id of the node
+  const std::uint64_t from;  // the id of the sending node
   const Upstreams* const inlet;
   const Shared<SequenceTracker> tracker{new SequenceTracker};
   std::atomic<bool> is_in_cycle{false};
@@ -89,9 +92,10 @@ struct Sequencer::Input {
   std::unique_ptr<Pause> pause_for_watermarks;
 };
 
+// An action of after_waiting(), which runs when the entries up to `last_arrival` have passed.
 struct Sequencer::PendingAction {
   std::uint64_t last_arrival;
-  std::size_t entries;  // that still have to pass
+  std::size_t entries;  // the entries that still have to pass
   Action action;
   Delivery delivery;
 };
@@ -164,7 +168,8 @@ void Sequencer::plan(std::vector<InputPlan> inputs, bool is_needed) {
       add_trackers(upstream, plan.upstream.all);
       input->tracker->plan(plan.orders_watermarks ? Use::kResults : Use::kDeadLetters, std::move(plan.upstream));
     }
-    // A stream that was disconnected stays until its elements have passed. Only then can no other object refer to its input.
+    // A stream that was disconnected stays until its elements have passed. Only then can no other object refer to its
+    // input.
     std::erase_if(inputs_, [](const InputPtr& input) PENSTOCK_REQUIRES(sequence_mutex()) {
       return !input->is_connected && input.use_count() == 1 &&
              SequenceTracker::earliest_of({input->tracker}) == nullptr;
@@ -248,6 +253,8 @@ void Sequencer::after_waiting(Action action, Delivery& delivery) {
   pending_actions_.push_back({arrivals_, waiting_, std::move(action), delivery.hold()});
 }
 
+// Numbers the entry. It calls `now` if the entry is the earliest one, and otherwise stores the action that `later`
+// makes. Then it makes the sender wait if the input has too many entries.
 void Sequencer::take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, absl::FunctionRef<Action()> later,
                      Delivery& sender) {
   UniqueLock lock(sequence_mutex());
@@ -291,7 +298,8 @@ void Sequencer::take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, ab
 
 // ---- passing ------------------------------------------------------------------------------------
 
-// It does not yield to the loop, because a block passes a look_up() directly as soon as the table has ended.
+// Passes all entries whose turn has come. It does not yield to the loop, because a block passes a look_up() directly as
+// soon as the table has ended.
 void Sequencer::pump() {
   if (is_passing_ || waiting_ == 0) return;
   is_passing_ = true;
@@ -339,7 +347,8 @@ void Sequencer::pass_first(const InputPtr& input) {
   }
 }
 
-// The element gets a delivery of its own, so that its sender does not wait for a partner. `sender` is null if it has waited here.
+// The element gets a delivery of its own, so that its sender does not wait for a partner. `sender` is null if the
+// element has waited here.
 void Sequencer::deliver(const InputPtr& input, Stamp stamp, Delivery* sender, Pass pass) {
   Delivery own(std::move(stamp));
   const std::uint64_t emitted = has_ports_ ? node_.meter()->emitted_so_far() : 0;
@@ -389,11 +398,12 @@ void Sequencer::regulate(Input& input) const {
   if (input.entries.size() <= kMostWaitingWithWatermarks / 2) input.pause_for_watermarks.reset();
 }
 
-// A source may be ahead of its partners by the in-flight limit, in addition to the limit of the node.
+// Counts an element that begins or ends to wait for a partner, and pauses its first queue if too many wait. A source
+// may be ahead of its partners by the in-flight limit, in addition to the limit of the node.
 void Sequencer::count_unpaired(Input& input, std::uint16_t first_queue, bool is_new) {
   Unpaired& unpaired = input.unpaired[first_queue];
   is_new ? ++unpaired.elements : --unpaired.elements;
-  std::unique_ptr<Pause> ended;  // after the lock
+  std::unique_ptr<Pause> ended;  // destroyed after the lock is released
   UniqueLock lock(sequence_mutex());
   if (unpaired.elements <= largest_capacity(input.tracker->upstream())) {
     ended = std::move(unpaired.pause);
@@ -404,8 +414,8 @@ void Sequencer::count_unpaired(Input& input, std::uint16_t first_queue, bool is_
   }
 }
 
-// If the paused source is the only one, and none of its elements is in flight, no partner can come. Then the waiting elements
-// fail, as in a local graph.
+// Sets a timer that looks for a deadlock. If the paused source is the only one, and none of its elements is in flight,
+// no partner can come. Then the waiting elements fail, as in a local graph.
 void Sequencer::refuse_later() {
   Loop& loop = *node_.loop();
   loop.cancel(refusal_);

@@ -1,16 +1,18 @@
-// Gives a node with several inputs its elements and marks in the order of a local graph. It is a reorder buffer on the edges
-// that lead to the node, so the node itself has no code for it.
+// Gives a node with several inputs its elements and marks in the order of a local graph. It is a reorder buffer on the
+// edges that lead to the node, so the node itself has no code for it.
 //
-// An element passes when no queue upstream has an earlier sequence number (sequence_tracker.hpp). Empty queues have none, so an
-// idle input delays nothing. Otherwise the element waits here, and its emit() returns, so that further tasks can start.
+// An element passes when no queue upstream has an earlier sequence number (sequence_tracker.hpp). Empty queues have
+// none, so an idle input delays nothing. Otherwise the element waits here, and its emit() returns, so that further
+// tasks can start.
 //
 // These rules bound the memory, and cannot cause a deadlock:
-// - If too many elements of an input wait, the sender waits too. Its next elements are later than all that wait here. So the
-//   earliest element of the graph never depends on a later one.
-// - zip() makes an element wait for a partner, which may be a later element. That wait must not block a queue, whose numbers
-//   would keep the partner out. So it pauses the first queue that the element has entered instead. That makes the emit() wait
-//   which a local graph would block.
-// - Watermarks take no slots, and some queues do not wait for them. If too many wait here, they pause the first queues too.
+// - If too many elements of an input wait, the sender waits too. Its next elements are later than all that wait here.
+//   So the earliest element of the graph never depends on a later one.
+// - zip() makes an element wait for a partner, which may be a later element. That wait must not block a queue, whose
+//   numbers would keep the partner out. So it pauses the first queue that the element has entered instead. That makes
+//   the emit() wait which a local graph would block.
+// - Watermarks take no slots, and some queues do not wait for them. If too many wait here, they pause the first queues
+//   too.
 #pragma once
 
 #include <atomic>
@@ -29,7 +31,8 @@
 
 namespace penstock::detail {
 
-// Use it on the node's loop, unless a function says otherwise.
+// The reorder buffer of one node. It keeps a queue and a tracker for each edge, and passes one element or mark at a
+// time, always the one with the earliest number. Use it on the node's loop, unless a function says otherwise.
 class Sequencer {
  public:
   using Action = absl::AnyInvocable<void(Delivery&)>;
@@ -48,7 +51,7 @@ class Sequencer {
   Sequencer(const Sequencer&) = delete;
   Sequencer& operator=(const Sequencer&) = delete;
 
-  // ---- These are thread-safe.
+  // ---- These functions are thread-safe.
 
   // Returns the tracker of the elements that wait at this edge. The first call creates it.
   Shared<SequenceTracker> tracker_of(const GraphEdge& edge) PENSTOCK_REQUIRES(shape_mutex());
@@ -57,12 +60,12 @@ class Sequencer {
   void plan(std::vector<InputPlan> inputs, bool is_needed) PENSTOCK_REQUIRES(shape_mutex());
   bool is_needed() const { return is_needed_.load(std::memory_order_relaxed); }
   bool delays_end(const NodeBase& from, const Upstreams& inlet) const;
-  // For an edge that is being removed. Returns false if no end waits there.
+  // Takes back the end that waits at an edge which is being removed. Returns false if no end waits there.
   bool withdraw_end(const NodeBase& from, const Upstreams& inlet);
-  // The elements that wait here, without dead letters.
+  // Returns the number of elements that wait here, without dead letters.
   std::size_t waiting_elements() const { return waiting_elements_.load(std::memory_order_relaxed); }
 
-  // ---- These take what comes along an edge.
+  // ---- These functions take the elements and marks that come along an edge.
 
   void take_element(NodeBase& from, Upstreams& inlet, const ElementOnEdge& element, Delivery& delivery);
   void take_mark(NodeBase& from, Upstreams& inlet, Mark mark, bool has_dead_letters, Delivery& delivery);
@@ -99,15 +102,16 @@ class Sequencer {
   const bool has_ports_;  // only such a node makes an element wait for another one
   const std::shared_ptr<SequenceWaiter> waiter_;
   std::atomic<bool> is_needed_{false};
-  std::atomic<std::size_t> waiting_{0};  // elements and marks
+  std::atomic<std::size_t> waiting_{0};  // the elements and marks that wait
   std::atomic<std::size_t> waiting_elements_{0};
   std::vector<InputPtr> inputs_ PENSTOCK_GUARDED_BY(sequence_mutex());
-  SequenceTrackers trackers_ PENSTOCK_GUARDED_BY(sequence_mutex());  // of the inputs, and of all queues before them
+  // The trackers of the inputs, and of all queues before them.
+  SequenceTrackers trackers_ PENSTOCK_GUARDED_BY(sequence_mutex());
   std::vector<PendingAction> pending_actions_;
   std::uint64_t arrivals_ = 0;
   bool is_passing_ = false;
   Loop::Timer refusal_;
-  Flight flight_;  // while anything waits
+  Flight flight_;  // keeps drain() waiting while anything waits here
 };
 
 }  // namespace penstock::detail

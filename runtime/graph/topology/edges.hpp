@@ -1,4 +1,4 @@
-// The edges of a graph, and their kinds.
+// The edges of a graph and their kinds, so that each search can say which edges it follows.
 #pragma once
 
 #include <vector>
@@ -30,14 +30,14 @@ inline constexpr Without kOnlyStreams{.dead_letters = true};
 // Whether the edge was connected without closing a cycle. The caller must hold shape_mutex().
 bool closes_no_cycle(const GraphEdge& edge);
 
-// Returns the edges of each inlet in turn: first its streams, and then its dead letters, in the order in which their nodes
-// were created. A stream that is connected to an inlet several times is one edge.
+// Returns the edges of each inlet in turn: first its streams, and then its dead letters, in the order in which their
+// nodes were created. A stream that is connected to an inlet several times is one edge.
 std::vector<GraphEdge> edges_into(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
 
 // Returns the inlets that get the elements of the node, in the order of connecting.
 std::vector<Upstreams*> inlets_after(const NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
 
-// Whether the node has passed the end of its stream on. False for a sink.
+// Whether the node has passed the end of its stream on. It returns false for a sink.
 bool has_passed_end(NodeBase& node);
 // Whether a node that passes the end on has decided that itself, as slice() does, and not its input or close().
 bool ends_early(NodeBase& node);

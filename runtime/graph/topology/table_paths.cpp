@@ -11,7 +11,8 @@ namespace {
 
 bool is_table_node(const NodeBase* node) { return node->facts().replaces_rows; }
 
-// Another look_up() does so for its elements, but not for its table.
+// Whether each output of the node depends on only one of its input elements. Another look_up() treats its elements that
+// way, but not its table.
 bool treats_rows_apart(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
   const NodeFacts facts = node.facts();
   if (facts.replaces_rows) return false;

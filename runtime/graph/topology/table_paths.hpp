@@ -1,4 +1,5 @@
-// The paths from sources to the tables of look_up(). These functions lock shape_mutex().
+// Finds the sources that fill the table of a look_up(), and the nodes between them that combine elements. The function
+// locks shape_mutex().
 #pragma once
 
 #include <memory>
@@ -10,13 +11,14 @@
 
 namespace penstock::detail {
 
+// A node without an input, whose elements become rows of the table.
 struct TableSource {
   std::string name;
   std::shared_ptr<SourceThrottle> throttle;  // null for a Stream that gets its elements from emit()
   // The name of a node after which a row may depend on several elements of the source. Empty if there is none.
   std::string obstacle;
 };
-// `rows` is the second input of a look_up().
+// Returns the sources of a table. `rows` is the second input of a look_up().
 std::vector<TableSource> sources_of_table(Upstreams& rows);
 
 }  // namespace penstock::detail

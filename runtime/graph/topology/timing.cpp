@@ -25,7 +25,7 @@ std::vector<NodeBase*> TimingWalk::feeders_of(Upstreams& inlet) {
   return feeders;
 }
 
-// Without recursion, because a graph can be a very long chain.
+// This function uses no recursion, because a graph can be a very long chain.
 Timing TimingWalk::of_output(NodeBase& node) {
   std::vector<std::pair<NodeBase*, bool>> stack{{&node, false}};
   while (!stack.empty()) {

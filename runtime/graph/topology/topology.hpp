@@ -1,4 +1,4 @@
-// Answers questions about the shape of a graph: what feeds a node, and where its elements go.
+// Answers questions about the shape of a graph: the inputs of a node, and the paths of its elements.
 //
 // Other layers ask here, and never search a graph themselves, so each question has one answer. Where callers need
 // different answers, they say which kinds of edges do not count. Each call searches the graph as it is now, because
@@ -30,7 +30,7 @@ struct InputFacts {
   // All elements come from finite sources. A dead-letter stream does not end with them, so it makes an input infinite.
   bool is_finite = false;
   bool needs_whole_input = false;  // a total or an event_time() with any_order holds results back until the end
-  bool has_total = false;          // that node is a total
+  bool has_total = false;          // a total is among these nodes
   bool borrows_origins = false;    // a node gives its results the origin of only one of their elements
 };
 InputFacts input_of(NodeBase& node, Without skipped = {});
@@ -51,8 +51,8 @@ OutputFacts output_of(NodeBase& node, Without skipped = {});
 bool only_feeds_tables(NodeBase& node);
 
 // The next functions are for a component that looks for nodes of its own classes. They return the given nodes and then
-// those that can be reached, the nearest first. They leave destroyed nodes out. A node for which `is_border` returns true
-// is returned, but the search does not go beyond it, unless it began there. `is_border` runs with shape_mutex().
+// those that can be reached, the nearest first. They leave destroyed nodes out. A node for which `is_border` returns
+// true is returned, but the search does not go beyond it, unless it began there. `is_border` runs with shape_mutex().
 using IsBorder = absl::FunctionRef<bool(NodeBase&)>;
 inline bool no_border(NodeBase& /*node*/) { return false; }
 std::vector<NodePtr> nodes_before(NodeBase& node, Without skipped, IsBorder is_border = no_border);
@@ -69,11 +69,11 @@ std::vector<NodePtr> nodes_beside(NodeBase& node);
 std::vector<NodePtr> chain_before(NodeBase& node);
 
 // Returns the nearest name that the program has given to a node before the inlet. The result is empty if there is none,
-// or if several streams meet on the way.
+// or if several streams meet before it.
 std::string nearest_name_before(Upstreams& inlet);
 
-// Whether a single source feeds the whole join, through nodes that pass elements on immediately. Without `counts_workers`,
-// the question is about the local graph, in which no element waits for a task.
+// Whether a single source feeds the whole join, through nodes that pass elements on immediately. Without
+// `counts_workers`, the question is about the local graph, in which no element waits for a task.
 bool is_fed_by_one_source(NodeBase& join, bool counts_workers) PENSTOCK_REQUIRES(shape_mutex());
 
 // Returns those of the nodes that get only dead letters or late elements.

@@ -1,3 +1,5 @@
+// Finds out whether a later node may store a view of a node's input. Only then does ViewedInput
+// (detail/graph/viewed_input.hpp) have to keep that input alive.
 #include "penstock/detail/graph/viewed_input.hpp"
 
 #include <algorithm>

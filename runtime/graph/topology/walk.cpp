@@ -75,7 +75,7 @@ std::vector<NodeBase*> feeders_of(Upstreams& inlet, Without skipped) {
 
 std::vector<NodeBase*> feeders_first(std::vector<NodeBase*> nodes) {
   std::ranges::sort(nodes, {}, [](const NodeBase* node) { return node->life()->id(); });
-  std::unordered_map<const NodeBase*, std::size_t> unplaced;  // the number of its feeders
+  std::unordered_map<const NodeBase*, std::size_t> unplaced;  // for each node, the feeders that are not sorted yet
   for (const NodeBase* const node : nodes) unplaced[node] = 0;
   for (NodeBase* const node : nodes) {
     for (const NodeBase* const fed : neighbours_along(*node, Direction::kDown, closes_no_cycle)) {

@@ -1,5 +1,5 @@
-// Searches a graph along its edges, including those to dead-letter streams. Only the layer `graph` uses this header. The
-// other layers ask their questions through topology.hpp.
+// Searches a graph along its edges, including those to dead-letter streams. Only the layer `graph` uses this header.
+// The other layers ask their questions through topology.hpp.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ std::vector<NodeBase*> neighbours_of(NodeBase& node, Direction direction) PENSTO
 std::vector<NodeBase*> walk(const std::vector<NodeBase*>& from, Direction direction,
                             absl::FunctionRef<bool(NodeBase&)> enters) PENSTOCK_REQUIRES(shape_mutex());
 std::vector<NodeBase*> walk(const std::vector<NodeBase*>& from, Direction direction) PENSTOCK_REQUIRES(shape_mutex());
-// The same, only along the edges that `follows` accepts.
+// Returns these nodes and all that can be reached from them along the edges that `follows` accepts, each once.
 std::vector<NodeBase*> walk_along(const std::vector<NodeBase*>& from, Direction direction, EdgeChoice follows)
     PENSTOCK_REQUIRES(shape_mutex());
 

@@ -1,4 +1,6 @@
-// Recovers the watermarks between the elements of a run, for a node that passes these elements on one by one.
+// Recovers the watermarks between the elements of a run, for a node that passes these elements on one by one. A *run*
+// is a group of consecutive elements that travel as one task. Watermarks do not end it, so each element's ticket has
+// the last watermark before it.
 #pragma once
 
 #include <optional>
@@ -8,7 +10,7 @@
 
 namespace penstock::detail {
 
-// Use it on the node's thread.
+// Remembers the last watermark that one node has passed, so that none passes twice. Use it on the node's thread.
 class InnerWatermarks {
  public:
   // Returns the watermark before the first element of the ticket, unless it has passed already.

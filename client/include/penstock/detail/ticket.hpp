@@ -1,4 +1,5 @@
-// The slots that elements of a distributed stream take in the in-flight limit of their scatter().
+// A *ticket* holds the slots that elements of a distributed stream take in the in-flight limit of their scatter().
+// Consecutive elements that travel as one task, a *run*, share a ticket.
 #pragma once
 
 #include <any>
@@ -20,20 +21,21 @@ namespace penstock::detail {
 struct Origin {
   std::uint64_t key = 0;                         // a hash of the key given to scatter_by(); 0 without one
   std::shared_ptr<const std::any> element = {};  // only if a dead-letter stream after gather() needs it
-  EventNanos watermark = kUntimed;               // the last one before the element. So a watermark need not end a run.
+  // The last watermark before the element. Because it travels here, a watermark need not end a run.
+  EventNanos watermark = kUntimed;
 };
 
 class BlockResults;
 
-// Gives out slots. Thread-safe.
+// The interface through which tickets give their slots back, and report the costs of their tasks. Thread-safe.
 class SlotOwner {
  public:
   virtual ~SlotOwner() = default;
-  // Nothing refers to so many elements any more, which have entered with these bytes.
+  // Frees the slots of so many elements, which have entered with these bytes. Nothing refers to them any more.
   virtual void free_slots(std::size_t elements, std::size_t bytes) = 0;
-  // Follows when that is true for all elements that have entered together.
+  // Follows free_slots() when all elements that have entered together are free.
   virtual void leave() = 0;
-  // The run time and the size of the result, for each of the elements.
+  // Reports the run time and the size of the result, for each of the elements.
   virtual void observe(Duration run, std::size_t result_bytes, std::size_t elements) = 0;
   virtual BlockResults* block_results() { return nullptr; }
   // Whether its elements have no tokens or times, and one Origin without a record.
@@ -49,7 +51,7 @@ class Ticket {
   struct Element {
     Stamp stamp;
     Origin origin = {};
-    std::uint32_t bytes = 0;  // that count in the in-flight limit
+    std::uint32_t bytes = 0;  // the size that counts in the in-flight limit
     std::uint32_t holders = 1;
   };
 
@@ -76,7 +78,7 @@ class Ticket {
   bool has_token() const;
   const Origin& origin(std::size_t index = 0) const { return element(index).origin; }
 
-  // Null unless it stands for a parcel: see client/blocks/parcel.hpp.
+  // Returns null unless the ticket stands for the results that a worker has made of a block of a file.
   BlockResults* block_results() const;
   bool has_plain_elements() const;
 
@@ -84,10 +86,12 @@ class Ticket {
   // it marks the token, because a node may drop the failed element before it reaches gather().
   void observe(const Outcome& outcome) const;
 
-  // A failed element takes all branches. Returns false if its error was reported to this destination through another one.
+  // Notes that the error was reported to this destination. A failed element takes all branches, so this returns false
+  // if another branch has reported it there.
   bool note_report(const std::exception_ptr& error, absl::FunctionRef<std::string()> destination) const;
 
-  // Calls `notice` when no ticket refers to any element that has entered together with these. An empty ticket never calls it.
+  // Calls `notice` when no ticket refers to any element that has entered together with these. An empty ticket never
+  // calls it.
   void when_unused(absl::AnyInvocable<void()> notice) const;
 
  private:

@@ -1,4 +1,4 @@
-// Checks who may read a file with a private key.
+// Checks who may read a file with a private key, so that Penstock can warn if the key is exposed.
 #pragma once
 
 #include <linux/magic.h>

@@ -1,7 +1,7 @@
 // Adds up a count of the nodes of a graph, so that a row that takes several branches counts once.
 //
-// The counts do not tell which rows they mean, so the total follows the branch with the largest count. The scheduler and the
-// summary of run() share this header.
+// The counts do not tell which rows they mean, so the total follows the branch with the largest count. The scheduler
+// and the summary of run() share this header.
 #pragma once
 
 #include <algorithm>
@@ -14,6 +14,8 @@
 
 namespace penstock::detail {
 
+// A copy of a graph's shape, sorted once so that several counts can be added up along it. It never changes after its
+// construction, so any thread may use it.
 class RowTotals {
  public:
   struct Node {
@@ -22,9 +24,9 @@ class RowTotals {
     bool is_window = false;  // its results are new rows
   };
   using Edge = std::pair<std::uint64_t, std::uint64_t>;
-  using Counts = std::span<const std::uint64_t>;  // one for each node
+  using Counts = std::span<const std::uint64_t>;  // one count for each node, in the constructor's order
 
-  // It ignores edges with unknown ids, and those that close a cycle.
+  // Ignores edges with unknown ids, and those that close a cycle.
   RowTotals(const std::vector<Node>& nodes, const std::vector<Edge>& edges) {
     std::unordered_map<std::uint64_t, std::size_t> indices;
     for (const Node& node : nodes) {
@@ -47,11 +49,11 @@ class RowTotals {
 
   // Counts the rows of the sources up to their first window.
   std::uint64_t of_input(Counts counts) const { return along_largest_branches(counts, false); }
-  // Also counts the results of each window.
+  // Counts the rows as of_input() does, and also the results of each window.
   std::uint64_t with_results(Counts counts) const { return along_largest_branches(counts, true); }
 
-  // Branches that meet again can still repeat a row, so this limits a total to the rows read. With `may_add_rows`, the counts
-  // of a single path may exceed those.
+  // Branches that meet again can still repeat a row, so this limits a total to the rows read. With `may_add_rows`, the
+  // counts of a single path may exceed those.
   std::uint64_t limited(std::uint64_t total, Counts counts, std::uint64_t read, bool may_add_rows) const {
     if (!has_branches_) return total;
     if (may_add_rows) {
@@ -61,6 +63,7 @@ class RowTotals {
   }
 
  private:
+  // A node with the indices of the nodes after it.
   struct Step {
     bool is_source() const { return node.has_read || !has_input; }
 
@@ -71,10 +74,11 @@ class RowTotals {
     bool is_sorted = false;
   };
 
-  // The graph may come from another process, so the search must not depend on the size of the stack.
+  // Sorts the nodes after this one, and removes the edges that close a cycle. The graph may come from another process,
+  // so the search must not depend on the size of the stack.
   void sort_from(std::size_t first) {
     if (std::exchange(steps_[first].is_seen, true)) return;
-    std::vector<std::pair<std::size_t, std::size_t>> path{{first, 0}};  // with the number of edges that were followed
+    std::vector<std::pair<std::size_t, std::size_t>> path{{first, 0}};  // each node, and its edges that were followed
     while (!path.empty()) {
       const auto [index, followed] = path.back();
       Step& step = steps_[index];

@@ -2,8 +2,8 @@
 // if its results fit.
 #pragma once
 
-// Compilers hide warnings in the headers of installed libraries. The line marker makes the rest of this file an ordinary
-// header again, and the pragma keeps -Wpedantic from complaining about the marker.
+// Compilers hide warnings in the headers of installed libraries. The line marker makes the rest of this file an
+// ordinary header again, and the pragma keeps -Wpedantic from complaining about the marker.
 // clang-format off
 #pragma GCC system_header
 # 10 __FILE__

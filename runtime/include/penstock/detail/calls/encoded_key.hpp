@@ -1,4 +1,4 @@
-// The bytes by which the nodes between scatter() and gather() compare keys.
+// Encodes keys as the bytes by which the nodes between scatter() and gather() compare them.
 #pragma once
 
 #include <string>
@@ -10,7 +10,7 @@
 
 namespace penstock::detail {
 
-// The numbers 0.0 and -0.0 are equal, so they must have the same bytes.
+// Turns each -0.0 in the key into 0.0. The two numbers are equal, so they must have the same bytes.
 template <class K>
 void drop_signs_of_zeros([[maybe_unused]] K& key) {
   [[maybe_unused]] const auto in_each = [](auto&... part) { (detail::drop_signs_of_zeros(part), ...); };

@@ -1,4 +1,5 @@
-// The state of accumulate() or keyed_process() if its type has views: the node keeps a copy, and the function gets the views.
+// Keeps the state of accumulate() or keyed_process() alive if its type has views. The node keeps a copy that owns its
+// data, and the function gets views of that copy.
 #pragma once
 
 #include <type_traits>
@@ -23,7 +24,8 @@ KeptState<State> kept_state(State state) {
   }
 }
 
-// Lets a function of a state with views work on the copy that the node keeps.
+// Lets a function of a state with views work on the copy that the node keeps. If the function may change the state, the
+// copy is renewed after the call.
 template <class State, class F>
 struct OnKeptState {
   template <class... Rest>

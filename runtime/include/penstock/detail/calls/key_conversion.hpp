@@ -14,7 +14,8 @@
 
 namespace penstock::detail {
 
-// A long double has all digits of a 64-bit integer. NaN stays, so that checked_key() refuses it.
+// Converts a number, and returns whether its value has stayed the same. A long double has all digits of a 64-bit
+// integer. NaN stays, so that checked_key() refuses it.
 template <class From, class To>
 bool convert_number(From from, To& to) {
   if constexpr (std::is_integral_v<From> && std::is_integral_v<To>) {
@@ -37,7 +38,7 @@ bool convert_duration(From from, To& to) {
   if constexpr (std::is_integral_v<typename From::rep> && std::is_integral_v<typename To::rep>) {
     is_exact = from.count() % Ratio::den == 0 && !__builtin_mul_overflow(from.count() / Ratio::den, Ratio::num, &count);
   } else {
-    // Such durations are equal if operator== says so, which rounds.
+    // Durations with a floating-point count are equal if operator== says so, which rounds.
     const long double ticks = static_cast<long double>(from.count()) * Ratio::num / Ratio::den;
     if constexpr (std::is_integral_v<typename To::rep>) {
       is_exact = detail::convert_number(__builtin_roundl(ticks), count);
@@ -68,7 +69,7 @@ To implicit_key(const From& from) {
 template <class From, class To>
 concept TuplesAlike = PairOrTuple<From> && PairOrTuple<To> && std::tuple_size_v<From> == std::tuple_size_v<To>;
 
-// Returns false if To has no value that equals `from`. The strings in `to` keep their memory.
+// Assigns `from` to `to`. Returns false if To has no value that equals `from`. The strings in `to` keep their memory.
 template <class From, class To>
 bool convert_key(const From& from, To& to) {
   if constexpr (std::is_same_v<From, To>) {
@@ -129,7 +130,8 @@ class ReusedKey : public K {
   ReusedKey& operator=(const ReusedKey&) = delete;
 
  private:
-  // The destructor of a static object may emit after the variables of its thread are gone.
+  // Whether this thread's spare key still exists. The destructor of a static object may emit after the variables of its
+  // thread are gone.
   static bool& has_spare() {
     static thread_local bool exists = true;
     return exists;

@@ -1,4 +1,5 @@
-// One call of the function of keyed_process() without event time. It knows no node, table or clock.
+// Makes one call of the function of keyed_process() without event time. The code knows no node, table or clock, so a
+// local node and a worker can share it.
 #pragma once
 
 #include <type_traits>
@@ -9,14 +10,15 @@
 
 namespace penstock::detail {
 
-// The context that the function gets. Out is void if the function returns its output.
+// The context that the function gets. It collects what one call emits, and whether the call forgets its key. Out is
+// void if the function returns its output.
 template <class K, class Out>
 class StepContext {
   using Emitted = std::conditional_t<std::is_void_v<Out>, char, Out>;
 
  public:
   explicit StepContext(const K& key) : key_(key) {}
-  // A function that took a copy would lose its calls.
+  // The context cannot be copied, because a function that took a copy would lose its calls.
   StepContext(const StepContext&) = delete;
   StepContext& operator=(const StepContext&) = delete;
 
@@ -46,7 +48,7 @@ template <class F, class State, class T, class Context>
 concept StepFunction =
     std::is_invocable_v<const F&, State&, const T&, Context&> || std::is_invocable_v<const F&, State&, const T&>;
 
-// Returns a copy of a result that refers to the state.
+// Calls the function, with the context if it takes one. A result that refers to the state is returned as a copy.
 template <class F, class State, class T, class Context>
 auto run_step(const F& function, State& state, const T& element, Context& context) {
   if constexpr (std::is_invocable_v<const F&, State&, const T&, Context&>) {

@@ -17,7 +17,7 @@ namespace penstock::detail {
 struct NoExtra {
   NoExtra(const char* its_file = __builtin_FILE(), int its_line = __builtin_LINE()) : file(its_file), line(its_line) {}
 
-  const char* file;  // null: unknown
+  const char* file;  // null if it is unknown
   int line;
 };
 
@@ -35,7 +35,8 @@ class LambdaLocation {
  public:
   LambdaLocation(const std::type_info& type, const char* pretty, const NoExtra& call);
 
-  // The layer of the handle declares give_location(), which does nothing for a null text.
+  // Gives the location to the node, and returns the node. The layer of the handle declares give_location(), which does
+  // nothing for a null text.
   template <class Handle>
   Handle given_to(Handle node) const {
     give_location(node, text_);

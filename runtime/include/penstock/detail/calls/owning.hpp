@@ -1,5 +1,5 @@
-// Decides in which type a node keeps a key, a projection, a partial result or a state. That type owns its data, because the
-// element that the value came from is gone after the call.
+// Decides in which type a node keeps a key, a projection, a partial result or a state. That type owns its data, because
+// the element that the value came from is gone after the call.
 #pragma once
 
 #include <algorithm>
@@ -26,25 +26,25 @@ namespace penstock::detail {
 template <class T>
 concept CharPointer = OneOf<T, const char*, char*>;
 
-// std::string_view, and its likes in Abseil and Boost.
+// Matches std::string_view, and the similar types of Abseil and Boost.
 template <class T>
 concept TextView = requires(T& text) {
   typename T::traits_type;
   text.remove_prefix(1);
 };
 
-// A group of a regular expression.
+// Matches a group of a regular expression.
 template <class T>
 concept SubMatch = requires(const T& group) {
   group.matched;
   { group.str() } -> std::same_as<std::string>;
 };
 
-// The reference to an item of std::vector<bool> or std::bitset.
+// Matches the reference to an item of std::vector<bool> or std::bitset.
 template <class T>
 concept BitReference = std::is_convertible_v<const T&, bool> && requires(T& bit) { bit.flip(); };
 
-// std::span, and the views of <ranges>.
+// Matches std::span, and the views of <ranges>.
 template <class T>
 concept RangeView = std::ranges::enable_view<T> && std::ranges::input_range<const T>;
 
@@ -167,12 +167,14 @@ template <class F, class T>
 
 // ---- types that refer to other memory
 
-// The language has no test for a member that is a reference. Hardly any other key has all of these properties.
+// Guesses whether a struct has a member that is a reference, because the language has no test for that. Hardly any
+// other key has all of these properties.
 template <class T>
 concept HasReferenceMember = std::is_class_v<T> && std::is_aggregate_v<T> && !std::is_default_constructible_v<T> &&
                              !std::is_move_assignable_v<T> && !std::is_standard_layout_v<T>;
 
-// It cannot look into a class with private members. The depth ends the search in types that contain themselves.
+// Whether T or one of its parts refers to other memory. The search cannot look into a class with private members. The
+// depth ends it in types that contain themselves.
 template <class T, bool kIsStrict, int kDepth>
 consteval bool finds_views() {
   constexpr auto kInParts = []<template <class...> class Whole, class... Part>(Whole<Part...>*) {
@@ -201,7 +203,8 @@ consteval bool finds_views() {
 
 template <class T>
 concept HasViews = finds_views<T, false, 6>();
-// Also counts members of the type const char* and references. In a state, these mostly refer to literals and to the program.
+// Works like HasViews, but also counts members of the type const char* and references. In a state, these mostly refer
+// to literals and to the program.
 template <class T>
 concept MayRefer = finds_views<T, true, 6>();
 

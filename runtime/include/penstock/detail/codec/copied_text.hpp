@@ -10,11 +10,12 @@
 
 namespace penstock::detail {
 
-// Returns a copy that lasts until the program exits. If the copies have reached their limit, it returns `text` itself. Thread-safe.
+// Returns a copy that lasts until the program exits. If the copies have reached their limit, it returns `text` itself.
+// Thread-safe.
 const std::string& lasting_text(const std::string& text);
 
-// A std::string that converts back to the view. A program whose function returns literals may keep that view for as long
-// as it likes, so the conversion uses lasting_text().
+// A std::string that converts back to the view. A program whose function returns literals may keep that view for as
+// long as it likes, so the conversion uses lasting_text().
 template <class View>
 class CopiedText : public std::string {
  public:
@@ -42,7 +43,7 @@ class CopiedText : public std::string {
   }
   // NOLINTEND(google-explicit-constructor)
 
-  // That of a view gives a view.
+  // Returns a view if the text stands for a view, and a string if it stands for a pointer.
   auto substr(std::size_t start = 0, std::size_t count = npos) const {
     if constexpr (std::is_pointer_v<View>) {
       return std::string::substr(start, count);

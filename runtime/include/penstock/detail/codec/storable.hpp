@@ -12,6 +12,7 @@
 
 namespace penstock::detail {
 
+// The next three types stand in for the members of an aggregate, to find out how it can be initialised.
 struct ToAnyValue {
   template <class M>
   operator M() const;  // NOLINT: implicit by design
@@ -72,8 +73,9 @@ consteval bool are_storable(Types<Open...>, Types<Parts...>) {
   return (is_storable<Parts, Open...>() && ...);
 }
 
-// Call it only in the bodies of functions with a declared return type. The compiler instantiates these at the end of the
-// source file, when it knows all specialisations of Codec. `Open` are the types that contain T.
+// Whether a snapshot can contain a T. Call it only in the bodies of functions with a declared return type. The compiler
+// instantiates these at the end of the source file, when it knows all specialisations of Codec. `Open` are the types
+// that contain T.
 template <class T, class... Open>
 consteval bool is_storable() {
   if constexpr ((std::is_same_v<T, Open> || ...)) {

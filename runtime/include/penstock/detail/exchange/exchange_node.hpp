@@ -1,4 +1,5 @@
-// The node of exchange(). With several shards, it leaves the work to an Exchange: see runtime/exchange/exchange.hpp.
+// The node of exchange(), which routes each element to the shard of its key. With one shard, it passes its elements on
+// unchanged. With several, it leaves the mail between them to an Exchange: see runtime/exchange/exchange.hpp.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +21,9 @@ namespace penstock::detail {
 class Exchange;
 struct RoutedKeys;
 
-// Folds the elements of an exchange for the window after it, and merges the partial results of all shards into that window.
+// Aggregates ("folds") the elements of an exchange for the window after it, so that partial results travel instead of
+// elements. It also merges the partial results of all shards into that window. The ExchangeNode owns it, and uses it on
+// its loop.
 class PartialResults {
  public:
   PartialResults(NodeBase& window, LateElements& late);
@@ -28,19 +31,20 @@ class PartialResults {
   PartialResults(const PartialResults&) = delete;
   PartialResults& operator=(const PartialResults&) = delete;
 
-  // The window may be destroyed before persist(). The other functions require that it exists.
+  // Returns whether `node` is the window. The window may be destroyed before persist(), and all other functions require
+  // that it exists.
   bool are_for(const NodeBase& node) const { return node.life()->id() == window_id_; }
   bool window_needs_elements() const { return window_.is_careful() || late_.are_wanted(); }
 
-  // Returns false if the element must travel itself.
+  // Folds the element into a partial result. Returns false if the element must travel itself.
   virtual bool add(const void* element, Delivery& delivery) = 0;
   // Writes the partial results to the exchange, and forgets them.
   virtual void send() = 0;
-  // Returns false if the bytes are invalid.
+  // Decodes one partial result and merges it into the window. Returns false if the bytes are invalid.
   virtual bool merge_next(Decoder& in, Delivery& delivery) = 0;
 
  protected:
-  // Follows the key of a partial result.
+  // Describes the elements of a partial result. In a letter, it follows the key.
   struct Span {
     EventNanos oldest = kUntimed;
     EventNanos newest = kUntimed;
@@ -59,6 +63,8 @@ class PartialResults {
   const std::uint64_t window_id_;
 };
 
+// The part of the node that does not depend on the type of its elements. The node is stateless until persist() finds
+// several shards and calls activate(). From then on, it has an Exchange and needs a loop.
 class ExchangeNode : public NodeBase {
  public:
   static constexpr const char* kKind = "exchange";
@@ -69,19 +75,21 @@ class ExchangeNode : public NodeBase {
   bool has_key() const { return has_key_; }
   // Whether elements travel between shards.
   bool is_active() const { return exchange_.get() != nullptr; }
-  // Null unless it is active.
+  // Returns null unless the node is active.
   Exchange* exchange() const { return exchange_.get(); }
   Exchange& activate(std::size_t shards);
   void offer(PartialResults* partials) { partials_.reset(partials); }
 
-  // With one shard, the node notes the key of each element there from now on.
+  // Makes the node record the hash of each element's key in the returned object from now on. This works only with one
+  // shard.
   std::shared_ptr<RoutedKeys> show_route();
-  // See KeyHash. It is unknown for a view.
+  // Returns the hash of a default key, as KeyHash needs it. Returns nothing if the key cannot be stored, such as a
+  // view.
   virtual std::optional<std::uint64_t> hash_of_empty_key() const = 0;
 
-  // "?" if the elements have no encoding.
+  // Returns the signature of the elements' type, or "?" if they have no encoding.
   virtual std::string element_signature() const = 0;
-  // Returns false if the bytes are invalid.
+  // Decodes one element of a letter and emits it. Returns false if the bytes are invalid.
   virtual bool push_next(Decoder& in, Delivery& delivery) = 0;
 
   // Adds an element or a partial result to the mail for this shard. If `write` throws, nothing has changed.
@@ -96,7 +104,8 @@ class ExchangeNode : public NodeBase {
   void dismantle() override;
 
  protected:
-  // An element behind the watermark may be late, which only its own shard can decide.
+  // Returns whether the element went into a partial result. An element behind the watermark never does: it may be late,
+  // which only its own shard can decide.
   bool folds(const void* element, Delivery& delivery) {
     if (holds_emits_) [[unlikely]]
       hold(delivery);
@@ -116,15 +125,17 @@ class ExchangeNode : public NodeBase {
   void hold(Delivery& delivery);
 
   const bool has_key_;
-  EventNanos earlier_watermark_ = kUntimed;  // of the output in the last run, which may be ahead of the input
+  EventNanos earlier_watermark_ = kUntimed;  // the output's watermark in the last run, which may be ahead of the input
   bool may_fold_ = false;
   bool has_warned_ = false;
   bool holds_emits_ = false;
-  EventNanos watermark_ = kUntimed;  // of the input
+  EventNanos watermark_ = kUntimed;  // the watermark of the input
   Owned<PartialResults> partials_;
   Owned<Exchange> exchange_;
 };
 
+// The typed node of exchange(). It hashes the key that `Route` returns, encodes the element for that shard, and decodes
+// the elements that arrive. Without a key, all elements go to shard 0.
 template <class T, class Route>
 class RoutingNode final : public ExchangeNode, public Receiver<RoutingNode<T, Route>, T>, public Outlet<T> {
   using K = KeyOf<Route, T>;

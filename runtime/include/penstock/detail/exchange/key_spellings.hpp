@@ -1,5 +1,5 @@
-// Notices keys that compare as equal although their members differ, such as names that ignore case. An exchange hashes the
-// members, so it would divide such a key between shards.
+// Notices keys that compare as equal although their members differ, such as names that ignore case. An exchange hashes
+// the members, so it would divide such a key between shards.
 #pragma once
 
 #include <concepts>
@@ -18,18 +18,21 @@ template <class K>
 concept MayHaveSpellings = !std::is_arithmetic_v<K> && (is_storable<K>()) && (insight_into<K>() != Insight::kFull) &&
                            std::copyable<K> && (Hashable<K> || Ordered<K>);
 
+// The primary template is empty, so keys that cannot have several spellings cost nothing.
 template <class K>
 class KeySpellings {};
 
+// Remembers the hashes of a bounded sample of keys, to find an equal key with another hash. It is not thread-safe.
 template <MayHaveSpellings K>
 class KeySpellings<K> {
  public:
-  // Call it for each element. Checking all of them would double the cost of a key.
+  // Returns whether the next element should be checked. Call it for each element. Checking all of them would double the
+  // cost of a key.
   bool wants_next() { return ++elements_ <= kFirstElements || elements_ % kStride == 0; }
 
   bool has_another(const K& key) {
     if constexpr (std::equality_comparable<K>) {
-      if (!(key == key)) return false;  // it has a NaN
+      if (!(key == key)) return false;  // the key contains a NaN
     }
     if (hashes_.size() == kMostKeys) hashes_.clear();
     const std::uint64_t hash = detail::stable_hash(key);

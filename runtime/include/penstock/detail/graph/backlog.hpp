@@ -15,10 +15,13 @@ namespace penstock::detail {
 
 class NodeBase;
 
-// It only counts the elements, so each node keeps its own container. Use it on the node's thread.
+// Counts the stored elements of a node, which must leave in the order in which they have entered, and keeps each mark
+// until the elements before it have left. It only counts, so each node keeps its own container. Use it on the node's
+// thread.
 class Backlog {
  public:
-  // In a cycle, elements can enter after the end. It waits for them too (kLast), or only for the earlier ones (kInTurn).
+  // In a cycle, elements can enter after the end. The end waits for them too (kLast), or only for the earlier ones
+  // (kInTurn).
   enum class End : std::uint8_t { kLast, kInTurn };
   using Pass = absl::FunctionRef<void(Mark, Delivery&)>;
 
@@ -29,7 +32,8 @@ class Backlog {
 
   // The node has stored an element, whose emit() waits. Returns true if it is the only one.
   bool entered() { return size_++ == 0; }
-  // The same for an element whose emit() returns. drain() waits until the backlog is empty.
+  // The node has stored an element whose emit() returns, so drain() waits until the backlog is empty. Returns true if
+  // it is the only element.
   bool entered(const Shared<Graph>& graph) {
     if (empty()) flight_ = Flight(graph);
     return entered();
@@ -46,17 +50,19 @@ class Backlog {
 
   // Passes the mark to the nodes downstream of `node`, now or when the elements before it have left.
   void pass(NodeBase& node, Mark mark, Delivery& delivery);
-  // Must not be empty(). The mark waits until left() passes it on. A watermark does not make its emit() wait.
+  // Keeps the mark until left() passes it on. The backlog must not be empty(). A watermark does not make its emit()
+  // wait.
   void keep(NodeBase& node, Mark mark, Delivery& delivery);
 
-  // For a node that saves its elements, and therefore lets cuts overtake them.
+  // Works like pass(), but passes a barrier at once. It is for a node that saves its elements, so barriers may overtake
+  // them.
   void pass_or_overtake(NodeBase& node, Mark mark, Delivery& delivery);
-  // SavedState::backlog() saves and restores the watermarks that wait among such a node's `stored` elements. Each comes with
-  // the number of elements before it.
+  // SavedState::backlog() saves and restores the watermarks that wait among such a node's `stored` elements. Each comes
+  // with the number of elements before it.
   using Watermarks = std::vector<std::pair<std::uint64_t, EventNanos>>;
   Watermarks watermarks_among(std::size_t stored) const;
   void restore(NodeBase& node, std::size_t stored, const Watermarks& watermarks);
-  // The delivery of the end, or of a probe that hurries like it, while that waits. Otherwise null.
+  // Returns the delivery of the end, or of a probe that hurries like it, while that mark waits. Otherwise returns null.
   Delivery* waiting_end();
 
   // Releases the marks and drain(), for a node that was destroyed.

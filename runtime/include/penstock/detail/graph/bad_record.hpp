@@ -13,9 +13,9 @@ namespace penstock::detail {
 class BadRecord : public Error {
  public:
   BadRecord(const std::string& message, std::string record) : Error(message), record_(std::move(record)) {}
-  // The whole row or line.
+  // Returns the whole row or line.
   const std::string& record() const { return record_; }
-  // 0 if it is not known.
+  // Returns the number of the record's line, or 0 if it is not known.
   virtual std::uint64_t line() const { return 0; }
 
  private:

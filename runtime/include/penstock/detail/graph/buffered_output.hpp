@@ -1,4 +1,5 @@
-// The part of a text file that a WriteBurst needs: see runtime/graph/write_burst.hpp.
+// The part of a text file that a WriteBurst needs. A *burst* lets the lines of one step of a loop share a system call:
+// see runtime/graph/write_burst.hpp.
 #pragma once
 
 #include <chrono>
@@ -10,8 +11,8 @@ namespace penstock::detail {
 
 class NodeBase;
 
-// An output whose lines may wait in a buffer until the end of a burst. The derived class fills the members, and must call
-// WriteBurst::forget() in its destructor.
+// An output whose lines may wait in a buffer until the end of a burst. The derived class fills the members, and must
+// call WriteBurst::forget() in its destructor.
 class BufferedOutput {
  protected:
   ~BufferedOutput() = default;

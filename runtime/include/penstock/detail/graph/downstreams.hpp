@@ -66,7 +66,7 @@ class Downstreams {
   template <class Visit>
   void each(Visit visit);
 
-  // Passes the mark to all downstreams. After the end, only cuts pass. Watermarks do not go round a cycle. The end
+  // Passes the mark to all downstreams. After the end, only barriers pass. Watermarks do not go round a cycle. The end
   // also stops sources whose elements nobody needs any more.
   void pass(Mark mark, Delivery& delivery, OutletBase& outlet);
   bool ended() const { return ended_; }

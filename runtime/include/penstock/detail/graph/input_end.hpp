@@ -1,7 +1,7 @@
 // Tells a node at the end of its stream whether it has got all of its input.
 //
-// run() also ends a stream whose source has failed, so that batches and sinks deliver the elements that they have. But such an
-// end completes no window, and no file that would replace another one.
+// run() also ends a stream whose source has failed, so that batches and sinks deliver the elements that they have. But
+// such an end completes no window, and no file that would replace another one.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@ const char* text_of_end(InputEnd end);
 
 // Whether all elements of this node come from finite sources.
 bool has_finite_input(NodeBase& node);
-// Whether it also comes after a total or any_order.
+// Whether the input is finite, and the node comes after a total or any_order, which hold results back until the end.
 bool gets_results_at_end(NodeBase& node);
 
 }  // namespace penstock::detail

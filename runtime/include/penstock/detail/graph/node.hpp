@@ -40,8 +40,8 @@ struct NodeReport;
 struct NodeSequence;
 struct Timing;
 
-// The kind of a node that persist() need not save, because it stores no elements or makes cuts wait behind them. It
-// compiles faster than an empty saves().
+// The kind of a node that persist() need not save, because it stores no elements or makes barriers wait behind them.
+// It compiles faster than an empty saves().
 struct Stateless {
   const char* kind;
 };
@@ -112,7 +112,7 @@ class NodeBase {
   virtual void report(NodeReport&) const;
   // With show_elements, it is called before an element enters the inlet. A keyed node calls count_key() of state/shown_keys.hpp.
   virtual void show_key(const Upstreams& inlet, const void* element, ElementObserver& samples) const;
-  // Says what persist() saves: see saved_state.hpp. It is called when the node passes a cut on.
+  // Says what persist() saves: see saved_state.hpp. It is called when the node passes a barrier on.
   virtual void saves(SavedState& saved);
   // Called on the node's thread, after all nodes were loaded from a snapshot and before their first element.
   virtual void on_restored(Delivery&);
@@ -304,7 +304,7 @@ inline constexpr ElementCalls kElementCalls = {
 // This keeps the stack of a cyclic graph short.
 void push_in_next_round(Upstreams& inlet, NodeBase& from, void* value, bool last, const ElementCalls& calls,
                         Delivery& delivery);
-// The same for a cut, which must not overtake such elements.
+// The same for a barrier, which must not overtake such elements.
 void pass_in_next_round(Upstreams& inlet, NodeBase& from, Mark barrier, Delivery& delivery);
 
 // The part of Outlet that does not depend on the element type.

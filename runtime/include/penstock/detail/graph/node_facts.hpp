@@ -16,7 +16,8 @@ enum class ElementUse : std::uint8_t {
   kStores,    // its state contains them
 };
 
-// An argument of the node's constructor, because virtual functions would be compiled for each type of node. The defaults are safe.
+// The facts of one node, which never change. They are an argument of the node's constructor, because virtual functions
+// would be compiled for each type of node. The defaults are safe. In the comments below, "it" is the node.
 struct NodeFacts {
   Role role : 4 = Role::kMap;  // with kMap, the node's inputs and outputs tell whether it is a source, a sink or a join
   ElementUse elements : 4 = ElementUse::kUnknown;
@@ -29,7 +30,7 @@ struct NodeFacts {
   bool needs_whole_input : 1 = false;  // it holds all results back until a finite input has ended
   bool sends_table : 1 = false;        // once its table has ended, workers may do its work
   bool filters : 1 = false;            // the elements that it neither emits nor fails count as filtered
-  bool queues : 1 = false;             // they count as waiting
+  bool queues : 1 = false;             // the elements that it neither emits nor fails count as waiting
   bool borrows_origin : 1 = false;     // it combines elements, but its results have the origin of the newest one
   bool is_transparent : 1 = false;     // it is a scatter() or a gather(), which the local graph does not have
   bool keeps_no_views : 1 = false;     // neither its state nor its results can refer to its elements

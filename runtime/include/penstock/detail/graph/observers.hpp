@@ -43,7 +43,7 @@ class ElementObserver {
 
   // Pushes the element into the inlet of the observed node, and looks at it meanwhile.
   virtual void push(Upstreams& inlet, void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) = 0;
-  // The node has emitted this element, or has found that it is late.
+  // These two functions report an element that the node has emitted, or has found to be late.
   virtual void emitted(const std::type_info& type, const void* element, const Delivery& delivery) = 0;
   virtual void is_late(const std::type_info& type, const void* element, const Delivery& delivery) = 0;
   // The node has given up on an element. `element` is empty unless the node's error policy has kept it.

@@ -13,15 +13,18 @@
 
 namespace penstock::detail {
 
-// Lets a source pause the partitions that are ahead of this one.
+// The progress of one partition, which its source and event_time() share. It lets a source pause the partitions that
+// are ahead of this one. Thread-safe.
 struct PartitionPace {
-  std::atomic<bool> has_backlog{false};  // from the source: further elements are sure to come
-  // From event_time(): how many elements it has got, and the median of their latest times, which a wrong time does not move.
+  std::atomic<bool> has_backlog{false};  // set by the source if further elements are sure to come
+  // event_time() sets these two members: how many elements it has got, and the median of their latest times, which a
+  // wrong time does not move.
   std::atomic<std::uint64_t> elements{0};
   std::atomic<std::int64_t> time{INT64_MIN};
 };
 
-// Thread-safe.
+// The list of the partitions that one source reads now. The source changes it, and event_time() reads it. A partition's
+// *backlog* is the input that it had at the start. Thread-safe.
 class Partitions {
  public:
   struct Partition {
@@ -40,18 +43,19 @@ class Partitions {
   std::uint64_t add(std::string name);
   void remove(std::uint64_t id);
   void set_caught_up(std::uint64_t id, bool is_caught_up);
-  // For a partition that may be too busy to catch up.
+  // Notes that the backlog was read, for a partition that may be too busy to catch up.
   void end_backlog(std::uint64_t id);
   bool have_read_backlog() const;
 
-  // Null for an unknown id.
+  // Returns null for an unknown id.
   std::shared_ptr<PartitionPace> pace_of(std::uint64_t id) const;
   bool has_backlog() const;
-  // Another source calls wake() when it has moved on. The function runs on any thread, and must not block.
+  // Sets the function that wake() calls. Another source calls wake() when it has moved on. The function runs on any
+  // thread, and must not block.
   void when_woken(std::function<void()> function);
   void wake() const;
 
-  // It grows when a partition is added or removed.
+  // Returns a number that grows when a partition is added or removed.
   std::uint64_t version() const { return version_; }
   ById all() const;
 

@@ -1,4 +1,6 @@
-// The interface between the nodes of a persisted graph and its snapshots. The component `persist` implements it.
+// The interface between the nodes of a persisted graph and its snapshots. The component `persist` implements it. A
+// snapshot sends a *barrier* from the sources through the graph, and each node saves its state when it passes the
+// barrier on.
 #pragma once
 
 #include <chrono>
@@ -15,12 +17,12 @@ class NodeBase;
 class Upstreams;
 struct SnapshotReport;
 
-// The snapshots of one graph. Thread-safe.
+// Begins the snapshots of one graph, and tells nodes about their state. Thread-safe.
 class SnapshotCoordinator {
  public:
   // Begins a snapshot. Call it between two elements.
   virtual void begin_snapshot() = 0;
-  // The same, also after the last snapshot. A restart then no longer takes back what nodes have flushed at the end.
+  // Begins a snapshot even after the last one. A restart then no longer takes back what nodes have flushed at the end.
   virtual void begin_further_snapshot() = 0;
   // Whether a source has failed or a sink has stopped the sources, so that an end is not the end of the input.
   virtual bool is_cut_short() const = 0;
@@ -38,21 +40,23 @@ class SnapshotCoordinator {
   // Adds to the last snapshot what nodes have learned since. The program may exit before its graph is destroyed.
   virtual void amend_before_exit() = 0;
   virtual SnapshotReport report() const = 0;
-  // PersistOptions::every.
+  // Returns the snapshot interval, PersistOptions::every.
   virtual std::chrono::nanoseconds period() const = 0;
 
  protected:
   ~SnapshotCoordinator() = default;
 };
 
-// Call its functions where the node's elements pass.
+// The part that one node has in the snapshots of its graph. It sees the barriers, elements and watermarks that enter
+// the node, and saves the node's state when a barrier leaves. Call its functions on the thread where the node's
+// elements pass.
 class NodeSnapshotter {
  public:
   // Whether the position of a source covers exactly the elements that it has emitted.
   enum class Position : std::uint8_t {
     kExact,
-    kPending,  // it soon will, so cuts wait
-    kLost,     // the source has stopped before that, so snapshots fail
+    kPending,  // the position will soon be exact, so barriers wait
+    kLost,     // the source has stopped before it was exact, so snapshots fail
   };
 
   virtual ~NodeSnapshotter() = default;
@@ -63,22 +67,23 @@ class NodeSnapshotter {
   // Whether the node is an exchange between several shards, so that elements also enter the graph here.
   virtual bool receives_mail() const = 0;
 
-  // Returns true for the first copy of the cut, which goes on to the node.
+  // Returns true for the first copy of the barrier, which goes on to the node.
   virtual bool barrier_enters(Upstreams& inlet, const NodeBase& from, Mark barrier) = 0;
-  // The node saves its state and passes the cut on.
+  // The node saves its state and passes the barrier on.
   virtual void barrier_leaves(Mark barrier) = 0;
-  // The number of the last cut that has left.
+  // The number of the last barrier that has left.
   virtual std::int64_t last_barrier() const = 0;
   // Returns false if the node must not get the element, because another copy of the program has taken over.
   virtual bool element_enters(Upstreams& inlet, const NodeBase& from, void* element, Delivery& delivery) = 0;
   virtual void watermark_enters(Upstreams& inlet, const NodeBase& from, EventNanos watermark) = 0;
-  // An element has bypassed the recording. The snapshots after the cut before it cannot be used, up to the last one
-  // that this node has passed on.
+  // Aborts snapshots, because an element has bypassed the recording. `barrier` is the last barrier before that element.
+  // The snapshots after it cannot be used, up to the last one that this node has passed on.
   virtual void abort_since(std::int64_t barrier, const std::string& why) = 0;
   // An element has failed because of an outage.
   virtual void element_is_lost(const std::exception_ptr& error) = 0;
-  // Whether elements wait in the node for input that the sources have still to give, or that is in flight. If they do when the last
-  // source ends, the last snapshot waits for the end of this node. Otherwise each further run would emit them again.
+  // Says whether elements wait in the node for input that the sources have still to give, or that is in flight. If they
+  // do when the last source ends, the last snapshot waits for the end of this node. Otherwise each further run would
+  // emit them again.
   virtual void set_awaits_input(bool awaits) = 0;
 
   // ---- for sources ----

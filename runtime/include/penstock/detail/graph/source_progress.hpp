@@ -1,4 +1,4 @@
-// How much of its input a source has emitted, for the progress bar of run().
+// Counts how much of its input a source has emitted, for the progress bar of run().
 #pragma once
 
 #include <atomic>
@@ -12,11 +12,11 @@ enum class ProgressUnit : std::uint8_t { kElements, kBytes };
 
 namespace detail {
 
-// One thread at a time writes, and any thread reads.
+// The progress of one source. One thread at a time writes it, and any thread reads it.
 class SourceProgress {
  public:
   struct Figures {
-    std::uint64_t at_start = 0;  // done by earlier runs
+    std::uint64_t at_start = 0;  // the part that earlier runs have done
     std::uint64_t done = 0;
     std::uint64_t total = 0;
     ProgressUnit unit = ProgressUnit::kElements;
@@ -30,7 +30,7 @@ class SourceProgress {
   }
   void set_done(std::uint64_t done) { done_.store(done, std::memory_order_relaxed); }
 
-  // Empty before the first set().
+  // Returns nothing before the first set().
   std::optional<Figures> figures() const {
     if (at_start_ == kUnknown) return std::nullopt;
     return Figures{at_start_, done_, total_, unit_};

@@ -1,4 +1,4 @@
-// Shows joins how far a source is, and lets them pause it.
+// Shows joins and exchanges how far a source is, and lets them pause it.
 #pragma once
 
 #include <atomic>
@@ -12,8 +12,9 @@ namespace penstock::detail {
 
 struct TableVersion;
 
-// A pause holds the delivery of the source's next element, as a slow node would. So the source's position is exact, cuts pass,
-// and the queues after it run empty. Thread-safe.
+// The handle that a source shares with the nodes that may pause it. A pause holds the delivery of the source's next
+// element, as a slow node would. So the source's position is exact, barriers pass, and the queues after it run empty.
+// Thread-safe.
 class SourceThrottle {
  public:
   enum class Kind : std::uint8_t { kRange, kFinite, kLive };
@@ -22,28 +23,28 @@ class SourceThrottle {
   explicit SourceThrottle(Kind kind) : kind_(kind) {}
 
   // ---- for the source ----
-  // Call it on the loop, after each element was pushed.
+  // Counts an element, and holds its delivery during a pause. Call it on the loop, after each element was pushed.
   void after_element(Delivery& delivery) {
     elements_.store(elements() + 1, std::memory_order_relaxed);
     if (is_paused()) [[unlikely]]
       hold(delivery);
   }
-  // Only a running source waits.
+  // Notes the state of the source. Only a running source waits, so any other state releases the held delivery.
   void set_run(Run run);
   // A finite source has come to its end, or a live one to the end of its backlog. Returns false if it had before.
   bool catch_up() { return !has_caught_up_.exchange(true); }
-  // See runtime/sources/table_refresh.hpp.
+  // Publishes the version of the table that the source reads: see runtime/sources/table_refresh.hpp.
   void set_table(std::shared_ptr<const TableVersion> table);
 
   // ---- for joins ----
-  // Null unless the source reads a whole table.
+  // Returns null unless the source reads a whole table.
   std::shared_ptr<const TableVersion> table();
   Kind kind() const { return kind_; }
   Run run() const { return run_; }
   bool has_caught_up() const { return has_caught_up_; }
   std::uint64_t elements() const { return elements_.load(std::memory_order_relaxed); }
   bool is_paused() const { return pauses_.load(std::memory_order_relaxed) > 0; }
-  // The source goes on when each pause() has had its resume().
+  // The source continues when each pause() has had its resume().
   void pause() { ++pauses_; }
   void resume();
 

@@ -13,8 +13,8 @@ using EventNanos = std::int64_t;
 inline constexpr EventNanos kUntimed = INT64_MIN;  // also the watermark before the first one
 inline constexpr EventNanos kEndOfTime = INT64_MAX;
 
-// Says where an element came from: see runtime/graph/errors/origins.hpp. It shares the word of the partition, so it travels for free.
-// That word then has this bit, below it the partition, and below that a number.
+// Says where an element came from: see runtime/graph/errors/origins.hpp. It shares the word of the partition, so it
+// travels for free. That word then has this bit, below it the partition, and below that a number.
 using OriginId = std::uint64_t;
 inline constexpr OriginId kOriginBit = OriginId{1} << 62U;
 inline constexpr unsigned kOriginNumberBits = 44;
@@ -27,7 +27,8 @@ inline OriginId without_partition(std::uint64_t word) {
   return is_origin(word) ? kOriginBit + word % (OriginId{1} << kOriginNumberBits) : 0;
 }
 
-// A node that stores an element stores Delivery::stamp() too, and gives it back with deliver() or WithStamp.
+// The token, the event time and the partition or origin of one element. A node that stores an element stores
+// Delivery::stamp() too, and gives it back with deliver() or WithStamp.
 struct Stamp {
   Stamp() = default;
   Stamp(Token its_token)
@@ -35,7 +36,7 @@ struct Stamp {
   Stamp(Token its_token, EventNanos its_time, std::uint64_t its_partition = 0)
       : token(std::move(its_token)), time(its_time), partition(its_partition) {}
 
-  // For an element that is made of several: adds the stamp of one more part. The result has no origin.
+  // Adds the stamp of one more part, for an element that is made of several. The result has no origin.
   void add(const Stamp& part) {
     if (part.token) token = Token::join(std::move(token), part.token);
     if (part.time > time) time = part.time;
@@ -45,7 +46,8 @@ struct Stamp {
 
   Token token;
   EventNanos time = kUntimed;
-  std::uint64_t partition = 0;  // of its source, for event_time(): see detail/time/partitions.hpp. Or an OriginId.
+  // The partition of the element's source, for event_time(): see partitions.hpp. The word may also be an OriginId.
+  std::uint64_t partition = 0;
 };
 
 }  // namespace penstock::detail

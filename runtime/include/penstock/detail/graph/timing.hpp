@@ -10,12 +10,13 @@ namespace penstock::detail {
 
 struct ClockFacts;
 
-// Both flags are false if only an edge that closes a cycle leads here.
+// Says whether the elements at some point have event times. `some_timed` and `some_untimed` are both false if only an
+// edge that closes a cycle leads there.
 struct Timing {
   bool some_timed = false;
   bool some_untimed = false;
   bool has_revisions = false;
-  std::set<std::shared_ptr<const ClockFacts>> clocks = {};  // of the event_time() nodes that make the watermarks
+  std::set<std::shared_ptr<const ClockFacts>> clocks = {};  // the event_time() nodes that make the watermarks
 };
 
 // These functions lock shape_mutex(). The timing of several inputs combines those of each.

@@ -1,4 +1,5 @@
-// The result of a user's function may be a view of its input. If a later node stores that view, its token keeps the input alive.
+// The result of a user's function may be a view of its input. If a later node stores that view, its token keeps the
+// input alive.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +13,8 @@
 
 namespace penstock::detail {
 
-// Use it on the thread of its node.
+// A member of a node whose results may be views. It copies the input only if a later node may store the result, and
+// caches that answer until the graph changes. Use it on the thread of its node.
 class ViewedInput {
  public:
   // Calls use(const T&) with the input, or with a copy that the token of the delivery owns.
@@ -43,7 +45,7 @@ class ViewedInput {
   bool is_stored_ = false;
 };
 
-// For results that cannot be views.
+// Replaces ViewedInput for results that cannot be views, and costs nothing.
 struct UnviewedInput {
   template <class T, class Use>
   [[gnu::always_inline]] static void lend(NodeBase& /*node*/, const T& input, Delivery& /*delivery*/, const Use& use) {

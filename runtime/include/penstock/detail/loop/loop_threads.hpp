@@ -5,7 +5,7 @@
 
 namespace penstock::detail {
 
-// The loop that this thread runs, and that is blocked while the thread waits. Null if there is none. Unlike
+// Returns the loop that this thread runs, and that is blocked while the thread waits, or null if there is none. Unlike
 // Loop::current(), it also works in coroutines of a LoopThread.
 Loop* blocked_loop();
 

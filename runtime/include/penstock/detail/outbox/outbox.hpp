@@ -1,4 +1,5 @@
-// The parts of transactional() that do not depend on the type of the elements.
+// The parts of transactional() that do not depend on the type of the elements. The node keeps its rows in an *outbox*
+// until a snapshot has them, and then commits them to its destination. runtime/outbox/README.md explains why.
 #pragma once
 
 #include <any>
@@ -25,7 +26,8 @@ namespace penstock::detail {
 class Lease;
 class HealthProbe;
 
-// See TransactionalSink.
+// The untyped base of TransactionalSink, which documents its functions. A destination belongs to one node at a time,
+// and its blocking calls run one after the other on a thread of that node.
 class Destination {
  public:
   explicit Destination(const char* kind) : kind_(kind) {}
@@ -38,7 +40,7 @@ class Destination {
   bool is_cancelled() const { return is_cancelled_; }
   void check_in_charge() const;
   Shard shard() const { return shard_; }
-  // The id of the node in its state, also without markers. Empty unless another copy can take over.
+  // Returns the id of the node in its state, also without markers. It is empty unless another copy can take over.
   const std::string& id_among_copies() const { return id_among_copies_; }
   // Lets a standby take over if only this copy cannot reach the server. Call it in the constructor.
   void set_reach(std::shared_ptr<HealthProbe> reach) { reach_ = std::move(reach); }
@@ -54,7 +56,8 @@ class Destination {
   std::string id_among_copies_;
 };
 
-// One call of commit().
+// The input and the answer of one call of commit(). The sink refuses rows that are at fault, and postpones rows that
+// need those of another sink first. The transaction counts only if it has done neither, and needs no omitted marker.
 struct Shipment {
   using Refusals = std::map<std::size_t, std::exception_ptr>;
   // Whether rows may be postponed. In the first attempt, a sink need not look further than the first such row.
@@ -63,31 +66,32 @@ struct Shipment {
   bool is_accepted() const { return refused.empty() && postponed.empty() && !needs_marker; }
   // Returns false if the row cannot wait.
   bool postpone(std::size_t index);
-  // Throws an error that is not the fault of the row.
+  // Marks one of the `rows` rows as failed. If the error is not the fault of the row, it is thrown instead.
   void refuse(std::size_t index, std::size_t rows, std::exception_ptr error);
 
   std::string marker;
   Refusals refused = {};
   std::vector<std::size_t> postponed = {};
   Patience patience = Patience::kNone;
-  bool is_repeated_after_restart = false;  // with persist() and at_once
-  bool has_omitted_marker = false;         // because the sink is idempotent
-  bool needs_marker = false;               // the sink's answer if these rows are not
+  bool is_repeated_after_restart = false;  // set with persist() and at_once
+  bool has_omitted_marker = false;         // the marker was left out, because the sink is idempotent
+  bool needs_marker = false;               // the sink's answer if these rows are not idempotent
 };
 
-// The elements of one transaction.
+// The elements of one transaction, without their type.
 class OutboxRows {
  public:
   virtual ~OutboxRows() = default;
   virtual std::size_t size() const = 0;
   virtual void send(Destination& to, Shipment& shipment) const = 0;
-  // For a Failure.
+  // Takes the element out, for its Failure.
   virtual std::any take(std::size_t index) = 0;
   virtual void move_to(OutboxRows& other, absl::FunctionRef<bool(std::size_t)> is_chosen) = 0;
   virtual void transfer(SavedState& saved, std::size_t slot) = 0;
 };
 
-// Its functions are those of its node.
+// The queue of a transactional() node. The node forwards its elements, marks and saves to these functions, on its loop.
+// runtime/outbox/outbox.cpp has the implementation.
 class Outbox {
  public:
   using MakeRows = std::shared_ptr<OutboxRows> (*)();
@@ -117,7 +121,7 @@ class OutboxOwner {
   ~OutboxOwner() = default;
 };
 
-// Throws Error.
+// Throws Error if the destination is null or an option is invalid.
 void check_outbox(const Destination* to, const OutboxOptions& options);
 
 }  // namespace penstock::detail

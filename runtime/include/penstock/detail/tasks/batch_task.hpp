@@ -1,4 +1,4 @@
-// The task of a distributed map_batches().
+// The task that a worker runs for a distributed map_batches(). It calls the user's function once for a whole batch.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +10,7 @@
 
 namespace penstock::detail {
 
-// Call it in a catch block. Throws the exception again, unless smaller batches may succeed.
+// Throws the current exception again, unless smaller batches may succeed. Call it in a catch block.
 PENSTOCK_EXPORT void rethrow_unless_divisible(std::size_t elements);
 
 // Calls f(batch, extra...) and encodes each result. Returns no results if the client should split the batch. That is

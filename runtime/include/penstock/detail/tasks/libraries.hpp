@@ -1,5 +1,5 @@
-// The shared libraries of this process. They decide what a task computes, but the program's build-id does not cover them.
-// All functions are thread-safe.
+// Lists the shared libraries of this process. They decide what a task computes, but the program's build-id does not
+// cover them. All functions are thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -17,16 +17,16 @@ struct Library {
   bool is_own = false;   // it is neither in the system's folders nor a runtime library of the compiler
 };
 
-// Changes whenever a library is loaded or unloaded.
+// Returns a number that changes whenever a library is loaded or unloaded.
 PENSTOCK_EXPORT std::uint64_t library_generation();
 
-// All loaded libraries, also indirect ones and those from dlopen(), ordered by name. This reads /proc.
+// Returns all loaded libraries, also indirect ones and those from dlopen(), ordered by name. This reads /proc.
 PENSTOCK_EXPORT std::vector<Library> loaded_libraries();
-// The same without the system's libraries.
+// Returns the loaded libraries for which `is_own` is set, ordered by name.
 PENSTOCK_EXPORT std::vector<Library> own_libraries();
 
-// Identifies the program together with the own ones among these libraries, in raw bytes. Without any, it is the program's
-// build-id.
+// Identifies the program together with the own ones among these libraries, in raw bytes. Without any, it is the
+// program's build-id.
 PENSTOCK_EXPORT std::string build_identity(const std::vector<Library>& libraries);
 
 }  // namespace penstock::detail

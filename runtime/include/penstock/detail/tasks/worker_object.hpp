@@ -1,4 +1,5 @@
-// The objects of per_worker() and per_thread() in this process, without their types.
+// Keeps the objects of per_worker() and per_thread() in this process, without their types. Tasks share such an object,
+// for example a model, so that it is constructed only once.
 #pragma once
 
 #include <memory>
@@ -12,7 +13,8 @@
 
 namespace penstock::detail {
 
-// There is one for each type and list of argument types. Its address identifies them.
+// Describes a type of object. There is one ObjectKind for each type and list of argument types, and its address
+// identifies them.
 struct ObjectKind {
   const std::type_info* type;
   bool per_thread;
@@ -21,7 +23,8 @@ struct ObjectKind {
 
 class WorkerObject;
 
-// The object lives as long as a handle in this process refers to it. On a worker, plans own such handles. Thread-safe.
+// Refers to one object, which is constructed at its first use. The object lives as long as a handle in this process
+// refers to it. On a worker, plans own such handles. Thread-safe.
 class PENSTOCK_EXPORT ObjectHandle {
  public:
   // Handles with the same kind and the same encoded arguments share their object. Null `arguments` equal no others.
