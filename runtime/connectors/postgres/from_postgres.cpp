@@ -132,7 +132,7 @@ class QueryReader final : public detail::PostgresReader {
     if (query_.has_position()) return;
     if (only_refreshes()) return node_.end_refresh();
     progress_.position.is_complete = true;
-    progress_.origin.storage = piece_.survey.storage;
+    progress_.origin.storage = piece_.inspection.storage;
     progress_.origin.content = passed_.content;
   }
 
@@ -195,17 +195,17 @@ class QueryReader final : public detail::PostgresReader {
 
   void begin_result() {
     passed_ = {};
-    const TableInspection& survey = piece_.survey;
+    const TableInspection& inspection = piece_.inspection;
     if (only_refreshes()) node_.begin_refresh();
-    if (!query_.has_position() || survey.is_unchanged) return;
-    if (!filter_ && survey.selection->plan().is_limited && (query_.repeats() || node_.snapshotter() != nullptr)) {
+    if (!query_.has_position() || inspection.is_unchanged) return;
+    if (!filter_ && inspection.selection->plan().is_limited && (query_.repeats() || node_.snapshotter() != nullptr)) {
       warn_(Kind::kLimit,
             "may never read some rows, because the LIMIT or OFFSET of its query applies before the position does. "
             "Remove it: the source reads a large result piece by piece");
     }
-    if (survey.has_null_position)
+    if (inspection.has_null_position)
       warn_(Kind::kNull, "skips rows whose position is NULL. Give them a position, or let the query leave them out");
-    filter_ = std::make_unique<PositionFilter>(query_, progress_, survey, warn_, may_read_again_);
+    filter_ = std::make_unique<PositionFilter>(query_, progress_, inspection, warn_, may_read_again_);
   }
 
   // Removes the rows that must not be emitted from the fetched piece, and returns the step for the others.
@@ -215,7 +215,7 @@ class QueryReader final : public detail::PostgresReader {
       query_.check_limit(passed_.rows, "are in the result");
     } else if (!query_.has_position()) {
       drop_emitted();
-    } else if (!piece_.survey.is_unchanged && !filter_->keep_new(piece_)) {
+    } else if (!piece_.inspection.is_unchanged && !filter_->keep_new(piece_)) {
       rewind();
       piece_ = {};
       return {};
@@ -249,11 +249,11 @@ class QueryReader final : public detail::PostgresReader {
   }
 
   bool read(const Cells& cells, void* element) {
-    const std::vector<Field>& fields = piece_.survey.selection->fields();
+    const std::vector<Field>& fields = piece_.inspection.selection->fields();
     for (std::size_t i = 0; i < fields.size(); ++i) {
       try {
         const Cell& cell = cells[i];
-        if (!piece_.survey.is_utf8 && cell && !detail::is_utf8(*cell))
+        if (!piece_.inspection.is_utf8 && cell && !detail::is_utf8(*cell))
           throw Error("it cannot be converted to UTF-8. Correct it in the table");
         read_value(fields[i], cell, element);
       } catch (const Error& error) {
@@ -267,7 +267,7 @@ class QueryReader final : public detail::PostgresReader {
   void refuse(const Cells& cells, const std::string& member, const char* why) {
     const std::string message =
         query_.address.subject + ": cannot read '" + member + "' in the row " + text_of(cells) + ": " + why;
-    const std::string record = record_of(piece_.survey.selection->fields(), cells);
+    const std::string record = record_of(piece_.inspection.selection->fields(), cells);
     detail::Delivery delivery;
     node_.give_up(std::make_exception_ptr(RecordError(message, record, "", 0, member)), record, delivery);
     detail::report_when_over(node_, std::move(delivery));

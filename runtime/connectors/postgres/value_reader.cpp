@@ -64,8 +64,8 @@ Refusal read_as_cell(const Shape& shape, std::string_view text, void* value) {
   }();
   if (shape.kind == Shape::Kind::kChar && text.find_first_not_of(' ', 1) == std::string_view::npos)
     text = text.substr(0, 1);  // char(n) pads it
-  detail::DialectEvidence habits;
-  return detail::read_cell(text, shape, value, kSpelling, habits);
+  detail::DialectEvidence evidence;
+  return detail::read_cell(text, shape, value, kSpelling, evidence);
 }
 
 Refusal read_as_number(const Conversion& how, const Shape& shape, std::string_view text, void* value) {

@@ -81,7 +81,8 @@ void GroupCommits::disconnect() {
   take_answers(Duration::zero());
   answers_.reset();
   const auto destroy = [client = std::exchange(client_, nullptr)] { destroy_consumer(client); };
-  std::exchange(in_flight_, 0) == 0 ? destroy() : std::thread(destroy).detach();
+  if (std::exchange(in_flight_, 0) == 0) return destroy();
+  std::thread(destroy).detach();
 }
 
 }  // namespace penstock::kafka

@@ -54,18 +54,18 @@ void advance(Progress& progress, const ResultRow& row) {
   ++progress.position.rows;
 }
 
-PositionFilter::PositionFilter(const Query& query, Progress& progress, TableInspection survey, SourceWarnings& warn,
+PositionFilter::PositionFilter(const Query& query, Progress& progress, TableInspection inspection, SourceWarnings& warn,
                                bool may_read_again)
     : query_(query),
       progress_(progress),
-      survey_(std::move(survey)),
+      inspection_(std::move(inspection)),
       warn_(warn),
       may_read_again_(may_read_again),
       before_(progress.origin),
-      is_comparable_(before_.content_columns == survey_.selection->content_columns()),
-      equal_(progress, survey_.selection->key_columns()),
+      is_comparable_(before_.content_columns == inspection_.selection->content_columns()),
+      equal_(progress, inspection_.selection->key_columns()),
       found_{range_after(progress, true).floor, {}},
-      has_old_rows_(survey_.has_only_older_rows) {}
+      has_old_rows_(inspection_.has_only_older_rows) {}
 
 bool PositionFilter::keep_new(Piece& piece) {
   std::vector<ResultRow> fetched = std::exchange(piece.rows, {});
@@ -127,7 +127,7 @@ void PositionFilter::compare_group(bool is_at_position) {
 bool PositionFilter::finish_old_rows(std::vector<ResultRow>& added) {
   is_past_old_rows_ = true;
   if (may_read_again_ && is_comparable_ && looks_replaced()) return false;
-  if (progress_.position.value && before_.content_columns == 0 && survey_.selection->has_local_position()) {
+  if (progress_.position.value && before_.content_columns == 0 && inspection_.selection->has_local_position()) {
     warn_(Warning::kQuery, "continues after " + position_text() +
                                ", which an earlier version has computed in UTC. The query now runs in the time zone of "
                                "the database, so rows near that time may be repeated or skipped");
@@ -155,9 +155,9 @@ bool PositionFilter::finish_old_rows(std::vector<ResultRow>& added) {
 
   Origin& origin = progress_.origin;
   if (!is_comparable_) origin.first = {};
-  origin.storage = survey_.storage;
-  origin.content_columns = survey_.selection->content_columns();
-  origin.key_columns = survey_.selection->key_columns();
+  origin.storage = inspection_.storage;
+  origin.content_columns = inspection_.selection->content_columns();
+  origin.key_columns = inspection_.selection->key_columns();
   origin.recent = std::move(found_);
   origin.is_inside_group = !added.empty();
   origin.was_empty = false;
@@ -168,10 +168,10 @@ bool PositionFilter::finish_old_rows(std::vector<ResultRow>& added) {
 // table must be the same one, with a restarted sequence and without any known row.
 bool PositionFilter::has_started_again() const {
   const Storage& old = before_.storage;
-  const Storage& now = survey_.storage;
+  const Storage& now = inspection_.storage;
   if (!has_old_rows_ || same_ > 0 || now.tables != old.tables || now.sequence == old.sequence) return false;
   // The same rows may be coming back in several transactions.
-  const std::optional<ResultRow>& first = survey_.first_row;
+  const std::optional<ResultRow>& first = inspection_.first_row;
   if (changed_ == 0 && (!first || first->position != before_.first.position || first->content == before_.first.content))
     return false;
   if (before_.was_empty) return true;
@@ -183,7 +183,7 @@ bool PositionFilter::has_started_again() const {
 bool PositionFilter::looks_replaced() const {
   if (!has_old_rows_ || before_.recent.groups.empty() || (is_newest_same_ && same_ > changed_)) return false;
   const Storage& old = before_.storage;
-  const Storage& now = survey_.storage;
+  const Storage& now = inspection_.storage;
   const std::uint64_t updates = growth(old.updates, now.updates);
   const std::uint64_t deletes = growth(old.deletes, now.deletes);
   const bool was_emptied = before_.was_empty || (same_ == 0 && deletes > 0 && deletes >= progress_.position.rows);
@@ -207,7 +207,7 @@ void PositionFilter::warn_of_changes(const EqualPositions::Outcome& equal) {
           "is already at " + position_text() + ", so it skips rows that have appeared before that, such as at " +
               detail::quoted_start(first_late_) +
               ". If transactions commit late, let the query leave out the newest rows. " + warn_.how_to_read_again());
-  } else if (survey_.selection->plan().combines_rows && (changed_ > 0 || !equal.updated.empty())) {
+  } else if (inspection_.selection->plan().combines_rows && (changed_ > 0 || !equal.updated.empty())) {
     warn_(Warning::kChanged, "has emitted rows up to " + position_text() +
                                  " that have changed since, and does not emit them again. Its query combines or "
                                  "numbers rows. Let it leave out the rows that can still change, or use only refresh");
@@ -225,7 +225,8 @@ void PositionFilter::warn_of_doubts(const EqualPositions::Outcome& equal) {
   const char* const advice = ". Select the primary key of the table, or a column named id";
   if (equal.may_repeat) warn_(Warning::kRepeated, doubt + ", so it may emit a row again" + advice);
   if (equal.updated.empty() || equal.updated.front().key != 0 || !is_comparable_) return;
-  const bool is_precise = survey_.selection->has_integer_position() || emitted_.position.find('.') != std::string::npos;
+  const bool is_precise =
+      inspection_.selection->has_integer_position() || emitted_.position.find('.') != std::string::npos;
   if (!is_precise || std::ranges::any_of(before_.recent.groups, [](const RowGroup& group) { return group.rows > 1; }))
     warn_(Warning::kSkipped, doubt + ", and skips " + std::to_string(equal.updated.size()) + " as updated" + advice);
 }

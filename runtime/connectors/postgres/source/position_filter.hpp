@@ -24,7 +24,7 @@ void advance(Progress& progress, const ResultRow& row);
 // row after them, it gives its warnings and updates the Progress, and all later rows pass. Use it on the loop's thread.
 class PositionFilter {
  public:
-  PositionFilter(const Query& query, Progress& progress, TableInspection survey, SourceWarnings& warn,
+  PositionFilter(const Query& query, Progress& progress, TableInspection inspection, SourceWarnings& warn,
                  bool may_read_again);
 
   // Leaves only the new rows in the piece. Returns false if the source must read from the beginning.
@@ -42,7 +42,7 @@ class PositionFilter {
 
   const Query& query_;
   Progress& progress_;
-  const TableInspection survey_;
+  const TableInspection inspection_;
   SourceWarnings& warn_;
   const bool may_read_again_;  // reading from the beginning does no harm
   const Origin before_;

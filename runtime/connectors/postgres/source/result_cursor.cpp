@@ -45,30 +45,31 @@ void ResultCursor::begin() {
   held_.reset();
   connection_.begin(kBeginReading);
   const Result empty = connection_.ask("SELECT *" + query_.from + " LIMIT 0");
-  std::shared_ptr<const Selection> selection = survey_.selection;
+  std::shared_ptr<const Selection> selection = inspection_.selection;
   if (!selection || !selection->fits(empty)) {
     selection = std::make_shared<Selection>(connection_, conversions_, query_, row_, empty);
     sees_locks_ = may_see_locks(connection_);
   }
-  survey_ = {.selection = selection, .is_utf8 = has_utf8_database(connection_)};
-  if (sees_locks_ && (query_.has_position() || !query_.repeats())) survey_.storage = selection->storage(connection_);
+  inspection_ = {.selection = selection, .is_utf8 = has_utf8_database(connection_)};
+  if (sees_locks_ && (query_.has_position() || !query_.repeats()))
+    inspection_.storage = selection->storage(connection_);
 }
 
 Storage ResultCursor::storage() {
   const detail::MutexLock lock(mutex_);
   begin();
   connection_.run("COMMIT");
-  return survey_.storage;
+  return inspection_.storage;
 }
 
 std::uint64_t ResultCursor::count(const std::string& condition, const std::vector<const char*>& values,
                                   std::uint64_t most) {
-  const std::string rows = survey_.selection->rows_where(condition) + " LIMIT " + std::to_string(most);
+  const std::string rows = inspection_.selection->rows_where(condition) + " LIMIT " + std::to_string(most);
   return number_of<std::uint64_t>(connection_.ask("SELECT count(*) FROM (" + rows + ") AS r", values), 0, 0);
 }
 
 bool ResultCursor::is_unchanged(const RowRange& range) {
-  return range.position && range.known_rows > 0 && range.storage == survey_.storage &&
+  return range.position && range.known_rows > 0 && range.storage == inspection_.storage &&
          count("> $1", {range.position->c_str()}, 1) == 0 &&
          count("= $1", {range.position->c_str()}, range.known_rows + 1) == range.known_rows;
 }
@@ -78,29 +79,31 @@ Piece ResultCursor::first(const RowRange& range) {
   begin();
   if (is_unchanged(range)) {
     connection_.run("COMMIT");
-    survey_.is_unchanged = true;
-    return {{}, survey_, true};
+    inspection_.is_unchanged = true;
+    return {{}, inspection_, true};
   }
   std::vector<const char*> values;
   if (range.position) values.push_back(range.position->c_str());
   if (range.position && range.floor) values.push_back(range.floor->c_str());
   if (range.position && std::chrono::steady_clock::now() >= next_look_for_null_) {
     next_look_for_null_ = std::chrono::steady_clock::now() + kLookForNull;
-    survey_.has_null_position = count("IS NULL", {}, 1) > 0;
+    inspection_.has_null_position = count("IS NULL", {}, 1) > 0;
   }
   connection_.ask(
-      "DECLARE result NO SCROLL CURSOR WITH HOLD FOR " + survey_.selection->select(connection_, values.size()), values);
+      "DECLARE result NO SCROLL CURSOR WITH HOLD FOR " + inspection_.selection->select(connection_, values.size()),
+      values);
   Piece piece = fetch();
   const auto is_old = [](const ResultRow& row) { return row.place != ResultRow::Place::kAfter; };
   // This statement has a later snapshot than the cursor, so it must repeat the cursor's finding.
   if (values.size() == 2 && std::ranges::none_of(piece.rows, is_old) && !(held_ && is_old(*held_))) {
-    const std::string recent = survey_.selection->rows_where("BETWEEN $2 AND $1");
-    survey_.has_only_older_rows = count("< $2 AND NOT EXISTS (" + recent + ")", values, 1) > 0;
+    const std::string recent = inspection_.selection->rows_where("BETWEEN $2 AND $1");
+    inspection_.has_only_older_rows = count("< $2 AND NOT EXISTS (" + recent + ")", values, 1) > 0;
   }
-  if (survey_.has_only_older_rows && survey_.storage.sequence != range.storage.sequence && survey_.is_utf8) {
-    for (Cells& cells : cells_of(connection_.ask(survey_.selection->select(connection_, 0) + " LIMIT 1"))) {
-      survey_.selection->drop_switches(cells);
-      survey_.first_row = survey_.selection->row_of(std::move(cells));
+  if (inspection_.has_only_older_rows && inspection_.storage.sequence != range.storage.sequence &&
+      inspection_.is_utf8) {
+    for (Cells& cells : cells_of(connection_.ask(inspection_.selection->select(connection_, 0) + " LIMIT 1"))) {
+      inspection_.selection->drop_switches(cells);
+      inspection_.first_row = inspection_.selection->row_of(std::move(cells));
     }
   }
   finish(piece);
@@ -123,7 +126,7 @@ Piece ResultCursor::next() {
 Piece ResultCursor::fetch() {
   std::vector<Cells> fetched;
   try {
-    fetched = fetch_texts(connection_, survey_.is_utf8, piece_rows_);
+    fetched = fetch_texts(connection_, inspection_.is_utf8, piece_rows_);
   } catch (const Unavailable& outage) {
     // The server's statement_timeout applies to each FETCH, so smaller pieces may succeed.
     if (is_timeout(outage)) piece_rows_ = most_piece_rows_ = std::max(piece_rows_ / 4, 1);
@@ -132,7 +135,7 @@ Piece ResultCursor::fetch() {
   Piece piece{{}, {}, std::cmp_less(fetched.size(), piece_rows_)};
   std::size_t bytes = 0;
   for (Cells& cells : fetched) {
-    survey_.selection->drop_switches(cells);
+    inspection_.selection->drop_switches(cells);
     bytes += bytes_of(cells);
   }
   piece_rows_ = std::clamp(bytes > kPieceBytes ? piece_rows_ / 2 : 2 * piece_rows_, 1, most_piece_rows_);
@@ -153,10 +156,10 @@ void ResultCursor::mark_groups(std::vector<Cells>& fetched, Piece& piece) {
     held_.reset();
   };
   for (Cells& cells : fetched) {
-    std::string group = survey_.selection->group_of(cells);
+    std::string group = inspection_.selection->group_of(cells);
     const bool begins_group = !held_ || group != held_group_;
     release(begins_group);
-    held_.emplace(survey_.selection->row_of(std::move(cells))).begins_group = begins_group;
+    held_.emplace(inspection_.selection->row_of(std::move(cells))).begins_group = begins_group;
     held_group_ = std::move(group);
   }
   if (piece.is_last) release(true);
@@ -164,7 +167,7 @@ void ResultCursor::mark_groups(std::vector<Cells>& fetched, Piece& piece) {
 
 void ResultCursor::finish(Piece& piece) {
   if (piece.is_last) connection_.run("CLOSE result; COMMIT");
-  piece.survey = survey_;
+  piece.inspection = inspection_;
 }
 
 // Releases the cursor's locks if they block another session. The stream may wait for a sink, the sink for a migration,

@@ -42,7 +42,7 @@ struct TableInspection {
 // A piece holds the rows of one FETCH.
 struct Piece {
   std::vector<ResultRow> rows;
-  TableInspection survey;
+  TableInspection inspection;
   bool is_last = false;
 };
 
@@ -79,7 +79,7 @@ class ResultCursor {
   detail::Mutex mutex_;
   Connection connection_ PENSTOCK_GUARDED_BY(mutex_);
   Conversions conversions_ PENSTOCK_GUARDED_BY(mutex_);
-  TableInspection survey_ PENSTOCK_GUARDED_BY(mutex_);
+  TableInspection inspection_ PENSTOCK_GUARDED_BY(mutex_);
   std::optional<ResultRow> held_ PENSTOCK_GUARDED_BY(mutex_);  // until the next row shows whether its group ends
   std::string held_group_ PENSTOCK_GUARDED_BY(mutex_);
   int piece_rows_ PENSTOCK_GUARDED_BY(mutex_);

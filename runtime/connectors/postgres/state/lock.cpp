@@ -273,7 +273,7 @@ void StateLock::beat() {
   session_.ping();
   check_row(false);
   follow_reshard();
-  if (census_.is_due()) lease_->set_report(census_.take(session_, shard_));
+  if (membership_.is_due()) lease_->set_report(membership_.take(session_, shard_));
   if (const std::string why = handover_.call_for_help(session_, id_, lease_->saved()); !why.empty()) lose(why);
 }
 
@@ -295,7 +295,7 @@ void StateLock::hold() {
   if (!warning.empty() && !std::exchange(has_namesake_, true)) detail::log(LogLevel::kWarning, "persist", warning);
   lease_->attach(session_.socket());
   has_lock_ = true;
-  lease_->set_report(census_.take(session_, shard_));
+  lease_->set_report(membership_.take(session_, shard_));
 }
 
 // This is the function of the thread keeper_. It sends heartbeats, or tries to get the lock back after an outage.
@@ -403,11 +403,11 @@ void StateLock::commit(std::uint64_t number, const detail::SnapshotContent& snap
       const std::string id = std::to_string(id_);
       check_row(true);
       work(session);
-      const std::string samples = census_.samples().update(snapshot.nodes);
+      const std::string samples = membership_.samples().update(snapshot.nodes);
       sent_ = {number, samples, readiness, samples + kBeforeReadiness + readiness().text()};
       session.ask("UPDATE penstock_states SET snapshot = $2, locked_at = now(), key_sample = $3 WHERE id = $1",
                   {id, std::to_string(number), sent_.column});
-      if (snapshot.is_at_end && claim_.shards > 1) census_.take(session, shard_, true);
+      if (snapshot.is_at_end && claim_.shards > 1) membership_.take(session, shard_, true);
     });
   } catch (const ServerError& error) {
     throw Unavailable("cannot write a snapshot of " + title() + ": " + error.what());

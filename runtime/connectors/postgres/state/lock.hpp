@@ -87,7 +87,7 @@ class StateLock {
   detail::Mutex mutex_;  // for the members below, while the thread runs
   std::condition_variable closing_;
   StateSession session_;
-  CopyMembership census_{claim_};
+  CopyMembership membership_{claim_};
   Handover handover_{claim_};
   std::string space_;  // the first key of the advisory lock: the OID that penstock_states had
   // This describes the last snapshot that this copy has sent.
