@@ -27,23 +27,24 @@ penstock_public_library(penstock_client
   blocks/route.cpp
   blocks/slow_paths.cpp
   blocks/step_runner.cpp
+  keyed/accumulate_tasks.cpp
   keyed/key_calls.cpp
   keyed/keyed_rounds.cpp
+  keyed/keyed_run.cpp
+  keyed/keyed_tasks.cpp
+  keyed/remote_accumulate.cpp
+  keyed/remote_keyed_accumulate.cpp
   keyed/round_tasks.cpp
-  streams/accumulate_tasks.cpp
   streams/batch_call.cpp
   streams/in_order.cpp
   streams/inner_watermarks.cpp
   streams/key_order.cpp
-  streams/keyed_run.cpp
   streams/loose_end.cpp
   streams/ordered_queue.cpp
   streams/outages.cpp
   streams/pacer.cpp
-  streams/remote_accumulate.cpp
   streams/remote_batches.cpp
   streams/remote_join.cpp
-  streams/remote_keyed_accumulate.cpp
   streams/remote_nodes.cpp
   streams/remote_rows.cpp
   streams/remote_stream.cpp

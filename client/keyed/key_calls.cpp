@@ -13,7 +13,7 @@
 namespace penstock::detail {
 namespace {
 
-// Reading the clock would cost more than a smaller state does.
+// The worker times only states of at least this size, because reading the clock costs more than a smaller state does.
 constexpr std::size_t kLeastTimedState = 256;
 
 std::int64_t nanos_taken_by(absl::FunctionRef<void()> action) {
@@ -22,12 +22,16 @@ std::int64_t nanos_taken_by(absl::FunctionRef<void()> action) {
   return std::chrono::nanoseconds(std::chrono::steady_clock::now() - begin).count();
 }
 
-class ScriptWriter final : public KeyRecorder {
+// Runs one task: it makes the calls of each key, and writes their effects in the format of round_bytes.hpp. It finishes
+// one key before it begins the next. It fires the key's due timers between the elements, as the local node would. An
+// effect log always ends after a whole call, so that another round can continue from its state.
+class EffectLogWriter final : public KeyRecorder {
  public:
-  ScriptWriter(KeyCalls& calls, std::string_view input, std::string& out)
+  EffectLogWriter(KeyCalls& calls, std::string_view input, std::string& out)
       : calls_(calls), in_(input), round_(in_.plain<RoundHead>()), out_(out), texts_(out) {}
 
   void run() {
+    texts_.text(task_context().worker);
     const std::int64_t nanos = nanos_taken_by([this] {
       const RoundReader keys(in_.text());
       group_elements();
@@ -47,6 +51,7 @@ class ScriptWriter final : public KeyRecorder {
     std::string_view bytes;
     std::size_t next_of_key = 0;
   };
+  // A chain links the elements of one key by their indexes in elements_.
   struct Chain {
     std::size_t size = 0;
     std::size_t first = 0;
@@ -85,11 +90,11 @@ class ScriptWriter final : public KeyRecorder {
   }
 
   void make_calls(const Chain& chain) {
-    script_limit_ = out_.size() + round_.script_bytes * (chain.size + 1);
+    effect_log_limit_ = out_.size() + round_.effect_log_bytes * (chain.size + 1);
     for (std::size_t i = 0, at = chain.first; i < chain.size; ++i, at = elements_[at].next_of_key) {
       const auto [time, until] = elements_[at].head;
       fire_timers(until);
-      if (out_.size() > script_limit_) return;
+      if (out_.size() > effect_log_limit_) return;
       if (round_.expire_after > 0 && until - std::exchange(head_.used, until) >= round_.expire_after) forget();
       call({*this, own_, elements_[at].bytes, time, time < until, false});
     }
@@ -97,7 +102,7 @@ class ScriptWriter final : public KeyRecorder {
   }
 
   void fire_timers(EventNanos until) {
-    while (!own_.timers.empty() && own_.timers.front().time <= until && out_.size() <= script_limit_) {
+    while (!own_.timers.empty() && own_.timers.front().time <= until && out_.size() <= effect_log_limit_) {
       const EventNanos time = own_.timers.front().time;
       own_.timers.pop_front();
       call({*this, own_, {}, time, false, until == kEndOfTime});
@@ -126,7 +131,7 @@ class ScriptWriter final : public KeyRecorder {
     calls_before_state_ = calls_of_key_;
     drop_timers();
   }
-  // Returns whether the client has any of them.
+  // Drops all timers of the key. Returns whether the client has any of them.
   bool drop_timers() {
     bool has_old = std::exchange(head_.later_timers, 0) > 0;
     own_.timers.each([&](const Timer& timer) {
@@ -165,11 +170,11 @@ class ScriptWriter final : public KeyRecorder {
   RoundCosts costs_{};
   std::size_t failures_ = 0;
 
-  // Of the present key:
+  // These members belong to the present key.
   KeyHead head_{};
-  Own own_;  // the number of a timer is its position in out_, or 0 if it came from the client
+  Own own_;  // The number of a timer is its position in out_, or 0 if the timer came from the client.
   std::size_t most_timers_ = 0;
-  std::size_t script_limit_ = 0;
+  std::size_t effect_log_limit_ = 0;
   std::uint32_t calls_of_key_ = 0;
   std::uint32_t calls_before_state_ = 0;
 };
@@ -178,7 +183,7 @@ class ScriptWriter final : public KeyRecorder {
 
 void KeyCalls::run(Value& value) {
   KeyedBatchOutput output;
-  ScriptWriter(*this, value.get<KeyedBatchInput>().bytes, output.bytes).run();
+  EffectLogWriter(*this, value.get<KeyedBatchInput>().bytes, output.bytes).run();
   value.emplace<KeyedBatchOutput>(std::move(output));
 }
 

@@ -19,18 +19,22 @@
 namespace penstock::detail {
 namespace {
 
-// A cut waits for two batches, so their size follows the speed of the functions and of the nodes downstream.
+// A barrier waits for two batches, so their size follows the speed of the functions and of the nodes downstream.
 constexpr std::chrono::duration<double> kTimeOfStepBatch = std::chrono::milliseconds{100};
 constexpr std::size_t kLeastStepsPerThread = 8;
 constexpr std::size_t kMostGrowthOfStepBatch = 8;
 constexpr std::size_t kMostBytesOfStepBatch = std::size_t{8} << 20;
-// Then other handlers of the loop get their turn.
+// After so many steps, other handlers of the loop get their turn.
 constexpr int kStepsInTurn = 1024;
 
 }  // namespace
 
+// Holds the input of a keyed_process() node in two batches. New inputs become steps of the next batch, while the node
+// takes the steps of the present one in order. An input that does not fit waits in inputs_ and holds its delivery,
+// which gives back-pressure. The graph counts the node as in flight until both batches and inputs_ are empty.
 class KeyedRounds::Queue {
  public:
+  // An input is an element or a mark that is not a step yet. The typed node stores the value of an element.
   struct Input {
     enum class Kind : std::uint8_t { kElement, kWatermark, kFlush, kOtherMark };
 
@@ -38,7 +42,7 @@ class KeyedRounds::Queue {
     Mark mark = {};
     Stamp stamp = {};
     Duration clock = {};
-    std::optional<bool> advances = {};  // set when the node has seen the watermark
+    std::optional<bool> advances = {};  // This is set once the node has seen the watermark.
     Delivery held = {};
     Reservation reservation = {};
   };
@@ -69,7 +73,7 @@ class KeyedRounds::Queue {
   bool is_busy() const { return flight_.has_value(); }
   bool drops_calls() const { return drops_calls_; }
 
-  // Thread-safe.
+  // Cancels the tasks of the round if the stream has ended early. Any thread may call it.
   void cancel_later() {
     node_.loop()->post(node_.while_alive([this] {
       if (typed_.is_unneeded()) tasks_.cancel_round();
@@ -115,7 +119,7 @@ class KeyedRounds::Queue {
   bool is_full() const { return next_.steps.size() >= most_steps_ || next_.elements.size() >= kMostBytesOfStepBatch; }
   bool has_steps() const { return !present_.steps.empty() || !next_.steps.empty(); }
 
-  // Returns false if the input must wait.
+  // Turns the input into steps of the next batch. Returns false if the input must wait.
   bool admit(Input& input) {
     if (is_full() || input.kind == Input::Kind::kOtherMark) return false;
     if (input.kind == Input::Kind::kElement) {
@@ -128,8 +132,8 @@ class KeyedRounds::Queue {
     return true;
   }
 
-  // Joins downstream wait for an input until all steps that it has caused are done. The step that is running counts as done
-  // already, so an input that enters meanwhile must not release it.
+  // Joins downstream wait for an input until all steps that it has caused are done. The step that is running counts as
+  // done already, so an input that enters meanwhile must not release it.
   void release_done_inputs() {
     if (is_in_step_) return;
     while (!admitted_.empty() && admitted_.front().first <= steps_of_earlier_batches_ + present_.done_steps)
@@ -139,7 +143,7 @@ class KeyedRounds::Queue {
   bool admit_watermark(Input& input) {
     const EventNanos time = input.mark.time;
     if (!input.advances.has_value()) {
-      if (time == kEndOfTime && has_steps()) return false;  // their errors may forbid the flush
+      if (time == kEndOfTime && has_steps()) return false;  // An error in those steps may forbid the flush.
       input.advances = typed_.advance(time);
     }
     const bool advances = input.advances.value_or(false);
@@ -162,7 +166,7 @@ class KeyedRounds::Queue {
     }
   }
 
-  // Returns false if there is nothing to do.
+  // Makes the next batch the present one. Returns false if it has no steps.
   bool turn_batch() {
     if (!present_.steps.empty()) fit_size();
     steps_of_earlier_batches_ += present_.done_steps;
@@ -219,14 +223,15 @@ class KeyedRounds::Queue {
     constexpr std::size_t kAhead = 6;
     if (present_.done_steps + 2 * kAhead >= present_.steps.size()) return;
     if (const KeyNumber far = present_.steps[present_.done_steps + 2 * kAhead].element.key; far != kNoKeyNumber)
-      __builtin_prefetch(&present_.keys[far].script);
+      __builtin_prefetch(&present_.keys[far].effect_log);
     if (const KeyNumber near = present_.steps[present_.done_steps + kAhead].element.key; near != kNoKeyNumber) {
-      __builtin_prefetch(present_.keys[near].script.data());
+      __builtin_prefetch(present_.keys[near].effect_log.data());
       __builtin_prefetch(present_.keys[near].slot);
     }
   }
 
-  // These return false if the node waits for a round or a delivery.
+  // Takes the next step, or fires one timer before it. Like the functions that it calls, it returns false if the node
+  // must wait for a round or a delivery.
   bool take_step() {
     prefetch_keys();
     drops_calls_ = drops_calls_ || typed_.is_unneeded();
@@ -297,8 +302,9 @@ class KeyedRounds::Queue {
   const KeyTimers* const timers_;
   const Shared<SequenceTracker> sequence_;
   std::optional<Flight> flight_;
-  std::deque<Input> inputs_;                                    // their deliveries wait
-  std::deque<std::pair<std::uint64_t, Reservation>> admitted_;  // each with added_steps_ after its last step
+  std::deque<Input> inputs_;
+  // This pairs the reservation of each admitted input with the value of added_steps_ after its last step.
+  std::deque<std::pair<std::uint64_t, Reservation>> admitted_;
   std::uint64_t added_steps_ = 0;
   std::uint64_t steps_of_earlier_batches_ = 0;
   StepBatch next_;
@@ -308,7 +314,7 @@ class KeyedRounds::Queue {
   std::size_t element_ = 0;
   TimePoint began_;
   bool is_in_step_ = false;
-  bool drops_calls_ = false;  // for the rest of the present batch, after an early end
+  bool drops_calls_ = false;  // After an early end, the node drops the remaining calls of the present batch.
 };
 
 KeyedRounds::KeyedRounds(const Bases& self, const KeyTimers* timers, const Client& client, const StageSpec& stage,

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "client/streams/accumulate_tasks.hpp"
 #include "client/streams/outages.hpp"
 #include "client/streams/remote_outcome.hpp"
 #include "penstock/client.hpp"
@@ -16,40 +15,37 @@
 namespace penstock::detail {
 namespace {
 
-// For the input of a round, and for its scripts. The rest waits for another round.
+// This limits both the input of a round and its effect logs. The other calls wait for another round.
 constexpr std::size_t kMostBytesOfRound = std::size_t{32} << 20;
-// A shorter task would not be worth its messages.
-constexpr std::int64_t kLeastNanosOfKeyTask = 500'000;
-constexpr std::size_t kKeyTasksPerThread = 2;
 
-PlanPtr plan_of_key_calls(const Client& client, const StageSpec& spec, const NodeBase& node) {
+Stage stage_of_key_calls(const StageSpec& spec) {
   auto stage = make_stage(*spec.entry, spec.constants);
   if (!stage.ok()) throw Error(std::string(stage.status().message()));
-  return accumulate_plan(client.port(), *std::move(stage), client.options(), node);
+  return *std::move(stage);
 }
 
-// No error policy may skip the elements of a key because its state cannot travel.
+// Turns the error into an outage. No error policy may skip the elements of a key because its state cannot travel.
 std::exception_ptr outage_of_key(const NodeBase& node, const std::exception_ptr& error) {
   if (is_outage(error)) return error;
   return std::make_exception_ptr(
       Unavailable("a state or a result of '" + node.name() + "' cannot travel: " + Failure{error, ""}.text()));
 }
 
-KeyEffect::Kind next_effect_in(RoundReader& script) {
-  for (;; script.plain<EventNanos>()) {
-    if (const char kind = script.plain<char>(); kind != kCancelledTimer) return static_cast<KeyEffect::Kind>(kind);
+KeyEffect::Kind next_effect_in(RoundReader& effect_log) {
+  for (;; effect_log.plain<EventNanos>()) {
+    if (const char kind = effect_log.plain<char>(); kind != kCancelledTimer) return static_cast<KeyEffect::Kind>(kind);
   }
 }
 
-// Returns the encoded AccumulateItem if the call has thrown.
-std::string_view replay_call(RoundReader& script, absl::FunctionRef<void(const KeyEffect&)> apply) {
+// Applies the effects of the next call in the log. Returns the encoded AccumulateItem if that call has thrown.
+std::string_view replay_call(RoundReader& effect_log, absl::FunctionRef<void(const KeyEffect&)> apply) {
   using Is = KeyEffect::Kind;
   for (;;) {
-    KeyEffect effect{next_effect_in(script)};
+    KeyEffect effect{next_effect_in(effect_log)};
     if (effect.kind == Is::kReturn) return {};
-    if (effect.kind == Is::kThrow) return script.text();
-    if (effect.kind == Is::kResult) effect.bytes = script.text();
-    if (effect.kind == Is::kTimer) effect.time = script.plain<EventNanos>();
+    if (effect.kind == Is::kThrow) return effect_log.text();
+    if (effect.kind == Is::kResult) effect.bytes = effect_log.text();
+    if (effect.kind == Is::kTimer) effect.time = effect_log.plain<EventNanos>();
     apply(effect);
   }
 }
@@ -72,52 +68,52 @@ RoundTasks::RoundTasks(KeyedRounds& typed, NodeBase& node, StepBatch& batch, con
       node_(node),
       batch_(batch),
       timers_(timers),
-      port_(client.port()),
-      plan_(plan_of_key_calls(client, stage, node)),
-      expire_after_(options.expire_after.value_or(Duration::zero())),
-      nanos_per_call_(kLeastNanosOfKeyTask) {}
-
-RoundTasks::~RoundTasks() {
-  for (const Task& task : tasks_) cancel_all(port_, {task.cell});
-}
-
-std::size_t RoundTasks::threads() const { return std::max(port_->threads(), 1U); }
+      tasks_(node, client.port(), stage_of_key_calls(stage), client.options()),
+      expire_after_(options.expire_after.value_or(Duration::zero())) {}
 
 // ---- sending
 
 bool RoundTasks::needs_round(KeyNumber number) {
   const StepBatch::Key& key = batch_.key(number);
-  return key.script.empty() && !key.error && (!runs_here_ || key.runs_alone);
+  return key.effect_log.empty() && !key.error && (!runs_here_ || key.runs_alone);
 }
 
 void RoundTasks::begin_round(KeyNumber needed, absl::AnyInvocable<void()> then) {
   began_ = std::chrono::steady_clock::now();
   then_ = std::move(then);
-  if (std::string name = node_.name(); name != plan_->stages().front().name)
-    plan_ = renamed(port_, *plan_, std::move(name));
-  submit(batch_.key(needed).runs_alone ? std::vector{needed} : choose_keys(needed));
-  unsettled_ = tasks_.size();
-  const auto settled = node_.while_alive([this] {
-    if (--unsettled_ == 0) end_round();
-  });
-  for (const Task& task : tasks_)
-    task.cell->watch([loop = node_.context().domain->shared_loop(), settled] { loop->post(settled); });
+  tasks_.set_name(node_.name());
+  write_round(batch_.key(needed).runs_alone ? std::vector{needed} : choose_keys(needed));
+  for (Task& task : round_) submit(task);
 }
 
-void RoundTasks::cancel_round() {
-  for (const Task& task : tasks_) {
-    if (!task.cell->settled()) port_->cancel(task.cell);
+// Each round divides its keys differently, so only its first task prefers a worker. That is enough to keep small
+// rounds on one worker, and it leaves the scheduler free to balance large ones.
+void RoundTasks::submit(Task& task) {
+  const std::shared_ptr<Loop> loop = node_.context().domain->shared_loop();
+  const auto settled = [this](const CellPtr& /*task*/) {
+    if (!tasks_.is_busy()) end_round();
+  };
+  if (!task.cell) {
+    try {
+      task.cell = tasks_.submit(std::move(task.input), is_first(task) ? last_worker_ : nullptr, loop, settled);
+      return;
+    } catch (...) {
+      task.cell = failed_cell(std::current_exception());
+    }
   }
+  tasks_.await(task.cell, loop, settled);
 }
 
+// Returns the keys that have calls in the rest of the batch, but no effect log.
 std::vector<KeyNumber> RoundTasks::choose_keys(KeyNumber needed) {
   std::vector<KeyNumber> chosen;
   const auto choose = [&](KeyNumber number) {
     StepBatch::Key& key = batch_.key(number);
     if (needs_round(number) && !key.runs_alone && !std::exchange(key.is_chosen, true)) chosen.push_back(number);
   };
-  if (batch_.elements.empty() && scripts_ == 0 && !has_failed_) {
-    // The timers of all keys may fire in one batch. The needed key has the first one.
+  if (batch_.elements.empty() && effect_logs_ == 0 && !has_failed_) {
+    // The timers of all keys may fire in one batch, so the keys of earlier rounds lose their numbers. The needed key
+    // has the first timer, and is chosen below.
     batch_.keys.clear();
     typed_.forget_key_numbers();
   } else {
@@ -134,25 +130,26 @@ std::vector<KeyNumber> RoundTasks::choose_keys(KeyNumber needed) {
   return chosen;
 }
 
-void RoundTasks::submit(std::span<const KeyNumber> keys) {
+// Divides the keys among the tasks of round_, and writes their input. A task that cannot be written gets a failed cell.
+void RoundTasks::write_round(std::span<const KeyNumber> keys) {
   const auto calls_of = [this](KeyNumber number) {
     return number < batch_.elements_left.size() ? std::max(batch_.elements_left[number], 1U) : 1U;
   };
   std::size_t calls = 0;
   for (const KeyNumber number : keys) calls += calls_of(number);
-  const std::size_t calls_per_task =
-      std::max<std::size_t>(1 + (calls - 1) / (kKeyTasksPerThread * threads()), kLeastNanosOfKeyTask / nanos_per_call_);
+  const std::size_t calls_per_task = tasks_.batching().calls_per_task(calls, threads());
   const bool is_alone = batch_.keys[keys.front()].runs_alone;
   const RoundHead head{batch_.until, expire_after_.count(), is_alone ? 0 : kMostBytesOfRound / (calls + keys.size())};
   for (std::size_t bytes = 0; !keys.empty() && bytes < kMostBytesOfRound;) {
-    Task& task = tasks_.emplace_back();
+    Task& task = round_.emplace_back();
     try {
       std::string input;
-      for (calls = 0; !keys.empty() && calls < calls_per_task && input.size() < kAccumulatedBytes;) {
+      for (client::TaskLoad load; !keys.empty() && load.has_room(calls_per_task);) {
         const KeyNumber number = task.keys.emplace_back(keys.front());
         keys = keys.subspan(1);
-        calls += calls_of(number);
+        const std::size_t before = input.size();
         write_key(number, input);
+        load.add(calls_of(number), input.size() - before);
       }
       bytes += input.size();
       append_bytes(head, task.input);
@@ -162,33 +159,27 @@ void RoundTasks::submit(std::span<const KeyNumber> keys) {
     }
   }
   write_elements(is_alone ? 1 : batch_.steps.size() - batch_.done_steps);
-  for (Task& task : tasks_) {
-    try {
-      if (!task.cell) task.cell = port_->submit(plan_, std::move(task.input), Want::kHere);
-    } catch (...) {
-      task.cell = failed_cell(std::current_exception());
-    }
-  }
 }
 
+// Appends the elements of the next steps to the tasks that have their keys.
 void RoundTasks::write_elements(std::size_t steps) {
   struct Place {
     std::uint32_t task = UINT32_MAX;
     std::uint32_t position = 0;
   };
   std::vector<Place> places(batch_.elements_left.size());
-  for (std::uint32_t task = 0; task < tasks_.size(); ++task) {
-    for (std::uint32_t position = 0; position < tasks_[task].keys.size(); ++position) {
-      if (const KeyNumber number = tasks_[task].keys[position]; number < places.size())
+  for (std::uint32_t task = 0; task < round_.size(); ++task) {
+    for (std::uint32_t position = 0; position < round_[task].keys.size(); ++position) {
+      if (const KeyNumber number = round_[task].keys[position]; number < places.size())
         places[number] = {task, position};
     }
   }
   const char* bytes = batch_.elements.data() + batch_.done_bytes;
   for (const StepBatch::Step& step : std::span(batch_.steps).subspan(batch_.done_steps, steps)) {
     if (const Place place = step.element.key < places.size() ? places[step.element.key] : Place();
-        place.task < tasks_.size()) {
-      append_bytes(place.position, tasks_[place.task].input);
-      tasks_[place.task].input.append(bytes, step.bytes);
+        place.task < round_.size()) {
+      append_bytes(place.position, round_[place.task].input);
+      round_[place.task].input.append(bytes, step.bytes);
     }
     bytes += step.bytes;
   }
@@ -221,9 +212,9 @@ void RoundTasks::end_round() {
   RoundCosts all{};
   const std::size_t timers_before = more_timers_;
   std::int64_t longest = 0;
-  for (const Task& task : tasks_) {
+  for (const Task& task : round_) {
     try {
-      const RoundCosts costs = read_scripts(task);
+      const RoundCosts costs = read_effect_logs(task);
       longest = std::max(longest, costs.call_nanos);
       all = {all.calls + costs.calls, all.call_nanos + costs.call_nanos, all.state_nanos + costs.state_nanos,
              all.state_bytes + costs.state_bytes};
@@ -233,8 +224,8 @@ void RoundTasks::end_round() {
     }
   }
   if (timers_ != nullptr && more_timers_ > timers_before) keep_timers_in_limit();
-  tasks_.clear();
-  if (all.calls > 0) nanos_per_call_ = std::max<std::int64_t>(all.call_nanos / all.calls, 1);
+  round_.clear();
+  tasks_.batching().observe_round(Duration(all.call_nanos), all.calls);
   overhead_ += std::chrono::steady_clock::now() - began_ - std::chrono::nanoseconds(longest);
   if (travel_.add_round(all.calls, all.state_bytes, Duration(all.state_nanos), Duration(all.call_nanos))) {
     note_slow_path(node_,
@@ -244,16 +235,17 @@ void RoundTasks::end_round() {
   std::exchange(then_, nullptr)();
 }
 
-RoundCosts RoundTasks::read_scripts(const Task& task) {
+RoundCosts RoundTasks::read_effect_logs(const Task& task) {
   const Outcome& outcome = task.cell->outcome();
   if (outcome.error) std::rethrow_exception(outcome.error);
   RoundReader in(outcome.bytes());
+  if (const std::string_view worker = in.text(); is_first(task)) last_worker_ = tasks_.worker_named(worker);
   for (const KeyNumber number : task.keys) {
     StepBatch::Key& key = batch_.keys[number];
     key.owner = task.cell;
-    ++scripts_;
-    key.script = RoundReader(in.text());
-    if (key.script.empty()) throw Unavailable("a task of '" + node_.name() + "' has skipped a key");
+    ++effect_logs_;
+    key.effect_log = RoundReader(in.text());
+    if (key.effect_log.empty()) throw Unavailable("a task of '" + node_.name() + "' has skipped a key");
     key.state = in.text();
     const auto tail = in.plain<KeyTail>();
     key.calls_before_state = tail.calls_before_state;
@@ -264,29 +256,35 @@ RoundCosts RoundTasks::read_scripts(const Task& task) {
   return {sane(costs.calls), sane(costs.call_nanos), sane(costs.state_nanos), sane(costs.state_bytes)};
 }
 
+// The client cannot know how many calls a task has made, because calls set timers. So it assumes several keys and calls
+// unless the task was made for a key that runs alone.
 void RoundTasks::fail(const Task& task, const std::exception_ptr& error) {
+  using client::Recovery;
   has_failed_ = true;
-  const bool is_final = is_outage(error);
+  const bool is_shared = !batch_.keys[task.keys.front()].runs_alone;
+  const Recovery recovery =
+      KeyedTasks::recovery_from(error, {.has_several_keys = is_shared, .has_several_calls = is_shared});
   for (const KeyNumber number : task.keys) {
     StepBatch::Key& key = batch_.keys[number];
-    drop_script(key);
-    if (is_final) {
-      key.error = error;
-    } else if (std::exchange(key.runs_alone, true)) {
-      key.error = has_killed_workers(error) ? error : outage_of_key(node_, error);
+    drop_effect_log(key);
+    if (recovery == Recovery::kIsolateCalls || recovery == Recovery::kSeparateKeys) {
+      key.runs_alone = true;
+    } else {
+      key.error = recovery == Recovery::kBlameState ? outage_of_key(node_, error) : error;
     }
   }
 }
 
-// At max_timers, wake_at() throws in the middle of a function. A worker cannot know when, because that depends on all keys.
+// At max_timers, wake_at() throws in the middle of a function. A worker cannot know when, because that depends on all
+// keys. So near that limit, the client drops the effect logs and makes the remaining calls of the batch itself.
 void RoundTasks::keep_timers_in_limit() {
   if (timers_->size() + more_timers_ <= timers_->limit()) return;
   runs_here_ = true;
-  for (const Task& task : tasks_) {
+  for (const Task& task : round_) {
     for (const KeyNumber number : task.keys) {
       StepBatch::Key& key = batch_.keys[number];
       if (key.owner) key.runs_alone = false;
-      drop_script(key);
+      drop_effect_log(key);
     }
   }
   note_slow_path(node_, "runs its functions in the client, because it may reach max_timers. Raise max_timers");
@@ -294,20 +292,20 @@ void RoundTasks::keep_timers_in_limit() {
 
 // ---- replaying
 
-// Without timers, each call counts as a use of its key.
+// A node without timers skips no call, because each call counts as a use of its key.
 bool RoundTasks::skip_silent_call(KeyNumber number) {
   StepBatch::Key& key = batch_.keys[number];
-  RoundReader rest = key.script;
+  RoundReader rest = key.effect_log;
   if (timers_ == nullptr || !key.has_state || next_effect_in(rest) != KeyEffect::Kind::kReturn) return false;
-  key.script = rest;
-  if (rest.empty()) drop_script(key);
+  key.effect_log = rest;
+  if (rest.empty()) drop_effect_log(key);
   return true;
 }
 
 bool RoundTasks::replay(absl::FunctionRef<void(const KeyEffect&)> apply) {
   StepBatch::Key& key = batch_.keys.at(std::exchange(calling_, kNoKeyNumber));
   if (key.error) std::rethrow_exception(is_outage(key.error) ? key.error : std::exchange(key.error, nullptr));
-  if (key.script.empty()) return false;
+  if (key.effect_log.empty()) return false;
   std::exception_ptr error;
   try {
     // The last state comes first, so that states_of() is not behind the results.
@@ -315,30 +313,30 @@ bool RoundTasks::replay(absl::FunctionRef<void(const KeyEffect&)> apply) {
       apply({KeyEffect::Kind::kState, key.state});
       key.has_state = true;
     }
-    if (const std::string_view failure = replay_call(key.script, apply); !failure.empty())
-      error = error_of(value_of<AccumulateItem>(Decoder(failure)), *plan_);
+    if (const std::string_view failure = replay_call(key.effect_log, apply); !failure.empty())
+      error = tasks_.error_of(value_of<AccumulateItem>(Decoder(failure)));
   } catch (...) {
     error = key.error = outage_of_key(node_, std::current_exception());
     has_failed_ = true;
   }
-  if (key.script.empty() || key.error) drop_script(key);
+  if (key.effect_log.empty() || key.error) drop_effect_log(key);
   if (error) std::rethrow_exception(node_.snapshotter() != nullptr ? in_persisted_graph(error) : error);
   return true;
 }
 
-// The rest of a script is wrong if the node has refused one of its calls.
+// The rest of an effect log is wrong if the node has refused one of its calls.
 void RoundTasks::end_call() {
-  if (calling_ != kNoKeyNumber) drop_script(batch_.keys[std::exchange(calling_, kNoKeyNumber)]);
+  if (calling_ != kNoKeyNumber) drop_effect_log(batch_.keys[std::exchange(calling_, kNoKeyNumber)]);
 }
 
-void RoundTasks::drop_script(StepBatch::Key& key) {
-  key.script = RoundReader();
+void RoundTasks::drop_effect_log(StepBatch::Key& key) {
+  key.effect_log = RoundReader();
   key.has_state = false;
-  if (std::exchange(key.owner, nullptr)) --scripts_;
+  if (std::exchange(key.owner, nullptr)) --effect_logs_;
 }
 
 Duration RoundTasks::end_batch() {
-  scripts_ = more_timers_ = 0;
+  effect_logs_ = more_timers_ = 0;
   runs_here_ = has_failed_ = false;
   return std::exchange(overhead_, {});
 }

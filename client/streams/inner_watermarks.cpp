@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "client/keyed/remote_keyed_accumulate.hpp"
 #include "client/streams/remote_batches.hpp"
-#include "client/streams/remote_keyed_accumulate.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/detail/remote_stream.hpp"
 #include "runtime/graph/topology/topology.hpp"

@@ -3,7 +3,7 @@
 #include <set>
 #include <utility>
 
-#include "client/streams/remote_keyed_accumulate.hpp"
+#include "client/keyed/remote_keyed_accumulate.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/detail/graph/snapshotter.hpp"
 #include "runtime/graph/topology/topology.hpp"

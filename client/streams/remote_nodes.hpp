@@ -2,14 +2,11 @@
 // They call no user functions, so they can run on any thread.
 #pragma once
 
-#include <deque>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "client/streams/accumulate_tasks.hpp"
 #include "client/streams/loose_end.hpp"
 #include "client/streams/ordered_queue.hpp"
 #include "client/streams/outages.hpp"
@@ -91,54 +88,6 @@ class RemoteHopNode : public Operator<RemoteHopNode, RemoteElement, RemoteElemen
   const PortPtr port_;
   const Shared<SequenceTracker> sequence_;
   InnerWatermarks watermarks_;
-};
-
-// accumulate(): runs one task at a time, over all elements that are ready by then. Each task returns the new state, so
-// the next one can run anywhere, even if a worker died.
-class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement, RemoteElement>, public Cancellable {
- public:
-  // Uses only `priority`, `worker` and `resources` of the options, because a task contains many elements.
-  RemoteAccumulateNode(NodeContext context, PortPtr port, Stage stage, const TaskOptions& options,
-                       std::optional<std::string> start, std::string (*state_signature)());
-  ~RemoteAccumulateNode() override;
-
-  void receive(RemoteElement element, Delivery& delivery);
-
-  void mark_now(Mark mark, Delivery& delivery) override;
-
-  void report(NodeReport& report) const override;
-
-  void saves(SavedState& saved) override;
-
-  // Sets the state for the elements that come from now on. Thread-safe.
-  void reset(std::string state);
-  void set_name(std::string name) override;
-
- private:
-  void cancel_work() override;
-  void pump();
-  bool collect();
-  void collect_suspect();
-  void suspect_batch();
-  void run_batch();
-  void bring_batch();
-  void finish_batch(std::exception_ptr error, AccumulateOutput output);
-  void pass_on(RemoteElement element);
-
-  const PortPtr port_;
-  std::string (*const state_signature_)();
-  std::shared_ptr<OrderedQueue> queue_;
-  // On the client's loop only.
-  PlanPtr plan_;
-  std::optional<std::string> state_;
-  std::optional<std::string> next_state_;  // set by a reset() that came after the current batch
-  std::vector<OrderedQueue::Item> batch_;
-  std::deque<OrderedQueue::Item> suspects_;  // of a batch that has killed its workers; each element runs alone
-  CellPtr task_;                             // while it is busy
-  bool busy_ = false;
-  OutageWatch outages_;
-  client::TravelCost travel_;
-  FilteredRows filtered_;
 };
 
 // The base of nodes that stand before local nodes over futures. Failed elements can skip those local nodes. Elements in

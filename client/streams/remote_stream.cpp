@@ -4,8 +4,9 @@
 #include <functional>
 #include <utility>
 
+#include "client/keyed/remote_accumulate.hpp"
+#include "client/keyed/remote_keyed_accumulate.hpp"
 #include "client/streams/remote_batches.hpp"
-#include "client/streams/remote_keyed_accumulate.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/client.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"

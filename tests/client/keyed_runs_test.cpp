@@ -210,6 +210,25 @@ TEST_F(KeyedRuns, AnElementThatKillsItsWorkersHarmsNoOtherKey) {
   EXPECT_EQ(lost.values(), std::vector{307});
 }
 
+TEST_F(KeyedRuns, AllNodesWithStateStayOnTheWorkerOfTheirLastTask) {
+  const auto expect_one_worker = [](const auto& add_node) {
+    const Stream<int> numbers;
+    const auto workers = add_node(numbers.scatter(threads())).sink_to_vector();
+    for (int x = 0; x < 10; ++x) {
+      numbers.emit(0);
+      numbers.drain();
+    }
+    ASSERT_EQ(workers.values().size(), 10U);
+    EXPECT_EQ(workers.values(), std::vector(10, workers.values().front()));
+  };
+  const auto fold = +[](const std::string& /*state*/, int /*x*/) -> std::string { return this_task::worker(); };
+  const auto step = +[](int& /*state*/, const int& /*x*/) -> std::string { return this_task::worker(); };
+  expect_one_worker([&](const auto& numbers) { return numbers.accumulate(fold, std::string()).gather(); });
+  expect_one_worker(
+      [&](const auto& numbers) { return numbers.keyed_accumulate(key_of, fold, std::string()).gather(); });
+  expect_one_worker([&](const auto& numbers) { return numbers.keyed_process(key_of, 0, step).gather(); });
+}
+
 std::pair<FragileSum, int> add_fragile(const FragileSum& state, int x) {
   return {{state.sum + (x == 7 ? kUnreadableSum : 0)}, x};
 }

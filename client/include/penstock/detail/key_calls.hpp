@@ -1,4 +1,4 @@
-// The task of keyed_process(): a worker makes the calls of some keys, and records their effects. See keyed_rounds.hpp.
+// In a task of keyed_process(), a worker makes the calls of some keys and records their effects. See keyed_rounds.hpp.
 #pragma once
 
 #include <optional>
@@ -25,6 +25,7 @@ namespace penstock::detail {
 template <class Out>
 class DueResults;
 
+// Writes the results and timers of a call into the effect log of its key, in the order in which it gets them.
 class KeyRecorder : public TimerKeeper {
  public:
   virtual void add_result(absl::FunctionRef<void(std::string&)> encode) = 0;
@@ -33,13 +34,14 @@ class KeyRecorder : public TimerKeeper {
   ~KeyRecorder() = default;
 };
 
-// The part of the task that knows the types. It has the state of one key at a time.
+// This interface hides the types from the loop that runs a task, so that the loop is compiled once. An object has the
+// state of one key at a time, from load() to save().
 class KeyCalls {
  public:
   struct Call {
     KeyRecorder& recorder;
     TimerKeeper::Own& timers;
-    std::string_view element;  // empty for a timer
+    std::string_view element;  // The call of a timer has no element.
     EventNanos time;
     bool is_late;
     bool has_ended;
@@ -48,23 +50,26 @@ class KeyCalls {
   // Replaces the input of the task with its output.
   void run(Value& value);
 
-  // Without a state, the next element begins a new key.
+  // Decodes the next key and its state. If the state is empty, the next call begins with the start value.
   virtual void load(std::string_view key, std::string_view state) = 0;
-  // Returns whether the function has forgotten the key.
+  // Calls the user's function. Returns whether the function has forgotten the key.
   virtual bool call(const Call& call) = 0;
-  // Appends nothing if the key has no state.
+  // Appends the encoded state. It appends nothing if the key has no state.
   virtual void save(std::string& state) const = 0;
 
  protected:
   ~KeyCalls() = default;
 };
 
-// A ComposedFunction. The function for elements comes first, and then the key.
+// This ComposedFunction carries the functions of a node to the workers. The function for elements comes first, then the
+// key function, and then the function for timers, if there is one.
 template <class... F>
 struct KeyFunctions {
   std::tuple<F...> made_of;
 };
 
+// Keeps the state for both forms of keyed_process(). A key has no state until a function asks for it. The constants of
+// the task must outlive the object.
 template <class State, class... F>
 class CallsWithState : public KeyCalls {
  public:
@@ -93,6 +98,7 @@ class CallsWithState : public KeyCalls {
   std::optional<State> state_;
 };
 
+// Makes the calls of the keyed_process() without timers. It records results only after the function has returned.
 template <class T, class Out, bool kReturns, class Key, class State, class F>
 class StepKeyCalls final : public CallsWithState<State, F, Key> {
  public:
@@ -116,6 +122,8 @@ class StepKeyCalls final : public CallsWithState<State, F, Key> {
   }
 };
 
+// Makes the calls of the keyed_process() with timers. It also keeps the key, because a timer has no element from which
+// to compute it. It records timers at once, but results only after the function has returned.
 template <class T, class Out, class Key, class State, class OnElement, class OnTimer>
 class TimedKeyCalls final : public CallsWithState<State, OnElement, Key, OnTimer> {
   using Base = CallsWithState<State, OnElement, Key, OnTimer>;
@@ -153,6 +161,7 @@ class TimedKeyCalls final : public CallsWithState<State, OnElement, Key, OnTimer
   bool has_key_ = false;
 };
 
+// Registers the task of a keyed_process() node. Its input and output are plain bytes, which `Calls` reads and writes.
 template <class Calls>
 struct [[gnu::visibility("hidden")]] KeyCallsTask
     : TaskType<KeyCallsTask<Calls>, typename Calls::Functions, KeyedBatchInput, KeyedBatchOutput> {

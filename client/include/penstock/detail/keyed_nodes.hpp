@@ -1,5 +1,5 @@
-// The local nodes of keyed_process(), with the members that KeyedRounds needs. The one with timers needs penstock/event_time.hpp only
-// when a program uses it.
+// Extends the local nodes of keyed_process() with the members that KeyedRounds needs. The node with timers needs
+// penstock/event_time.hpp only when a program uses it.
 #pragma once
 
 #include <any>
@@ -15,7 +15,8 @@
 
 namespace penstock::detail {
 
-// Stores the elements and keys of both batches.
+// Stores the typed elements and keys of both batches, to which KeyedRounds refers by index and by number. A batch has
+// one value for each step with an element, in the same order.
 template <class T, class K>
 class RoundsOf : public KeyedRounds {
  protected:
@@ -86,6 +87,8 @@ class RoundsOf : public KeyedRounds {
 
 // ---- in the order of arrival
 
+// Takes the place of the user's function in the local node without timers. It replays the effects of the call from a
+// worker, and calls the function only if the client must make the call itself.
 template <class Out, bool kReturns, class F>
 struct ReplayedStep {
   template <class State, class T, class Context>
@@ -110,11 +113,14 @@ struct ReplayedStep {
   F function;
 };
 
-// The first base of a node. Its functions are made before its KeyedRounds, so they refer to this pointer.
+// This must be the first base of a node. The node's functions are made before its KeyedRounds, so they refer to this
+// pointer.
 struct RoundsLink {
   KeyedRounds* rounds = nullptr;
 };
 
+// This is keyed_process() without timers on a distributed stream. Elements reach the local node only through the steps
+// of KeyedRounds. Each step carries the time of its arrival, so that waiting for a worker does not make a key idle.
 template <class T, class Out, bool kReturns, class Key, class State, class F>
 class RemoteStepNode final : RoundsLink,
                              public KeyedStepNode<T, Out, kReturns, Key, State, ReplayedStep<Out, kReturns, F>,
@@ -169,6 +175,8 @@ class RemoteStepNode final : RoundsLink,
 
 // ---- in event time
 
+// Takes the place of either of the user's functions in the local node with timers. It replays the effects of the call
+// from a worker, and calls the function only if the client must make the call itself.
 template <class Out, class F>
 struct ReplayedTimed {
   template <class State, class... Rest>
@@ -190,6 +198,8 @@ struct ReplayedTimed {
   F function;
 };
 
+// This is keyed_process() with timers on a distributed stream. Elements wait for the watermark as in the local node,
+// and then become steps of KeyedRounds. The states and timers stay in the local node, and change only by these steps.
 template <class T, class Out, class Key, class State, class E, class W>
 class RemoteTimedNode final : RoundsLink,
                               public KeyedProcessNode<T, Out, Key, State, ReplayedTimed<Out, E>, ReplayedTimed<Out, W>,

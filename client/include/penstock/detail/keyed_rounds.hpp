@@ -1,11 +1,11 @@
 // Runs the functions of a local keyed_process() node on workers. This part does not depend on types.
 //
-// Elements and watermarks queue up as the steps of a batch, in the order of their calls. In a round, workers make the calls of each
-// key in advance, and return its script: the results, timers and errors of each call, and the last state. The local node then takes
-// the steps one by one, and replays the scripts instead of calling the functions. So that node alone decides about order, limits and
-// errors. A call without a script begins another round.
+// Elements and watermarks queue up as the steps of a batch, in the order of their calls. In a round, workers make the
+// calls of each key in advance. They return the key's effect log, with the results, timers and errors of each call, and
+// its last state. The local node then takes the steps one by one, and replays the effect logs instead of calling the
+// functions. So that node alone decides about order, limits and errors. A call that is in no log begins another round.
 //
-// Cuts, probes and the end wait until all earlier steps are done, and later elements wait for them.
+// Barriers, probes and the end wait until all earlier steps are done, and later elements wait for them.
 #pragma once
 
 #include <any>
@@ -26,10 +26,11 @@ class Client;
 
 namespace penstock::detail {
 
-// The keys of a batch have the numbers from 0.
+// Each batch numbers its keys from 0.
 using KeyNumber = std::uint32_t;
 inline constexpr KeyNumber kNoKeyNumber = UINT32_MAX;
 
+// An effect is one thing that a call has done on a worker, and that the local node repeats.
 struct KeyEffect {
   enum class Kind : std::uint8_t { kState, kResult, kTimer, kCancel, kForget, kReturn, kThrow };
 
@@ -38,26 +39,32 @@ struct KeyEffect {
   EventNanos time = 0;
 };
 
+// This is the part of a step that does not depend on the element's type.
 struct RoundElement {
   Stamp stamp;
-  EventNanos until = kUntimed;   // the timers up to this time fire first; without timers, the clock of KeyExpiry
-  KeyNumber key = kNoKeyNumber;  // none if no function gets it
+  // The timers up to this time fire before the call. In a node without timers, this is the clock of KeyExpiry.
+  EventNanos until = kUntimed;
+  KeyNumber key = kNoKeyNumber;  // An element that no function gets has no key.
   std::exception_ptr error = {};
 };
 
+// A round needs these facts about a key besides its encoded state. A key without a state has the defaults.
 struct KeyFacts {
-  const void* state = nullptr;  // only to prefetch it
+  const void* state = nullptr;  // This address serves only for prefetching.
   const TimerKeeper::Own* timers = nullptr;
   Duration used{};
 };
 
-// A base of the node. Use it on the node's loop.
+// This base of a keyed_process() node queues its input, runs the rounds, and tells the node when to take each step. The
+// node implements the virtual functions, which need the types. There are always two batches: the next one takes new
+// input, while the node takes the steps of the present one. Use the class on the node's loop.
 class KeyedRounds : public Cancellable {
  public:
   KeyedRounds(const KeyedRounds&) = delete;
   KeyedRounds& operator=(const KeyedRounds&) = delete;
 
-  // Gives the effects of the present call to `apply`, and throws its error. Returns false if the client must make the call itself.
+  // Gives the effects of the present call to `apply`, and throws its error. Returns false if the client must make the
+  // call itself.
   bool replay(absl::FunctionRef<void(const KeyEffect&)> apply);
 
  protected:
@@ -67,16 +74,17 @@ class KeyedRounds : public Cancellable {
     OutletBase& outlet;
   };
 
-  // `timers` is null for the order of arrival.
+  // `timers` is null if the node handles its elements in the order of arrival.
   KeyedRounds(const Bases& self, const KeyTimers* timers, const Client& client, const StageSpec& stage,
               const KeyedProcessOptions& options);
   virtual ~KeyedRounds();
 
-  // Call it after storing an element for admit().
+  // Queues an element. The node must store its value first, for admit().
   void enter(Duration clock, Delivery& delivery);
   void enter(Mark mark, Delivery& delivery);
   void enter_flush(Delivery& delivery);
-  // Adds a step to the next batch. `encode` is null unless a function gets the element. It also returns the key.
+  // Adds a step to the next batch. `encode` appends the element and returns the number of its key. It is null if no
+  // function gets the element.
   void add_step(RoundElement element, const absl::FunctionRef<KeyNumber(std::string&)>* encode);
   bool is_busy() const;
   NodeBase::Holdup holdup_of_rounds() const;
@@ -88,9 +96,9 @@ class KeyedRounds : public Cancellable {
   void cancel_work() final;
 
   // ---- for the next batch
-  // Takes the oldest element that has entered.
+  // Takes the oldest element that has entered. It adds a step for it, or keeps it until release().
   virtual void admit(Stamp stamp, Duration clock) = 0;
-  // Returns whether the watermark has advanced.
+  // Shows the node a watermark. Returns whether the node's watermark has advanced.
   virtual bool advance(EventNanos /*watermark*/) { return false; }
   // Adds the step of the first element that has waited for this watermark. Returns false if there is none.
   virtual bool release(EventNanos /*watermark*/) { return false; }
@@ -100,9 +108,9 @@ class KeyedRounds : public Cancellable {
   // ---- for the present batch
   virtual KeyNumber key_of_timer(const TimerKeeper::Own& /*timers*/) { return kNoKeyNumber; }
   virtual void forget_key_numbers() = 0;
-  // Appends nothing if the key has no state.
+  // Appends the encodings of a key and its state. It appends nothing if the key has no state.
   virtual KeyFacts encode_key(KeyNumber number, std::string& key, std::string& state) = 0;
-  // Whether max_keys lets the element reach the function.
+  // Returns whether max_keys lets the element reach the function.
   virtual bool has_room(const RoundElement& element) = 0;
   virtual void run_element(std::size_t index, const RoundElement& element, Delivery& delivery) = 0;
   virtual std::any failed_element(std::size_t index) = 0;

@@ -1,4 +1,4 @@
-// The task of keyed_accumulate(): one worker accumulates the elements of several keys. Their states travel with them.
+// In a task of keyed_accumulate(), one worker accumulates the elements of several keys. Their states travel with them.
 //
 //   input   for each key: its state, the number of its elements, and these elements
 //   output  the worker's name, and for each key that has run: an item for each element, the new state, and the run time
@@ -24,6 +24,8 @@ namespace penstock::detail {
 // After this time, the worker begins no further key, and the client sends the rest again.
 inline constexpr std::chrono::milliseconds kLongestKeyedBatch{20};
 
+// Appends numbers and texts to a string that it does not own. The tasks of keyed_process() use it too. A number has a
+// fixed size, so that the length of a text can be filled in after the text.
 class KeyedBatchWriter {
  public:
   explicit KeyedBatchWriter(std::string& out) : out_(out) {}
@@ -36,7 +38,7 @@ class KeyedBatchWriter {
     number(text.size());
     out_.append(text);
   }
-  // A text of the bytes that append(out) adds. Writes nothing if that throws.
+  // Writes a text with the bytes that append(out) adds. It writes nothing if that function throws.
   template <class Append>
   void text_of(const Append& append) {
     const std::size_t before = out_.size();
@@ -50,7 +52,7 @@ class KeyedBatchWriter {
     const std::uint32_t size = narrowed(out_.size() - before - sizeof size);
     std::memcpy(&out_[before], &size, sizeof size);
   }
-  // For the exception that is being handled. As a template, it is compiled only by programs that use it.
+  // Writes the item for the exception that is being handled. It is a template so that only its users compile it.
   template <class Item = AccumulateItem>
   void failure() {
     number(0);
@@ -58,7 +60,7 @@ class KeyedBatchWriter {
   }
 
  private:
-  // A longer text is too large to be sent anyway.
+  // Clamping loses nothing, because a text of more than 4 GiB is too large to be sent anyway.
   static std::uint32_t narrowed(std::size_t number) {
     return static_cast<std::uint32_t>(std::min<std::size_t>(number, UINT32_MAX));
   }
@@ -66,7 +68,8 @@ class KeyedBatchWriter {
   std::string& out_;
 };
 
-// If the bytes end too early, it returns zeros and empty texts from then on.
+// Reads the numbers and texts of a KeyedBatchWriter without copying them. If the bytes end too early, the reader
+// becomes invalid, and returns zeros and empty texts from then on.
 class KeyedBatchReader {
  public:
   explicit KeyedBatchReader(std::string_view in) : in_(in) {}
@@ -93,6 +96,7 @@ class KeyedBatchReader {
   bool is_valid_ = true;
 };
 
+// These two types let a task take and return bytes that no codec touches.
 struct KeyedBatchInput {
   std::string_view bytes;
 };
@@ -100,6 +104,8 @@ struct KeyedBatchOutput {
   std::string bytes;
 };
 
+// Runs the keys of a task one after the other, and times each. An exception of the function fails only its element. A
+// state that cannot be decoded or encoded fails the whole task.
 template <class F, class S, class T, bool kReturnsState, bool kWithState>
 struct [[gnu::visibility("hidden")]] KeyedBatchTask
     : TaskType<KeyedBatchTask<F, S, T, kReturnsState, kWithState>, F, KeyedBatchInput, KeyedBatchOutput> {
@@ -159,7 +165,7 @@ struct [[gnu::visibility("hidden")]] KeyedBatchTask
   }
 };
 
-// Throws like accumulate_stage().
+// Returns the stage of a keyed_accumulate() with this function. It throws the same errors as accumulate_stage().
 template <class S, class T, bool kReturnsState, bool kWithState, class F>
 StageSpec keyed_batch_stage(const F& function) {
   using Task = KeyedBatchTask<std::decay_t<F>, S, T, kReturnsState, kWithState>;

@@ -1,10 +1,11 @@
-// accumulate() of distributed streams.
+#include "client/keyed/remote_accumulate.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <string_view>
 #include <utility>
 
-#include "client/streams/accumulate_tasks.hpp"
+#include "client/keyed/accumulate_tasks.hpp"
 #include "client/streams/outages.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "client/streams/remote_outcome.hpp"
@@ -18,8 +19,8 @@ namespace {
 constexpr std::size_t kLargeState = 256 << 10;
 
 // Decodes the result of a task over this many elements.
-std::exception_ptr read(const Outcome& outcome, const Plan& plan, std::size_t elements, AccumulateOutput& output) {
-  const std::string& task = plan.stages()[0].function;
+std::exception_ptr read(const Outcome& outcome, const std::string& task, std::size_t elements,
+                        AccumulateOutput& output) {
   if (auto error = read(outcome, task, output)) return of_whole_task(std::move(error));
   return output.items.size() == elements ? nullptr : bad_result(task, "it has a wrong number of elements");
 }
@@ -45,17 +46,14 @@ RemoteAccumulateNode::RemoteAccumulateNode(NodeContext context, PortPtr port, St
     : Operator(std::move(context), "accumulate", kSerialRemoteNode),
       port_(std::move(port)),
       state_signature_(state_signature),
-      plan_(accumulate_plan(port_, std::move(stage), options, *this)),
+      tasks_(*this, port_, std::move(stage), options),
       state_(std::move(start)) {
   cannot_be_destroyed();
   queue_ = std::make_shared<OrderedQueue>(
       *this, [loop = port_->loop(), pump = while_alive([this] { pump(); })] { loop->post(pump); });
 }
 
-RemoteAccumulateNode::~RemoteAccumulateNode() {
-  cancel_all(port_, queue_->abandon());
-  if (busy_) cancel_all(port_, {task_});
-}
+RemoteAccumulateNode::~RemoteAccumulateNode() { cancel_all(port_, queue_->abandon()); }
 
 void RemoteAccumulateNode::receive(RemoteElement element, Delivery&) {
   queue_if_needed(*this, port_, *queue_, std::move(element), Want::kAnywhere);
@@ -64,14 +62,14 @@ void RemoteAccumulateNode::receive(RemoteElement element, Delivery&) {
 void RemoteAccumulateNode::cancel_work() {
   drop_queued(*this, port_, *queue_);
   port_->loop()->post(while_alive([this] {
-    if (busy_ && is_unneeded()) port_->cancel(task_);
+    if (tasks_.is_busy() && is_unneeded()) tasks_.cancel();
   }));
 }
 
 void RemoteAccumulateNode::reset(std::string state) { queue_->push_state(std::move(state)); }
 
 void RemoteAccumulateNode::set_name(std::string name) {
-  port_->loop()->post(while_alive([this, name] { plan_ = renamed(port_, *plan_, name); }));
+  port_->loop()->post(while_alive([this, name] { tasks_.set_name(name); }));
   NodeBase::set_name(std::move(name));
 }
 
@@ -89,7 +87,7 @@ void RemoteAccumulateNode::saves(SavedState& saved) {
 }
 
 void RemoteAccumulateNode::pump() {
-  while (!busy_ && collect()) run_batch();
+  while (!tasks_.is_busy() && collect()) run_batch();
 }
 
 // Moves finished elements into the batch. Returns false if there are none.
@@ -99,10 +97,10 @@ bool RemoteAccumulateNode::collect() {
     return true;
   }
   if (next_state_) state_ = std::exchange(next_state_, std::nullopt);
-  std::size_t bytes = 0;
-  for (std::size_t elements = 0; elements < kAccumulatedElements && bytes < kAccumulatedBytes;) {
+  for (client::TaskLoad load; load.has_room();) {
+    // Each result may be as large as the state.
     const std::size_t state = state_ ? state_->size() : 0;
-    auto item = queue_->pop(std::min(kAccumulatedElements - elements, (kAccumulatedBytes - bytes) / (state + 1) + 1));
+    auto item = queue_->pop(load.calls_that_fit(state));
     if (!item) break;
     if (item->is_state) {
       (batch_.empty() ? state_ : next_state_) = std::string(item->cell->outcome().bytes());
@@ -113,12 +111,13 @@ bool RemoteAccumulateNode::collect() {
       filtered_.add(1);
       continue;
     }
+    std::size_t bytes = 0;
     if (item->cell) {
       bytes += item->cell->outcome().size() + item->ticket.size() * state;
       for (const std::string_view value : values_of(*item)) bytes += value.size();
       item->ticket.observe(item->cell->outcome());
     }
-    elements += item->ticket.size();
+    load.add(item->ticket.size(), bytes);
     batch_.push_back(std::move(*item));
     if (batch_.back().mark.is_barrier()) break;  // it saves the state after this batch
   }
@@ -159,43 +158,42 @@ void RemoteAccumulateNode::run_batch() {
   const bool elsewhere = !input.kept.empty();
   // Input with parts on workers cannot use shared memory, which a large state needs.
   if (elsewhere && state_ && state_->size() > kLargeState) return bring_batch();
-  busy_ = true;
-  task_ = port_->submit(plan_, std::move(input), Want::kHere);
-  task_->watch([loop = port_->loop(), finish = while_alive([this, count, elsewhere] {
-                                        busy_ = false;
-                                        const auto done = std::move(task_);
-                                        AccumulateOutput output;
-                                        auto error = read(done->outcome(), *plan_, count, output);
-                                        if (!error)
-                                          warn_if_travel_dominates(travel_, *this, *plan_, done->outcome(), count);
-                                        // The reason may be one lost element that could not be computed again.
-                                        if (error && elsewhere && !is_unneeded()) return bring_batch();
-                                        if (count > 1 && has_killed_workers(error)) {
-                                          suspect_batch();
-                                        } else {
-                                          finish_batch(std::move(error), std::move(output));
-                                        }
-                                        pump();
-                                      })]() mutable { loop->post(std::move(finish)); });
+  tasks_.submit(std::move(input), last_worker_, port_->loop(),
+                [this, count, elsewhere](const CellPtr& task) { finished(task->outcome(), count, elsewhere); });
+}
+
+// Handles the outcome of a task with `count` calls. `elsewhere` says whether parts of its input were on workers.
+void RemoteAccumulateNode::finished(const Outcome& outcome, std::size_t count, bool elsewhere) {
+  AccumulateOutput output;
+  auto error = read(outcome, tasks_.stage().function, count, output);
+  if (!error) {
+    last_worker_ = tasks_.worker_named(output.worker);
+    warn_if_travel_dominates(travel_, *this, tasks_.stage(), outcome, count);
+  }
+  // The reason may be one lost element that could not be computed again.
+  if (error && elsewhere && !is_unneeded()) return bring_batch();
+  if (error && KeyedTasks::recovery_from(error, {.has_several_calls = count > 1}) == client::Recovery::kIsolateCalls) {
+    suspect_batch();
+  } else {
+    finish_batch(std::move(error), std::move(output));
+  }
+  pump();
 }
 
 // Reads the elements from their workers one after the other, and then runs the batch with them.
 void RemoteAccumulateNode::bring_batch() {
-  busy_ = true;
   const auto is_elsewhere = [](const OrderedQueue::Item& item) {
     return item.cell && !item.cell->outcome().kept.empty();
   };
   const auto item = std::find_if(batch_.begin(), batch_.end(), is_elsewhere);
   if (item == batch_.end()) {
-    busy_ = false;
     run_batch();
     return pump();
   }
-  task_ = here(port_, item->cell);
-  task_->watch([loop = port_->loop(), next = while_alive([this, i = item - batch_.begin()] {
-                                        batch_[static_cast<std::size_t>(i)].cell = std::move(task_);
-                                        bring_batch();
-                                      })]() mutable { loop->post(std::move(next)); });
+  tasks_.await(here(port_, item->cell), port_->loop(), [this, i = item - batch_.begin()](const CellPtr& brought) {
+    batch_[static_cast<std::size_t>(i)].cell = brought;
+    bring_batch();
+  });
 }
 
 void RemoteAccumulateNode::finish_batch(std::exception_ptr error, AccumulateOutput output) {
@@ -203,7 +201,7 @@ void RemoteAccumulateNode::finish_batch(std::exception_ptr error, AccumulateOutp
   const auto results = std::make_shared<std::vector<AccumulateItem>>(std::move(output.items));
   auto next = results->begin();
   const auto failed = [&] {
-    const std::exception_ptr own = error ? error : error_of(*next++, *plan_);
+    const std::exception_ptr own = error ? error : tasks_.error_of(*next++);
     outages_.see(*this, own);
     return failed_cell(own);
   };

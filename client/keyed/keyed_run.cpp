@@ -1,10 +1,10 @@
-#include "client/streams/keyed_run.hpp"
+#include "client/keyed/keyed_run.hpp"
 
 #include <algorithm>
 #include <memory>
 #include <utility>
 
-#include "client/streams/accumulate_tasks.hpp"
+#include "client/core/key_batching.hpp"
 #include "client/streams/remote_outcome.hpp"
 
 namespace penstock::detail {
@@ -32,14 +32,14 @@ void KeyedRun::copy_values() {
 void KeyedRun::finish(Element& element, std::string_view key, std::string_view result) {
   const std::size_t size = key.size() + result.size();
   // The in-flight limit learns the size of results only when they leave.
-  if (!is_settled_ && results_.size() + size > kAccumulatedBytes) divide();
+  if (!is_settled_ && results_.size() + size > client::TaskLoad::kMostBytes) divide();
   if (is_settled_) {
     std::string both;
     both.reserve(size);
     both.append(key).append(result);
     own_cells_.extract(index_of(element)).mapped()->settle({std::move(both), nullptr, {}});
   } else {
-    if (results_.empty()) results_.reserve(std::min(size * inputs_, kAccumulatedBytes));
+    if (results_.empty()) results_.reserve(std::min(size * inputs_, client::TaskLoad::kMostBytes));
     element.result_at = static_cast<std::uint32_t>(results_.size());
     element.result_size = static_cast<std::uint32_t>(size);
     results_.append(key).append(result);

@@ -1,4 +1,4 @@
-// Consecutive elements in a keyed_accumulate(). Their results come from several tasks, and go into one cell.
+// Collects the results of keyed_accumulate() for a run of elements.
 #pragma once
 
 #include <cstddef>
@@ -14,37 +14,41 @@
 
 namespace penstock::detail {
 
+// Holds consecutive elements of a keyed_accumulate(), which may have different keys. Their results come from several
+// tasks and go into one cell, so that the nodes downstream handle them as one run. That cell settles once: when the
+// last element is finished, or earlier at divide(). The elements keep their addresses, because the keys link them.
 class KeyedRun {
  public:
   struct Element {
-    std::string_view value;   // until it is finished
-    Element* next = nullptr;  // of the same key
+    std::string_view value;   // The value is empty once the element is finished.
+    Element* next = nullptr;  // This is the next element of the same key, possibly in another run.
     KeyedRun* run = nullptr;
     std::uint32_t result_at = 0;
     std::uint32_t result_size = 0;
   };
 
-  // An empty value was dropped by a filter, and stays so. `owner` has the bytes of the values.
+  // An empty value stands for an element that a filter has dropped, and gets an empty result. `owner` has the bytes of
+  // the values.
   KeyedRun(RunValues values, CellPtr owner);
   KeyedRun(const KeyedRun&) = delete;
   KeyedRun& operator=(const KeyedRun&) = delete;
 
   Element& operator[](std::size_t index) { return elements_[index]; }
-  // It settles when all elements are finished, or at divide().
+  // Returns the cell for the results of the whole run.
   const CellPtr& cell() const { return cell_; }
 
-  // The result is a pair, which is encoded as its parts.
+  // Finishes an element with the pair of its key and its result. A pair is encoded as its two parts.
   void finish(Element& element, std::string_view key, std::string_view result);
   void fail(Element& element, std::exception_ptr error);
   void fail_rest(const std::exception_ptr& error);
   bool is_finished() const { return unfinished_ == 0; }
 
-  // Whether results wait here for other elements.
+  // Returns whether finished results wait here for other elements.
   bool holds_results() const { return !is_settled_ && unfinished_ < inputs_; }
-  // Passes these results on, and gives each other element a cell of its own.
+  // Passes the finished results on, and gives each unfinished element a cell of its own.
   void divide();
 
-  // For the owner.
+  // Only the node that owns the run uses these two members.
   std::list<KeyedRun>::iterator position;
   bool has_held_results = false;
 
@@ -59,7 +63,8 @@ class KeyedRun {
   std::size_t inputs_ = 0;
   std::size_t unfinished_ = 0;
   std::string results_;
-  std::unordered_map<std::size_t, CellPtr> own_cells_;  // by index: of failed elements, and after divide()
+  // This maps indexes to the cells of the failed elements. After divide(), it has those of the unfinished elements.
+  std::unordered_map<std::size_t, CellPtr> own_cells_;
   bool is_settled_ = false;
 };
 

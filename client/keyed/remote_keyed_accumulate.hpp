@@ -1,4 +1,4 @@
-// keyed_accumulate() of distributed streams.
+// The node for keyed_accumulate() of distributed streams.
 #pragma once
 
 #include <cstddef>
@@ -15,8 +15,9 @@
 #include <vector>
 
 #include "client/core/key_batching.hpp"
-#include "client/streams/accumulate_tasks.hpp"
-#include "client/streams/keyed_run.hpp"
+#include "client/core/travel_cost.hpp"
+#include "client/keyed/keyed_run.hpp"
+#include "client/keyed/keyed_tasks.hpp"
 #include "client/streams/ordered_queue.hpp"
 #include "client/streams/outages.hpp"
 #include "client/streams/remote_rows.hpp"
@@ -31,23 +32,25 @@
 
 namespace penstock::detail {
 
-// Gets the output of key_stage(). It passes each run on as soon as its keys are known, with a cell for the results. So the
-// order is kept, and marks do not wait for its tasks.
+// Keeps an encoded state for each key, and lets workers accumulate the keys at the same time. Its input is the output
+// of key_stage(). The node passes each run on as soon as its keys are known, with a cell for the results. So the order
+// is kept, and marks do not wait for its tasks.
 //
-// A key is in at most one task at a time, with its state. Quick keys share tasks. A key stays on its worker, so that the
-// function finds its caches there, until that worker is busy while another is idle.
+// A key with unfinished elements is either in ready_ or in exactly one task, and it is never evicted. Quick keys share
+// tasks. A key prefers the worker of its last task, so that the function finds its caches there.
 class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, RemoteElement, RemoteElement>,
                                   public Cancellable,
                                   public EncodedStates,
                                   public StateAccess {
  public:
+  // These functions describe the types of the key and the state, which the node sees only as bytes.
   struct Signatures {
     std::string (*key)();
     std::string (*state)();
     KeyHash key_hash;
   };
 
-  // See accumulate_plan() for the options.
+  // KeyedTasks says which of the options apply.
   RemoteKeyedAccumulateNode(const NodeContext& context, PortPtr port, std::shared_ptr<ScatterGate> gate, Stage stage,
                             const TaskOptions& options, std::string start, std::size_t max_keys, Signatures signatures);
   ~RemoteKeyedAccumulateNode() override;
@@ -63,44 +66,38 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   void each_state(absl::FunctionRef<void(const std::string&, const std::string&)> visit) const override;
 
  private:
-  // A snapshot that gets the state when so many more elements are finished.
+  // A snapshot waits for the state of a busy key, and gets it when so many more elements are finished.
   struct Owed {
     std::size_t elements;
     DeferredBytes state;
   };
+  // A key has its state, and a list of its unfinished elements from `first` to `last`.
   struct Key {
     std::string state;
     const std::string* bytes = nullptr;
-    WorkerNamePtr worker = {};  // that ran its last task; null before the first
+    WorkerNamePtr worker = {};  // This worker has run the key's last task. A new key has none.
     std::uint64_t last_use = 0;
     Duration pace = client::KeyBatching::kUnknown;
-    KeyedRun::Element* first = nullptr;  // of the unfinished elements
+    KeyedRun::Element* first = nullptr;
     KeyedRun::Element* last = nullptr;
     std::size_t unfinished = 0;
-    std::size_t suspects = 0;  // so many of the first elements run alone
+    std::size_t suspects = 0;  // So many of the first elements run alone, because their task has killed its workers.
     std::list<Owed> owed = {};
-    bool is_readable = false;  // it is not before its first result
+    bool is_readable = false;  // The application sees no state before the key's first result.
   };
   using Row = SavedTable<Key>::Row;
-  struct Hash : std::hash<std::string_view> {
-    using is_transparent = void;
-  };
 
-  // The first elements of a key.
+  // A share is the part of a task that belongs to one key. It consists of the key's first unfinished elements.
   struct Share {
     Row* row;
     std::size_t elements;
   };
-  struct Task {
-    std::vector<Share> shares;
-    CellPtr cell;
-  };
-  // A task that may get more keys.
+  using Shares = std::vector<Share>;
+  // An open task is not submitted yet, and may get more keys.
   struct OpenTask {
-    std::vector<Share> shares;
+    Shares shares;
     std::string input;
-    client::KeyBatching::Load load;
-    std::size_t bytes = 0;  // of elements and expected results
+    client::TaskLoad load;
     WorkerNamePtr worker;
   };
 
@@ -117,13 +114,12 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   void add_ready(Row& row, OpenTask& task, std::size_t threads);
   void submit(OpenTask& task);
 
-  void finished(const Task& task);
-  std::exception_ptr check(const Task& task) const;
-  void failed(const Task& task, const std::exception_ptr& error);
+  void finished(const Shares& shares, const Outcome& outcome);
+  std::exception_ptr check(const Shares& shares, const Outcome& outcome) const;
+  void failed(const Shares& shares, const std::exception_ptr& error);
   void read_share(const Share& share, KeyedBatchReader& in);
   void end_element(Key& key);
   void end_share(const Share& share);
-  WorkerNamePtr shared(std::string_view name);
 
   void look_later();
   void look();
@@ -135,28 +131,25 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   const Signatures signatures_;
   std::shared_ptr<OrderedQueue> queue_;
 
-  // On the client's loop only, except for the readers of keys_.
-  PlanPtr plan_;
+  // Only the client's loop uses the following members, except that other threads read keys_ through StateAccess.
+  KeyedTasks tasks_;
   SavedTable<Key> rows_;
-  std::unordered_map<std::string, Row, Hash, std::equal_to<>> keys_;
-  std::set<std::pair<std::uint64_t, Row*>> by_use_;  // only with max_keys: all keys, by their last use
-  std::optional<OrderedQueue::Item> stalled_;        // its first element evicts a key that is still busy
+  std::unordered_map<std::string, Row, KeyBytesHash, std::equal_to<>> keys_;
+  std::set<std::pair<std::uint64_t, Row*>> by_use_;  // With max_keys, this orders all keys by their last use.
+  std::optional<OrderedQueue::Item> stalled_;        // Its first element waits to evict a key that is still busy.
   std::uint64_t uses_ = 0;
-  std::size_t busy_keys_ = 0;  // that have unfinished elements
-  std::vector<Row*> ready_;    // those of them that are in no task
-  std::list<Task> tasks_;
+  std::size_t busy_keys_ = 0;  // So many keys have unfinished elements.
+  std::vector<Row*> ready_;    // These keys have unfinished elements, and are in no task.
   std::list<KeyedRun> runs_;
-  client::KeyBatching batching_;
   OutageWatch outages_;
   FilteredRows filtered_;
   client::TravelCost travel_;
-  std::unordered_map<std::string, WorkerNamePtr, Hash, std::equal_to<>> workers_;  // lets keys share the strings
   bool is_submit_posted_ = false;
   bool is_looking_ = false;
 
-  // Of the run that take() divides.
+  // take() collects the elements of the next KeyedRun in these two vectors.
   std::vector<std::string_view> values_;
-  std::vector<Row*> rows_of_values_;  // null for a dropped element
+  std::vector<Row*> rows_of_values_;  // An element that a filter has dropped has no row.
 };
 
 }  // namespace penstock::detail

@@ -1,4 +1,4 @@
-#include "client/streams/remote_keyed_accumulate.hpp"
+#include "client/keyed/remote_keyed_accumulate.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -6,7 +6,7 @@
 #include <map>
 
 #include "client/core/run_length.hpp"
-#include "client/streams/accumulate_tasks.hpp"
+#include "client/keyed/accumulate_tasks.hpp"
 #include "client/streams/remote_outcome.hpp"
 #include "client/streams/unneeded.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
@@ -18,7 +18,7 @@
 namespace penstock::detail {
 namespace {
 
-// The number of elements that the node takes before other handlers of the loop get their turn.
+// The node takes this many elements before other handlers of the loop get their turn.
 constexpr std::size_t kKeyedTurn = 4096;
 
 // If a quick key becomes slow, the results of the other keys in its runs wait for once or twice this time.
@@ -50,18 +50,17 @@ RemoteKeyedAccumulateNode::RemoteKeyedAccumulateNode(const NodeContext& context,
       start_(std::move(start)),
       max_keys_(max_keys),
       signatures_(signatures),
-      plan_(accumulate_plan(port_, std::move(stage), options, *this)) {
+      tasks_(*this, port_, std::move(stage), options) {
   cannot_be_destroyed();
   queue_ = std::make_shared<OrderedQueue>(
       *this, [loop = port_->loop(), pump = while_alive([this] { pump(); })] { loop->post(pump); });
 }
 
-// Settles all results, because other nodes may wait for them.
+// The destructor settles all results, because other nodes may wait for them.
 RemoteKeyedAccumulateNode::~RemoteKeyedAccumulateNode() {
   cancel_all(port_, queue_->abandon());
-  for (const Task& task : tasks_) cancel_all(port_, {task.cell});
   const auto gone =
-      make_task_error({TaskErrorKind::kCancelled, "", "its stream was destroyed", plan_->stages()[0].function, "", 0});
+      make_task_error({TaskErrorKind::kCancelled, "", "its stream was destroyed", tasks_.stage().function, "", 0});
   for (KeyedRun& run : runs_) run.fail_rest(gone);
 }
 
@@ -75,7 +74,7 @@ void RemoteKeyedAccumulateNode::report(NodeReport& report) const {
 }
 
 void RemoteKeyedAccumulateNode::set_name(std::string name) {
-  port_->loop()->post(while_alive([this, name] { plan_ = renamed(port_, *plan_, name); }));
+  port_->loop()->post(while_alive([this, name] { tasks_.set_name(name); }));
   NodeBase::set_name(std::move(name));
 }
 
@@ -138,8 +137,7 @@ void RemoteKeyedAccumulateNode::receive(RemoteElement element, Delivery&) {
 void RemoteKeyedAccumulateNode::cancel_work() {
   drop_queued(*this, port_, *queue_);
   port_->loop()->post(while_alive([this] {
-    if (!are_results_unneeded(*this)) return;
-    for (const Task& task : tasks_) port_->cancel(task.cell);
+    if (are_results_unneeded(*this)) tasks_.cancel();
   }));
 }
 
@@ -160,8 +158,8 @@ void RemoteKeyedAccumulateNode::pump() {
   port_->loop()->post(while_alive([this] { pump(); }));
 }
 
-// A slow element leaves without the others, so that their results do not wait for it. Returns false if the rest of the item
-// must wait for a task.
+// Passes an item on. A slow element leaves without the others, so that their results do not wait for it. Returns false
+// if the rest of the item must wait for a task.
 bool RemoteKeyedAccumulateNode::take(OrderedQueue::Item& item) {
   if (!item.cell) {
     pass_down(item.mark, item.delivery);
@@ -176,7 +174,7 @@ bool RemoteKeyedAccumulateNode::take(OrderedQueue::Item& item) {
   }
   const std::string_view single = outcome.bytes();
   ElementObserver* const samples = samples_of(*this);
-  std::size_t bytes = 0;  // of the results in values_, as far as the states show it
+  std::size_t bytes = 0;  // This estimates the size of the results for values_ from the sizes of their states.
   for (const std::string_view keyed : item.is_run() ? item.values() : RunValues(&single, 1)) {
     std::string_view key;
     std::string_view value;
@@ -193,7 +191,7 @@ bool RemoteKeyedAccumulateNode::take(OrderedQueue::Item& item) {
       return false;
     }
     if (samples != nullptr && row != nullptr) samples->count_encoded_key(key, signatures_.key, 1);
-    const bool is_slow = row != nullptr && batching_.is_slow((*row)->pace);
+    const bool is_slow = row != nullptr && tasks_.batching().is_slow((*row)->pace);
     if (is_slow) pass_run(item);
     bytes = (values_.empty() ? 0 : bytes) + (row != nullptr ? (*row)->state.size() : 0);
     values_.push_back(value);
@@ -220,7 +218,7 @@ void RemoteKeyedAccumulateNode::pass_run(OrderedQueue::Item& item) {
     key.last = &run[i];
     ++inputs;
   }
-  if (inputs == 0) filtered_.add(values_.size());  // otherwise the run keeps its empty values
+  if (inputs == 0) filtered_.add(values_.size());  // A run with inputs keeps its empty values instead.
   values_.clear();
   rows_of_values_.clear();
   if (inputs == 0) return runs_.pop_back();
@@ -237,8 +235,8 @@ void RemoteKeyedAccumulateNode::pass_on(Ticket ticket, CellPtr cell, std::size_t
 
 // ---- keys ---------------------------------------------------------------------------------------
 
-// Counts an element. Above max_keys, a new key evicts the least recently used one, as in the local node. Returns null while
-// that key has elements in flight.
+// Counts an element of this key, and returns the key's row. At max_keys, a new key evicts the least recently used one,
+// as in the local node. Returns null while the key to evict has elements in flight.
 RemoteKeyedAccumulateNode::Row* RemoteKeyedAccumulateNode::use(std::string_view key) {
   const Change change(*this);
   const auto found = keys_.find(key);
@@ -273,10 +271,10 @@ void RemoteKeyedAccumulateNode::note_use(Row& row) {
 
 void RemoteKeyedAccumulateNode::submit_ready() {
   if (ready_.empty()) return;
-  const std::size_t threads = port_->threads();
+  const std::size_t threads = tasks_.threads();
   std::map<const std::string*, OpenTask> of_workers;
   for (Row* const row : ready_) {
-    if (batching_.is_slow((*row)->pace) || (*row)->suspects > 0) {
+    if (tasks_.batching().is_slow((*row)->pace) || (*row)->suspects > 0) {
       OpenTask alone;
       add_ready(*row, alone, threads);
       submit(alone);
@@ -288,22 +286,19 @@ void RemoteKeyedAccumulateNode::submit_ready() {
   for (auto& [worker, task] : of_workers) submit(task);
 }
 
-// Submits the task first if it is full.
+// Adds the state and the first elements of a key to the task. If the task is full, it is submitted and replaced first.
 void RemoteKeyedAccumulateNode::add_ready(Row& row, OpenTask& task, std::size_t threads) {
   const Key& key = *row;
-  // A snapshot needs the state after its last element.
-  const std::size_t most = std::min({key.suspects > 0 ? 1 : kAccumulatedElements, key.unfinished,
+  // The task ends where a waiting snapshot does, because the snapshot needs the state at that point.
+  const std::size_t most = std::min({key.suspects > 0 ? 1 : client::TaskLoad::kMostCalls, key.unfinished,
                                      key.owed.empty() ? SIZE_MAX : key.owed.front().elements});
-  std::size_t elements = 0;
-  std::size_t bytes = 0;
-  for (const KeyedRun::Element* each = key.first; elements < most && bytes < kAccumulatedBytes; each = each->next) {
-    bytes += each->value.size() + key.state.size();
-    ++elements;
-  }
-  if (!task.shares.empty() && task.bytes + bytes > kAccumulatedBytes) submit(task);
-  while (!batching_.add(task.load, key.pace, elements, busy_keys_, threads)) submit(task);
+  client::TaskLoad load;
+  // Each result may be as large as the state.
+  for (const KeyedRun::Element* each = key.first; load.has_room(most); each = each->next)
+    load.add(1, each->value.size() + key.state.size());
+  while (!tasks_.batching().add(task.load, key.pace, load, busy_keys_, threads)) submit(task);
+  std::size_t elements = load.calls;
   task.shares.push_back({&row, elements});
-  task.bytes += bytes;
   if (!task.worker) task.worker = key.worker;
   KeyedBatchWriter out(task.input);
   out.text(key.state);
@@ -313,28 +308,24 @@ void RemoteKeyedAccumulateNode::add_ready(Row& row, OpenTask& task, std::size_t 
 
 void RemoteKeyedAccumulateNode::submit(OpenTask& task) {
   OpenTask full = std::exchange(task, {});
-  const CellPtr cell = port_->submit(plan_, std::move(full.input), Want::kHere, std::move(full.worker));
+  const CellPtr cell = tasks_.submit(
+      std::move(full.input), std::move(full.worker), port_->loop(),
+      [this, shares = std::move(full.shares)](const CellPtr& done) { finished(shares, done->outcome()); });
   if (is_unneeded() && are_results_unneeded(*this)) port_->cancel(cell);
-  auto finish = while_alive([this, position = tasks_.insert(tasks_.end(), {std::move(full.shares), cell})] {
-    const Task done = std::move(*position);
-    tasks_.erase(position);
-    finished(done);
-  });
-  cell->watch([loop = port_->loop(), finish = std::move(finish)]() mutable { loop->post(std::move(finish)); });
 }
 
 // ---- results ------------------------------------------------------------------------------------
 
-void RemoteKeyedAccumulateNode::finished(const Task& task) {
-  if (const std::exception_ptr error = check(task)) {
-    failed(task, error);
+void RemoteKeyedAccumulateNode::finished(const Shares& shares, const Outcome& outcome) {
+  if (const std::exception_ptr error = check(shares, outcome)) {
+    failed(shares, error);
   } else {
-    KeyedBatchReader in(task.cell->outcome().bytes());
-    const WorkerNamePtr worker = shared(in.text());
+    KeyedBatchReader in(outcome.bytes());
+    const WorkerNamePtr worker = tasks_.worker_named(in.text());
     std::size_t elements = 0;
-    for (const Share& share : task.shares) {
+    for (const Share& share : shares) {
       Key& key = share.row->change();
-      if (in.is_at_end()) {  // an earlier key was slow, and this one may be too
+      if (in.is_at_end()) {  // The worker has stopped after a slow key, and this key may be slow too.
         key.pace = client::KeyBatching::kAlone;
         ready_.push_back(share.row);
         continue;
@@ -343,11 +334,11 @@ void RemoteKeyedAccumulateNode::finished(const Task& task) {
       elements += share.elements;
       read_share(share, in);
     }
-    warn_if_travel_dominates(travel_, *this, *plan_, task.cell->outcome(), elements);
+    warn_if_travel_dominates(travel_, *this, tasks_.stage(), outcome, elements);
   }
   if (stalled_) pump();
   if (!runs_.empty()) look_later();
-  // After the other results that have arrived, so that their keys can share tasks again.
+  // The next tasks wait until the loop has handled the other results that have arrived, so that keys can share tasks.
   if (ready_.empty() || std::exchange(is_submit_posted_, true)) return;
   port_->loop()->post(while_alive([this] {
     is_submit_posted_ = false;
@@ -356,29 +347,31 @@ void RemoteKeyedAccumulateNode::finished(const Task& task) {
 }
 
 // Returns the error of the whole task, if there is one.
-std::exception_ptr RemoteKeyedAccumulateNode::check(const Task& task) const {
-  const Outcome& outcome = task.cell->outcome();
+std::exception_ptr RemoteKeyedAccumulateNode::check(const Shares& shares, const Outcome& outcome) const {
   if (outcome.error) return outcome.error;
   KeyedBatchReader in(outcome.bytes());
   in.text();
-  for (const Share& share : task.shares) {
+  for (const Share& share : shares) {
     skip_results(in, share.elements);
     in.text();
     in.number();
     if (in.is_at_end()) break;
   }
   if (in.is_valid() && in.is_at_end()) return nullptr;
-  return bad_result(plan_->stages()[0].function, "it has a wrong number of elements");
+  return bad_result(tasks_.stage().function, "it has a wrong number of elements");
 }
 
-// Only the element or the key that is at fault fails.
-void RemoteKeyedAccumulateNode::failed(const Task& task, const std::exception_ptr& error) {
-  const bool has_several_keys = task.shares.size() > 1;
-  const bool has_suspects = has_killed_workers(error) && (has_several_keys || task.shares.front().elements > 1);
-  if (has_suspects || (has_several_keys && !is_outage(error))) {
-    for (const Share& share : task.shares) {
+// Runs the elements of a failed task again in smaller tasks, until only the element or the key that is at fault fails.
+void RemoteKeyedAccumulateNode::failed(const Shares& shares, const std::exception_ptr& error) {
+  using client::Recovery;
+  const bool has_several_keys = shares.size() > 1;
+  const Recovery recovery = KeyedTasks::recovery_from(
+      error,
+      {.has_several_keys = has_several_keys, .has_several_calls = has_several_keys || shares.front().elements > 1});
+  if (recovery == Recovery::kIsolateCalls || recovery == Recovery::kSeparateKeys) {
+    for (const Share& share : shares) {
       Key& key = share.row->change();
-      key.suspects = has_suspects ? share.elements : 0;
+      key.suspects = recovery == Recovery::kIsolateCalls ? share.elements : 0;
       key.pace = client::KeyBatching::kAlone;
       ready_.push_back(share.row);
     }
@@ -386,7 +379,7 @@ void RemoteKeyedAccumulateNode::failed(const Task& task, const std::exception_pt
   }
   const std::exception_ptr its = of_whole_task(error);
   outages_.see(*this, its);
-  for (const Share& share : task.shares) {
+  for (const Share& share : shares) {
     Key& key = share.row->change();
     for (std::size_t i = 0; i < share.elements; ++i) {
       key.first->run->fail(*key.first, its);
@@ -412,14 +405,14 @@ void RemoteKeyedAccumulateNode::read_share(const Share& share, KeyedBatchReader&
     } else {
       AccumulateItem item;
       const std::string why = decode_error(in.text(), item);
-      const auto error = why.empty() ? error_of(item, *plan_) : bad_result(plan_->stages()[0].function, why);
+      const auto error = why.empty() ? tasks_.error_of(item) : bad_result(tasks_.stage().function, why);
       outages_.see(*this, error);
       key.first->run->fail(*key.first, error);
     }
     end_element(key);
   }
   in.text();
-  key.pace = batching_.observe(key.pace, Duration(in.number()), share.elements);
+  key.pace = tasks_.batching().observe(key.pace, Duration(in.number()), share.elements);
   end_share(share);
 }
 
@@ -439,14 +432,6 @@ void RemoteKeyedAccumulateNode::end_share(const Share& share) {
   --busy_keys_;
 }
 
-WorkerNamePtr RemoteKeyedAccumulateNode::shared(std::string_view name) {
-  constexpr std::size_t kMost = 1024;
-  if (name.empty()) return nullptr;
-  if (const auto found = workers_.find(name); found != workers_.end()) return found->second;
-  if (workers_.size() >= kMost) workers_.clear();  // workers come and go, each with a new name
-  return workers_[std::string(name)] = std::make_shared<const std::string>(name);
-}
-
 // ---- keys that become slow ----------------------------------------------------------------------
 
 void RemoteKeyedAccumulateNode::look_later() {
@@ -456,6 +441,7 @@ void RemoteKeyedAccumulateNode::look_later() {
                 [loop = port_->loop(), look = while_alive([this] { look(); })](TimePoint) { loop->post(look); });
 }
 
+// Divides each run that has held results back at two looks.
 void RemoteKeyedAccumulateNode::look() {
   is_looking_ = false;
   for (KeyedRun& run : runs_) {
