@@ -14,9 +14,10 @@ class NodeBase;
 // An output whose lines may wait in a buffer until the end of a burst. The derived class fills the members, and must
 // call WriteBurst::forget() in its destructor.
 class BufferedOutput {
- protected:
-  ~BufferedOutput() = default;
+ public:
+  virtual ~BufferedOutput() = default;
 
+ protected:
   std::pair<std::uint64_t, std::uint64_t> identity_;  // the device and the inode of the file, from the first line on
   NodeBase* sink_ = nullptr;                          // gets the errors of lines that have waited; may be null
   std::string waiting_;                               // the lines that were not written yet

@@ -19,8 +19,8 @@ enum class ElementUse : std::uint8_t {
 // The facts of one node, which never change. They are an argument of the node's constructor, because virtual functions
 // would be compiled for each type of node. The defaults are safe. In the comments below, "it" is the node.
 struct NodeFacts {
-  Role role : 4 = Role::kMap;  // with kMap, the node's inputs and outputs tell whether it is a source, a sink or a join
-  ElementUse elements : 4 = ElementUse::kUnknown;
+  Role role = Role::kMap;  // with kMap, the node's inputs and outputs tell whether it is a source, a sink or a join
+  ElementUse elements = ElementUse::kUnknown;
   bool takes_emits : 1 = false;        // it has an input, but elements may also enter the graph here
   bool may_end_early : 1 = false;      // it can end its stream before its input has ended
   bool emits_late : 1 = false;         // it emits the late elements of the node before it
@@ -40,7 +40,7 @@ struct NodeFacts {
   bool keeps_runs : 1 = false;         // it passes the runs of a distributed stream on whole, in their order
   bool is_serial : 1 = false;          // each of its tasks needs the state that an earlier task returns
 };
-static_assert(sizeof(NodeFacts) <= 4, "NodeLife has only so much room");
+static_assert(sizeof(NodeFacts) <= 8, "each node stores its facts, and its constructor gets them in one register");
 
 inline constexpr NodeFacts kPassingNode{.elements = ElementUse::kPasses};
 inline constexpr NodeFacts kConsumingNode{.elements = ElementUse::kConsumes};

@@ -39,7 +39,7 @@ class TextFile final : public BufferedOutput {
   TextFile(std::string path, bool truncate, const char* kind = "sink_to_textfile", bool has_finite_input = false);
   // Writes to standard output.
   explicit TextFile(const char* kind);
-  ~TextFile();  // writes buffered lines, and logs an error
+  ~TextFile() override;  // writes buffered lines, and logs an error
   TextFile(const TextFile&) = delete;
   TextFile& operator=(const TextFile&) = delete;
 
