@@ -172,9 +172,11 @@ penstock_public_library(penstock_runtime
   state/output_place.cpp
   state/reshard/reshard_spec.cpp
   state/reshard/readiness.cpp
+  state/restore_access.cpp
   state/saved_rows.cpp
   state/saved_state.cpp
   state/shard.cpp
+  state/snapshot_access.cpp
   state/stable_hash.cpp
   state/state_store.cpp
   stream/async_call.cpp

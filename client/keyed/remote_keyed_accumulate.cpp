@@ -13,7 +13,8 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/error.hpp"
 #include "runtime/monitor/element_samples.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/key_samples.hpp"
+#include "runtime/state/snapshot_access.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -87,11 +88,11 @@ void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
   const auto write = [&](Key& key) {
     std::string bytes = *key.bytes;
     saved.row_key([&] { return signatures_.key_hash(&bytes); });
-    saved.work().note_key(bytes);
+    sample_encoded_key(saved, bytes);
     saved.text(bytes);
     saved.numbers(key.last_use);
     if (key.unfinished == 0) return saved.text(key.state);
-    key.owed.push_back({key.unfinished, saved.work().later()});
+    key.owed.push_back({key.unfinished, snapshot_of(saved).deferred_text()});
   };
   rows_.saves(saved, keys_.size(), write, [&] {
     std::string bytes;
@@ -99,7 +100,7 @@ void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
     bytes = saved.upgraded(keys, std::move(bytes));
     saved.row_key([&] { return signatures_.key_hash(&bytes); });
     if (saved.is_foreign_row() || keys_.contains(bytes)) return;
-    saved.work().note_key(bytes);
+    sample_encoded_key(saved, bytes);
     Row& row = add_key(std::move(bytes), "");
     Key& key = row.change();
     saved.numbers(key.last_use);

@@ -28,7 +28,7 @@
 #include "penstock/detail/nodes/state_access.hpp"
 #include "penstock/detail/state/saved_table.hpp"
 #include "penstock/detail/tasks/keyed_batch.hpp"
-#include "runtime/state/node_changes.hpp"
+#include "runtime/state/snapshot_access.hpp"
 
 namespace penstock::detail {
 

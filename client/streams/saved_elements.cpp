@@ -3,7 +3,8 @@
 #include "client/streams/outages.hpp"
 #include "client/streams/remote_outcome.hpp"
 #include "client/streams/room.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/restore_access.hpp"
+#include "runtime/state/snapshot_access.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -40,14 +41,14 @@ void SavedElements::save(const RemoteElement& element, SavedState& saved) const 
   }
   // The ticket keeps an early end from cancelling the task. Its token may block, which the thread of the connection
   // must not.
-  when_here(
-      form_.port, element.cell,
-      [later = saved.work().later(), ticket = element.ticket, loop = form_.port->loop()](const CellPtr& here) mutable {
-        loop->post([last = std::move(ticket)] {});
-        const std::exception_ptr error = in_persisted_graph(here->outcome().error);
-        is_outage(error) ? later.fail("an element has no value: " + Failure{error, ""}.message())
-                         : later.set(saved_text_of(here->outcome()));
-      });
+  when_here(form_.port, element.cell,
+            [later = snapshot_of(saved).deferred_text(), ticket = element.ticket,
+             loop = form_.port->loop()](const CellPtr& here) mutable {
+              loop->post([last = std::move(ticket)] {});
+              const std::exception_ptr error = in_persisted_graph(here->outcome().error);
+              is_outage(error) ? later.fail("an element has no value: " + Failure{error, ""}.message())
+                               : later.set(saved_text_of(here->outcome()));
+            });
 }
 
 RemoteElement SavedElements::load(SavedState& saved, std::size_t slot) const {
@@ -55,7 +56,7 @@ RemoteElement SavedElements::load(SavedState& saved, std::size_t slot) const {
   const Origin origin{saved.number(0)};
   std::string text;
   saved.text(text);
-  if (text.empty()) saved.work().check_input(false);
+  if (text.empty()) restore_of(saved).reject();
   RemoteElement element;
   element.cell = text.front() == kSavedError
                      ? failed_cell(std::make_exception_ptr(Error(text.substr(1))))

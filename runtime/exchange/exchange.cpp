@@ -10,11 +10,12 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/input_end.hpp"
 #include "penstock/detail/graph/waiter.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/log.hpp"
 #include "runtime/files/checksum.hpp"
 #include "runtime/graph/graph_sources.hpp"
 #include "runtime/graph/topology/topology.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/snapshot_access.hpp"
 
 namespace penstock::detail {
 
@@ -84,7 +85,6 @@ bool Exchange::is_draining() const { return snapshots().is_draining(); }
 bool Exchange::is_stopping() const { return node_.life()->is_interrupted() || snapshots().is_cut_short(); }
 
 void Exchange::saves(SavedState& saved) {
-  const StateWork& work = saved.work();
   if (saved.is_saving()) seal_everything();
   saved.text(channel_);
   saved.require(saved.number(node_.shards_) == node_.shards_);
@@ -95,11 +95,12 @@ void Exchange::saves(SavedState& saved) {
   if (!saved.is_saving()) return;
 
   awaits_barrier_ = false;
-  if (is_pushing_) work.snapshot->abort("it has begun while '" + node_.name() + "' delivered an element");
+  const SnapshotAccess snapshot = snapshot_of(saved);
+  if (is_pushing_) snapshot.abort("it has begun while '" + node_.name() + "' delivered an element");
   if (!has_ended_ && incoming_.watermark() > passed_) delay_reshard(saved, "has a watermark to pass on");
-  work.changes->mail = MailChanges{channel_, {outgoing_.sent(), incoming_.taken()}, outgoing_.uncommitted()};
-  work.when_over([this, sent = outgoing_.sent(), is_first = work.barrier == 0](OpenSnapshot::SnapshotResult result) {
-    if (result == OpenSnapshot::SnapshotResult::kDurable) outgoing_.note_committed(sent);
+  snapshot.set_mail({channel_, {outgoing_.sent(), incoming_.taken()}, outgoing_.uncommitted()});
+  snapshot.when_over([this, sent = outgoing_.sent(), is_first = snapshot.is_first()](SnapshotResult result) {
+    if (result == SnapshotResult::kDurable) outgoing_.note_committed(sent);
     is_first ? tick() : poll();
   });
 }

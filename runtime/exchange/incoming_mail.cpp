@@ -1,8 +1,7 @@
 #include "runtime/exchange/incoming_mail.hpp"
+#include "runtime/state/restore_access.hpp"
 
 #include <algorithm>
-
-#include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
 
@@ -121,7 +120,7 @@ void IncomingMail::saves(SavedState& saved) {
     saved.numbers(channel.taken, channel.offset, channel.status.watermark, channel.status.flags);
     if (!saved.is_loading()) continue;
     channel.sent = channel.fetched = channel.taken;
-    channel.status.watermark = saved.work().form.unless_too_late(channel.status.watermark);
+    channel.status.watermark = restore_of(saved).unless_too_late(channel.status.watermark);
   }
   unsaved_ = 0;
 }

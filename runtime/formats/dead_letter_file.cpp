@@ -19,7 +19,7 @@
 #include "runtime/formats/json/json_start.hpp"
 #include "runtime/graph/errors/error_origins.hpp"
 #include "runtime/monitor/element_json.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock {
 namespace detail {
@@ -101,7 +101,7 @@ class DeadLetterSink : public Operator<DeadLetterSink, Failure, Nothing> {
   }
   void report(NodeReport& report) const override { report.dead_letter_file = path_; }
   void saves(SavedState& saved) override {
-    if (saved.work().is_describing()) saved.work().form.shared_name = "dead letters in " + path_;
+    if (StateSpec* const spec = spec_of(saved)) spec->shared_name = "dead letters in " + path_;
     file_.saves(saved);
   }
 

@@ -7,7 +7,7 @@
 #include "runtime/files/followed_file.hpp"
 #include "runtime/formats/names.hpp"
 #include "runtime/state/afresh.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -69,8 +69,9 @@ void RecordFile::end(NodeBase& sink, Delivery& delivery) {
 void RecordFile::saves(SavedState& saved) {
   if (!setup_.header.empty()) saved.setting("header", setup_.header);
   file_->saves(saved);
-  if (!saved.work().is_describing()) return;
-  for (FileUse& file : saved.work().form.files) file.has_header = !setup_.header.empty();
+  StateSpec* const spec = spec_of(saved);
+  if (spec == nullptr) return;
+  for (FileUse& file : spec->files) file.has_header = !setup_.header.empty();
 }
 
 void RecordFile::write(const void* record, const Token& token, const Loop* loop) {

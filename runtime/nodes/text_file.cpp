@@ -16,7 +16,8 @@
 #include "runtime/graph/write_burst.hpp"
 #include "runtime/state/may_persist.hpp"
 #include "runtime/state/output_position.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/snapshot_access.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail {
 
@@ -232,19 +233,18 @@ void TextFile::append_persisted(std::size_t before, const Token& token) {
 }
 
 void TextFile::saves(SavedState& saved) {
-  StateWork& work = saved.work();
   const bool is_file = path_ != "-" && !path_.starts_with("/dev/std") && file_->is_regular();
-  if (work.is_describing()) {
+  if (StateSpec* const spec = spec_of(saved)) {
     saved.setting("output", is_file ? "a file" : "a pipe or device");
-    work.form.needs_no_name = !is_file;
-    if (is_file) work.form.files.push_back({.path = path_, .is_output = true, .is_appended = true});
+    spec->needs_no_name = !is_file;
+    if (is_file) spec->files.push_back({.path = path_, .is_output = true, .is_appended = true});
     if (!is_file) return;
     awaits_snapshot_ = true;
     wants_draft_ = false;
-    work.form.remove_output = [this](SavedState* /*old*/) { file_->truncate(0); };
+    spec->remove_output = [this](SavedState* /*old*/) { file_->truncate(0); };
     return;
   }
-  if (is_file && !position_) position_ = OutputPosition::join(work, file_, path_);
+  if (is_file && !position_) position_ = OutputPosition::join(saved, file_, path_);
   if (saved.is_loading()) {
     if (!position_ || !position_->load(saved)) return;
     has_started_ = true;
@@ -252,10 +252,10 @@ void TextFile::saves(SavedState& saved) {
     return;
   }
   awaits_snapshot_ = false;
-  if (!has_started_ && truncation_ && position_ && position_->truncate_later(start_text_ ? start_text_("") : "")) {
+  if (!has_started_ && truncation_ && position_ &&
+      position_->truncate_later(saved, start_text_ ? start_text_("") : "")) {
     has_started_ = true;
     truncation_->cancel();
-    for (FileUse& file : work.form.files) file.is_appended = false;
   }
   std::exception_ptr error;
   try {
@@ -263,7 +263,7 @@ void TextFile::saves(SavedState& saved) {
   } catch (const Unavailable&) {
     error = std::current_exception();
   }
-  last_barrier_ = work.barrier;
+  last_barrier_ = snapshot_of(saved).barrier();
   if (position_) position_->save(saved);
   if (error) std::rethrow_exception(error);
 }

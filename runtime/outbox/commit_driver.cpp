@@ -7,6 +7,7 @@
 #include "penstock/log.hpp"
 #include "runtime/graph/errors/shortage.hpp"
 #include "runtime/loop/interrupts.hpp"
+#include "runtime/state/snapshot_access.hpp"
 
 namespace penstock::detail {
 
@@ -56,9 +57,8 @@ void CommitDriver::start_timer() {
   }));
 }
 
-void CommitDriver::note_save(const StateWork& work) {
-  using SnapshotResult = OpenSnapshot::SnapshotResult;
-  work.when_over([this, save = phase_.on_save(work.snapshot->is_last(), now())](SnapshotResult result) {
+void CommitDriver::note_save(const SnapshotAccess& snapshot) {
+  snapshot.when_over([this, save = phase_.on_save(snapshot.is_last(), now())](SnapshotResult result) {
     result == SnapshotResult::kDurable ? phase_.on_durable(save)
                                        : phase_.on_dropped(save, result == SnapshotResult::kRefused, now());
     sink_.on_snapshot_over();

@@ -11,7 +11,7 @@
 #include "penstock/reconnect.hpp"
 #include "runtime/graph/graph_sources.hpp"
 #include "runtime/outbox/commit_phase.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/snapshot_access.hpp"
 
 namespace penstock::detail {
 
@@ -60,7 +60,7 @@ class CommitDriver {
   }
 
   // Numbers this save, and takes a step when its snapshot is over. Call it in saves().
-  void note_save(const StateWork& work);
+  void note_save(const SnapshotAccess& snapshot);
   // Logs that batches and windows may be written in two parts. Call it if elements come although an earlier run has
   // written rows after its last barrier.
   void warn_of_earlier_flush() const;

@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <charconv>
+#include <optional>
 #include <utility>
 
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/state/random_id.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/snapshot_access.hpp"
+#include "runtime/state/state_context.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail {
 
@@ -79,40 +82,35 @@ std::size_t Markers::compare(const std::string& found, std::span<const std::stri
               "or a copy of it was used. Put the newest one back. To accept duplicates, call " + forget);
 }
 
-// Lets the snapshot replace the saved arrived_ if a later marker arrives before the program exits. Call it just before
-// arrived_ is saved.
-void Markers::offer_amendment(const StateWork& work) const {
-  work.changes->amend = [receipt = receipt_, known = receipt_->get(), offset = work.out->bytes.size(),
-                         size = sizeof(std::uint64_t) + arrived_.size()](std::string& state) {
-    const std::string marker = receipt->get();
-    if (marker == known) return false;
-    std::string bytes;
-    encode(marker, bytes);
-    state.replace(offset, size, bytes);
-    return true;
-  };
+// Saves arrived_, and lets the snapshot replace it if a later marker arrives before the program exits.
+void Markers::save_with_amendment(const SnapshotAccess& snapshot) const {
+  snapshot.amendable_text(arrived_, [receipt = receipt_, known = receipt_->get()]() -> std::optional<std::string> {
+    std::string marker = receipt->get();
+    if (marker == known) return std::nullopt;
+    return marker;
+  });
 }
 
 void Markers::delay_reshard_until(SavedState& saved, const std::string& marker) const {
   if (!saved.is_saving()) return;
-  delay_reshard(saved, "has rows to write");
-  saved.work().changes->obstacle.is_over = [receipt = receipt_, marker] { return receipt->get() == marker; };
+  snapshot_of(saved).delay_reshard_until("has rows to write",
+                                         [receipt = receipt_, marker] { return receipt->get() == marker; });
 }
 
 void Markers::saves(SavedState& saved) {
-  const StateWork& work = saved.work();
+  const StateContext& context = context_of(saved);
   is_loaded_ = is_loaded_ || saved.is_loading();
   if (saved.is_saving() && id_.empty()) {
     id_ = random_id(32);
-    takes_over_ = work.form.is_forgotten || work.form.reshard.is_new_shard;
-    if (takes_over_ && !starts_afresh_ && !work.form.reshard.is_new_shard) {
+    takes_over_ = context.is_forgotten || context.is_new_shard;
+    if (takes_over_ && !starts_afresh_ && !context.is_new_shard) {
       log(LogLevel::kWarning, "persist",
-          "'" + work.node.name() +
+          "'" + context.node->name() +
               "' is forgotten. If rows were waiting in its outbox, they are lost, unless the sources emit them again");
     }
   }
-  if (work.is_describing()) {
-    work.form.remove_output = [this, &node = work.node](SavedState* /*old*/) {
+  if (StateSpec* const spec = spec_of(saved)) {
+    spec->remove_output = [this, &node = *context.node](SavedState* /*old*/) {
       starts_afresh_ = true;
       log(LogLevel::kWarning, "persist",
           "a fresh start removes only files. The destination of '" + node.name() +
@@ -121,9 +119,11 @@ void Markers::saves(SavedState& saved) {
   }
   saved.text(id_);
   saved.numbers(last_number_);
-  if (may_expire_ && saved.is_saving() && (work.snapshot->is_last() || work.node.life()->is_interrupted()))
-    offer_amendment(work);
-  saved.text(arrived_);
+  if (may_expire_ && saved.is_saving() && (snapshot_of(saved).is_last() || context.node->life()->is_interrupted())) {
+    save_with_amendment(snapshot_of(saved));
+  } else {
+    saved.text(arrived_);
+  }
   takes_over_ = saved.flag(takes_over_);
 }
 

@@ -11,6 +11,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "penstock/saved_state.hpp"
+#include "runtime/state/snapshot_access.hpp"
 
 namespace penstock::detail {
 
@@ -51,7 +52,7 @@ class Markers {
     std::string marker PENSTOCK_GUARDED_BY(mutex);
   };
 
-  void offer_amendment(const StateWork& work) const;
+  void save_with_amendment(const SnapshotAccess& snapshot) const;
 
   const bool may_expire_;
   const std::shared_ptr<Receipt> receipt_ = std::make_shared<Receipt>();

@@ -23,6 +23,9 @@
 #include "runtime/outbox/outbox_room.hpp"
 #include "runtime/outbox/sender.hpp"
 #include "runtime/state/reshard/reshard_spec.hpp"
+#include "runtime/state/snapshot_access.hpp"
+#include "runtime/state/state_context.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -96,10 +99,10 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
       warns_of_flush_ = has_saved_flush_ = saved.flag(false) || has_saved_flush_;
       return;
     }
-    if (saved.work().is_saving()) {
+    if (saved.is_saving()) {
       has_saved_flush_ =
           has_saved_flush_ || (phase().has_seen_last() && (!options_.avoids_repeats || has_flushed_rows_));
-      driver_.note_save(saved.work());
+      driver_.note_save(snapshot_of(saved));
       room_.stop_letting_in();
       if (open_ != nullptr && !open_->marker.empty()) open_ = nullptr;
     }
@@ -108,11 +111,11 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     for (const OutboxBatch& batch : batches_) {
       if (!batch.marker.empty()) markers_.delay_reshard_until(saved, batch.marker);
     }
-    if (saved.work().is_describing()) {
-      saved.work().form.checks_lease = true;
-      saved.work().form.reach = sender_.reach();
+    if (StateSpec* const spec = spec_of(saved)) {
+      spec->checks_lease = true;
+      spec->health_probe = sender_.reach();
     }
-    if (saved.is_saving() && saved.work().barrier == 0) sender_.join(saved.work().form, markers_.id());
+    if (saved.is_saving() && snapshot_of(saved).is_first()) sender_.join(context_of(saved), markers_.id());
     has_saved_flush_ = saved.flag(has_saved_flush_);
     const auto transfer = [&](OutboxBatch* batch) {
       saved.text(batch->marker);

@@ -7,6 +7,7 @@
 #include "runtime/graph/errors/shortage.hpp"
 #include "runtime/state/health_probe.hpp"
 #include "runtime/state/lease.hpp"
+#include "runtime/state/state_context.hpp"
 
 namespace penstock::detail {
 
@@ -38,10 +39,10 @@ Sender::~Sender() {
   to_->is_attached_ = false;
 }
 
-void Sender::join(const NodeForm& form, const std::string& id) {
-  to_->lease_ = form.lease;
-  to_->shard_ = form.shard;
-  to_->id_among_copies_ = form.lease ? id : "";
+void Sender::join(const StateContext& context, const std::string& id) {
+  to_->lease_ = context.lease;
+  to_->shard_ = context.shard;
+  to_->id_among_copies_ = context.lease ? id : "";
 }
 
 bool Sender::is_ready() {

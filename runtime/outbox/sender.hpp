@@ -8,7 +8,7 @@
 
 #include "penstock/detail/outbox/outbox.hpp"
 #include "runtime/outbox/commit_driver.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_context.hpp"
 
 namespace penstock::detail {
 
@@ -27,7 +27,7 @@ class Sender {
   Sender& operator=(const Sender&) = delete;
 
   // Tells the destination about the other copies of the program. Call it before the first call.
-  void join(const NodeForm& form, const std::string& id);
+  void join(const StateContext& context, const std::string& id);
   const std::shared_ptr<HealthProbe>& reach() const { return to_->reach_; }
   // Whether no call runs and no pause lasts. After a signal, it cancels a call that takes long.
   bool is_ready();

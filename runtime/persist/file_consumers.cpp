@@ -23,7 +23,7 @@ std::vector<const NodePlan*> consumers_of(const NodePlan& source, const PlansByN
 bool may_save_elements(const NodePlan* plan) {
   const ElementUse use = plan->node->facts().elements;
   return plan->has_several_inputs() || use == ElementUse::kStores ||
-         (use == ElementUse::kUnknown && plan->form.has_state);
+         (use == ElementUse::kUnknown && plan->state.has_state);
 }
 
 // The first node that consumes a path is taken to read the file.
@@ -32,26 +32,27 @@ void refuse_saved_paths(NodePlan& source, const PlansByNode& plans) {
       consumers_of(source, plans, [](NodeFacts facts) { return facts.elements == ElementUse::kConsumes; });
   const auto storing = std::ranges::find_if(consumers, may_save_elements);
   if (storing == consumers.end()) return;
-  source.form.refusal = "moves or removes its files, but '" + (*storing)->node->name() +
-                        "' may still store their paths then. Read the files before that node, for example with map()";
+  source.state.spec.refusal =
+      "moves or removes its files, but '" + (*storing)->node->name() +
+      "' may still store their paths then. Read the files before that node, for example with map()";
 }
 
 // After a meeting, repeated rows could replace the newer ones of another source.
 bool only_fills_tables(const NodePlan& source, const PlansByNode& plans) {
   const auto consumers = consumers_of(source, plans, [](NodeFacts facts) -> bool { return facts.replaces_rows; });
   return !consumers.empty() && std::ranges::none_of(consumers, [](const NodePlan* plan) {
-    return plan->is_last || plan->has_several_inputs() || plan->form.has_state;
+    return plan->is_last || plan->has_several_inputs() || plan->state.has_state;
   });
 }
 
 }  // namespace
 
-void survey_file_consumers(std::vector<NodePlan>& plans) {
+void examine_file_consumers(std::vector<NodePlan>& plans) {
   PlansByNode by_node;
   for (const NodePlan& plan : plans) by_node.emplace(plan.node, &plan);
   for (NodePlan& plan : plans) {
-    if (plan.form.disposes_of_files) refuse_saved_paths(plan, by_node);
-    plan.form.may_read_again = plan.inlets.empty() && only_fills_tables(plan, by_node);
+    if (plan.state.spec.disposes_of_files) refuse_saved_paths(plan, by_node);
+    plan.state.context.may_read_again = plan.inlets.empty() && only_fills_tables(plan, by_node);
   }
 }
 

@@ -7,7 +7,7 @@
 
 namespace penstock::detail {
 
-// Sets NodeForm::may_read_again, and the refusal of a source that would remove unread files. The nodes must have been described.
-void survey_file_consumers(std::vector<NodePlan>& plans);
+// Sets NodeState::may_read_again, and the refusal of a source that would remove unread files. The nodes must have been described.
+void examine_file_consumers(std::vector<NodePlan>& plans);
 
 }  // namespace penstock::detail

@@ -50,10 +50,10 @@ void check_is_no_state(const std::string& subject, const std::string& state_file
 void check_file_roles(const std::string& subject, const std::string& state_file, SnapshotPlan& graph_plan) {
   std::vector<FileRole> roles;
   const std::string real_state_file = state_file.empty() ? "" : real_path(state_file).string();
-  for (NodePlan& plan : graph_plan.plans) {
-    for (const FileUse& use : plan.form.files)
+  for (NodePlan& plan : graph_plan.nodes) {
+    for (const FileUse& use : plan.state.spec.files)
       roles.push_back({use, (use.is_output ? "the output of " : "the input of ") + plan.title()});
-    plan.form.state_file = real_state_file;
+    plan.state.context.state_file = real_state_file;
   }
   for (const FileRole& role : roles) {
     if (!state_file.empty()) check_is_no_state(subject, state_file, role);
@@ -64,17 +64,19 @@ void check_file_roles(const std::string& subject, const std::string& state_file,
 }
 
 void match_spellings(SnapshotPlan& graph_plan, const StoredState& stored) {
-  for (NodePlan& plan : graph_plan.plans) {
-    if (plan.form.shared_name.empty() || plan.form.files.empty()) continue;
+  for (NodePlan& plan : graph_plan.nodes) {
+    if (plan.state.spec.shared_name.empty() || plan.state.spec.files.empty()) continue;
     const StoredNode* best = nullptr;
     for (const StoredNode& node : stored.nodes) {
-      const StateWork work{.mode = StateWork::Mode::kLoad, .node = *plan.node, .form = plan.form};
+      Decoder in(node.state);
+      SavesCall call{.mode = SavesCall::Mode::kLoad, .state = plan.state, .in = &in};
+      SavedState saved(call);
       if (node.header.kind != plan.node->kind() ||
-          !OutputPosition::is_state_of(node.state, plan.form.files.front().path, work))
+          !OutputPosition::is_state_of(saved, plan.state.spec.files.front().path))
         continue;
       if (best == nullptr || node.header.name == plan.name) best = &node;
     }
-    if (best != nullptr) plan.name = plan.form.shared_name = best->header.name;
+    if (best != nullptr) plan.name = plan.state.spec.shared_name = best->header.name;
   }
 }
 

@@ -15,20 +15,19 @@ namespace penstock::detail {
 namespace {
 
 void remove_output_of(NodePlan& plan, const StoredState& old) {
-  const std::string signature = plan.form.signature();
+  const std::string signature = plan.state.signature();
   const auto stored = std::ranges::find_if(old.nodes, [&](const StoredNode& node) {
     return node.header.name == plan.name && node.header.kind == plan.node->kind() && node.header.signature == signature;
   });
-  if (stored == old.nodes.end()) return plan.form.remove_output(nullptr);
+  if (stored == old.nodes.end()) return plan.state.spec.remove_output(nullptr);
   Decoder in(stored->state);
-  StateWork work{.mode = StateWork::Mode::kLoad,
-                 .node = *plan.node,
-                 .form = plan.form,
+  SavesCall call{.mode = SavesCall::Mode::kLoad,
+                 .state = plan.state,
                  .in = &in,
                  .rows = stored->rows,
                  .position = stored->position};
-  SavedState saved(work);
-  plan.form.remove_output(&saved);
+  SavedState saved(call);
+  plan.state.spec.remove_output(&saved);
 }
 
 }  // namespace
@@ -46,8 +45,8 @@ void FreshStart::remove_output(SnapshotPlan& graph_plan, const StoredState& old)
   }
   log(LogLevel::kWarning, "persist",
       subject_ + " starts afresh: it drops its state and the content of its output files");
-  for (NodePlan& plan : graph_plan.plans) {
-    if (plan.form.remove_output) remove_output_of(plan, old);
+  for (NodePlan& plan : graph_plan.nodes) {
+    if (plan.state.spec.remove_output) remove_output_of(plan, old);
   }
 }
 

@@ -56,7 +56,7 @@ void check_journals(const std::string& subject, const std::string& state_file, c
                   "messages");
     }
     const std::string& name = owner->header.name;
-    if (std::ranges::find(graph_plan.plans, name, &NodePlan::name) != graph_plan.plans.end() ||
+    if (std::ranges::find(graph_plan.nodes, name, &NodePlan::name) != graph_plan.nodes.end() ||
         std::ranges::find(options.forget, name) != options.forget.end() ||
         std::ranges::find(options.upgrades, name, &Upgrade::from) != options.upgrades.end())
       continue;
@@ -86,15 +86,16 @@ bool has_journal_messages(const std::string& state_file) {
 
 void warn_of_sources_without_journal(const SnapshotPlan& graph_plan) {
   std::string sources;
-  for (const NodePlan& plan : graph_plan.plans) {
-    if (!plan.form.has_state && plan.node->facts().can_be_durable)
+  for (const NodePlan& plan : graph_plan.nodes) {
+    if (!plan.state.has_state && plan.node->facts().can_be_durable)
       sources += (sources.empty() ? "" : ", ") + plan.title();
   }
   if (sources.empty()) return;
   log(LogLevel::kWarning, "persist",
       "a crash loses the messages of " + sources + " since the last snapshot. To keep them, " +
-          (graph_plan.plans.front().form.lease ? "send them through Kafka or a table"
-                                               : "give each such source a name and the option {.durable = true}"));
+          (graph_plan.nodes.front().state.context.lease
+               ? "send them through Kafka or a table"
+               : "give each such source a name and the option {.durable = true}"));
 }
 
 }  // namespace penstock::detail

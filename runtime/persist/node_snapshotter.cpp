@@ -48,11 +48,11 @@ void load_watermarks(const NodePlan& plan, std::string_view bytes) {
     throw Error("its watermarks cannot be decoded");
   for (const NodePlan::Edge& edge : plan.edges) {
     if (const auto saved = all.second.find(edge.label); saved != all.second.end())
-      InputTimes::of(*plan.inlets[edge.inlet]).note(*edge.from, plan.form.unless_too_late(saved->second));
+      InputTimes::of(*plan.inlets[edge.inlet]).note(*edge.from, plan.state.unless_too_late(saved->second));
   }
   for (std::size_t i = 0; i < plan.inlets.size(); ++i) {
     InputTimes& times = InputTimes::of(*plan.inlets[i]);
-    times.entered = times.arrived = plan.form.unless_too_late(all.first[i]);
+    times.entered = times.arrived = plan.state.unless_too_late(all.first[i]);
   }
 }
 
@@ -71,11 +71,11 @@ std::string smaller_watermarks(std::string_view one, std::string_view other) {
   return bytes;
 }
 
-NodeSnapshotterImpl::NodeSnapshotterImpl(std::shared_ptr<SnapshotCoordinatorImpl> snapshots, NodePlan& plan,
+NodeSnapshotterImpl::NodeSnapshotterImpl(std::shared_ptr<SnapshotCoordinatorImpl> coordinator, NodePlan& plan,
                                          std::size_t index)
-    : snapshots_(std::move(snapshots)), plan_(plan), index_(index), edge_barriers_(plan.edges.size()) {}
+    : coordinator_(std::move(coordinator)), plan_(plan), index_(index), edge_barriers_(plan.edges.size()) {}
 
-SnapshotCoordinator& NodeSnapshotterImpl::coordinator() { return *snapshots_; }
+SnapshotCoordinator& NodeSnapshotterImpl::coordinator() { return *coordinator_; }
 
 std::size_t NodeSnapshotterImpl::edge_of(const Upstreams& inlet, const NodeBase& from) const {
   const auto is_it = [&](const NodePlan::Edge& edge) {
@@ -87,9 +87,9 @@ std::size_t NodeSnapshotterImpl::edge_of(const Upstreams& inlet, const NodeBase&
 bool NodeSnapshotterImpl::enter(std::int64_t barrier) {
   if (barrier <= entered_) return false;
   entered_ = barrier;
-  snapshots_->counts().barrier_enters(index_, barrier);
+  coordinator_->counts().barrier_enters(index_, barrier);
   for (const std::int64_t last : edge_barriers_) open_edges_ += last < barrier ? 1 : 0;
-  if (plan_.is_stored()) snapshots_->of(barrier)->nodes[index_].watermarks = save_watermarks(plan_);
+  if (plan_.is_stored()) coordinator_->of(barrier)->nodes[index_].watermarks = save_watermarks(plan_);
   return true;
 }
 
@@ -105,18 +105,18 @@ bool NodeSnapshotterImpl::barrier_enters(Upstreams& inlet, const NodeBase& from,
   const bool is_first = !waits && enter(barrier.time);
   last = barrier.time;
   if (barrier.time <= entered_) --open_edges_;
-  snapshots_->of(barrier.time)->finish_part();
+  coordinator_->of(barrier.time)->finish_part();
   return is_first;
 }
 
 void NodeSnapshotterImpl::barrier_leaves(Mark barrier) {
-  const std::shared_ptr<Snapshot> snapshot = snapshots_->of(barrier.time);
+  const std::shared_ptr<Snapshot> snapshot = coordinator_->of(barrier.time);
   if (position_ != Position::kExact)
     snapshot->abort(plan_.title() +
                     " has stopped between an element and its position. Call position() after the last emit() too");
-  if (plan_.form.has_state) snapshot->save_node(plan_, index_);
+  if (plan_.state.has_state) snapshot->save_node(plan_, index_);
   try {
-    snapshots_->counts().barrier_leaves(index_, *snapshot);
+    coordinator_->counts().barrier_leaves(index_, *snapshot);
   } catch (const std::bad_alloc&) {
     snapshot->fail(cannot_save(plan_, std::current_exception()));
   }
@@ -138,9 +138,9 @@ bool NodeSnapshotterImpl::element_enters(Upstreams& inlet, const NodeBase& from,
       sender.counted_inlet_ == &inlet)
     ++*sender.counter_;
   if (plan_.has_several_inputs() && open_edges_ > 0) record(edge_of(inlet, from), delivery.event_time(), element);
-  if (!plan_.is_fenced() || plan_.form.lease->is_held() || plan_.form.lease->wait()) return true;
+  if (!plan_.is_fenced() || plan_.state.context.lease->is_held() || plan_.state.context.lease->wait()) return true;
   delivery.token().mark_not_done();
-  if (!snapshots_->step_down()) delivery.fail(plan_.form.lease->error());
+  if (!coordinator_->step_down()) delivery.fail(plan_.state.context.lease->error());
   return false;
 }
 
@@ -153,10 +153,10 @@ void NodeSnapshotterImpl::record(std::size_t edge, EventNanos time, void* elemen
   const NodePlan::Edge& from = plan_.edges[edge];
   for (std::int64_t barrier = edge_barriers_[edge] + 1; barrier <= entered_; ++barrier) {
     if (!plan_.recorded.slots.empty()) {
-      snapshots_->of(barrier)->record(plan_, index_, {element == nullptr, static_cast<std::uint32_t>(from.inlet), time},
-                                      element, from.label);
+      coordinator_->of(barrier)->record(
+          plan_, index_, {element == nullptr, static_cast<std::uint32_t>(from.inlet), time}, element, from.label);
     } else if (element != nullptr) {
-      snapshots_->of(barrier)->abort(
+      coordinator_->of(barrier)->abort(
           "a failure from '" + from.from->name() + "' was in flight to " + plan_.title() +
           ", which several nodes feed. Give each its own dead-letter stream, or use dead_letter_file()");
     }
@@ -164,16 +164,16 @@ void NodeSnapshotterImpl::record(std::size_t edge, EventNanos time, void* elemen
 }
 
 void NodeSnapshotterImpl::abort_since(std::int64_t barrier, const std::string& why) {
-  for (std::int64_t open = barrier + 1; open <= left_; ++open) snapshots_->of(open)->abort(why);
+  for (std::int64_t open = barrier + 1; open <= left_; ++open) coordinator_->of(open)->abort(why);
 }
 
 // A source that reports a gap has nothing to deliver again.
 void NodeSnapshotterImpl::element_is_lost(const std::exception_ptr& error) {
-  if (!plan_.inlets.empty() || cause_of(error) == Cause::kNoMemory) snapshots_->give_up(plan_, error);
+  if (!plan_.inlets.empty() || cause_of(error) == Cause::kNoMemory) coordinator_->give_up(plan_, error);
 }
 
 void NodeSnapshotterImpl::set_awaits_input(bool awaits) {
-  if (std::exchange(awaits_input_, awaits) != awaits) snapshots_->set_awaits_input(index_, awaits);
+  if (std::exchange(awaits_input_, awaits) != awaits) coordinator_->set_awaits_input(index_, awaits);
 }
 
 void NodeSnapshotterImpl::set_position(Position position) {
@@ -181,11 +181,11 @@ void NodeSnapshotterImpl::set_position(Position position) {
   start_barriers(wanted_);
 }
 
-void NodeSnapshotterImpl::between_elements() { snapshots_->take_if_due(); }
+void NodeSnapshotterImpl::between_elements() { coordinator_->take_if_due(); }
 
 void NodeSnapshotterImpl::input_ends(Delivery* delivery) {
   if (position_ == Position::kPending) set_position(Position::kLost);
-  snapshots_->input_ends(index_, delivery);
+  coordinator_->input_ends(index_, delivery);
 }
 
 void NodeSnapshotterImpl::start_barriers(std::int64_t last) {

@@ -21,10 +21,10 @@ class SnapshotCoordinatorImpl;
 
 class NodeSnapshotterImpl final : public NodeSnapshotter {
  public:
-  NodeSnapshotterImpl(std::shared_ptr<SnapshotCoordinatorImpl> snapshots, NodePlan& plan, std::size_t index);
+  NodeSnapshotterImpl(std::shared_ptr<SnapshotCoordinatorImpl> coordinator, NodePlan& plan, std::size_t index);
 
   SnapshotCoordinator& coordinator() override;
-  bool has_state() const override { return plan_.form.has_state; }
+  bool has_state() const override { return plan_.state.has_state; }
   bool receives_mail() const override;
   bool barrier_enters(Upstreams& inlet, const NodeBase& from, Mark barrier) override;
   void barrier_leaves(Mark barrier) override;
@@ -51,7 +51,7 @@ class NodeSnapshotterImpl final : public NodeSnapshotter {
   // `element` is null for a watermark.
   void record(std::size_t edge, EventNanos time, void* element);
 
-  const std::shared_ptr<SnapshotCoordinatorImpl> snapshots_;
+  const std::shared_ptr<SnapshotCoordinatorImpl> coordinator_;
   NodePlan& plan_;
   const std::size_t index_;
   std::vector<std::int64_t> edge_barriers_;  // the last cut of each edge

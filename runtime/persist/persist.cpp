@@ -61,7 +61,7 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
   try {
     SnapshotPlan graph_plan(subject, nodes);
     check_file_roles(subject, file, graph_plan);
-    for (const NodePlan& plan : graph_plan.plans) refuse_own_output(*plan.node);
+    for (const NodePlan& plan : graph_plan.nodes) refuse_own_output(*plan.node);
     const std::optional<Shard> fixed = divide_sources(subject, graph_plan, options, is_on_server);
     std::unique_ptr<StateStore> store;
     if (is_on_server) {
@@ -75,13 +75,14 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
     StoredState stored = store->read();
     const Shard shard = fixed.value_or(stored.shard);
     check_same_shard(subject, shard, stored);
-    for (NodePlan& plan : graph_plan.plans) {
-      plan.form.shard = shard;
-      plan.form.lease = store->lease();
-      plan.form.start_of_shards = stored.start_of_shards;
-      plan.form.reshard.is_new_shard = !stored.former.empty();
+    for (NodePlan& plan : graph_plan.nodes) {
+      plan.state.context.shard = shard;
+      plan.state.context.lease = store->lease();
+      plan.state.context.start_of_shards = stored.start_of_shards;
+      plan.state.context.is_new_shard = !stored.former.empty();
     }
-    const ReshardLimits limits = is_on_server ? plan_heritages(graph_plan, options, stored.readiness) : ReshardLimits();
+    const ReshardLimits limits =
+        is_on_server ? choose_reshard_modes(graph_plan, options, stored.readiness) : ReshardLimits();
     match_spellings(graph_plan, stored);
     const FreshStart fresh_start(subject, file);
     check_exchanges_continue(subject, graph_plan, stored, options, fresh_start.is_wanted());
@@ -96,18 +97,19 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
     FileHeader header = restoration.header();
     header.shard = shard;
     graph_plan.counts =
-        std::make_shared<SavedCounts>(graph_plan.plans, restoration.stored(), fresh_start.is_wanted(), header, *first);
+        std::make_shared<SavedCounts>(graph_plan.nodes, restoration.stored(), fresh_start.is_wanted(), header, *first);
     header.most_shards = limits.most_shards;
     header.refusal_to_reshard += limits.refusal;
     store->write(header, *first);
     remove_unused_journals(file, *first);
     if (fresh_start.is_wanted()) fresh_start.finish();
     warn_of_sources_without_journal(graph_plan);
-    const auto starts = std::make_shared<CrashLoopDetector>(file, store->number() - 1);
-    auto snapshots = SnapshotCoordinatorImpl::start(std::move(graph_plan), restoration.take_replay(), std::move(store),
-                                                    std::move(header), *first, starts, options.every);
+    const auto crash_detector = std::make_shared<CrashLoopDetector>(file, store->number() - 1);
+    auto coordinator =
+        SnapshotCoordinatorImpl::start(std::move(graph_plan), restoration.take_replay(), std::move(store),
+                                       std::move(header), *first, crash_detector, options.every);
     first->set_over();
-    return {node, std::move(snapshots)};
+    return {node, std::move(coordinator)};
   } catch (const std::bad_alloc&) {
     release_spare_memory();
     throw Unavailable(subject +

@@ -31,10 +31,10 @@ std::vector<std::string> lines_of_signature(std::string_view text) {
 }
 
 // The lines of the file, with the program's own for each added setting that the file lacks.
-std::vector<std::string> with_added_settings(std::vector<std::string> lines, const NodeForm& form) {
-  for (std::size_t i = 0; i < form.slots.size() && i <= lines.size(); ++i) {
-    const std::string& line = form.slots[i].signature;
-    if (form.slots[i].may_be_missing &&
+std::vector<std::string> with_added_settings(std::vector<std::string> lines, const NodeState& state) {
+  for (std::size_t i = 0; i < state.slots.size() && i <= lines.size(); ++i) {
+    const std::string& line = state.slots[i].signature;
+    if (state.slots[i].may_be_missing &&
         (i == lines.size() || !lines[i].starts_with(line.substr(0, line.find('=') + 1))))
       lines.insert(lines.begin() + static_cast<std::ptrdiff_t>(i), line);
   }
@@ -49,7 +49,7 @@ std::string on_one_line(const std::string& signature) {
 
 // For a sink that has no state.
 void warn_of_old_lines(const NodePlan& plan, bool is_forgotten) {
-  for (const FileUse& file : plan.form.files) {
+  for (const FileUse& file : plan.state.spec.files) {
     std::error_code no_regular_file;
     if (!file.is_appended || std::filesystem::file_size(file.path, no_regular_file) == 0 || no_regular_file) continue;
     std::ifstream in(file.path);
@@ -74,8 +74,8 @@ std::string or_forget(const std::string& name, std::uint64_t flags) {
 }
 
 // New shards would take only the state of shard 0.
-bool is_stranded(const NodeForm& form, const FileNodeHeader& stored) {
-  return form.reshard.mode == ReshardMode::kOnlyFirst && form.shard.index != 0 &&
+bool is_stranded(const NodeState& state, const FileNodeHeader& stored) {
+  return state.reshard_mode == ReshardMode::kOnlyFirst && state.context.shard.index != 0 &&
          (stored.mode() != ReshardMode::kOnlyFirst || (stored.flags & FileNodeHeader::kIsStranded) != 0);
 }
 
@@ -110,9 +110,9 @@ void RestoredNode::resume(const NodePlan& plan) {
 Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const PersistOptions& options,
                          StoredState stored, bool starts_afresh)
     : subject_(std::move(subject)),
-      plans_(graph_plan.plans),
+      plans_(graph_plan.nodes),
       options_(options),
-      stored_(with_inherited_headers(std::move(stored))),
+      stored_(with_former_headers(std::move(stored))),
       starts_afresh_(starts_afresh) {
   check_options();
   std::set<const NodeBase*> reading_again;  // sources that start from the beginning, and the nodes after them
@@ -124,13 +124,13 @@ Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const Pe
                             : std::ranges::any_of(plan.edges, is_reading_again)) {
       reading_again.insert(plan.node);
       // The program cannot forget such a node by its name, and the old watermark would make all elements late.
-      if (plan.form.needs_no_name && !plan.is_named_by_user && plan.form.files.empty()) chosen = nullptr;
+      if (plan.state.spec.needs_no_name && !plan.is_named_by_user && plan.state.spec.files.empty()) chosen = nullptr;
     }
-    plan.form.is_forgotten = starts_afresh || (chosen == nullptr && is_forgotten(plan.name));
+    plan.state.context.is_forgotten = starts_afresh || (chosen == nullptr && is_forgotten(plan.name));
     if (chosen == nullptr) continue;
     const std::string difference = compare(plan, *chosen);
     if (difference.empty()) continue;
-    if (!plan.is_named_by_user && plan.form.shared_name.empty()) {
+    if (!plan.is_named_by_user && plan.state.spec.shared_name.empty()) {
       chosen = nullptr;
     } else {
       problems_ +=
@@ -194,7 +194,7 @@ std::string Restoration::compare(NodePlan& plan, const StoredNode& stored) {
   if (stored.header.kind != plan.node->kind())
     return "has the kind " + std::string(plan.node->kind()) + ", but had the kind " + stored.header.kind +
            ". Undo that change";
-  std::string difference = fit_slots(plan.form, stored.header.signature, plan, stored);
+  std::string difference = fit_slots(plan.state, stored.header.signature, plan, stored);
   if (difference.empty() && !stored.recorded.empty())
     difference = fit_slots(plan.recorded, stored.header.recorded_signature, plan, stored);
   return difference;
@@ -208,29 +208,29 @@ const Conversion* Restoration::conversion_for(const std::string& old, const Stat
   return nested ? &nested_.emplace_back(*std::move(nested)) : nullptr;
 }
 
-std::string Restoration::fit_slots(NodeForm& form, const std::string& signature, const NodePlan& plan,
+std::string Restoration::fit_slots(NodeState& state, const std::string& signature, const NodePlan& plan,
                                    const StoredNode& stored) {
-  const std::vector<std::string> old = with_added_settings(lines_of_signature(signature), form);
-  const std::string both = on_one_line(form.signature()) + ", but the file has " + on_one_line(signature);
-  if (old.size() != form.slots.size()) return "saves " + both + ". Undo that change";
+  const std::vector<std::string> old = with_added_settings(lines_of_signature(signature), state);
+  const std::string both = on_one_line(state.signature()) + ", but the file has " + on_one_line(signature);
+  if (old.size() != state.slots.size()) return "saves " + both + ". Undo that change";
   for (const Upgrade& upgrade : options_.upgrades) {
     const Conversion* const conversion =
         upgrade.to == plan.name && upgrade.from == stored.header.name ? upgrade.conversion.get() : nullptr;
     if (conversion == nullptr) continue;
     bool is_used = false;
     for (std::size_t i = old.size(); i-- > 0;) {
-      const Conversion* const fitting = conversion_for(old[i], form.slots[i], *conversion);
+      const Conversion* const fitting = conversion_for(old[i], state.slots[i], *conversion);
       if (fitting == nullptr) continue;
-      form.slots[i].conversion = fitting;
+      state.slots[i].conversion = fitting;
       is_used = true;
-      if (old[i] == form.slots[i].signature) break;  // only the state, and not a key of the same type
+      if (old[i] == state.slots[i].signature) break;  // only the state, and not a key of the same type
     }
-    if (!is_used && upgrade.from != upgrade.to && &form == &plan.form && !old.empty())
+    if (!is_used && upgrade.from != upgrade.to && &state == &plan.state && !old.empty())
       return "has an upgrade from " + conversion->old_signature + " to " + conversion->new_signature + ". It saves " +
              both + ". Correct the types";
   }
   for (std::size_t i = 0; i < old.size(); ++i) {
-    const StateSlot& slot = form.slots[i];
+    const StateSlot& slot = state.slots[i];
     if (slot.signature == old[i] || slot.conversion != nullptr) continue;
     if (slot.is_setting) return "has " + slot.signature + ", but the file has " + old[i] + ". Undo that change";
     return "has changed its type: it saves " + slot.signature + ", but the file has " + old[i] +
@@ -257,34 +257,33 @@ void Restoration::make_header() {
     header = {id,
               plan.name,
               plan.node->kind(),
-              plan.form.signature(),
+              plan.state.signature(),
               plan.recorded.signature(),
               (plan.is_named_by_user ? 0 : FileNodeHeader::kMayVanish) |
                   (is_forgotten(plan.name) ? FileNodeHeader::kWasForgotten : 0)};
-    const ReshardSpec& reshard = plan.form.reshard;
-    header.flags |= static_cast<std::uint64_t>(reshard.mode) << FileNodeHeader::kHeritageShift;
-    if (chosen_[i] != nullptr && is_stranded(plan.form, chosen_[i]->header)) {
+    header.flags |= static_cast<std::uint64_t>(plan.state.reshard_mode) << FileNodeHeader::kReshardModeShift;
+    if (chosen_[i] != nullptr && is_stranded(plan.state, chosen_[i]->header)) {
       header.flags |= FileNodeHeader::kIsStranded;
       header_.refusal_to_reshard += "\n" + plan.title() +
                                     " ran in several shards before its exchange was added, and their states cannot be "
                                     "combined. Start again under another .name";
     }
-    if (!reshard.placement || chosen_[i] == nullptr) continue;
+    if (!plan.state.placement || chosen_[i] == nullptr) continue;
     header.flags |= chosen_[i]->header.flags & FileNodeHeader::kWasDivided;
-    if (plan.form.shard.count == 1 && chosen_[i]->keys > 0 && chosen_[i]->header.mode() != ReshardMode::kKeys)
-      reshard.placement->is_in_doubt = true;
-    reshard.placement->was_divided = (header.flags & FileNodeHeader::kWasDivided) != 0;
+    if (plan.state.context.shard.count == 1 && chosen_[i]->keys > 0 && chosen_[i]->header.mode() != ReshardMode::kKeys)
+      plan.state.placement->is_in_doubt = true;
+    plan.state.placement->was_divided = (header.flags & FileNodeHeader::kWasDivided) != 0;
   }
 }
 
 void Restoration::load(bool (*is_wanted)(const NodePlan&)) {
-  std::map<const NodeBase*, const NodeForm*> forms;
+  std::map<const NodeBase*, const NodeState*> states;
   for (std::size_t i = 0; i < plans_.size(); ++i) {
-    NodeForm& form = plans_[i].form;
-    forms[plans_[i].node] = &form;
+    NodeState& state = plans_[i].state;
+    states[plans_[i].node] = &state;
     for (const NodePlan::Edge& edge : plans_[i].edges) {
       if (!edge.closes_cycle)
-        form.latest_watermark = std::min(form.latest_watermark, forms.at(edge.from)->latest_watermark);
+        state.latest_watermark = std::min(state.latest_watermark, states.at(edge.from)->latest_watermark);
     }
     if (chosen_[i] == nullptr || (is_wanted != nullptr && !is_wanted(plans_[i]))) continue;
     plans_[i].node->life()->set_half_loaded();
@@ -306,45 +305,44 @@ void Restoration::load_node(std::size_t index) {
   if (stored_.former.empty()) {
     load_state(plan, stored, nullptr);
     load_watermarks(plan, stored.watermarks);
-  } else if (!inherit_node(plan, stored.header, stored_, own_partitions_,
-                           [&](const StoredNode& former, ReshardInput& reshard_input) {
-                             load_state(plan, former, &reshard_input);
-                           })) {
+  } else if (!load_from_former_shards(plan, stored.header, stored_, own_partitions_,
+                                      [&](const StoredNode& former, ReshardInput& reshard_input) {
+                                        load_state(plan, former, &reshard_input);
+                                      })) {
     return;
   }
   load_recorded(plan, stored, replay_.emplace_back(RestoredNode{index}));
-  for (NodeForm* const form : {&plan.form, &plan.recorded}) {
-    for (StateSlot& slot : form->slots) slot.conversion = nullptr;
+  for (NodeState* const state : {&plan.state, &plan.recorded}) {
+    for (StateSlot& slot : state->slots) slot.conversion = nullptr;
   }
 }
 
 void Restoration::load_state(NodePlan& plan, const StoredNode& stored, ReshardInput* reshard_input) {
   Decoder in(stored.state);
-  StateWork work{.mode = StateWork::Mode::kLoad,
-                 .node = *plan.node,
-                 .form = plan.form,
+  SavesCall call{.mode = SavesCall::Mode::kLoad,
+                 .state = plan.state,
                  .in = &in,
                  .rows = stored.rows,
-                 .rewrites_rows = std::ranges::any_of(plan.form.slots, &StateSlot::conversion),
+                 .rewrites_rows = std::ranges::any_of(plan.state.slots, &StateSlot::conversion),
                  .shared = &shared_,
                  .reshard_input = reshard_input};
-  SavedState saved(work);
+  SavedState saved(call);
   plan.node->saves(saved);
-  work.check_input(true);
-  if (work.when_accepted) when_accepted_.push_back(std::move(work.when_accepted));
+  call.check_input(true);
+  if (call.when_accepted) when_accepted_.push_back(std::move(call.when_accepted));
 }
 
 void Restoration::load_recorded(NodePlan& plan, const StoredNode& stored, RestoredNode& restored) {
   Decoder in(stored.recorded);
-  StateWork work{.mode = StateWork::Mode::kLoad, .node = *plan.node, .form = plan.recorded, .in = &in};
-  SavedState saved(work);
+  SavesCall call{.mode = SavesCall::Mode::kLoad, .state = plan.recorded, .in = &in};
+  SavedState saved(call);
   while (in.left() > 0) {
     RecordedHead head;
-    if (!in.read(head) || head.inlet >= plan.recorded.slots.size()) work.check_input(false);
+    if (!in.read(head) || head.inlet >= plan.recorded.slots.size()) call.check_input(false);
     RestoredNode::Entry& entry = restored.entries.emplace_back(RestoredNode::Entry{head.inlet, head.time});
     if (head.is_watermark) {
       saved.text(entry.edge);
-      entry.time = plan.form.unless_too_late(entry.time);
+      entry.time = plan.state.unless_too_late(entry.time);
       continue;
     }
     const StoredType& type = plan.recorded.slots[head.inlet].type;
@@ -358,7 +356,7 @@ std::shared_ptr<Snapshot> Restoration::accept() {
   for (const auto& change : when_accepted_) change();
   auto first = std::make_shared<Snapshot>(0, plans_.size(), 0, [] {});
   for (std::size_t i = 0; i < plans_.size(); ++i) {
-    if (plans_[i].form.has_state) first->save_node(plans_[i], i, &shared_);
+    if (plans_[i].state.has_state) first->save_node(plans_[i], i, &shared_);
     if (plans_[i].is_stored()) first->nodes[i].watermarks = save_watermarks(plans_[i]);
   }
   for (const RestoredNode& node : replay_) {
@@ -375,7 +373,7 @@ std::shared_ptr<Snapshot> Restoration::accept() {
   }
   if ((stored_.number == 0 && stored_.former.empty()) || starts_afresh_) return first;
   for (const NodePlan& plan : plans_) {
-    if (plan.form.when_continued) plan.form.when_continued();
+    if (plan.state.spec.when_continued) plan.state.spec.when_continued();
   }
   log(LogLevel::kInfo, "persist",
       subject_ + " continues from " +

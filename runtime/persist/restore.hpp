@@ -53,7 +53,7 @@ class Restoration {
   const StoredNode* choose_stored(const NodePlan& plan);
   std::string compare(NodePlan& plan, const StoredNode& stored);
   const Conversion* conversion_for(const std::string& old, const StateSlot& slot, const Conversion& offered);
-  std::string fit_slots(NodeForm& form, const std::string& signature, const NodePlan& plan, const StoredNode& stored);
+  std::string fit_slots(NodeState& state, const std::string& signature, const NodePlan& plan, const StoredNode& stored);
   void check_options();
   void make_header();
   void load_node(std::size_t index);

@@ -8,13 +8,13 @@
 namespace penstock::detail {
 namespace {
 
-void note_obstacles(const StateWork& work) {
-  const ReshardSpec& reshard = work.form.reshard;
-  ReshardObstacle& obstacle = work.changes->obstacle;
-  if (reshard.mode == ReshardMode::kNothing && work.has_values && obstacle.delay.empty())
+void note_obstacles(const SavesCall& call) {
+  const NodeState& state = call.state;
+  ReshardObstacle& obstacle = call.changes->obstacle;
+  if (state.reshard_mode == ReshardMode::kNothing && call.has_values && obstacle.delay.empty())
     obstacle.delay = "holds elements";
-  obstacle.has_stray_keys = reshard.placement && reshard.placement->is_wrong();
-  if (!obstacle.has_stray_keys || !reshard.placement->was_divided || work.form.shard.count == 1) return;
+  obstacle.has_stray_keys = state.placement && state.placement->is_wrong();
+  if (!obstacle.has_stray_keys || !state.placement->was_divided || call.state.context.shard.count == 1) return;
   throw Error(
       "its state was divided among the shards by its keys, but the exchange before it has another key. So its results "
       "would be wrong. Give both the same key");
@@ -30,9 +30,9 @@ std::exception_ptr cannot_save(const NodePlan& plan, const std::exception_ptr& c
                                           : std::make_exception_ptr(Error(text));
 }
 
-Snapshot::Snapshot(std::int64_t its_barrier, std::size_t node_count, std::size_t parts, std::function<void()> completed)
+Snapshot::Snapshot(std::int64_t number, std::size_t node_count, std::size_t parts, std::function<void()> completed)
     : SnapshotContent{std::vector<NodeChanges>(node_count)},
-      barrier(its_barrier),
+      barrier(number),
       open_parts_(parts),
       completed_(std::move(completed)) {}
 
@@ -56,23 +56,22 @@ Snapshot::Result Snapshot::result() const {
 }
 
 void Snapshot::save_node(NodePlan& plan, std::size_t index, SharedByNodes* shared) {
-  StateWork work{.mode = StateWork::Mode::kSave,
-                 .node = *plan.node,
-                 .form = plan.form,
+  SavesCall call{.mode = SavesCall::Mode::kSave,
+                 .state = plan.state,
                  .changes = &nodes[index],
                  .out = &nodes[index].state,
                  .snapshot = shared_from_this(),
                  .barrier = barrier,
                  .shared = shared};
-  SavedState saved(work);
+  SavedState saved(call);
   try {
     plan.node->saves(saved);
-    note_obstacles(work);
+    note_obstacles(call);
     // A step of the clock changes a saved time, which would look like an element in a shard that gets none.
-    if (plan.form.keys && !(plan.form.keys->has_no_key && plan.form.is_only_in_first_shard))
-      nodes[index].key_sample = *plan.form.keys;
-    for (std::size_t i = work.next_slot; i < plan.form.slots.size(); ++i) {
-      if (!plan.form.slots[i].is_setting) throw Error("its saves() must make the same calls each time");
+    if (plan.state.key_sample && !(plan.state.key_sample->has_no_key && plan.state.context.is_only_in_first_shard))
+      nodes[index].key_sample = *plan.state.key_sample;
+    for (std::size_t i = call.next_slot; i < plan.state.slots.size(); ++i) {
+      if (!plan.state.slots[i].is_setting) throw Error("its saves() must make the same calls each time");
     }
   } catch (...) {
     fail(cannot_save(plan, std::current_exception()));
@@ -85,15 +84,14 @@ void Snapshot::record(NodePlan& plan, std::size_t index, const RecordedHead& hea
   StateBytes& out = nodes[index].recorded;
   if (out.bytes.size() > kMostRecordedBytes && barrier > 0)
     return abort("more than 256 MiB were in flight to " + plan.title() + ". Make the queues before it smaller");
-  StateWork work{.mode = StateWork::Mode::kSave,
-                 .node = *plan.node,
-                 .form = plan.recorded,
+  SavesCall call{.mode = SavesCall::Mode::kSave,
+                 .state = plan.recorded,
                  .changes = &nodes[index],
                  .out = &out,
                  .snapshot = shared_from_this()};
   try {
     encode(head, out.bytes);
-    head.is_watermark ? encode(edge, out.bytes) : SavedState(work).value(head.inlet, element);
+    head.is_watermark ? encode(edge, out.bytes) : SavedState(call).value(head.inlet, element);
   } catch (...) {
     fail(cannot_save(plan, std::current_exception()));
   }
@@ -107,7 +105,7 @@ void Snapshot::when_over(Over over) {
   over(result());
 }
 
-void Snapshot::tell_result(std::function<void(SnapshotResult)> notice) {
+void Snapshot::add_notice(std::function<void(SnapshotResult)> notice) {
   const MutexLock lock(mutex_);
   notices_.push_back(std::move(notice));
 }

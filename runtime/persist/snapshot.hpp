@@ -57,9 +57,9 @@ class Snapshot final : public OpenSnapshot, public SnapshotContent, public std::
   using Over = absl::AnyInvocable<void(const Result&)>;
 
   // `completed` is called when all parts are finished, on any thread.
-  Snapshot(std::int64_t its_barrier, std::size_t node_count, std::size_t parts, std::function<void()> completed);
+  Snapshot(std::int64_t number, std::size_t node_count, std::size_t parts, std::function<void()> completed);
 
-  void tell_result(std::function<void(SnapshotResult)> notice) override;
+  void add_notice(std::function<void(SnapshotResult)> notice) override;
   bool is_last() const override { return is_at_end; }
   void add_part() override { ++open_parts_; }
   void finish_part() override;

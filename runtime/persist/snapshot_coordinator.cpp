@@ -66,8 +66,8 @@ std::function<void(std::exception_ptr)> reporter_for(NodeBase& node) {
 }  // namespace
 
 std::shared_ptr<SnapshotCoordinatorImpl> SnapshotCoordinatorImpl::start(
-    SnapshotPlan graph_plan, Replay replay, std::unique_ptr<StateStore> file, FileHeader header, const Snapshot& first,
-    const std::shared_ptr<CrashLoopDetector>& starts, Duration every) {
+    SnapshotPlan graph_plan, Replay replay, std::unique_ptr<StateStore> store, FileHeader header, const Snapshot& first,
+    const std::shared_ptr<CrashLoopDetector>& crash_detector, Duration every) {
   const std::shared_ptr<SnapshotCoordinatorImpl> self(new SnapshotCoordinatorImpl(std::move(graph_plan), every));
   std::vector<NodePlan>& plans = self->plans_;
   bool has_virtual_time = false;
@@ -81,10 +81,10 @@ std::shared_ptr<SnapshotCoordinatorImpl> SnapshotCoordinatorImpl::start(
   if (std::ranges::all_of(self->roots_, [&](std::size_t i) { return plans[i].node->loop() != nullptr; }))
     self->clock_ = &root;
   self->due_ = std::chrono::steady_clock::now() + every;
-  self->lease_ = file->lease();
-  self->drain_order_ = file->drain_order();
+  self->lease_ = store->lease();
+  self->drain_order_ = store->drain_order();
   self->writer_ =
-      Writer::start(std::move(file), std::move(header), first, starts, !has_virtual_time, reporter_for(root));
+      Writer::start(std::move(store), std::move(header), first, crash_detector, !has_virtual_time, reporter_for(root));
   {
     const MutexLock own(self->mutex_);
     self->open_.insert(self->roots_.begin(), self->roots_.end());
@@ -109,7 +109,7 @@ std::shared_ptr<SnapshotCoordinatorImpl> SnapshotCoordinatorImpl::start(
             "' has no loop. Call save() between emits, or give the stream a loop");
   }
   self->watch_lease();
-  self->explain_crashes(*starts, first);
+  self->explain_crashes(*crash_detector, first);
   self->replay_and_begin(std::move(replay));
   self->watch_drain_order();
   return self;
@@ -121,18 +121,18 @@ SnapshotCoordinatorImpl::~SnapshotCoordinatorImpl() {
   if (writer_) writer_->stop();
 }
 
-NodeSnapshotterImpl& SnapshotCoordinatorImpl::participant(std::size_t index) const {
+NodeSnapshotterImpl& SnapshotCoordinatorImpl::snapshotter(std::size_t index) const {
   return static_cast<NodeSnapshotterImpl&>(*plans_[index].node->snapshotter());
 }
 
-void SnapshotCoordinatorImpl::explain_crashes(const CrashLoopDetector& starts, const Snapshot& first) {
+void SnapshotCoordinatorImpl::explain_crashes(const CrashLoopDetector& crash_detector, const Snapshot& first) {
   std::string elements;
   std::size_t source = 0;
   for (const std::size_t root : roots_) {
     const NodePlan& plan = plans_[root];
     if (!has_position(plan)) continue;
-    if (std::uint64_t* const counter = starts.counter(source)) participant(root).count_elements(*counter);
-    const std::uint64_t emitted = starts.emitted_before(source++);
+    if (std::uint64_t* const counter = crash_detector.counter(source)) snapshotter(root).count_elements(*counter);
+    const std::uint64_t emitted = crash_detector.emitted_before(source++);
     if (emitted == 0) continue;
     const std::string& position = first.nodes[root].position;
     elements += (elements.empty() ? "element " : " and element ") + std::to_string(emitted) + " of " + plan.title() +
@@ -140,7 +140,7 @@ void SnapshotCoordinatorImpl::explain_crashes(const CrashLoopDetector& starts, c
   }
   if (elements.empty()) return;
   log(LogLevel::kWarning, "persist",
-      "the last " + std::to_string(starts.crashes()) +
+      "the last " + std::to_string(crash_detector.crashes()) +
           " runs have crashed or were killed at the same snapshot. The last one got as far as " + elements +
           ". If that element, or an earlier one in a queue, crashes a function, correct the function or filter() the "
           "element "
@@ -184,7 +184,7 @@ std::shared_ptr<Snapshot> SnapshotCoordinatorImpl::take(Reason reason) {
   for (auto& [loop, roots] : by_loop) {
     NodeBase& any = *plans_[roots.front()].node;
     Loop::Callback start = [this, roots = std::move(roots), barrier = snapshot->barrier] {
-      for (const std::size_t root : roots) participant(root).start_barriers(barrier);
+      for (const std::size_t root : roots) snapshotter(root).start_barriers(barrier);
     };
     loop != nullptr && loop->on_loop_thread() ? start() : on_thread_of(any, std::move(start));
   }
@@ -252,7 +252,7 @@ bool SnapshotCoordinatorImpl::save_within(std::optional<Duration> limit) {
 
 void SnapshotCoordinatorImpl::copy_to(const std::string& path) {
   if (is_server_address(path)) throw Error("copy_to() writes only files. Move the file with `penstock state copy`");
-  if (std::ranges::any_of(plans_, [](const NodePlan& plan) { return plan.form.is_exchanged; }))
+  if (std::ranges::any_of(plans_, [](const NodePlan& plan) { return plan.state.context.is_exchanged; }))
     throw Error(std::string("copy_to(): ") + kNoCopyOfOneShard);
   save();
   writer_->copy_to(path);
@@ -280,17 +280,18 @@ void SnapshotCoordinatorImpl::input_ends(std::size_t node, Delivery* delivery) {
     const bool was_awaited = open_.erase(node) > 0 || plan.is_root;
     // The source of a table may end later, but a snapshot after the flush would make the incomplete windows final.
     if (flushes && !last_ &&
-        std::ranges::all_of(open_, [this](std::size_t i) { return plans_[i].form.may_read_again; })) {
+        std::ranges::all_of(open_, [this](std::size_t i) { return plans_[i].state.context.may_read_again; })) {
       open_.clear();
     } else if (!was_awaited) {
       return;
     }
     // The end goes on meanwhile, so it must reach no batch or window before that one node has ended.
-    if (open_.empty() && !last_ && awaiting_input_.size() == 1 && plan.form.may_read_again) open_ = awaiting_input_;
+    if (open_.empty() && !last_ && awaiting_input_.size() == 1 && plan.state.context.may_read_again)
+      open_ = awaiting_input_;
     if (!open_.empty()) return;
   }
   const std::shared_ptr<Snapshot> last = take(Reason::kEnd);
-  participant(node).start_barriers(last->barrier);
+  snapshotter(node).start_barriers(last->barrier);
   if (clock_ != nullptr) on_thread_of(*clock_, [this] { clock_->loop()->cancel(timer_); });
   if (delivery == nullptr) return;
   last->when_over(
@@ -339,7 +340,7 @@ bool SnapshotCoordinatorImpl::step_down() {
     writer_->refuse_all(error);
     plans_.front().node->graph()->report(error);
     for (const NodePlan& plan : plans_) {
-      if (plan.form.reach) plan.form.reach->abandon();
+      if (plan.state.spec.health_probe) plan.state.spec.health_probe->abandon();
     }
   }
   return stop_sources();
@@ -365,10 +366,10 @@ void SnapshotCoordinatorImpl::tick() {
 
 std::string SnapshotCoordinatorImpl::waits_for(std::int64_t barrier) const {
   for (std::size_t i = 0; i < plans_.size(); ++i) {
-    if (participant(i).last_barrier() >= barrier) continue;
-    if (plans_[i].is_root && participant(i).entered() < barrier)
+    if (snapshotter(i).last_barrier() >= barrier) continue;
+    if (plans_[i].is_root && snapshotter(i).entered() < barrier)
       return "it waits for the position of " + plans_[i].title();
-    if (participant(i).entered() >= barrier) return "it waits for the elements in " + plans_[i].title();
+    if (snapshotter(i).entered() >= barrier) return "it waits for the elements in " + plans_[i].title();
   }
   return "it waits for workers or for the disk";
 }

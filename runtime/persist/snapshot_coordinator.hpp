@@ -27,9 +27,9 @@ class SnapshotCoordinatorImpl final : public SnapshotCoordinator,
  public:
   // The loops must be paused. `first` is in the file already.
   static std::shared_ptr<SnapshotCoordinatorImpl> start(SnapshotPlan graph_plan, Replay replay,
-                                                        std::unique_ptr<StateStore> file, FileHeader header,
+                                                        std::unique_ptr<StateStore> store, FileHeader header,
                                                         const Snapshot& first,
-                                                        const std::shared_ptr<CrashLoopDetector>& starts,
+                                                        const std::shared_ptr<CrashLoopDetector>& crash_detector,
                                                         Duration every);
   ~SnapshotCoordinatorImpl();
   SnapshotCoordinatorImpl(const SnapshotCoordinatorImpl&) = delete;
@@ -47,7 +47,7 @@ class SnapshotCoordinatorImpl final : public SnapshotCoordinator,
   void amend_before_exit() override { writer_->write_amendments(); }
   void save() { save_within(std::nullopt); }
   void copy_to(const std::string& path);
-  Shard shard() const { return plans_.front().form.shard; }
+  Shard shard() const { return plans_.front().state.context.shard; }
   SnapshotReport report() const override;
   Duration period() const override { return every_; }
 
@@ -64,12 +64,12 @@ class SnapshotCoordinatorImpl final : public SnapshotCoordinator,
 
  private:
   SnapshotCoordinatorImpl(SnapshotPlan graph_plan, Duration every)
-      : plans_(std::move(graph_plan.plans)), counts_(std::move(graph_plan.counts)), every_(every) {}
+      : plans_(std::move(graph_plan.nodes)), counts_(std::move(graph_plan.counts)), every_(every) {}
 
   enum class Reason : std::uint8_t { kPeriod, kAsked, kEnd, kFurther };
 
-  NodeSnapshotterImpl& participant(std::size_t index) const;
-  void explain_crashes(const CrashLoopDetector& starts, const Snapshot& first);
+  NodeSnapshotterImpl& snapshotter(std::size_t index) const;
+  void explain_crashes(const CrashLoopDetector& crash_detector, const Snapshot& first);
   void replay_and_begin(Replay replay);
   // Returns the last snapshot instead, once that was taken.
   std::shared_ptr<Snapshot> take(Reason reason);

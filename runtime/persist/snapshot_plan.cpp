@@ -74,21 +74,21 @@ void choose_roots(std::vector<NodePlan>& plans) {
 }
 
 template <class Declare>
-void describe_with(NodeBase& node, NodeForm& form, Declare declare) {
+void describe_with(NodeBase& node, NodeState& state, Declare declare) {
+  state.context.node = &node;
   NodeChanges ignored;
-  StateWork work{
-      .mode = StateWork::Mode::kDescribe, .node = node, .form = form, .changes = &ignored, .out = &ignored.state};
-  SavedState saved(work);
+  SavesCall call{.mode = SavesCall::Mode::kDescribe, .state = state, .changes = &ignored, .out = &ignored.state};
+  SavedState saved(call);
   declare(saved);
-  form.reshard.has_content =
-      !ignored.state.bytes.empty() || work.next_rows > 0 || !std::ranges::all_of(form.slots, &StateSlot::is_setting);
+  state.has_content =
+      !ignored.state.bytes.empty() || call.next_rows > 0 || !std::ranges::all_of(state.slots, &StateSlot::is_setting);
 }
 
 void describe_node(NodePlan& plan) {
   try {
-    describe_with(*plan.node, plan.form, [&](SavedState& saved) { plan.node->saves(saved); });
+    describe_with(*plan.node, plan.state, [&](SavedState& saved) { plan.node->saves(saved); });
   } catch (const UndeclaredState&) {
-    plan.form.is_declared = false;
+    plan.state.is_declared = false;
   }
   if (!plan.has_several_inputs()) return;
   if (std::ranges::any_of(plan.inlets, [](Upstreams* inlet) { return takes_failures(*inlet); })) return;
@@ -130,11 +130,11 @@ std::string give_names(std::vector<NodePlan>& plans) {
     const std::string before = feeder != plan.edges.end() ? nearest[index.at(feeder->from)] : "";
     const std::string given = users_name_of(*plan.node).value_or("");
     nearest[i] = given.empty() ? before : given;
-    if (!plan.form.has_state && plan.recorded.slots.empty()) continue;
-    plan.is_named_by_user = plan.form.shared_name.empty() && !given.empty();
-    if (!plan.form.shared_name.empty() || !given.empty()) {
-      plan.name = plan.is_named_by_user ? given : plan.form.shared_name;
-    } else if (plan.form.needs_no_name && plan.recorded.slots.empty()) {
+    if (!plan.state.has_state && plan.recorded.slots.empty()) continue;
+    plan.is_named_by_user = plan.state.spec.shared_name.empty() && !given.empty();
+    if (!plan.state.spec.shared_name.empty() || !given.empty()) {
+      plan.name = plan.is_named_by_user ? given : plan.state.spec.shared_name;
+    } else if (plan.state.spec.needs_no_name && plan.recorded.slots.empty()) {
       plan.name = made_unique(plan.node->name() + (before.empty() ? "" : " after " + before), own_names);
     } else {
       unnamed += "\n  " + plan.node->name();
@@ -150,13 +150,13 @@ std::string give_names(std::vector<NodePlan>& plans) {
 }
 
 std::string problem_of(const NodePlan& plan) {
-  if (!plan.form.is_declared)
+  if (!plan.state.is_declared)
     return "is a custom node that does not say what it saves. Give it a function saves(), which may be empty: see "
            "saved_state.hpp";
   const ErrorPolicy::Retry retry = plan.node->retry();
   if (plan.inlets.size() > 1 && std::max(retry.pause, retry.longest_outage_pause) > Duration::zero())
     return "has several inputs, so it cannot retry after a pause. Remove the pause";
-  return plan.form.refusal.empty() ? plan.recorded.refusal : plan.form.refusal;
+  return plan.state.spec.refusal.empty() ? plan.recorded.spec.refusal : plan.state.spec.refusal;
 }
 
 }  // namespace
@@ -177,25 +177,25 @@ void prepare_nodes(const std::string& subject, const std::vector<NodePtr>& nodes
   }
 }
 
-SnapshotPlan::SnapshotPlan(const std::string& subject, const std::vector<NodePtr>& nodes) {
+SnapshotPlan::SnapshotPlan(const std::string& subject, const std::vector<NodePtr>& graph) {
   {
     const MutexLock lock(shape_mutex());
-    for (const NodePtr& node : nodes) plans.push_back(plan_with_edges(*node));
+    for (const NodePtr& node : graph) nodes.push_back(plan_with_edges(*node));
   }
-  plans = upstream_first(std::move(plans));
-  choose_roots(plans);
-  std::ranges::for_each(plans, describe_node);
-  survey_file_consumers(plans);
+  nodes = upstream_first(std::move(nodes));
+  choose_roots(nodes);
+  std::ranges::for_each(nodes, describe_node);
+  examine_file_consumers(nodes);
 
   std::string problems;
-  if (const std::string unnamed = give_names(plans); !unnamed.empty())
+  if (const std::string unnamed = give_names(nodes); !unnamed.empty())
     problems = "\nThe state file knows nodes by their names. Add .named(\"...\") to each of these:" + unnamed;
   std::map<std::string, const NodePlan*> by_name;
-  for (const NodePlan& plan : plans) {
+  for (const NodePlan& plan : nodes) {
     if (const std::string problem = problem_of(plan); !problem.empty()) problems += "\n" + plan.title() + " " + problem;
     if (!plan.is_stored()) continue;
     const auto [first, is_new] = by_name.emplace(plan.name, &plan);
-    if (!is_new && (plan.form.shared_name.empty() || first->second->form.shared_name.empty()))
+    if (!is_new && (plan.state.spec.shared_name.empty() || first->second->state.spec.shared_name.empty()))
       problems += "\nSeveral nodes have the name " + plan.title() + ". Give each its own";
   }
   if (!problems.empty()) throw Error(subject + ": the graph cannot be saved." + problems);

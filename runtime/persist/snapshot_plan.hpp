@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "penstock/detail/graph/node.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/saves_call.hpp"
 
 namespace penstock::detail {
 
@@ -24,7 +24,7 @@ struct NodePlan {
   bool has_several_inputs() const { return edges.size() + (is_root ? 1 : 0) > 1; }
   bool is_stored() const { return !name.empty(); }
   // Whether it is a sink that must get no element while the lease is not held.
-  bool is_fenced() const { return form.lease && !form.checks_lease && is_last; }
+  bool is_fenced() const { return state.context.lease && !state.spec.checks_lease && is_last; }
   // For messages.
   std::string title() const;
 
@@ -32,9 +32,9 @@ struct NodePlan {
   std::vector<Upstreams*> inlets = {};
   std::vector<Edge> edges = {};
   bool is_root = false;  // cuts start here
-  NodeForm form = {};
+  NodeState state = {};
   // One slot for each inlet of a meeting. It has none if its elements are failures, which cannot be recorded.
-  NodeForm recorded = {};
+  NodeState recorded = {};
   std::string name = {};  // in the file
   bool is_named_by_user = false;
   bool is_last = false;  // it has no downstream node
@@ -47,9 +47,9 @@ class SavedCounts;
 
 struct SnapshotPlan {
   // Throws Error with all nodes that cannot be saved. The loops must be paused.
-  SnapshotPlan(const std::string& subject, const std::vector<NodePtr>& nodes);
+  SnapshotPlan(const std::string& subject, const std::vector<NodePtr>& graph);
 
-  std::vector<NodePlan> plans;          // each node comes after those that feed it, except through a cycle
+  std::vector<NodePlan> nodes;          // each node comes after those that feed it, except through a cycle
   std::shared_ptr<SavedCounts> counts;  // null until the state is loaded
 };
 

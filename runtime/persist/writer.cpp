@@ -21,16 +21,20 @@ void add_recent(SnapshotReport& figures, SnapshotReport::Recent snapshot) {
 
 }  // namespace
 
-Writer::Writer(std::unique_ptr<StateStore> file, FileHeader header, std::shared_ptr<CrashLoopDetector> starts,
+Writer::Writer(std::unique_ptr<StateStore> store, FileHeader header, std::shared_ptr<CrashLoopDetector> crash_detector,
                Report report)
-    : header_(std::move(header)), starts_(std::move(starts)), report_(std::move(report)), file_(std::move(file)) {}
+    : header_(std::move(header)),
+      crash_detector_(std::move(crash_detector)),
+      report_(std::move(report)),
+      store_(std::move(store)) {}
 
-std::shared_ptr<Writer> Writer::start(std::unique_ptr<StateStore> file, FileHeader header, const Snapshot& first,
-                                      std::shared_ptr<CrashLoopDetector> starts, bool has_thread, Report report) {
+std::shared_ptr<Writer> Writer::start(std::unique_ptr<StateStore> store, FileHeader header, const Snapshot& first,
+                                      std::shared_ptr<CrashLoopDetector> crash_detector, bool has_thread,
+                                      Report report) {
   const std::shared_ptr<Writer> self(
-      new Writer(std::move(file), std::move(header), std::move(starts), std::move(report)));
+      new Writer(std::move(store), std::move(header), std::move(crash_detector), std::move(report)));
   {
-    const MutexLock lock(self->file_mutex_);
+    const MutexLock lock(self->store_mutex_);
     self->note_saved(first);
   }
   self->has_thread_ = has_thread;
@@ -50,9 +54,9 @@ void Writer::stop() {
   if (has_thread_) thread_.get_id() == std::this_thread::get_id() ? thread_.detach() : thread_.join();
   write_amendments();
   std::deque<std::shared_ptr<Snapshot>> incomplete;
-  const MutexLock file_lock(file_mutex_);
-  starts_->clear();
-  file_.reset();
+  const MutexLock store_lock(store_mutex_);
+  crash_detector_->clear();
+  store_.reset();
   const MutexLock lock(mutex_);
   incomplete.swap(open_);
 }
@@ -86,9 +90,9 @@ void Writer::refuse_all(std::exception_ptr error) {
 }
 
 void Writer::copy_to(const std::string& path) {
-  const MutexLock lock(file_mutex_);
-  if (auto* const file = dynamic_cast<StateFile*>(file_.get())) return file->copy_to(path);
-  StateFile::replace(path, [state = std::make_shared<StoredState>(file_->read())](const std::string& partial) {
+  const MutexLock lock(store_mutex_);
+  if (auto* const file = dynamic_cast<StateFile*>(store_.get())) return file->copy_to(path);
+  StateFile::replace(path, [state = std::make_shared<StoredState>(store_->read())](const std::string& partial) {
     StateFile(partial).fill(*state);
   });
 }
@@ -126,7 +130,7 @@ bool Writer::write_next() {
   bool is_news = false;
   bool is_refusing = false;
   {
-    const MutexLock file_lock(file_mutex_);
+    const MutexLock store_lock(store_mutex_);
     UniqueLock lock(mutex_);
     if (open_.empty() || !open_.front()->is_complete()) return false;
     snapshot = open_.front();
@@ -171,7 +175,7 @@ void Writer::commit(Snapshot& snapshot) {
   if (const Snapshot::Result result = snapshot.result(); !result.error && result.skipped.empty()) {
     try {
       amendable_.clear();
-      if (file_->write(header_, snapshot)) starts_->clear();
+      if (store_->write(header_, snapshot)) crash_detector_->clear();
       note_saved(snapshot);
       if (std::ranges::any_of(snapshot.nodes, [](const NodeChanges& node) { return node.amend != nullptr; }))
         amendable_.swap(snapshot.nodes);
@@ -186,7 +190,7 @@ void Writer::commit(Snapshot& snapshot) {
 // The state is valid without them.
 void Writer::write_amendments() try {
   Snapshot again(0, 0, 0, {});
-  const MutexLock lock(file_mutex_);
+  const MutexLock lock(store_mutex_);
   again.nodes.swap(amendable_);
   bool has_changed = false;
   for (NodeChanges& node : again.nodes) {
@@ -194,7 +198,7 @@ void Writer::write_amendments() try {
     node.before_commit = nullptr;
     has_changed = (node.amend && node.amend(node.state.bytes)) || has_changed;
   }
-  if (has_changed) file_->write(header_, again);
+  if (has_changed) store_->write(header_, again);
 } catch (const std::exception& error) {
   log(LogLevel::kWarning, "persist", std::string("cannot note that the last rows have arrived: ") + error.what());
 }
@@ -206,8 +210,8 @@ void Writer::note_saved(const Snapshot& snapshot) {
     bytes += node.state.bytes.size() + node.recorded.bytes.size() + node.values.bytes.size();
     if (node.after_commit) node.after_commit();
   }
-  if (const auto lease = file_->lease()) lease->note_saved();
-  const std::uint64_t file_bytes = file_->size();
+  if (const auto lease = store_->lease()) lease->note_saved();
+  const std::uint64_t file_bytes = store_->size();
   UniqueLock lock(mutex_);
   const bool has_recovered = !refusal_ && !std::exchange(figures_.problem, "").empty();
   ++figures_.saved;

@@ -27,8 +27,9 @@ class Writer : public std::enable_shared_from_this<Writer> {
 
   // Without a thread, the node that completes a snapshot writes it, so that tests in virtual time are repeatable. `report`
   // gets the first error after each success.
-  static std::shared_ptr<Writer> start(std::unique_ptr<StateStore> file, FileHeader header, const Snapshot& first,
-                                       std::shared_ptr<CrashLoopDetector> starts, bool has_thread, Report report);
+  static std::shared_ptr<Writer> start(std::unique_ptr<StateStore> store, FileHeader header, const Snapshot& first,
+                                       std::shared_ptr<CrashLoopDetector> crash_detector, bool has_thread,
+                                       Report report);
   // Writes the snapshots that are complete, and closes the file.
   void stop();
   // See NodeChanges::amend.
@@ -50,23 +51,24 @@ class Writer : public std::enable_shared_from_this<Writer> {
   std::string last_skipped() const;
 
  private:
-  Writer(std::unique_ptr<StateStore> file, FileHeader header, std::shared_ptr<CrashLoopDetector> starts, Report report);
+  Writer(std::unique_ptr<StateStore> store, FileHeader header, std::shared_ptr<CrashLoopDetector> crash_detector,
+         Report report);
   void completed();
   void run();
   bool write_next();
-  void commit(Snapshot& snapshot) PENSTOCK_REQUIRES(file_mutex_);
-  void note_saved(const Snapshot& snapshot) PENSTOCK_REQUIRES(file_mutex_);
+  void commit(Snapshot& snapshot) PENSTOCK_REQUIRES(store_mutex_);
+  void note_saved(const Snapshot& snapshot) PENSTOCK_REQUIRES(store_mutex_);
 
   const FileHeader header_;
-  const std::shared_ptr<CrashLoopDetector> starts_;
+  const std::shared_ptr<CrashLoopDetector> crash_detector_;
   const Report report_;
   const std::uint64_t maker_ = this_thread_number();
   std::thread thread_;
 
-  Mutex file_mutex_;
-  std::unique_ptr<StateStore> file_ PENSTOCK_GUARDED_BY(file_mutex_);
-  std::vector<NodeChanges> amendable_ PENSTOCK_GUARDED_BY(file_mutex_);  // see NodeChanges::amend
-  std::vector<NodeChanges> uncommitted_ PENSTOCK_GUARDED_BY(file_mutex_);
+  Mutex store_mutex_;
+  std::unique_ptr<StateStore> store_ PENSTOCK_GUARDED_BY(store_mutex_);
+  std::vector<NodeChanges> amendable_ PENSTOCK_GUARDED_BY(store_mutex_);  // see NodeChanges::amend
+  std::vector<NodeChanges> uncommitted_ PENSTOCK_GUARDED_BY(store_mutex_);
 
   mutable Mutex mutex_;
   std::condition_variable changed_;

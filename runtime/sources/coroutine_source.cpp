@@ -10,7 +10,7 @@
 #include "runtime/graph/node_files.hpp"
 #include "runtime/graph/topology/topology.hpp"
 #include "runtime/sources/table_refresh.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/snapshot_access.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -133,8 +133,8 @@ void CoroutineNode::saves(SavedState& saved) {
   if (!own_position_) return;
   saved.text(own_position_->signature);
   saved.text(own_position_->bytes);
-  if (!saved.work().is_saving()) return;
-  saved.work().changes->position = own_position_->text();
+  if (!saved.is_saving()) return;
+  snapshot_of(saved).set_position(own_position_->text());
   if (!own_position_->durable_notice || own_position_->bytes.empty()) return;
   saved.when_durable([&own = *own_position_, bytes = own_position_->bytes] {
     if (own.last_noticed == bytes) return;

@@ -12,7 +12,7 @@
 #include "runtime/graph/errors/origins.hpp"
 #include "runtime/graph/node_files.hpp"
 #include "runtime/sources/names/name_finder.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock {
 namespace {
@@ -31,15 +31,15 @@ struct NamesFound {
   }
 
   void saves(SavedState& saved) {
-    if (saved.work().is_describing()) describe(saved.work());
-    is_persisted = saved.work().is_saving();
+    if (detail::StateSpec* const spec = detail::spec_of(saved)) describe(*spec);
+    is_persisted = saved.is_saving();
     need_finder().saves(saved);
   }
 
-  void describe(detail::StateWork& work) const {
-    work.form.files.push_back({.path = pattern, .is_output = false, .is_pattern = true});
-    if (!disposal.move_to.empty()) work.form.files.push_back({.path = disposal.move_to, .is_output = true});
-    work.form.disposes_of_files = disposal.is_wanted();
+  void describe(detail::StateSpec& spec) const {
+    spec.files.push_back({.path = pattern, .is_output = false, .is_pattern = true});
+    if (!disposal.move_to.empty()) spec.files.push_back({.path = disposal.move_to, .is_output = true});
+    spec.disposes_of_files = disposal.is_wanted();
   }
 
   void check_start() const {

@@ -7,7 +7,7 @@
 #include "penstock/log.hpp"
 #include "runtime/files/checksum.hpp"
 #include "runtime/files/file_identity.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_context.hpp"
 
 namespace penstock::detail {
 
@@ -28,7 +28,7 @@ void RangeDigest::saves(SavedState& saved, const std::string& kind, std::uint64_
       "the first " + std::to_string(count) + " elements of its range are not the ones that it has emitted";
   if (!may_vary) throw Error(text + ". Keep them in their order, and add new elements at the end");
   log(LogLevel::kWarning, "persist",
-      "'" + saved.work().node.name() + "' continues at its position, but " + text +
+      "'" + context_of(saved).node->name() + "' continues at its position, but " + text +
           ". That is right if a function computes them differently each time. Otherwise start afresh with "
           "PENSTOCK_START_AFRESH=1");
 }

@@ -8,7 +8,7 @@
 
 namespace penstock::detail {
 
-// A connector puts it into NodeForm::reach when it is described. Thread-safe.
+// A connector puts it into NodeState::reach when it is described. Thread-safe.
 class HealthProbe {
  public:
   static constexpr std::chrono::seconds kLongestProbe{3};

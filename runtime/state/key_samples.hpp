@@ -15,6 +15,10 @@
 #include <string_view>
 #include <vector>
 
+namespace penstock {
+class SavedState;
+}
+
 namespace penstock::detail {
 
 struct NodeChanges;
@@ -49,5 +53,8 @@ class KeySamples {
   std::set<std::string> warned_;
   std::string finding_;
 };
+
+// Adds a key that saves() writes or reads as a text to the node's sample. SavedState::keys() does that by itself.
+void sample_encoded_key(SavedState& saved, std::string_view key);
 
 }  // namespace penstock::detail

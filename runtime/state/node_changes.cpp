@@ -44,26 +44,6 @@ void keep_first_of_each(std::vector<RowChange>& rows) {
 
 }  // namespace
 
-DeferredBytes::DeferredBytes(std::shared_ptr<OpenSnapshot> snapshot, StateBytes& in)
-    : snapshot_(std::move(snapshot)), text_(std::make_shared<std::string>()) {
-  in.gaps.push_back({in.bytes.size(), text_});
-  snapshot_->add_part();
-}
-
-DeferredBytes::~DeferredBytes() {
-  if (snapshot_) fail("its stream was destroyed");
-}
-
-void DeferredBytes::set(std::string text) {
-  *text_ = std::move(text);
-  std::exchange(snapshot_, nullptr)->finish_part();
-}
-
-void DeferredBytes::fail(const std::string& why) {
-  snapshot_->abort(why);
-  set("");
-}
-
 // An id that was erased and used again has two rows, and the erasure has the lower turn.
 void NodeChanges::finish() {
   std::vector<RowChange> none;

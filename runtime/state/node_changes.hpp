@@ -12,19 +12,15 @@
 
 #include "runtime/state/key_samples.hpp"
 #include "runtime/state/mail.hpp"
+#include "runtime/state/snapshot_access.hpp"
 
 namespace penstock::detail {
 
 // A snapshot that is being taken. Thread-safe.
 class OpenSnapshot {
  public:
-  enum class SnapshotResult : std::uint8_t {
-    kDurable,
-    kDropped,  // a later one may succeed
-    kRefused,  // as all later ones are
-  };
   // Calls `notice` on any thread when the snapshot is over, before save() returns.
-  virtual void tell_result(std::function<void(SnapshotResult)> notice) = 0;
+  virtual void add_notice(std::function<void(SnapshotResult)> notice) = 0;
   // Whether it was begun at the end of the input or later.
   virtual bool is_last() const = 0;
 
@@ -48,20 +44,11 @@ struct StateBytes {
   std::vector<Gap> gaps;
 };
 
-// Fills a gap. The snapshot stays open until then. Any thread may use it.
-class DeferredBytes {
- public:
-  DeferredBytes(std::shared_ptr<OpenSnapshot> snapshot, StateBytes& in);
-  DeferredBytes(DeferredBytes&&) noexcept = default;
-  DeferredBytes& operator=(DeferredBytes&&) = delete;
-  ~DeferredBytes();
-
-  void set(std::string text);
-  void fail(const std::string& why);
-
- private:
-  std::shared_ptr<OpenSnapshot> snapshot_;
-  std::shared_ptr<std::string> text_;
+// A row of a snapshot that a store has read. Its value points into StoredState::blocks.
+struct LoadedRow {
+  std::uint64_t key;
+  std::uint64_t turn;
+  std::string_view value;
 };
 
 struct RowChange {

@@ -9,7 +9,9 @@
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/state/lease.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/restore_access.hpp"
+#include "runtime/state/saves_call.hpp"
+#include "runtime/state/snapshot_access.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -18,24 +20,25 @@ constexpr std::uint64_t kOutputSampleBytes = 256;
 
 }  // namespace
 
-std::shared_ptr<OutputPosition> OutputPosition::join(StateWork& work, const std::shared_ptr<DiskFile>& file,
+std::shared_ptr<OutputPosition> OutputPosition::join(SavedState& saved, const std::shared_ptr<DiskFile>& file,
                                                      const std::string& path) {
+  SavesCall& call = SavesCall::of(saved);
   const struct stat status = file->status();
-  auto& known = (*work.shared)["output " + std::to_string(status.st_dev) + " " + std::to_string(status.st_ino)];
-  if (!known) known = std::make_shared<OutputPosition>(file, path, work.form);
-  auto ledger = std::static_pointer_cast<OutputPosition>(known);
-  const bool writes_at_end = gets_results_at_end(work.node);
-  const MutexLock lock(ledger->mutex_);
-  ledger->waits_for_lines_ = ledger->waits_for_lines_ && writes_at_end;
-  ++ledger->sinks_;
-  return ledger;
+  auto& known = (*call.shared)["output " + std::to_string(status.st_dev) + " " + std::to_string(status.st_ino)];
+  if (!known) known = std::make_shared<OutputPosition>(file, path, call.state.context);
+  auto position = std::static_pointer_cast<OutputPosition>(known);
+  const bool writes_at_end = gets_results_at_end(call.node());
+  const MutexLock lock(position->mutex_);
+  position->waits_for_lines_ = position->waits_for_lines_ && writes_at_end;
+  ++position->sinks_;
+  return position;
 }
 
-OutputPosition::OutputPosition(std::shared_ptr<DiskFile> file, std::string path, const NodeForm& form)
+OutputPosition::OutputPosition(std::shared_ptr<DiskFile> file, std::string path, const StateContext& context)
     : path_(std::move(path)),
       absolute_(std::filesystem::absolute(path_)),
-      place_(OutputPlace::of(path_, form.state_file)),
-      lease_(form.lease),
+      place_(OutputPlace::of(path_, context.state_file)),
+      lease_(context.lease),
       file_(std::move(file)) {
   try {
     reader_.emplace(path_, O_RDONLY);
@@ -58,8 +61,7 @@ void OutputPosition::write(std::string_view bytes, std::int64_t last_barrier) {
   const MutexLock lock(mutex_);
   if (!bytes.empty()) roll_back_locked();
   write_all(bytes);
-  for (auto barrier = barriers_.upper_bound(last_barrier); barrier != barriers_.end(); ++barrier)
-    barrier->second.rest += bytes;
+  for (auto entry = extents_.upper_bound(last_barrier); entry != extents_.end(); ++entry) entry->second.rest += bytes;
 }
 
 void OutputPosition::write_all(std::string_view bytes) {
@@ -83,39 +85,36 @@ void OutputPosition::take_back(std::size_t bytes) {
 
 void OutputPosition::Saved::saves(SavedState& saved) {
   saved.text(path);
-  saved.numbers(barrier.length);
-  saved.text(barrier.end);
-  saved.text(barrier.rest);
+  saved.numbers(extent.length);
+  saved.text(extent.end);
+  saved.text(extent.rest);
   place.saves(saved);
 }
 
 void OutputPosition::save(SavedState& saved) {
   const MutexLock lock(mutex_);
-  const auto [entry, is_first] = barriers_.try_emplace(saved.work().barrier);
-  AtBarrier& barrier = entry->second;
+  const auto [entry, is_first] = extents_.try_emplace(snapshot_of(saved).barrier());
+  Extent& extent = entry->second;
   if (is_first) {
-    barrier.length = loaded_.sinks > 0 ? loaded_.length : size();
-    barrier.end = bytes_before(barrier.length);
-    barrier.rest = loaded_.rest;
+    extent.length = loaded_.sinks > 0 ? loaded_.length : size();
+    extent.end = bytes_before(extent.length);
+    extent.rest = loaded_.rest;
   }
-  Saved{path_, barrier, place_}.saves(saved);
-  saved.work().changes->position = path_ + ", byte " + std::to_string(barrier.length + barrier.rest.size());
+  Saved{path_, extent, place_}.saves(saved);
+  snapshot_of(saved).set_position(path_ + ", byte " + std::to_string(extent.length + extent.rest.size()));
   saved.before_commit([self = shared_from_this()] { self->sync(); });
-  if (++barrier.sinks == sinks_)
-    barriers_.erase(barriers_.begin(), std::next(entry));  // an error may have left earlier ones
+  if (++extent.sinks == sinks_)
+    extents_.erase(extents_.begin(), std::next(entry));  // an error may have left earlier ones
 }
 
-bool OutputPosition::is_state_of(std::string_view state, const std::string& path, StateWork work) {
-  Decoder in(state);
-  work.in = &in;
-  SavedState saved(work);
+bool OutputPosition::is_state_of(SavedState& saved, const std::string& path) {
   Saved then;
   try {
     then.saves(saved);
   } catch (const Error&) {
     return false;
   }
-  const OutputPlace now = OutputPlace::of(path, work.form.state_file);
+  const OutputPlace now = OutputPlace::of(path, context_of(saved).state_file);
   if (then.place.is_known()) return then.place.leads_to(now);
   // An earlier release has saved only the spelling. If the job has moved since then, load() compares the content.
   const std::filesystem::path before = real_path(then.path);
@@ -125,10 +124,10 @@ bool OutputPosition::is_state_of(std::string_view state, const std::string& path
 // Whether the bytes after the saved length are from this job. The bytes before it have been compared.
 bool OutputPosition::has_written_it(const Saved& then) const {
   // Other files may begin with the same header.
-  const bool is_recognised = then.barrier.length > kOutputSampleBytes || std::ranges::count(then.barrier.end, '\n') > 1;
+  const bool is_recognised = then.extent.length > kOutputSampleBytes || std::ranges::count(then.extent.end, '\n') > 1;
   if (then.place.is_known()) {
     return then.place.file.is_same_file(place_.file) ||
-           then.place.was_copied_to(place_, then.barrier.length, is_recognised) ||
+           then.place.was_copied_to(place_, then.extent.length, is_recognised) ||
            (is_recognised && then.place.path == place_.path);
   }
   // For the state of an earlier release, only the times can show that another working folder has a foreign file.
@@ -139,36 +138,38 @@ bool OutputPosition::load(SavedState& saved) {
   Saved then;
   then.saves(saved);
   const std::string& path = then.path;
-  AtBarrier& barrier = then.barrier;
+  Extent& extent = then.extent;
   const bool is_meant =
       path == path_ || then.place.leads_to(place_) || (!then.place.is_known() && real_path(path) == place_.path);
-  if (!is_meant && barrier.length == 0 && barrier.rest.empty()) return false;
-  if (size() < barrier.length) {
+  if (!is_meant && extent.length == 0 && extent.rest.empty()) return false;
+  if (size() < extent.length) {
     throw Error("its file '" + std::filesystem::absolute(path_).string() + "' " +
                 (size() == 0 ? "was missing or empty" : "has " + std::to_string(size()) + " bytes") +
-                ", but the snapshot has recorded " + std::to_string(barrier.length) +
-                " bytes. Put the whole file back");
+                ", but the snapshot has recorded " + std::to_string(extent.length) + " bytes. Put the whole file back");
   }
-  if (reader_ && !bytes_before(barrier.length).ends_with(barrier.end))
+  if (reader_ && !bytes_before(extent.length).ends_with(extent.end))
     throw Error("its file '" + path_ + "' is not the one that it has written, '" + path + "'. Put that file back");
-  if (size() > barrier.length && !has_written_it(then)) {
+  if (size() > extent.length && !has_written_it(then)) {
     throw Error("its file '" + place_.path + "' is not the one that it has written" +
                 (then.place.is_known() && then.place.path != place_.path ? ", '" + then.place.path + "'" : "") +
                 ". Start the program with that file, in its old working folder. If this file is a copy of it, shorten "
                 "the copy to " +
-                std::to_string(barrier.length) + " bytes");
+                std::to_string(extent.length) + " bytes");
   }
   const MutexLock lock(mutex_);
-  if (loaded_.sinks == 0 || barrier.rest.size() > loaded_.rest.size()) loaded_ = std::move(barrier);
+  if (loaded_.sinks == 0 || extent.rest.size() > loaded_.rest.size()) loaded_ = std::move(extent);
   loaded_.sinks = 1;
-  if (!waits_for_lines_) saved.work().when_accepted = [self = shared_from_this()] { self->roll_back(); };
+  if (!waits_for_lines_) restore_of(saved).when_accepted([self = shared_from_this()] { self->roll_back(); });
   return true;
 }
 
-bool OutputPosition::truncate_later(std::string start) {
+bool OutputPosition::truncate_later(SavedState& saved, std::string start) {
   const MutexLock lock(mutex_);
   if (loaded_.sinks == 0 && waits_for_lines_) loaded_ = {.rest = std::move(start), .sinks = 1};
-  return loaded_.sinks > 0;
+  if (loaded_.sinks == 0) return false;
+  // The old lines will be replaced, so persist() must not warn that they may appear twice.
+  for (FileUse& file : SavesCall::of(saved).state.spec.files) file.is_appended = false;
+  return true;
 }
 
 void OutputPosition::roll_back() {

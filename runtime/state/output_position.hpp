@@ -23,15 +23,15 @@
 namespace penstock::detail {
 
 class Lease;
-struct NodeForm;
+struct StateContext;
 
 // Thread-safe.
 class OutputPosition : public std::enable_shared_from_this<OutputPosition> {
  public:
   // Returns the ledger of this open file, and counts one more sink of it.
-  static std::shared_ptr<OutputPosition> join(StateWork& work, const std::shared_ptr<DiskFile>& file,
+  static std::shared_ptr<OutputPosition> join(SavedState& saved, const std::shared_ptr<DiskFile>& file,
                                               const std::string& path);
-  OutputPosition(std::shared_ptr<DiskFile> file, std::string path, const NodeForm& form);
+  OutputPosition(std::shared_ptr<DiskFile> file, std::string path, const StateContext& context);
   ~OutputPosition();  // logs a warning if the file has fewer lines than before the restart
   OutputPosition(const OutputPosition&) = delete;
   OutputPosition& operator=(const OutputPosition&) = delete;
@@ -45,12 +45,12 @@ class OutputPosition : public std::enable_shared_from_this<OutputPosition> {
   // Cuts the file back to the loaded snapshot, unless that was done.
   void roll_back();
   // Lets roll_back() replace the content by this text. Returns false if the file must be truncated now.
-  bool truncate_later(std::string start);
+  bool truncate_later(SavedState& saved, std::string start);
   // Whether a sink has saved this state for the file that `path` leads to now.
-  static bool is_state_of(std::string_view state, const std::string& path, StateWork work);
+  static bool is_state_of(SavedState& saved, const std::string& path);
 
  private:
-  struct AtBarrier {
+  struct Extent {
     std::uint64_t length = 0;
     std::string end;   // the last bytes before `length`
     std::string rest;  // to be appended
@@ -61,7 +61,7 @@ class OutputPosition : public std::enable_shared_from_this<OutputPosition> {
     void saves(SavedState& saved);
 
     std::string path;  // as the program has spelled it
-    AtBarrier barrier;
+    Extent extent;
     OutputPlace place;
   };
 
@@ -82,8 +82,8 @@ class OutputPosition : public std::enable_shared_from_this<OutputPosition> {
   std::optional<DiskFile> reader_;  // none if the program may only write the file
   Mutex mutex_;
   std::size_t sinks_ PENSTOCK_GUARDED_BY(mutex_) = 0;
-  std::map<std::int64_t, AtBarrier> barriers_ PENSTOCK_GUARDED_BY(mutex_);
-  AtBarrier loaded_ PENSTOCK_GUARDED_BY(mutex_);  // has no sinks once the file is cut back
+  std::map<std::int64_t, Extent> extents_ PENSTOCK_GUARDED_BY(mutex_);
+  Extent loaded_ PENSTOCK_GUARDED_BY(mutex_);  // has no sinks once the file is cut back
   bool waits_for_lines_ PENSTOCK_GUARDED_BY(mutex_) = true;
   std::uint64_t owed_lines_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // that the restart has cut off, less those written since
   std::string damage_ PENSTOCK_GUARDED_BY(mutex_);            // why no further snapshot may rely on the file

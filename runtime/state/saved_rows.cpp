@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "penstock/error.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/saves_call.hpp"
 
 namespace penstock {
 namespace detail {
@@ -63,8 +63,8 @@ struct RowChanges {
   }
 
   // If write() throws, its row and those after it stay changed.
-  void save(std::uint64_t group, StateWork& work, absl::FunctionRef<void(SavedRow&)> write) {
-    NodeChanges& to = *work.changes;
+  void save(std::uint64_t group, SavesCall& call, absl::FunctionRef<void(SavedRow&)> write) {
+    NodeChanges& to = *call.changes;
     to.rows.reserve(to.rows.size() + erased.size() + changed.size() - holes);
     free_ids.insert(free_ids.end(), erased.begin(), erased.end());
     for (const std::uint32_t id : erased) to.rows.push_back({group | id, 0, 0, 0});
@@ -73,7 +73,7 @@ struct RowChanges {
       if (row == nullptr) continue;
       const std::size_t offset = to.values.bytes.size();
       write(*row);
-      if (work.row_hash) compare_with_route(*row, *std::exchange(work.row_hash, std::nullopt));
+      if (call.row_hash) compare_with_route(*row, *std::exchange(call.row_hash, std::nullopt));
       if (row->id_ == 0) row->id_ = new_id();
       to.rows.push_back({group | row->id_, ++last_turn, offset, to.values.bytes.size() - offset});
       std::exchange(row, nullptr)->change_ = 0;
@@ -86,7 +86,7 @@ struct RowChanges {
   }
 
   // `rows` are sorted by id.
-  void load(std::span<const LoadedRow> rows, StateWork& work, absl::FunctionRef<void()> read, EqualKeys equal) {
+  void load(std::span<const LoadedRow> rows, SavesCall& call, absl::FunctionRef<void()> read, EqualKeys equal) {
     std::vector<std::pair<std::uint64_t, const LoadedRow*>> in_turn;
     in_turn.reserve(rows.size());
     erased.reserve(rows.size());
@@ -100,13 +100,13 @@ struct RowChanges {
     std::ranges::sort(in_turn);
     for (const auto& [turn, row] : in_turn) {
       Decoder in(row->value);
-      work.in = &in;
+      call.in = &in;
       const std::size_t before = changed.size();
       read();
       const bool is_new = changed.size() > before && changed.back()->id_ == 0;
       if (!is_new && equal == EqualKeys::kRefuse)
         throw Error("an upgrade or another key function gives two of its states the same key. Keep the keys distinct");
-      work.check_input(true);
+      call.check_input(true);
       last_turn = turn;
       const auto id = static_cast<std::uint32_t>(row->key);
       if (!is_new) {
@@ -115,32 +115,32 @@ struct RowChanges {
       }
       ++ids_in_use;
       changed.back()->id_ = id;
-      if (work.rewrites_rows) continue;
+      if (call.rewrites_rows) continue;
       changed.back()->change_ = 0;
       changed.pop_back();
     }
   }
 
   // The rows stay changed, because the new shard has saved none of them. Those of one former shard keep their order.
-  void inherit(std::uint64_t group, StateWork& work, absl::FunctionRef<void()> read, EqualKeys equal) {
+  void inherit(std::uint64_t group, SavesCall& call, absl::FunctionRef<void()> read, EqualKeys equal) {
     std::vector<std::pair<std::uint64_t, const LoadedRow*>> in_turn;
-    for (const std::vector<LoadedRow>* const of_shard : work.reshard_input->rows) {
+    for (const std::vector<LoadedRow>* const of_shard : call.reshard_input->rows) {
       for (const LoadedRow& row : rows_of_group(*of_shard, group)) in_turn.emplace_back(row.turn, &row);
     }
     std::ranges::stable_sort(in_turn, {}, [](const auto& each) { return each.first; });
     for (const auto& [turn, row] : in_turn) {
       Decoder in(row->value);
-      work.in = &in;
+      call.in = &in;
       const std::size_t before = changed.size() - holes;
       read();
       const bool is_new = changed.size() - holes > before;
-      if (std::exchange(work.is_foreign_row, false)) {
+      if (std::exchange(call.is_foreign_row, false)) {
         if (is_new) throw Error("it has loaded a key of another shard");
         continue;
       }
       if (!is_new && equal == EqualKeys::kRefuse)
         throw Error("two states of the former shards have the same key. Keep the keys distinct");
-      work.check_input(true);
+      call.check_input(true);
     }
   }
 
@@ -200,23 +200,23 @@ void detail::SavedRows::saves_with(SavedState& saved, std::size_t size, const Ca
 
 void SavedState::rows(detail::SavedRows& rows, std::size_t size, absl::FunctionRef<void(detail::SavedRow&)> write,
                       absl::FunctionRef<void()> read, detail::EqualKeys equal) {
-  const std::uint64_t group = detail::kRowsInGroup * work_.next_rows++;
-  if (work_.is_describing()) {
-    work_.form.has_state = true;
-    if (size > 0) work_.form.refusal = "has got elements already. Call persist() before the first emit()";
+  const std::uint64_t group = detail::kRowsInGroup * call_.next_rows++;
+  if (call_.is_describing()) {
+    call_.state.has_state = true;
+    if (size > 0) call_.state.spec.refusal = "has got elements already. Call persist() before the first emit()";
     return;
   }
   if (!rows.changes_) rows.changes_.reset(new detail::RowChanges);
-  rows.changes_->placement = work_.form.reshard.placement;
+  rows.changes_->placement = call_.state.placement;
   if (is_loading()) {
-    Decoder* const state = work_.in;
-    work_.reshard_input != nullptr ? rows.changes_->inherit(group, work_, read, equal)
-                                   : rows.changes_->load(detail::rows_of_group(work_.rows, group), work_, read, equal);
-    work_.in = state;
+    Decoder* const state = call_.in;
+    call_.reshard_input != nullptr ? rows.changes_->inherit(group, call_, read, equal)
+                                   : rows.changes_->load(detail::rows_of_group(call_.rows, group), call_, read, equal);
+    call_.in = state;
   } else {
-    detail::StateBytes* const state = std::exchange(work_.out, &work_.changes->values);
-    rows.changes_->save(group, work_, write);
-    work_.out = state;
+    detail::StateBytes* const state = std::exchange(call_.out, &call_.changes->values);
+    rows.changes_->save(group, call_, write);
+    call_.out = state;
   }
 }
 

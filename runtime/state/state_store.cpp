@@ -28,7 +28,7 @@ std::size_t digest_of_snapshot(const SnapshotContent& snapshot) {
   return digest;
 }
 
-// Several nodes may have one id: see NodeForm::shared_name.
+// Several nodes may have one id: see NodeState::shared_name.
 std::vector<std::size_t> nodes_to_store(const FileHeader& header, const SnapshotContent& snapshot) {
   std::map<std::uint64_t, std::size_t> by_id;
   for (std::size_t i = 0; i < header.nodes.size(); ++i) {

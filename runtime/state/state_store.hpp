@@ -10,10 +10,16 @@
 #include <string>
 #include <vector>
 
+#include "penstock/loop.hpp"
+#include "penstock/shard.hpp"
+#include "runtime/state/node_changes.hpp"
 #include "runtime/state/reshard/readiness.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/reshard/reshard_spec.hpp"
 
 namespace penstock::detail {
+
+class HealthProbe;
+class Lease;
 
 inline constexpr unsigned kKeyBits = 40;  // of a row within its node
 inline constexpr std::size_t kMostShards = 1024;
@@ -24,11 +30,11 @@ struct FileNodeHeader {
   static constexpr std::uint64_t kWasForgotten = 2;  // so PersistOptions::forget has done its work
   static constexpr std::uint64_t kWasDivided = 4;    // see KeyPlacement
   static constexpr std::uint64_t kIsStranded = 8;    // outside shard 0, and older than an exchange without a key
-  static constexpr unsigned kHeritageShift = 8;
+  static constexpr unsigned kReshardModeShift = 8;
   static constexpr const char* kRowCounts = "row counts";  // a kind: see persist/saved_counts.hpp
 
   bool has_row_counts() const { return kind == kRowCounts; }
-  ReshardMode mode() const { return static_cast<ReshardMode>(flags >> kHeritageShift & 0xFFU); }
+  ReshardMode mode() const { return static_cast<ReshardMode>(flags >> kReshardModeShift & 0xFFU); }
 
   std::uint64_t id = 0;  // 0 for a node that is not in the file
   std::string name;
@@ -62,7 +68,7 @@ struct StoredState {
   std::vector<StoredNode> nodes;
   std::deque<std::string> blocks;  // have the values of the rows
   Shard shard = {};
-  std::optional<std::chrono::system_clock::time_point> start_of_shards = {};  // see NodeForm
+  std::optional<std::chrono::system_clock::time_point> start_of_shards = {};  // see NodeState
   Readiness readiness = {};
   // After a change of the number of shards, until this one has a snapshot: the states of all former shards.
   std::vector<std::shared_ptr<const StoredState>> former = {};

@@ -5,7 +5,7 @@
 
 #include "penstock/detail/graph/source_control.hpp"
 #include "runtime/graph/topology/topology.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/restore_access.hpp"
 
 namespace penstock::detail {
 
@@ -115,7 +115,7 @@ void PartitionTimes::saves(SavedState& saved) {
   for (auto& [name, newest] : all) {
     saved.text(name);
     saved.numbers(newest);
-    if (saved.is_loading()) newest = saved.work().form.unless_too_late(newest);
+    if (saved.is_loading()) newest = restore_of(saved).unless_too_late(newest);
   }
   if (saved.is_loading()) restored_.insert(all.begin(), all.end());
 }

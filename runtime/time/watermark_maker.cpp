@@ -10,7 +10,9 @@
 #include "penstock/log.hpp"
 #include "runtime/files/file_identity.hpp"
 #include "runtime/state/afresh.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/reshard/reshard_spec.hpp"
+#include "runtime/state/restore_access.hpp"
+#include "runtime/state/state_spec.hpp"
 #include "runtime/time/backlog_wait.hpp"
 #include "runtime/time/clock_facts.hpp"
 #include "runtime/time/partition_times.hpp"
@@ -72,9 +74,9 @@ void WatermarkMaker::report(NodeReport& report) const {
 }
 
 void WatermarkMaker::saves(SavedState& saved) {
-  saved.work().form.needs_no_name = true;
+  if (StateSpec* const spec = spec_of(saved)) spec->needs_no_name = true;
   offer_reshard_mode(saved, ReshardMode::kMerged);
-  if (EventNanos newest = kUntimed; is_merging(saved) && !own_partitions_ && Decoder(*saved.work().in).read(newest))
+  if (EventNanos newest = kUntimed; is_merging(saved) && !own_partitions_ && restore_of(saved).peek().read(newest))
     inherited_ = std::max(inherited_, newest);
   is_merging(saved) ? saved.watermark(newest_) : saved.numbers(newest_);
   saved.watermark(before_end_);
@@ -84,10 +86,10 @@ void WatermarkMaker::saves(SavedState& saved) {
   (own_partitions_ ? *own_partitions_ : none).saves(saved);
   if (saved.is_loading() ? saved.has_more() : inherited_ > followed_)
     inherited_ = std::max(inherited_, static_cast<EventNanos>(saved.number(static_cast<std::uint64_t>(inherited_))));
-  if (saved.is_loading()) inherited_ = saved.work().form.unless_too_late(inherited_);
-  if (!own_partitions_ || !is_merging(saved) || !saved.work().reshard_input->is_last) return;
+  if (saved.is_loading()) inherited_ = restore_of(saved).unless_too_late(inherited_);
+  if (!own_partitions_ || !is_merging(saved) || !restore_of(saved).is_last_former_shard()) return;
   // The partitions of a new shard may all be ahead of the slowest former shard, and get no further element soon.
-  const EventNanos slowest = own_partitions_->keep_restored(*saved.work().reshard_input->own_partitions);
+  const EventNanos slowest = own_partitions_->keep_restored(restore_of(saved).own_partitions());
   if (slowest == kUntimed || before_end_ == kUntimed || backlog_) return;
   newest_ = std::max(newest_, slowest);
   before_end_ = std::max(before_end_, watermark_after(slowest, options_));
@@ -106,7 +108,7 @@ void WatermarkMaker::drop_saved_future(SavedState& saved) {
                    ", which is in the future and makes all earlier elements late. To drop that watermark, set "
                    "max_ahead of event_time()");
   }
-  saved.work().form.latest_watermark = limit;
+  restore_of(saved).drop_watermarks_after(limit);
   newest_ = kUntimed;
   std::string text = start + ", which exceeds max_ahead. That element stays in the results. ";
   if (before_end_ > limit) {

@@ -128,6 +128,16 @@ def check_only_the_graph_searches_itself():
             breach(path, f"uses {found.group(0)}: ask runtime/graph/topology/topology.hpp, or use shape_cache.hpp")
 
 
+def check_nodes_stay_out_of_snapshots():
+    """SavedState opens itself only to SavesCall. No header of runtime/state passes that class on to the nodes."""
+    private = re.compile(r"state/saves_call\.hpp|\bSavesCall::")
+    for path in sources("runtime", "client", "scheduler", "worker", "proto"):
+        is_state = path.is_relative_to(ROOT / "runtime/state") and (path.suffix == ".cpp" or path.stem == "saves_call")
+        is_persist = path.is_relative_to(ROOT / "runtime/persist") and not path.is_relative_to(ROOT / "runtime/persist/include")
+        if not is_state and not is_persist and (found := private.search(path.read_text())):
+            breach(path, f"uses {found.group(0)}: call spec_of(), context_of(), snapshot_of() or restore_of() instead")
+
+
 def check_casts_are_few():
     most = 60
     count = sum(path.read_text().count("dynamic_cast<") for path in sources("runtime", "client", "scheduler", "worker", "proto"))

@@ -12,7 +12,7 @@
 #include "runtime/connectors/kafka/consumer.hpp"
 #include "runtime/graph/errors/origins.hpp"
 #include "runtime/graph/topology/topology.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock {
 namespace kafka {
@@ -33,9 +33,9 @@ struct Memory {
     share->learn(saved);
     positions->saves(saved);
     fingerprints->saves(saved);
-    if (saved.work().is_describing()) {
-      saved.work().form.reach = reach;
-    } else if (saved.is_loading() ? saved.work().in->left() > 0 : !share->is_whole() || table->current_at != 0) {
+    if (detail::StateSpec* const spec = detail::spec_of(saved)) {
+      spec->health_probe = reach;
+    } else if (saved.is_loading() ? saved.has_more() : !share->is_whole() || table->current_at != 0) {
       share->saves(saved);
       saved.watermark(table->current_at);
     }

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "runtime/connectors/kafka/sink_setup.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock {
 namespace detail {
@@ -55,7 +55,7 @@ kafka::Conf KafkaSinkSetup::configure_transactions(const std::string& name) cons
 }
 
 void declare_brokers(const KafkaSinkSetup& setup, SavedState& saved) {
-  if (saved.work().is_describing()) saved.work().form.reach = setup.reach;
+  if (StateSpec* const spec = spec_of(saved)) spec->health_probe = setup.reach;
 }
 
 }  // namespace detail

@@ -16,7 +16,7 @@
 #include "runtime/connectors/mqtt/durable_subscriber.hpp"
 #include "runtime/connectors/mqtt/subscription.hpp"
 #include "runtime/connectors/tcp_reach.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock {
 namespace mqtt {
@@ -76,9 +76,9 @@ class Subscriber final : public Events {
     return made;
   }
 
-  void describe(detail::NodeForm& form) {
-    form.reach = reach_;
-    form.when_continued = [this] { subscription_.expect_session(); };
+  void describe(detail::StateSpec& spec) {
+    spec.health_probe = reach_;
+    spec.when_continued = [this] { subscription_.expect_session(); };
   }
   void begin() {
     error_ = nullptr;
@@ -261,17 +261,20 @@ Source<MqttMessage> from_mqtt(std::vector<std::string> filters, FromMqttOptions 
   options.max_waiting_bytes.at_least(1, "from_mqtt(): max_waiting_bytes");
   if (options.durable) return mqtt::make_durable_subscriber(std::move(filters), options);
   const auto subscriber = mqtt::Subscriber::make(std::move(filters), options);
-  return detail::make_coroutine_source<MqttMessage>(
-      "from_mqtt",
-      [subscriber](Emitter<MqttMessage> out) {
-        subscriber->begin();
-        out.node().set_is_behind(true);
-        return mqtt::emit_messages(out, subscriber);
-      },
-      {.loop = options.loop,
-       .on_stop = [subscriber] { subscriber->stop(); },
-       .saves = [subscriber](SavedState& saved) { subscriber->describe(saved.work().form); },
-       .facts = {.can_be_durable = true}});
+  return detail::make_coroutine_source<MqttMessage>("from_mqtt",
+                                                    [subscriber](Emitter<MqttMessage> out) {
+                                                      subscriber->begin();
+                                                      out.node().set_is_behind(true);
+                                                      return mqtt::emit_messages(out, subscriber);
+                                                    },
+                                                    {.loop = options.loop,
+                                                     .on_stop = [subscriber] { subscriber->stop(); },
+                                                     .saves =
+                                                         [subscriber](SavedState& saved) {
+                                                           if (detail::StateSpec* const spec = detail::spec_of(saved))
+                                                             subscriber->describe(*spec);
+                                                         },
+                                                     .facts = {.can_be_durable = true}});
 }
 
 }  // namespace penstock

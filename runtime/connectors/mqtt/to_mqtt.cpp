@@ -11,7 +11,7 @@
 #include "runtime/connectors/mqtt/connection.hpp"
 #include "runtime/connectors/stall_watch.hpp"
 #include "runtime/connectors/tcp_reach.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock {
 namespace mqtt {
@@ -252,7 +252,9 @@ class MqttSink : public detail::SendingSink<MqttSink<T>, T> {
         publisher_(Publisher::make(*options_)) {}
 
   void start() override { this->need_loop(options_->loop); }
-  void saves(SavedState& saved) override { saved.work().form.reach = publisher_->reach(); }
+  void saves(SavedState& saved) override {
+    if (detail::StateSpec* const spec = detail::spec_of(saved)) spec->health_probe = publisher_->reach();
+  }
 
   void send(const T& value, typename Base::Sent sent) {
     Outgoing outgoing = outgoing_of(value);

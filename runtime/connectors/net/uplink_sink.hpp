@@ -12,7 +12,7 @@
 #include "penstock/detail/nodes/sending_sink.hpp"
 #include "penstock/error.hpp"
 #include "penstock/stream.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::net {
 
@@ -36,7 +36,9 @@ class UplinkSink : public detail::SendingSink<UplinkSink, std::string> {
     uplink_->check(text);
     uplink_->send(text, [sent = std::move(sent)](std::exception_ptr error) mutable { sent(std::move(error)); });
   }
-  void saves(SavedState& saved) override { saved.work().form.reach = uplink_->reach(); }
+  void saves(SavedState& saved) override {
+    if (detail::StateSpec* const spec = detail::spec_of(saved)) spec->health_probe = uplink_->reach();
+  }
   void end_now(detail::Delivery& delivery) override {
     SendingSink::end_now(delivery);
     uplink_->finish();

@@ -18,7 +18,8 @@
 #include "runtime/connectors/postgres/source/position_filter.hpp"
 #include "runtime/formats/names.hpp"
 #include "runtime/sources/table_refresh.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_context.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail {
 
@@ -310,8 +311,8 @@ std::shared_ptr<PostgresSource> postgres_source(const std::string& connection, c
 
 CoroutineOptions postgres_node_options(const std::shared_ptr<PostgresSource>& source) {
   const auto saves = [source](SavedState& saved) {
-    if (saved.work().is_describing()) saved.work().form.reach = source->reach;
-    if (saved.is_loading()) source->may_read_again = saved.work().form.may_read_again;
+    if (StateSpec* const spec = spec_of(saved)) spec->health_probe = source->reach;
+    if (saved.is_loading()) source->may_read_again = context_of(saved).may_read_again;
     source->progress.saves(saved);
   };
   return {

@@ -8,11 +8,16 @@
 #include <set>
 
 #include "penstock/detail/graph/input_end.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/files/truncation.hpp"
 #include "runtime/graph/node_files.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/reshard/reshard_spec.hpp"
+#include "runtime/state/restore_access.hpp"
+#include "runtime/state/snapshot_access.hpp"
+#include "runtime/state/state_context.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail::rolling {
 namespace {
@@ -50,10 +55,10 @@ void transfer_part(SavedState& saved, Part& part) {
 void drop_former_spool(SavedState& saved, const std::filesystem::path& root) {
   Spool spool(root);
   spool.saves(saved);
-  saved.work().when_accepted = [folder = spool.folder()] {
+  restore_of(saved).when_accepted([folder = spool.folder()] {
     std::error_code ignored;
     std::filesystem::remove_all(folder, ignored);
-  };
+  });
 }
 
 }  // namespace
@@ -330,14 +335,11 @@ void Dataset::remove_folder(bool with_files) const {
 // ---- snapshots ----
 
 void Dataset::saves(SavedState& saved) {
-  StateWork& work = saved.work();
   saved.setting("output", "rolled files, format 1");
   saved.needs_local_files(pattern_.root());
-  if (work.is_describing()) {
-    work.form.files.push_back({.path = pattern_.example(), .is_output = true});
-  }
-  if (saved.is_saving()) work.changes->position = place_of_root(work.form);
-  if (saved.is_saving() && work.barrier == 0) begin_run(saved);
+  if (StateSpec* const spec = spec_of(saved)) spec->files.push_back({.path = pattern_.example(), .is_output = true});
+  if (saved.is_saving()) snapshot_of(saved).set_position(place_of_root(context_of(saved)));
+  if (saved.is_saving() && snapshot_of(saved).is_first()) begin_run(saved);
   std::string layout = layout_;
   saved.text(layout);
   if (!target_.is_whole_file) offer_reshard_mode(saved, ReshardMode::kMerged);
@@ -359,9 +361,9 @@ void Dataset::saves(SavedState& saved) {
 }
 
 // Returns the folder of the dataset relative to the state file, so the result stays the same if the whole job is moved.
-std::string Dataset::place_of_root(const NodeForm& form) const {
-  if (form.state_file.empty()) return pattern_.root();
-  return pattern_.root().lexically_relative(std::filesystem::path(form.state_file).parent_path());
+std::string Dataset::place_of_root(const StateContext& context) const {
+  if (context.state_file.empty()) return pattern_.root();
+  return pattern_.root().lexically_relative(std::filesystem::path(context.state_file).parent_path());
 }
 
 // This function reads the start of the state that saves() has written, so both must agree.
@@ -369,9 +371,9 @@ bool Dataset::remove_published(SavedState& old) {
   std::string layout;
   old.text(layout);
   // With another folder or pattern, the old names would lead to other files.
-  const std::string_view place = old.work().position;
+  const std::string_view place = restore_of(old).position();
   if (!layout.starts_with("'" + pattern_.below_root() + "' in ") ||
-      (!place.empty() && place != place_of_root(old.work().form)))
+      (!place.empty() && place != place_of_root(context_of(old))))
     return false;
   Spool spool(pattern_.root());
   spool.saves(old);
@@ -410,7 +412,7 @@ void Dataset::resume(SavedState& saved, const std::string& saved_layout) {
                   std::ranges::count(part.name, '\0') == 1);
     spool_.pin(part.first_segment);
     all_bytes_ += part.bytes;
-    part.opened = saved.work().node.loop()->now();
+    part.opened = sink_.loop()->now();
     part.save = 1;
     if (part.staged != 0) {
       staged_.push_back(&part);
@@ -423,7 +425,7 @@ void Dataset::resume(SavedState& saved, const std::string& saved_layout) {
 }
 
 void Dataset::begin_run(SavedState& saved) {
-  lease_ = saved.work().form.lease;
+  lease_ = context_of(saved).lease;
   if (saved.shard().count > 1) pattern_.set_shard(saved.shard().index);
   std::set<WorkFile> left = spool_.begin_run();
   for (const Part* const part : staged_) left.erase(part->staged);

@@ -21,7 +21,7 @@
 #include "runtime/formats/rolled/part_numbers.hpp"
 #include "runtime/formats/rolled/publisher.hpp"
 #include "runtime/formats/rolled/row_runs.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_context.hpp"
 
 namespace penstock::detail::rolling {
 
@@ -92,7 +92,7 @@ class Dataset {
   void forget(Part& part, std::uint64_t save);
   std::filesystem::path path_of(const Part& part) const;
   std::filesystem::path incomplete_path() const;
-  std::string place_of_root(const NodeForm& form) const;
+  std::string place_of_root(const StateContext& context) const;
   void begin_run(SavedState& saved);
   void resume(SavedState& saved, const std::string& saved_layout);
 

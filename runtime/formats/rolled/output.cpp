@@ -14,6 +14,8 @@
 #include "runtime/formats/rolled/dataset.hpp"
 #include "runtime/graph/errors/shortage.hpp"
 #include "runtime/outbox/commit_driver.hpp"
+#include "runtime/state/snapshot_access.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail {
 namespace rolling {
@@ -79,20 +81,20 @@ class Output final : public RolledOutput, CommittingSink {
   }
 
   void saves(SavedState& saved) override {
-    StateWork& work = saved.work();
-    is_persisted_ = is_persisted_ || !work.is_describing();
+    is_persisted_ = is_persisted_ || !is_describing(saved);
     if (saved.is_saving()) {
-      driver_.note_save(work);
-      if (work.barrier > 0 && node_.snapshotter()->coordinator().is_draining() && !files_.target().is_whole_file) {
+      const SnapshotAccess snapshot = snapshot_of(saved);
+      driver_.note_save(snapshot);
+      if (!snapshot.is_first() && node_.snapshotter()->coordinator().is_draining() && !files_.target().is_whole_file) {
         files_.close_all();
         driver_.step_soon();
       }
       gets_all_rows_again_ = phase().has_seen_last() && files_.is_unused_file() && gets_results_at_end(node_);
-      if (!attempt([this] { files_.flush(); })) work.snapshot->abort(title() + " " + text_of_cause(driver_.cause()));
+      if (!attempt([this] { files_.flush(); })) snapshot.abort(title() + " " + text_of_cause(driver_.cause()));
     }
     has_flushed_ = saved.flag(has_flushed_) || has_flushed_;
     files_.saves(saved);
-    if (work.is_describing()) work.form.remove_output = [this](SavedState* old) { remove_output(old); };
+    if (StateSpec* const spec = spec_of(saved)) spec->remove_output = [this](SavedState* old) { remove_output(old); };
   }
 
   void dismantle() override {

@@ -40,7 +40,7 @@ namespace penstock {
 namespace detail {
 class Backlog;
 class Upstreams;
-struct StateWork;
+struct SavesCall;
 template <class T>
 class SavedValues;
 }  // namespace detail
@@ -48,7 +48,7 @@ class SavedValues;
 // The argument of a node's saves().
 class SavedState {
  public:
-  explicit SavedState(detail::StateWork& work) : work_(work) {}
+  explicit SavedState(detail::SavesCall& call) : call_(call) {}
 
   // Saves these members, or loads them.
   template <class... T>
@@ -157,14 +157,15 @@ class SavedState {
   // Throws Error if a new shard has loaded more keys than the node would keep.
   void require_room(std::size_t keys, std::size_t max_keys) const;
 
-  detail::StateWork& work() const { return work_; }
   // For the elements that a snapshot records.
   std::size_t declare(const detail::StoredType& type, detail::Upstreams* inlet);
 
  private:
+  friend struct detail::SavesCall;
+
   void declare_keys(std::size_t slot, detail::KeyHash hash);
 
-  detail::StateWork& work_;
+  detail::SavesCall& call_;
 };
 
 namespace detail {

@@ -30,9 +30,9 @@ bool ends_only_in_tables(NodeBase& node) {
 
 // An undivided source without a position, such as a server, gets other elements in each shard.
 Spread spread_of_root(const NodePlan& plan) {
-  const NodeForm& form = plan.form;
-  if (form.takes_shard || (form.own_shard && form.own_shard->count > 1)) return kAsRead;
-  return form.has_state || ends_only_in_tables(*plan.node) ? kInEachShard : kAsRead;
+  const NodeState& state = plan.state;
+  if (state.context.takes_shard || (state.spec.own_shard && state.spec.own_shard->count > 1)) return kAsRead;
+  return state.has_state || ends_only_in_tables(*plan.node) ? kInEachShard : kAsRead;
 }
 
 // These return the end of a sentence that begins with the node's name, or nothing.
@@ -40,7 +40,7 @@ Spread spread_of_root(const NodePlan& plan) {
 std::string problem_of_exchange(ExchangeNode& node, const SnapshotPlan& graph_plan) {
   if (!node.life()->is_named()) return "keeps its mail under its name. Add .named(\"...\") to it";
   const auto is_namesake = [&](const NodePlan& other) { return other.node != &node && other.name == node.name(); };
-  if (std::ranges::any_of(graph_plan.plans, is_namesake)) return "is the name of several nodes. Give each its own";
+  if (std::ranges::any_of(graph_plan.nodes, is_namesake)) return "is the name of several nodes. Give each its own";
   if (node.element_signature() == "?")
     return "has elements that cannot be encoded. Use plain structs and standard containers, or see codec.hpp";
   if (is_in_cycle(node)) return "is in a cycle, which could never end. Move it before the cycle";
@@ -74,18 +74,18 @@ void warn_of_whole_input(const NodeBase& node) {
 
 void activate_exchange(NodePlan& plan, ExchangeNode& node, const SnapshotPlan& graph_plan, std::size_t shards) {
   Exchange& exchange = node.activate(shards);
-  plan.form.has_state = true;
-  plan.form.slots = {{.signature = node.has_key() ? "key = yes" : "key = no", .is_setting = true}};
+  plan.state.has_state = true;
+  plan.state.slots = {{.signature = node.has_key() ? "key = yes" : "key = no", .is_setting = true}};
   std::string partials = "none";
   if (const std::vector<NodePtr> next = downstreams_of(node); next.size() == 1) {
-    const NodePlan& window = *std::ranges::find(graph_plan.plans, next.front().get(), &NodePlan::node);
-    if (!window.has_several_inputs() && exchange.fold_for(*window.node, window.form.signature()))
-      partials = window.form.signature();
+    const NodePlan& window = *std::ranges::find(graph_plan.nodes, next.front().get(), &NodePlan::node);
+    if (!window.has_several_inputs() && exchange.fold_for(*window.node, window.state.signature()))
+      partials = window.state.signature();
   }
   // If shards could change these one by one, no program could read all of their mail.
   for (std::string line : {"elements = " + node.element_signature(), "partial results = " + partials}) {
     std::ranges::replace(line, '\n', ';');
-    plan.form.slots.push_back({.signature = std::move(line), .is_setting = true, .may_be_missing = true});
+    plan.state.slots.push_back({.signature = std::move(line), .is_setting = true, .may_be_missing = true});
   }
 }
 
@@ -94,10 +94,10 @@ void check_mail_is_readable(const std::string& subject, const FileNodeHeader& st
                             const PersistOptions& options) {
   const auto reads_it = [&](const NodePlan& plan) {
     const auto renames_it = [&](const Upgrade& each) { return each.from == stored.name && each.to == plan.name; };
-    return exchange_of(*plan.node) != nullptr && plan.form.signature().starts_with(stored.signature) &&
+    return exchange_of(*plan.node) != nullptr && plan.state.signature().starts_with(stored.signature) &&
            (plan.name == stored.name || std::ranges::any_of(options.upgrades, renames_it));
   };
-  if (std::ranges::any_of(graph_plan.plans, reads_it)) return;
+  if (std::ranges::any_of(graph_plan.nodes, reads_it)) return;
   throw Error(subject + ": the program could not read the mail of the exchange '" + stored.name +
               "'. That node is gone, or its elements or the nodes directly after it have changed. If it only has a new "
               "name, add renamed() to .upgrades. Otherwise run the old program in all shards, and empty the mail with "
@@ -106,8 +106,9 @@ void check_mail_is_readable(const std::string& subject, const FileNodeHeader& st
 
 void mark_exchanged_sources(SnapshotPlan& graph_plan) {
   const auto sends_mail = [](const NodePtr& node) { return exchange_of(*node) != nullptr; };
-  for (NodePlan& plan : graph_plan.plans) {
-    plan.form.is_exchanged = plan.is_root && std::ranges::any_of(nodes_after(*plan.node, kOnlyStreams), sends_mail);
+  for (NodePlan& plan : graph_plan.nodes) {
+    plan.state.context.is_exchanged =
+        plan.is_root && std::ranges::any_of(nodes_after(*plan.node, kOnlyStreams), sends_mail);
   }
 }
 
@@ -116,13 +117,13 @@ void mark_exchanged_sources(SnapshotPlan& graph_plan) {
 std::string find_exchanges(SnapshotPlan& graph_plan, std::vector<NodePlan*>& exchanges, bool warns) {
   std::map<const NodeBase*, Spread> spreads;
   std::string problems;
-  for (NodePlan& plan : graph_plan.plans) {
+  for (NodePlan& plan : graph_plan.nodes) {
     std::vector<Spread> inputs(plan.inlets.size());
     Spread all = plan.is_root ? spread_of_root(plan) : 0;
     for (const NodePlan::Edge& edge : plan.edges) all |= inputs[edge.inlet] |= spreads[edge.from];
     std::string problem = (all & kAfterExchange) != 0 ? problem_after_exchange(*plan.node, inputs, all) : "";
     if (inputs.size() > 1 && all != kInEachShard) all &= ~kInEachShard;
-    plan.form.is_only_in_first_shard = all == kInFirstShard;
+    plan.state.context.is_only_in_first_shard = all == kInFirstShard;
 
     auto* const node = as_exchange(*plan.node);
     if (node != nullptr && !(all == kInEachShard && ends_only_in_tables(*node))) {
@@ -166,7 +167,7 @@ void check_exchanges_continue(const std::string& subject, const SnapshotPlan& gr
     if (stored.number > 0 && node.header.kind == ExchangeNode::kKind)
       check_mail_is_readable(subject, node.header, graph_plan, options);
   }
-  for (const NodePlan& plan : graph_plan.plans) {
+  for (const NodePlan& plan : graph_plan.nodes) {
     if (exchange_of(*plan.node) == nullptr) continue;
     const auto node =
         std::ranges::find(stored.nodes, plan.name, [](const StoredNode& each) { return each.header.name; });
@@ -192,13 +193,13 @@ void check_exchanges_continue(const std::string& subject, const SnapshotPlan& gr
 void open_exchanges(const SnapshotPlan& graph_plan, StateStore& store, const PersistOptions& options) {
   constexpr int kMostFailures = 20;
   std::shared_ptr<MailReader> reader;
-  for (const NodePlan& plan : graph_plan.plans) {
+  for (const NodePlan& plan : graph_plan.nodes) {
     Exchange* const exchange = exchange_of(*plan.node);
     if (exchange == nullptr) continue;
     if (!reader) reader = std::make_shared<MailReader>(store.open_mailbox());
     for (int failures = 0;; std::this_thread::sleep_for(std::chrono::milliseconds{100})) {
       try {
-        exchange->open(reader, plan.form.shard.index, options.takeover_after);
+        exchange->open(reader, plan.state.context.shard.index, options.takeover_after);
         break;
       } catch (const Unavailable&) {
         if (++failures == kMostFailures || !store.lease()) throw;

@@ -67,14 +67,16 @@ void check_state_name(const std::string& what, const std::string& name) {
 void check_can_move(const std::string& subject, const SnapshotPlan& graph_plan, const PersistOptions& options) {
   std::string problems;
   std::string files;
-  for (const NodePlan& plan : graph_plan.plans) {
-    if (plan.node->facts().can_be_durable && plan.form.has_state) {
+  for (const NodePlan& plan : graph_plan.nodes) {
+    if (plan.node->facts().can_be_durable && plan.state.has_state) {
       problems += "\n" + plan.title() +
                   " is durable, and its journal needs a state file. Let another program receive the messages, and "
                   "write them to Kafka or a table";
-    } else if (!plan.form.local_files.empty() || !plan.form.files.empty()) {
+    } else if (!plan.state.spec.local_files.empty() || !plan.state.spec.files.empty()) {
       files += "\n" + plan.title() + " uses '" +
-               (plan.form.local_files.empty() ? plan.form.files.front().path : plan.form.local_files.front()) + "'";
+               (plan.state.spec.local_files.empty() ? plan.state.spec.files.front().path
+                                                    : plan.state.spec.local_files.front()) +
+               "'";
     }
   }
   if (!files.empty() && !options.shared_files)
@@ -95,11 +97,11 @@ std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std
   StateClaim claim{subject, address, options.name, std::nullopt, fixed ? fixed->count : options.shards, timeout};
   if (fixed) claim.shard = static_cast<std::size_t>(fixed->index);
   claim.may_stand_by = !is_asked_to_start_afresh();  // a takeover would drop the state
-  claim.is_interrupted = [life = graph_plan.plans.front().node->life()] { return life->is_interrupted(); };
-  for (const NodePlan& plan : graph_plan.plans) {
+  claim.is_interrupted = [life = graph_plan.nodes.front().node->life()] { return life->is_interrupted(); };
+  for (const NodePlan& plan : graph_plan.nodes) {
     if (exchange_of(*plan.node) != nullptr) claim.has_exchange = true;
-    if (plan.form.reach) claim.servers.push_back(plan.form.reach);
-    if (plan.is_root && !plan.form.has_state) claim.servers_without_replay.push_back(plan.form.reach);
+    if (plan.state.spec.health_probe) claim.servers.push_back(plan.state.spec.health_probe);
+    if (plan.is_root && !plan.state.has_state) claim.servers_without_replay.push_back(plan.state.spec.health_probe);
   }
   const Interrupts interrupts(end_standby);
   StandbyCheck check(claim, graph_plan, options, mark);

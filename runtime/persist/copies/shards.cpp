@@ -18,13 +18,13 @@ std::string text_of_shard(std::size_t index, std::size_t count) {
   return "shard " + std::to_string(index) + " of " + std::to_string(count);
 }
 
-bool has_own_shard(const NodePlan& plan) { return plan.form.own_shard && plan.form.own_shard->count > 1; }
+bool has_own_shard(const NodePlan& plan) { return plan.state.spec.own_shard && plan.state.spec.own_shard->count > 1; }
 
 // Finds the nodes whose elements become output, and those that fill tables. Dead letters do not count.
 class SourceRoles {
  public:
   explicit SourceRoles(const SnapshotPlan& graph_plan) {
-    for (const NodePlan& plan : graph_plan.plans) {
+    for (const NodePlan& plan : graph_plan.nodes) {
       if (plan.is_last) feed_output_.merge(feeders_of(*plan.node, 0));
       if (!plan.node->facts().has_table) continue;
       const Nodes elements = feeders_of(*plan.node, 0);
@@ -57,9 +57,9 @@ class SourceRoles {
 
 std::optional<Shard> shard_of_sources(const std::string& subject, const SnapshotPlan& graph_plan, std::size_t shards) {
   std::optional<Shard> found;
-  for (const NodePlan& plan : graph_plan.plans) {
+  for (const NodePlan& plan : graph_plan.nodes) {
     if (!has_own_shard(plan)) continue;
-    const Shard own = *plan.form.own_shard;
+    const Shard own = *plan.state.spec.own_shard;
     own.check(subject.c_str());
     const std::string start = subject + ": " + plan.title() + " reads " + text_of_shard(own.index, own.count);
     if (found && (found->index != own.index || found->count != own.count))
@@ -77,20 +77,20 @@ std::string mark_divided_sources(SnapshotPlan& graph_plan, const std::vector<std
   const SourceRoles roles(graph_plan);
   std::set<std::string> unknown(undivided.begin(), undivided.end());
   std::string problems;
-  for (NodePlan& plan : graph_plan.plans) {
+  for (NodePlan& plan : graph_plan.nodes) {
     if (!plan.is_root || has_own_shard(plan)) continue;
     const std::string name = plan.is_named_by_user ? plan.name : plan.node->name();
     unknown.erase(name);
     if (std::ranges::count(undivided, name) > 0 || (roles.feeds_table(plan) && !roles.feeds_output(plan))) continue;
     const std::string way_out = ". If each shard should read all of it, add {.undivided = {\"" + name + "\"}}";
-    if (!plan.form.own_shard) {
+    if (!plan.state.spec.own_shard) {
       problems +=
           "\n" + plan.title() + " cannot read a share of its input, so each shard would repeat its results" + way_out;
     } else if (roles.feeds_table(plan)) {
       problems += "\n" + plan.title() +
                   " feeds a table, which each shard needs whole, and also other nodes. Use two sources" + way_out;
     } else {
-      plan.form.takes_shard = true;
+      plan.state.context.takes_shard = true;
     }
   }
   for (const std::string& name : unknown)
@@ -101,7 +101,7 @@ std::string mark_divided_sources(SnapshotPlan& graph_plan, const std::vector<std
 // Such a node promises a distance between its results, as throttle() and debounce() do. Several shards cannot keep it.
 bool drops_by_the_clock(const NodePlan& plan) {
   const NodeFacts facts = plan.node->facts();
-  return facts.role == Role::kBuffer && facts.filters && plan.form.clock_offset.has_value();
+  return facts.role == Role::kBuffer && facts.filters && plan.state.clock_offset.has_value();
 }
 
 // All shards rightly have the keys of an input that they read whole. And streams from the same sources may meet without a key,
@@ -109,29 +109,29 @@ bool drops_by_the_clock(const NodePlan& plan) {
 void choose_compared_nodes(SnapshotPlan& graph_plan) {
   using Sources = std::set<const NodeBase*>;
   std::map<const NodeBase*, Sources> divided;  // the divided sources that feed each node
-  for (const NodePlan& plan : graph_plan.plans) {
-    if (!plan.form.takes_shard && !has_own_shard(plan)) continue;
+  for (const NodePlan& plan : graph_plan.nodes) {
+    if (!plan.state.context.takes_shard && !has_own_shard(plan)) continue;
     for (const NodePtr& node : nodes_after(*plan.node, {})) divided[node.get()].insert(plan.node);
   }
-  for (NodePlan& plan : graph_plan.plans) {
+  for (NodePlan& plan : graph_plan.nodes) {
     std::vector<Sources> inputs(plan.inlets.size());
     for (const NodePlan::Edge& edge : plan.edges)
       inputs[edge.inlet].insert(divided[edge.from].begin(), divided[edge.from].end());
     if (inputs.empty() || std::ranges::count(inputs, Sources()) > 0) continue;
-    const bool has_no_key =
-        (plan.form.has_no_key || drops_by_the_clock(plan)) && std::ranges::none_of(plan.form.slots, &StateSlot::is_key);
+    const bool has_no_key = (plan.state.spec.has_no_key || drops_by_the_clock(plan)) &&
+                            std::ranges::none_of(plan.state.slots, &StateSlot::is_key);
     if (has_no_key && inputs.size() > 1 && std::ranges::count(inputs, inputs.front()) == std::ssize(inputs)) continue;
-    plan.form.keys = std::make_shared<KeySample>(KeySample{plan.name, {}, has_no_key});
+    plan.state.key_sample = std::make_shared<KeySample>(KeySample{plan.name, {}, has_no_key});
   }
 }
 
 // Equal copies have equal paths.
 std::string outputs_of_all_shards(const SnapshotPlan& graph_plan) {
   std::string problems;
-  for (const NodePlan& plan : graph_plan.plans) {
-    for (const FileUse& file : plan.form.files) {
-      if (std::error_code unknown;
-          !file.is_output || !plan.form.local_files.empty() || !std::filesystem::is_regular_file(file.path, unknown))
+  for (const NodePlan& plan : graph_plan.nodes) {
+    for (const FileUse& file : plan.state.spec.files) {
+      if (std::error_code unknown; !file.is_output || !plan.state.spec.local_files.empty() ||
+                                   !std::filesystem::is_regular_file(file.path, unknown))
         continue;
       problems += "\nAll shards would write to '" + file.path +
                   "'. Use a rolled output or a table, or give each copy its own .shard and its own file";
@@ -161,7 +161,7 @@ std::optional<Shard> divide_sources(const std::string& subject, SnapshotPlan& gr
 }
 
 std::string problems_with_more_shards(SnapshotPlan graph_plan, const PersistOptions& options) {
-  if (graph_plan.plans.front().form.shard.count > 1) return "";
+  if (graph_plan.nodes.front().state.context.shard.count > 1) return "";
   const std::string problems = mark_divided_sources(graph_plan, options.undivided);
   std::vector<NodePlan*> exchanges;
   return problems.empty() ? find_exchanges(graph_plan, exchanges, false) : problems;
@@ -170,7 +170,7 @@ std::string problems_with_more_shards(SnapshotPlan graph_plan, const PersistOpti
 std::set<const NodeBase*> sources_of_whole_tables(const SnapshotPlan& graph_plan) {
   const SourceRoles roles(graph_plan);
   std::set<const NodeBase*> sources;
-  for (const NodePlan& plan : graph_plan.plans) {
+  for (const NodePlan& plan : graph_plan.nodes) {
     if (plan.is_root && !has_own_shard(plan) && roles.feeds_table(plan) && !roles.feeds_output(plan))
       sources.insert(plan.node);
   }

@@ -23,11 +23,12 @@ namespace {
 // removes the local files of a snapshot, and encoded elements need the client, whose threads a child lacks.
 bool may_try_to_load(const NodePlan& plan) {
   const NodeBase& node = *plan.node;
-  const NodeForm& form = plan.form;
+  const NodeState& state = plan.state;
   const auto is_encoded = [](const StateSlot& slot) { return slot.encoded != nullptr; };
   return std::string_view(typeid(node).name()).starts_with("N8penstock") &&
-         (!plan.inlets.empty() || form.reach || !form.files.empty()) && form.local_files.empty() &&
-         std::ranges::none_of(form.slots, is_encoded) && std::ranges::none_of(plan.recorded.slots, is_encoded);
+         (!plan.inlets.empty() || state.spec.health_probe || !state.spec.files.empty()) &&
+         state.spec.local_files.empty() && std::ranges::none_of(state.slots, is_encoded) &&
+         std::ranges::none_of(plan.recorded.slots, is_encoded);
 }
 
 }  // namespace
@@ -83,10 +84,10 @@ std::string StandbyCheck::problem_of(const StateEntry& state, bool& is_misfit) t
   StoredState stored = state_server().peek(address_, state, [this] { return is_cancelled_.load(); });
   const auto lease = std::make_shared<Lease>();
   lease->lose("this copy is a standby");
-  SnapshotPlan graph_plan = survey_;
-  for (NodePlan& plan : graph_plan.plans) {
-    plan.form.shard = state.shard;
-    plan.form.lease = lease;
+  SnapshotPlan graph_plan = graph_plan_;
+  for (NodePlan& plan : graph_plan.nodes) {
+    plan.state.context.shard = state.shard;
+    plan.state.context.lease = lease;
   }
   match_spellings(graph_plan, stored);
   std::optional<Restoration> restoration;
@@ -97,7 +98,7 @@ std::string StandbyCheck::problem_of(const StateEntry& state, bool& is_misfit) t
     return error.what() + (". This copy is a standby of " + state.holder +
                            ". If that runs another job, choose another .name than '" + state.name + "'");
   }
-  std::optional<LoopPause> pause(std::in_place, graph_plan.plans.front().node->graph()->nodes());
+  std::optional<LoopPause> pause(std::in_place, graph_plan.nodes.front().node->graph()->nodes());
   ForkedCall trial([&restoration] { restoration->load(may_try_to_load); });
   pause.reset();
   return trial.problem(is_cancelled_);

@@ -24,7 +24,7 @@ class StandbyCheck {
  public:
   StandbyCheck(const StateClaim& claim, const SnapshotPlan& graph_plan, const PersistOptions& options,
                StandbyMark& mark)
-      : subject_(claim.subject), address_(claim.address), survey_(graph_plan), options_(options), mark_(mark) {}
+      : subject_(claim.subject), address_(claim.address), graph_plan_(graph_plan), options_(options), mark_(mark) {}
   ~StandbyCheck() { is_cancelled_ = true; }
   StandbyCheck(const StandbyCheck&) = delete;
   StandbyCheck& operator=(const StandbyCheck&) = delete;
@@ -48,7 +48,7 @@ class StandbyCheck {
 
   const std::string subject_;
   const std::string address_;
-  const SnapshotPlan& survey_;
+  const SnapshotPlan& graph_plan_;
   const PersistOptions& options_;
   StandbyMark& mark_;
   std::map<std::size_t, Finding> findings_;  // by shard

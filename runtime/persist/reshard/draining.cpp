@@ -29,7 +29,7 @@ void SnapshotCoordinatorImpl::set_draining(bool is_draining) {
   is_draining_ = is_draining;
   for (const std::size_t root : roots_) {
     const auto* const source = plans_[root].node->as_source();
-    if (source == nullptr || !source->throttle() || plans_[root].form.reshard.mode == ReshardMode::kCopy) continue;
+    if (source == nullptr || !source->throttle() || plans_[root].state.reshard_mode == ReshardMode::kCopy) continue;
     is_draining ? source->throttle()->pause() : source->throttle()->resume();
   }
   is_draining ? drain_further() : static_cast<void>(clock_->loop()->cancel(drain_timer_));

@@ -24,7 +24,7 @@ std::vector<const StoredNode*> former_nodes(const StoredState& state, const File
 
 }  // namespace
 
-StoredState with_inherited_headers(StoredState state) {
+StoredState with_former_headers(StoredState state) {
   if (state.former.empty()) return state;
   for (const StoredNode& node : state.former.front()->nodes) {
     if (node.header.mode() == ReshardMode::kNothing || node.header.has_row_counts()) continue;
@@ -35,14 +35,14 @@ StoredState with_inherited_headers(StoredState state) {
   return state;
 }
 
-bool inherit_node(NodePlan& plan, const FileNodeHeader& header, const StoredState& state,
-                  std::set<std::string>& own_partitions,
-                  absl::FunctionRef<void(const StoredNode& former, ReshardInput& reshard_input)> load) {
-  const ReshardMode mode = plan.form.reshard.mode;
+bool load_from_former_shards(NodePlan& plan, const FileNodeHeader& header, const StoredState& state,
+                             std::set<std::string>& own_partitions,
+                             absl::FunctionRef<void(const StoredNode& former, ReshardInput& reshard_input)> load) {
+  const ReshardMode mode = plan.state.reshard_mode;
   if (mode != header.mode())
     throw Error(
         "it follows other sources or exchanges than in the former shards. Start each new shard once with their graph");
-  if (mode == ReshardMode::kOnlyFirst && plan.form.shard.index != 0) return false;
+  if (mode == ReshardMode::kOnlyFirst && plan.state.context.shard.index != 0) return false;
   std::vector<const StoredNode*> nodes = former_nodes(state, header);
   if (mode == ReshardMode::kOnlyFirst) nodes.resize(1);
   std::string watermarks = nodes.front()->watermarks;

@@ -11,12 +11,12 @@
 namespace penstock::detail {
 
 // Gives a state with former shards the headers of the nodes that it inherits, so that they are matched like its own.
-StoredState with_inherited_headers(StoredState state);
+StoredState with_former_headers(StoredState state);
 
 // Calls `load` for each former state that the node needs, and loads the watermarks of its inputs. Returns false if it needs none.
 // Throws Error.
-bool inherit_node(NodePlan& plan, const FileNodeHeader& header, const StoredState& state,
-                  std::set<std::string>& own_partitions,
-                  absl::FunctionRef<void(const StoredNode& former, ReshardInput& reshard_input)> load);
+bool load_from_former_shards(NodePlan& plan, const FileNodeHeader& header, const StoredState& state,
+                             std::set<std::string>& own_partitions,
+                             absl::FunctionRef<void(const StoredNode& former, ReshardInput& reshard_input)> load);
 
 }  // namespace penstock::detail

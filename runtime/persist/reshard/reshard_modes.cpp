@@ -37,7 +37,7 @@ class Distributions {
   explicit Distributions(const SnapshotPlan& graph_plan) {
     const std::set<const NodeBase*> whole = sources_of_whole_tables(graph_plan);
     for (bool has_changed = true; std::exchange(has_changed, false);) {
-      for (const NodePlan& plan : graph_plan.plans) {
+      for (const NodePlan& plan : graph_plan.nodes) {
         Distribution now = outputs_[plan.node];
         if (plan.is_root) now.add({whole.contains(plan.node) ? Distribution::kToAll : Distribution::kByInput});
         now.add(after(plan));
@@ -64,7 +64,7 @@ class Distributions {
     auto* const exchange = as_exchange(*plan.node);
     if (exchange != nullptr && distribution.kind != Distribution::kToAll)
       return {exchange->has_key() ? Distribution::kToOwner : Distribution::kToFirst, {exchange}};
-    distribution.is_direct = distribution.is_direct && facts.role == Role::kMap && !plan.form.has_state;
+    distribution.is_direct = distribution.is_direct && facts.role == Role::kMap && !plan.state.has_state;
     return distribution;
   }
 
@@ -73,14 +73,15 @@ class Distributions {
 
 // Returns the refusal, or nothing.
 std::string plan_keys(NodePlan& plan, const Distribution& input, const Readiness& last) {
-  ReshardSpec& reshard = plan.form.reshard;
+  NodeState& state = plan.state;
+  const ReshardSpec& reshard = state.spec.reshard;
   if (input.kind != Distribution::kToOwner) {
     return plan.title() +
            " has keys, but no exchange decides their shards. Put exchange() by its key before each of its inputs";
   }
-  if (plan.form.keys) {
+  if (state.key_sample) {
     for (const ExchangeNode* const exchange : input.exchanges) {
-      std::string& names = plan.form.keys->exchanges;
+      std::string& names = state.key_sample->exchanges;
       names += (names.empty() ? "the exchange '" : " and the exchange '") + exchange->name() + "'";
     }
   }
@@ -90,37 +91,37 @@ std::string plan_keys(NodePlan& plan, const Distribution& input, const Readiness
     return hash && *hash != reshard.key_hash(nullptr);
   };
   if (std::ranges::any_of(input.exchanges, differs)) return refusal;
-  reshard.mode = ReshardMode::kKeys;
-  reshard.placement = std::make_shared<KeyPlacement>();
-  if (plan.form.keys) {
-    plan.form.keys->check_passing = [placement = reshard.placement, hash = reshard.key_hash,
-                                     shard = plan.form.shard](const void* key) {
+  state.reshard_mode = ReshardMode::kKeys;
+  state.placement = std::make_shared<KeyPlacement>();
+  if (state.key_sample) {
+    state.key_sample->check_passing = [placement = state.placement, hash = reshard.key_hash,
+                                       shard = state.context.shard](const void* key) {
       if (shard.index != shard_of_hash(hash(key), shard.count)) placement->has_stray_key = true;
     };
   }
-  if (plan.form.shard.count > 1) return "";
-  reshard.placement->is_direct = input.is_direct;
+  if (state.context.shard.count > 1) return "";
+  state.placement->is_direct = input.is_direct;
   for (ExchangeNode* const exchange : input.exchanges) {
-    auto& seen = reshard.placement->routes.emplace_back(exchange->show_route())->seen;
+    auto& seen = state.placement->routes.emplace_back(exchange->show_route())->seen;
     if (!input.is_direct && seen.empty()) seen = std::vector<std::atomic<std::uint64_t>>(RoutedKeys::kWordsOfSeen);
   }
-  reshard.placement->is_in_doubt = last.detail.find(refusal) != std::string::npos;
+  state.placement->is_in_doubt = last.detail.find(refusal) != std::string::npos;
   return "";
 }
 
 // The same.
-std::string plan_heritage(NodePlan& plan, Distributions& distributions, const Readiness& last) {
-  const NodeForm& form = plan.form;
-  ReshardSpec& reshard = plan.form.reshard;
-  const auto choose = [&reshard](ReshardMode mode) {
-    reshard.mode = mode;
+std::string choose_reshard_mode(NodePlan& plan, Distributions& distributions, const Readiness& last) {
+  NodeState& state = plan.state;
+  const ReshardSpec& reshard = state.spec.reshard;
+  const auto choose = [&state](ReshardMode mode) {
+    state.reshard_mode = mode;
     return std::string();
   };
   const Distribution input = distributions.before(plan);
   if (plan.is_last && reshard.offered == ReshardMode::kMerged) return choose(ReshardMode::kMerged);
-  if (std::ranges::any_of(form.files, &FileUse::is_output))
+  if (std::ranges::any_of(state.spec.files, &FileUse::is_output))
     return plan.title() + " writes one file, which cannot move to other shards. Use a rolled output or a table";
-  if (!reshard.has_content || reshard.offered == ReshardMode::kNothing || plan.node->facts().role == Role::kBuffer)
+  if (!state.has_content || reshard.offered == ReshardMode::kNothing || plan.node->facts().role == Role::kBuffer)
     return choose(ReshardMode::kNothing);
   if (input.kind == Distribution::kToAll) return choose(ReshardMode::kCopy);
   if (input.kind == Distribution::kToFirst) return choose(ReshardMode::kOnlyFirst);
@@ -137,19 +138,19 @@ std::string plan_heritage(NodePlan& plan, Distributions& distributions, const Re
 
 }  // namespace
 
-ReshardLimits plan_heritages(SnapshotPlan& graph_plan, const PersistOptions& options, const Readiness& last) {
+ReshardLimits choose_reshard_modes(SnapshotPlan& graph_plan, const PersistOptions& options, const Readiness& last) {
   ReshardLimits limits{kMostShards, problems_with_more_shards(graph_plan, options)};
   Distributions distributions(graph_plan);
-  for (NodePlan& plan : graph_plan.plans) {
+  for (NodePlan& plan : graph_plan.nodes) {
     if (as_exchange(*plan.node) != nullptr) limits.most_shards = kMostExchangingShards;
     if (!plan.is_stored()) continue;
     // Each shard is at another position of such a source, and the program may filter its elements by the shard.
-    const bool is_undivided = plan.is_root && plan.form.reshard.has_content &&
+    const bool is_undivided = plan.is_root && plan.state.has_content &&
                               std::ranges::count(options.undivided, plan.name) > 0 &&
                               distributions.before(plan).kind != Distribution::kToAll;
     const std::string refusal = is_undivided
                                     ? plan.title() + " is in .undivided, so each shard has its own position in it"
-                                    : plan_heritage(plan, distributions, last);
+                                    : choose_reshard_mode(plan, distributions, last);
     if (!refusal.empty()) limits.refusal += "\n" + refusal;
   }
   return limits;

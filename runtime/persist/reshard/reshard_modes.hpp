@@ -17,6 +17,6 @@ struct ReshardLimits {
 };
 
 // Sets the ReshardSpec of each node. `last` is that of the snapshot from which the run continues. The loops must be paused.
-ReshardLimits plan_heritages(SnapshotPlan& graph_plan, const PersistOptions& options, const Readiness& last);
+ReshardLimits choose_reshard_modes(SnapshotPlan& graph_plan, const PersistOptions& options, const Readiness& last);
 
 }  // namespace penstock::detail

@@ -9,7 +9,10 @@
 #include "runtime/sources/content_digest.hpp"
 #include "runtime/sources/inputs/saved_files.hpp"
 #include "runtime/state/afresh.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/reshard/reshard_spec.hpp"
+#include "runtime/state/restore_access.hpp"
+#include "runtime/state/state_context.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -380,7 +383,7 @@ bool FilePositions::is_in_shard(std::string_view name, Shard shard) const {
 void FilePositions::saves(SavedState& saved) {
   offer_reshard_mode(saved, ReshardMode::kMerged);
   // A path that did not exist was taken for one file, whose state is longer.
-  if (saved.is_loading() && saved.work().in->left() > sizeof begun_ + sizeof folder_) {
+  if (saved.is_loading() && restore_of(saved).peek().left() > sizeof begun_ + sizeof folder_) {
     load_no_files(saved);
   } else {
     saved.counter(begun_);
@@ -399,7 +402,7 @@ void FilePositions::saves(SavedState& saved) {
     if (is_wanted) put(std::make_unique<Row>(table_, std::move(file)));
   };
   table_.saves(saved, rows_.size(), write, read, is_merging(saved) ? EqualKeys::kMerge : EqualKeys::kRefuse);
-  if (saved.work().is_describing()) is_added_up_ = !setup_.watch && feeds_totals(saved.work().node);
+  if (is_describing(saved)) is_added_up_ = !setup_.watch && feeds_totals(*context_of(saved).node);
   if (saved.is_loading()) {
     has_loaded_ = true;
     warn_of_bad_records();
@@ -427,7 +430,7 @@ void FilePositions::warn_of_bad_records() const {
 // those that are gone.
 void FilePositions::keep_journal(SavedState& saved) {
   if (!unsaved_) {
-    const std::filesystem::path journal = UnsavedFiles::journal_of(saved.work());
+    const std::filesystem::path journal = UnsavedFiles::journal_of(context_of(saved));
     std::vector<UnsavedFiles::File> lost = UnsavedFiles::read_journal(journal);
     std::erase_if(lost, [this](const auto& file) {
       return file.number <= begun_ || FileStamp::of_regular(pattern_.path_of(file.name));

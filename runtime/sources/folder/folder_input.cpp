@@ -8,7 +8,8 @@
 #include "runtime/graph/node_files.hpp"
 #include "runtime/sources/inputs/source_pattern.hpp"
 #include "runtime/sources/text/file_content.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/snapshot_access.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -239,17 +240,16 @@ FolderInput::Bytes FolderInput::bytes() const {
 }
 
 void FolderInput::saves(SavedState& saved) {
-  StateWork& work = saved.work();
   saved.added_setting("input", setup_.shard_by_folder ? "complete files, with shard_by_folder" : "complete files");
   if (!pattern_.is_one_file()) shard_ = saved.shard(setup_.shard);
-  if (work.is_describing()) {
-    work.form.files.push_back(
+  if (StateSpec* const spec = spec_of(saved)) {
+    spec->files.push_back(
         {.path = setup_.path, .is_output = false, .is_pattern = !pattern_.is_one_file(), .pattern = &pattern_});
   }
-  if (work.is_saving()) {
+  if (saved.is_saving()) {
     note_position();
-    work.changes->position =
-        current_ ? current_->file->path() + ", " + std::to_string(current_->records) + " elements" : setup_.path;
+    snapshot_of(saved).set_position(
+        current_ ? current_->file->path() + ", " + std::to_string(current_->records) + " elements" : setup_.path);
   }
   positions_.saves(saved);
 }

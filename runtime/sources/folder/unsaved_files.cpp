@@ -13,7 +13,7 @@
 #include "penstock/log.hpp"
 #include "runtime/files/checksum.hpp"
 #include "runtime/files/disk_file.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_context.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -26,9 +26,9 @@ bool move_without_replacing(const std::filesystem::path& from, const std::filesy
 
 }  // namespace
 
-std::filesystem::path UnsavedFiles::journal_of(const StateWork& work) {
-  if (work.form.state_file.empty()) return {};
-  return work.form.state_file + "-files-" + std::to_string(Checksum().add(work.node.name()).value());
+std::filesystem::path UnsavedFiles::journal_of(const StateContext& context) {
+  if (context.state_file.empty()) return {};
+  return context.state_file + "-files-" + std::to_string(Checksum().add(context.node->name()).value());
 }
 
 std::vector<UnsavedFiles::File> UnsavedFiles::read_journal(const std::filesystem::path& path) {

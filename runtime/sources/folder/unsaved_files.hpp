@@ -16,6 +16,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "runtime/files/file_identity.hpp"
+#include "runtime/state/state_context.hpp"
 
 namespace penstock::detail {
 
@@ -43,7 +44,7 @@ class UnsavedFiles {
   using Report = std::function<void(const std::string&)>;
 
   // Returns the path of the journal. It is empty if the state is not in a file.
-  static std::filesystem::path journal_of(const StateWork& work);
+  static std::filesystem::path journal_of(const StateContext& context);
   // Returns the files of a journal. Only is_same_file() applies to their stamps.
   static std::vector<File> read_journal(const std::filesystem::path& path);
 

@@ -6,7 +6,7 @@
 #include "runtime/sources/inputs/byte_stream.hpp"
 #include "runtime/sources/inputs/file_input.hpp"
 #include "runtime/sources/text/file_content.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -49,7 +49,7 @@ class PipeInput final : public FileInput {
 
   void saves(SavedState& saved) override {
     saved.setting("input", "a pipe");
-    if (saved.work().is_describing()) saved.work().form.needs_no_name = true;
+    if (StateSpec* const spec = spec_of(saved)) spec->needs_no_name = true;
   }
 
   std::size_t peek(RecordBatch& batch) override { return content_.peek(batch); }

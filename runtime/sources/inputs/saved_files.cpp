@@ -12,7 +12,9 @@
 #include "runtime/sources/table_refresh.hpp"
 #include "runtime/sources/tail/rotated_files.hpp"
 #include "runtime/state/afresh.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/snapshot_access.hpp"
+#include "runtime/state/state_context.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -192,11 +194,11 @@ void check_content(SavedState& saved, const FileSetup& setup, const FollowedFile
                    std::chrono::nanoseconds saved_at) {
   std::uint64_t digest = 0;
   if (saved.has_more()) saved.numbers(read, digest);
-  if (file == nullptr || (read == 0 && !saved.work().form.may_read_again) || setup.tail ||
-      !feeds_totals(saved.work().node, true))
+  if (file == nullptr || (read == 0 && !context_of(saved).may_read_again) || setup.tail ||
+      !feeds_totals(*context_of(saved).node, true))
     return;
   if (digest != 0 ? digest == ContentDigest().of(*file, read) : file->status().modified <= saved_at.count()) return;
-  const bool is_table = !feeds_totals(saved.work().node);
+  const bool is_table = !feeds_totals(*context_of(saved).node);
   if (digest != 0 && !is_table) {
     throw Error("its file '" + setup.path + "' has changed within the " + std::to_string(read) +
                 " bytes whose records are in the results. Put the old file back, or " + kStartAfresh);
@@ -211,31 +213,32 @@ void check_content(SavedState& saved, const FileSetup& setup, const FollowedFile
 }  // namespace
 
 void save_files(SavedState& saved, const FileSetup& setup, const std::vector<OpenFile>& files, ContentDigest* digest) {
-  if (saved.work().is_describing()) saved.work().form.files.push_back({.path = setup.path, .is_output = false});
+  if (StateSpec* const spec = spec_of(saved)) spec->files.push_back({.path = setup.path, .is_output = false});
   // This time is compared with the times of files, so it is from the system's clock, also on a VirtualLoop.
   EventNanos now = std::chrono::nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count();
   saved.watermark(now);
   std::string path = setup.path;
   saved.text(path);
   saved.count(files.size());
-  if (!saved.work().is_saving()) return;
-  NodeChanges& changes = *saved.work().changes;
+  if (!saved.is_saving()) return;
+  const SnapshotAccess snapshot = snapshot_of(saved);
   bool counts = false;
   std::uint64_t read = 0;  // the bytes that were read of the current file
   for (const auto& [file, content] : files) {
     SavedFile one{file->samples(), content ? content->bookmark(file->position()) : FileContent::Bookmark()};
     one.saves(saved);
     read = bytes_before(one.bookmark);
-    changes.position = one.file.path + ", byte " + std::to_string(read);
+    std::string position = one.file.path + ", byte " + std::to_string(read);
     counts = counts || one.bookmark.taken > 0;
-    if (one.bookmark.taken > 0) changes.position += " and " + std::to_string(one.bookmark.taken) + " elements";
+    if (one.bookmark.taken > 0) position += " and " + std::to_string(one.bookmark.taken) + " elements";
+    snapshot.set_position(std::move(position));
     // After a loss of power, the input must not be shorter than the snapshot says. An error loses no rows, because a
     // restart refuses a shorter file. It must not fail the snapshot, because read-only file systems may refuse the call.
-    if (saved.work().barrier > 0 || setup.from_end) saved.before_commit([file = file] { ::fdatasync(file->handle()); });
+    if (!snapshot.is_first() || setup.from_end) saved.before_commit([file = file] { ::fdatasync(file->handle()); });
   }
   std::string division = counts ? setup.make_parser()->division() : "";
   // A table is read again in each run, so its position does not say which rows earlier results have.
-  if (saved.work().form.may_read_again && !files.empty()) read = files.back().file->status().size;
+  if (context_of(saved).may_read_again && !files.empty()) read = files.back().file->status().size;
   std::uint64_t content = digest != nullptr && read > 0 ? digest->of(*files.back().file, read) : 0;
   if (!division.empty() || content != 0) saved.text(division);
   if (content != 0) saved.numbers(read, content);
@@ -257,7 +260,7 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
     has_samples = !one.file.first_bytes.empty();
     read = bytes_before(one.bookmark);
     auto file = find_again(log, one.file, path == setup.path || real_path(path) == log);
-    if (saved.work().form.may_read_again && !setup.from_end && left == 1 && has_samples) {
+    if (context_of(saved).may_read_again && !setup.from_end && left == 1 && has_samples) {
       if (auto table = reopen_table(setup, file.get(), one.file.position, saved_at)) {
         file = std::move(table);
         one.bookmark = {};
@@ -265,8 +268,8 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
     }
     // The user may replace a file that has given no element, as an error about its header or its format advises.
     const bool is_at_start = one.bookmark.offset == 0 && one.bookmark.skips_to == 0 && one.bookmark.taken == 0;
-    if (saved.work().form.may_read_again && is_at_start && !setup.tail && !setup.from_end)
-      announce_whole_table(saved.work().node);
+    if (context_of(saved).may_read_again && is_at_start && !setup.tail && !setup.from_end)
+      announce_whole_table(*context_of(saved).node);
     if (!file && is_at_start && !setup.tail) has_samples = false;
     if (!file && left == 1 && has_samples) refuse_lost_file(setup, one.file);
     if (file)

@@ -2,11 +2,11 @@
 #include <mutex>
 #include <vector>
 
+#include "penstock/saved_state.hpp"
 #include "runtime/files/change_watch.hpp"
 #include "runtime/sources/inputs/file_input.hpp"
 #include "runtime/sources/inputs/unread_bytes.hpp"
 #include "runtime/sources/tail/tail.hpp"
-#include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -88,7 +88,7 @@ class TailInput final : public FileInput {
       tail_ = std::make_unique<Tail>(setup_, load_files(saved, setup_));
       return;
     }
-    if (saved.work().is_saving()) open();
+    if (saved.is_saving()) open();
     save_files(saved, setup_, tail_ ? tail_->files() : std::vector<OpenFile>());
   }
 

@@ -5,7 +5,8 @@
 
 #include "runtime/sources/inputs/file_input.hpp"
 #include "runtime/sources/inputs/unread_bytes.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/state_context.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -50,8 +51,8 @@ class WholeFileInput final : public FileInput {
 
   void saves(SavedState& saved) override {
     if (saved.is_loading()) return continue_with(load_files(saved, setup_));
-    if (saved.work().is_describing()) is_added_up_ = feeds_totals(saved.work().node, true);
-    if (saved.work().is_saving()) open();
+    if (is_describing(saved)) is_added_up_ = feeds_totals(*context_of(saved).node, true);
+    if (saved.is_saving()) open();
     save_files(saved, setup_, current_file(), is_added_up_ ? &digest_ : nullptr);
   }
 

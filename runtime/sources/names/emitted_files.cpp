@@ -9,7 +9,9 @@
 #include "penstock/log.hpp"
 #include "runtime/files/checksum.hpp"
 #include "runtime/graph/node_files.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/restore_access.hpp"
+#include "runtime/state/snapshot_access.hpp"
+#include "runtime/state/state_context.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -123,7 +125,7 @@ void EmittedFiles::saves(SavedState& saved) {
     loaded.push_back(std::make_unique<Row>(rows_, std::move(file)));
   };
   rows_.saves(saved, 0, write, read);
-  if (saved.work().is_saving()) save(saved);
+  if (saved.is_saving()) save(saved);
   if (saved.has_more()) {
     saved.text(folder_.path);
     folder_.stamp.saves_identity(saved);
@@ -138,7 +140,7 @@ void EmittedFiles::saves(SavedState& saved) {
 }
 
 void EmittedFiles::save(SavedState& saved) {
-  StateWork& work = saved.work();
+  const StateContext& context = context_of(saved);
   const fs::path folder = real_path(split_->folder());
   const auto stamp = FileStamp::of(folder);
   folder_ = {folder, stamp.value_or(folder_.stamp)};
@@ -146,8 +148,8 @@ void EmittedFiles::save(SavedState& saved) {
     Disposal disposal = disposal_;
     if (!disposal.move_to.empty()) disposal.move_to = real_path(disposal.move_to);
     const fs::path absolute = fs::absolute(split_->folder());
-    unsaved_ =
-        std::make_shared<UnsavedFiles>(absolute, UnsavedFiles::journal_of(work), disposal, reporter_of(work.node));
+    unsaved_ = std::make_shared<UnsavedFiles>(absolute, UnsavedFiles::journal_of(context), disposal,
+                                              reporter_of(*context.node));
     // The program may have died between the commit and the move.
     for (const auto& [name, row] : restored_) {
       if (disposal.is_wanted() && split_->finds(absolute / name) && fs::path(name).is_relative())
@@ -155,13 +157,14 @@ void EmittedFiles::save(SavedState& saved) {
     }
     const MutexLock lock(shape_mutex());
     if (disposal.is_wanted())
-      work.node.files()->keep_file = [unsaved = unsaved_](const std::string& path) {
+      context.node->files()->keep_file = [unsaved = unsaved_](const std::string& path) {
         return unsaved->keep_failed(path);
       };
   }
-  work.changes->end_of_state = [unsaved = unsaved_] { return std::string(unsaved->has_late_failure() ? "\1" : ""); };
-  work.changes->position = pattern_;
-  work.changes->after_commit = [unsaved = unsaved_, count = count_] { unsaved->committed(count); };
+  const SnapshotAccess snapshot = snapshot_of(saved);
+  snapshot.append_at_commit([unsaved = unsaved_] { return std::string(unsaved->has_late_failure() ? "\1" : ""); });
+  snapshot.set_position(pattern_);
+  saved.after_commit([unsaved = unsaved_, count = count_] { unsaved->committed(count); });
 }
 
 // `before` is where the file was emitted, and `path` is the same name in the present folder.
@@ -221,18 +224,18 @@ void EmittedFiles::load(SavedState& saved, std::vector<std::unique_ptr<Row>> row
     warnings.push_back("skips the copies of files that it has emitted from '" + folder_.path +
                        "': " + first_and_others(copies));
   }
-  saved.work().when_accepted = [warnings, subject = "filenames('" + pattern_.string() + "') "] {
+  restore_of(saved).when_accepted([warnings, subject = "filenames('" + pattern_.string() + "') "] {
     for (const std::string& text : warnings) {
       if (!text.empty()) log(LogLevel::kWarning, "persist", subject + text);
     }
-  };
+  });
 }
 
 // Returns a warning of the files that were emitted after the last snapshot and are gone, or an empty text.
 std::string EmittedFiles::lost_files(const SavedState& saved) const {
   const bool is_same_folder = stamp_of_target(split_->folder()).is_same_file(folder_.stamp);
   std::vector<fs::path> lost;
-  for (const UnsavedFiles::File& file : UnsavedFiles::read_journal(UnsavedFiles::journal_of(saved.work()))) {
+  for (const UnsavedFiles::File& file : UnsavedFiles::read_journal(UnsavedFiles::journal_of(context_of(saved)))) {
     if (file.number <= count_) continue;
     const auto now = FileStamp::of(split_->folder() / file.name);
     if (!now || (is_same_folder && !now->is_same_file(file.stamp))) lost.push_back(split_->folder() / file.name);

@@ -4,7 +4,7 @@
 #include <new>
 
 #include "penstock/error.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/saves_call.hpp"
 
 namespace penstock {
 namespace detail {
@@ -37,47 +37,48 @@ std::optional<std::uint64_t> KeyPlacement::route() const {
 }
 
 void offer_reshard_mode(SavedState& saved, ReshardMode mode) {
-  if (saved.work().is_describing()) saved.work().form.reshard.offered = mode;
+  if (StateSpec* const spec = spec_of(saved)) spec->reshard.offered = mode;
 }
 
 bool is_merging(const SavedState& saved) {
-  return saved.work().reshard_input != nullptr && saved.work().reshard_input->is_merging;
+  const ReshardInput* const input = SavesCall::of(saved).reshard_input;
+  return input != nullptr && input->is_merging;
 }
 
 void declare_runs_empty(SavedState& saved) { offer_reshard_mode(saved, ReshardMode::kNothing); }
 
 void declare_only_table(SavedState& saved) {
-  if (saved.work().is_describing()) saved.work().form.reshard.has_only_table = true;
+  if (StateSpec* const spec = spec_of(saved)) spec->reshard.has_only_table = true;
 }
 
 void delay_reshard(SavedState& saved, const char* why) {
-  if (saved.is_saving()) saved.work().changes->obstacle.delay = why;
+  if (saved.is_saving()) SavesCall::of(saved).changes->obstacle.delay = why;
 }
 
-void StateWork::note_row_key(std::uint64_t hash) {
+void SavesCall::note_row_key(std::uint64_t hash) {
   row_hash = hash;
-  if (in != nullptr) form.reshard.placement->note_loaded(hash);
-  if (barrier > 0) form.reshard.placement->note_changed(hash);
-  if (form.shard.index == shard_of_hash(hash, form.shard.count)) return;
-  (reshard_input != nullptr ? is_foreign_row : form.reshard.placement->has_stray_key) = true;
+  if (in != nullptr) state.placement->note_loaded(hash);
+  if (barrier > 0) state.placement->note_changed(hash);
+  if (state.context.shard.index == shard_of_hash(hash, state.context.shard.count)) return;
+  (reshard_input != nullptr ? is_foreign_row : state.placement->has_stray_key) = true;
 }
 
 }  // namespace detail
 
 void SavedState::divides_by(detail::KeyHash hash) {
   detail::offer_reshard_mode(*this, hash != nullptr ? detail::ReshardMode::kKeys : detail::ReshardMode::kRefused);
-  if (work_.is_describing()) work_.form.reshard.key_hash = hash;
+  if (call_.is_describing()) call_.state.spec.reshard.key_hash = hash;
 }
 
 // An element whose key function throws will fail, and must do so in only one shard.
 void SavedState::row_key(absl::FunctionRef<std::uint64_t()> hash) {
-  if (!work_.form.reshard.placement) return;
+  if (!call_.state.placement) return;
   try {
-    work_.note_row_key(hash());
+    call_.note_row_key(hash());
   } catch (const std::bad_alloc&) {
     throw;
   } catch (...) {
-    work_.is_foreign_row = work_.reshard_input != nullptr && work_.form.shard.index != 0;
+    call_.is_foreign_row = call_.reshard_input != nullptr && call_.state.context.shard.index != 0;
   }
 }
 
@@ -87,7 +88,7 @@ void SavedState::require_room(std::size_t keys, std::size_t max_keys) const {
               std::to_string(max_keys) + ". Raise max_keys");
 }
 
-bool SavedState::is_foreign_row() const { return work_.is_foreign_row; }
+bool SavedState::is_foreign_row() const { return call_.is_foreign_row; }
 
 void SavedState::counter(std::uint64_t& counter) { counter = std::max(counter, number(counter)); }
 

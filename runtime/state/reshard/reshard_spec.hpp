@@ -6,16 +6,12 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <set>
-#include <string>
 #include <vector>
 
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
-
-struct LoadedRow;
 
 // The flags of a stored node have these numbers.
 enum class ReshardMode : std::uint8_t {
@@ -60,27 +56,9 @@ struct KeyPlacement {
 };
 
 struct ReshardSpec {
-  // The node declares these.
   ReshardMode offered = ReshardMode::kRefused;
   KeyHash key_hash = nullptr;
-  bool has_content = false;  // more than settings
   bool has_only_table = false;
-
-  // persist() sets these for a state on a server.
-  ReshardMode mode = ReshardMode::kRefused;
-  std::shared_ptr<KeyPlacement> placement;  // with kKeys
-  bool is_new_shard = false;                // this run begins with the states of the former shards
-};
-
-// A node loads the former states one after another. The last call gets the rows of all.
-struct ReshardInput {
-  bool is_merging = false;
-  bool is_last = false;
-  std::vector<const std::vector<LoadedRow>*> rows = {};
-  std::vector<EventNanos> watermarks = {};  // the smallest so far, for each call of SavedState::watermark()
-  std::size_t next_watermark = 0;
-  // The names of the partitions that the new shard reads. The sources add them for event_time().
-  std::set<std::string>* own_partitions = nullptr;
 };
 
 // Says in saves() what the node can do.

@@ -8,7 +8,8 @@
 
 #include "penstock/connectors/kafka_message.hpp"
 #include "runtime/connectors/kafka/shards/share.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/restore_access.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::kafka {
 namespace {
@@ -93,7 +94,7 @@ bool Fingerprints::is_replaced(const Comparison& done) {
 }
 
 void Fingerprints::saves(SavedState& saved) {
-  if (saved.work().is_describing() || (saved.is_loading() && saved.work().in->left() == 0)) return;
+  if (detail::is_describing(saved) || !saved.has_more()) return;
   const auto transfer_one = [&saved](PartitionKey partition, Known& known) {
     saved.text(partition.first);
     saved.numbers(partition.second, known.reference.offset, known.reference.checksum, known.last.offset,
@@ -108,7 +109,7 @@ void Fingerprints::saves(SavedState& saved) {
   for (; left > 0; --left) {
     Known known;
     const PartitionKey partition = transfer_one({}, known);
-    if (partition.second < 0 || known.reference.offset < 0 || known.last.offset < 0) saved.work().check_input(false);
+    if (partition.second < 0 || known.reference.offset < 0 || known.last.offset < 0) detail::restore_of(saved).reject();
     if (!has_moved_away(saved, partition.second)) all_[partition] = known;
   }
 }

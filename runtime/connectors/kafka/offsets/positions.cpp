@@ -5,11 +5,16 @@
 
 #include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/log.hpp"
 #include "runtime/connectors/kafka/offsets/commit_marks.hpp"
 #include "runtime/connectors/kafka/partitions/partition_key.hpp"
 #include "runtime/connectors/kafka/shards/share.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/reshard/reshard_spec.hpp"
+#include "runtime/state/restore_access.hpp"
+#include "runtime/state/snapshot_access.hpp"
+#include "runtime/state/state_context.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::kafka {
 namespace {
@@ -35,22 +40,22 @@ std::string summary_of(const std::vector<Commit>& offsets) {
 }  // namespace
 
 void Positions::saves(SavedState& saved) {
-  node_ = &saved.work().node;
-  lease_ = saved.work().form.lease;
+  node_ = detail::context_of(saved).node;
+  lease_ = detail::context_of(saved).lease;
   if (saved.is_loading()) return load(saved);
   std::vector<Commit> offsets = all();
   saved.count(offsets.size());
-  if (saved.work().is_describing()) return refuse_patterns(saved);
+  if (detail::is_describing(saved)) return refuse_patterns(saved);
   for (Commit& next : offsets) transfer(saved, next);
   if (offsets.empty()) detail::delay_reshard(saved, "has not found its partitions");
-  saved.work().changes->position = summary_of(offsets);
+  detail::snapshot_of(saved).set_position(summary_of(offsets));
   if (commits_) commit_after(saved, std::move(offsets));
 }
 
 void Positions::refuse_patterns(SavedState& saved) const {
   for (const std::string& topic : setup_->topics) {
     if (!topic.starts_with('^')) continue;
-    saved.work().form.refusal =
+    detail::spec_of(saved)->refusal =
         "reads the topics that match \"" + topic + "\", but persist() does not support patterns. List the topics";
   }
 }
@@ -60,13 +65,13 @@ void Positions::load(SavedState& saved) {
     Commit next{};
     transfer(saved, next);
     // Negative numbers have special meanings for librdkafka.
-    if (next.partition < 0 || next.offset < 0) saved.work().check_input(false);
+    if (next.partition < 0 || next.offset < 0) detail::restore_of(saved).reject();
     if (has_moved_away(saved, next.partition)) continue;
     if (detail::is_merging(saved))
-      saved.work().reshard_input->own_partitions->insert(name_of({next.topic, next.partition}));
+      detail::restore_of(saved).own_partitions().insert(name_of({next.topic, next.partition}));
     partitions_.insert_or_assign({next.topic, next.partition}, PartitionPosition(next.offset));
   }
-  saved.work().when_accepted = [this] { warn_of_other_topics(); };
+  detail::restore_of(saved).when_accepted([this] { warn_of_other_topics(); });
 }
 
 // Warns if the saved offsets are all from other topics. That is no error, because the program may have moved to a new
@@ -87,14 +92,13 @@ void Positions::commit_after(SavedState& saved, std::vector<Commit> offsets) con
   std::erase_if(offsets, [this](const Commit& next) {  // these partitions may not exist
     return next.offset == 0 && !started_.contains({next.topic, next.partition});
   });
-  detail::NodeBase& node = saved.work().node;
+  detail::NodeBase& node = *detail::context_of(saved).node;
   const bool has_stopped = node.life()->closed() || !node.as_source()->is_running();
   const Duration patience = brokers_are_away_ ? Duration::zero() : Duration(setup_->options.close_timeout);
-  saved.work().changes->after_commit = [commits = commits_, offsets = std::move(offsets), has_stopped, patience,
-                                        lease = lease_] {
+  saved.after_commit([commits = commits_, offsets = std::move(offsets), has_stopped, patience, lease = lease_] {
     if (lease && !lease->is_held()) return;
     has_stopped ? commits->send_last(offsets, patience) : commits->send(offsets);
-  };
+  });
 }
 
 std::vector<Commit> Positions::all() const {

@@ -5,7 +5,8 @@
 #include <utility>
 
 #include "runtime/connectors/kafka/partitions/partition_key.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/reshard/reshard_spec.hpp"
+#include "runtime/state/state_context.hpp"
 
 namespace penstock::kafka {
 namespace {
@@ -38,12 +39,12 @@ bool has_moved_away(const SavedState& saved, std::int32_t partition) {
 void Share::learn(SavedState& saved) {
   detail::offer_reshard_mode(saved, detail::ReshardMode::kMerged);
   shard_ = saved.shard(shard_);
-  is_exchanged_ = saved.work().form.is_exchanged;
+  const detail::StateContext& context = detail::context_of(saved);
+  is_exchanged_ = context.is_exchanged;
   has_other_shards_ = saved.shard().count > 1;
-  if (const auto start = saved.work().form.start_of_shards)
-    start_ = start->time_since_epoch() / std::chrono::milliseconds{1};
-  if (detail::SharedByNodes* const shared = saved.work().shared)
-    sizes_ = std::static_pointer_cast<Sizes>(shared->try_emplace("sizes of Kafka topics", sizes_).first->second);
+  if (const auto start = context.start_of_shards) start_ = start->time_since_epoch() / std::chrono::milliseconds{1};
+  if (const auto first = detail::share_among_nodes(saved, "sizes of Kafka topics", sizes_); first != sizes_)
+    sizes_ = std::static_pointer_cast<Sizes>(first);
 }
 
 void Share::saves(SavedState& saved) {

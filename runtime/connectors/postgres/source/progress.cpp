@@ -5,7 +5,7 @@
 #include "penstock/codec.hpp"
 #include "penstock/detail/utf8.hpp"
 #include "runtime/files/file_identity.hpp"
-#include "runtime/state/state_work.hpp"
+#include "runtime/state/snapshot_access.hpp"
 
 namespace penstock::postgres {
 namespace {
@@ -78,7 +78,7 @@ void Progress::saves(SavedState& saved) {
   if (has_origin) keep_as_text(saved, origin);
   marks.saves(saved, has_origin);
   if (saved.is_saving() && has_begun())
-    saved.work().changes->position = detail::printable(position.value.value_or(std::to_string(position.rows)));
+    detail::snapshot_of(saved).set_position(detail::printable(position.value.value_or(std::to_string(position.rows))));
 }
 
 }  // namespace penstock::postgres

@@ -1,0 +1,141 @@
+// The machinery behind SavedState. Only runtime/state and runtime/persist may include this header.
+//
+// Nodes use state_spec.hpp, state_context.hpp, snapshot_access.hpp and restore_access.hpp instead.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "penstock/detail/state/conversion.hpp"
+#include "penstock/saved_state.hpp"
+#include "runtime/state/node_changes.hpp"
+#include "runtime/state/state_context.hpp"
+#include "runtime/state/state_spec.hpp"
+
+namespace penstock::detail {
+
+// A type or a setting that a node has declared. Each slot is one line of the node's signature in the store.
+struct StateSlot {
+  std::string signature;
+  StoredType type = {};
+  // For the elements of a distributed stream, this node saves and loads the values instead of `type`.
+  EncodedElements* encoded = nullptr;
+  // An upgrade converts the stored values with this. It is set only until the node was loaded.
+  const Conversion* conversion = nullptr;
+  bool is_setting = false;
+  // A state of an earlier release may lack the slot, because SavedState::added_setting() has declared it.
+  bool may_be_missing = false;
+  // SavedState::keys() has declared the slot.
+  bool is_key = false;
+};
+
+// Everything that is known about the state of one node, apart from its values. It lasts from the first call of saves()
+// to the end of the run. Only the thread of the node changes it, or persist() while the loops are paused.
+struct NodeState {
+  std::string signature() const {
+    std::string lines;
+    for (const StateSlot& slot : slots) lines += slot.signature + "\n";
+    return lines;
+  }
+  EventNanos unless_too_late(EventNanos watermark) const { return watermark > latest_watermark ? kUntimed : watermark; }
+
+  StateSpec spec;
+  StateContext context;
+
+  // Each call of saves() must use the slots that the first call has declared, in the same order.
+  std::vector<StateSlot> slots;
+  // This is false for a custom node that lacks saves().
+  bool is_declared = true;
+  // Snapshots call saves() only if its first call has declared a value, a setting or work for the commit.
+  bool has_state = false;
+  // The node saves values, and not only settings.
+  bool has_content = false;
+
+  // persist() chooses the mode only for a state on a server.
+  ReshardMode reshard_mode = ReshardMode::kRefused;
+  // The placement is null unless the mode is kKeys.
+  std::shared_ptr<KeyPlacement> placement;
+  // The sample has keys of this run. It is null unless the node gets only a share of each input.
+  std::shared_ptr<KeySample> key_sample;
+
+  // SavedState::time() remembers here how far the wall clock is ahead of the clock of the loop.
+  std::optional<Duration> clock_offset;
+  // A saved watermark after this time is not loaded.
+  EventNanos latest_watermark = kEndOfTime;
+};
+
+// The progress of a node that loads the states of the former shards. Each of these states takes one call of saves(),
+// and the last call gets the rows of all.
+struct ReshardInput {
+  // The node combines several states, instead of taking that of one shard.
+  bool is_merging = false;
+  bool is_last = false;
+  std::vector<const std::vector<LoadedRow>*> rows = {};
+  // Each call of SavedState::watermark() has an entry, with the smallest value that it has loaded so far.
+  std::vector<EventNanos> watermarks = {};
+  std::size_t next_watermark = 0;
+  // All nodes share this set, which RestoreAccess::own_partitions() returns.
+  std::set<std::string>* own_partitions = nullptr;
+};
+
+// The objects that several nodes of a graph use, by their names.
+using SharedByNodes = std::map<std::string, std::shared_ptr<void>>;
+
+// One call of a node's saves(), with the bytes that it reads or writes. persist() makes it on the stack, and wraps it in
+// a SavedState. A call that loads has `in`. The other calls have `changes` and `out`, which the first call discards.
+struct SavesCall {
+  enum class Mode : std::uint8_t { kDescribe, kLoad, kSave };
+
+  static SavesCall& of(const SavedState& saved) { return saved.call_; }
+
+  bool is_describing() const { return mode == Mode::kDescribe; }
+  bool is_saving() const { return mode == Mode::kSave; }
+  NodeBase& node() const { return *state.context.node; }
+
+  // Throws Error if the loaded bytes were invalid, or if `is_valid` is false.
+  void check_input(bool is_valid) const;
+  // Adds a key that is being saved or loaded to the node's KeySample.
+  void note_key(std::string_view encoded) const;
+  // Gives the present row its key. Requires NodeState::placement.
+  void note_row_key(std::uint64_t hash);
+
+  Mode mode;
+  NodeState& state;
+
+  NodeChanges* changes = nullptr;
+  StateBytes* out = nullptr;
+  std::shared_ptr<OpenSnapshot> snapshot = {};
+  // The snapshot that persist() itself takes has the barrier 0.
+  std::int64_t barrier = 0;
+
+  Decoder* in = nullptr;
+  // The stored rows are sorted by key.
+  std::span<const LoadedRow> rows = {};
+  std::string_view position = {};
+  // An upgrade converts the loaded rows, so the next snapshot must write all of them.
+  bool rewrites_rows = false;
+  std::function<void()> when_accepted = {};
+
+  // This is null after persist() has returned.
+  SharedByNodes* shared = nullptr;
+  std::size_t next_slot = 0;
+  std::uint64_t next_rows = 0;
+  bool has_values = false;
+
+  // While a new shard is loaded, the rows come from here instead of `rows`.
+  ReshardInput* reshard_input = nullptr;
+  // The key of the present row has this hash.
+  std::optional<std::uint64_t> row_hash = {};
+  bool is_foreign_row = false;
+};
+
+}  // namespace penstock::detail
