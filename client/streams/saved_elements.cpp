@@ -3,6 +3,7 @@
 #include "client/streams/outages.hpp"
 #include "client/streams/remote_outcome.hpp"
 #include "client/streams/room.hpp"
+#include "penstock/failure.hpp"
 #include "runtime/state/restore_access.hpp"
 #include "runtime/state/snapshot_access.hpp"
 

@@ -17,7 +17,8 @@ CrashLoopDetector::CrashLoopDetector(const std::string& state_file, std::uint64_
   const std::string path = std::filesystem::absolute(state_file + "-starts", ignored);
   const int file = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
   if (file < 0) return;
-  if (const off_t size = ::lseek(file, 0, SEEK_END); size == 0 || size == kSize) {  // otherwise it is somebody else's
+  // A file of another size belongs to somebody else.
+  if (const off_t size = ::lseek(file, 0, SEEK_END); size == 0 || size == kSize) {
     path_ = path;
     if (Page last; ::pread(file, &last, sizeof(Page), 0) == kSize && last.snapshot == loaded) before_ = last;
     const Page now{loaded + 1, before_.starts + 1};

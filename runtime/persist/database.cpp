@@ -42,7 +42,7 @@ Statement& Statement::add(std::uint64_t number) {
   return *this;
 }
 
-// A null pointer would mean NULL.
+// SQLite would bind a null pointer as NULL, so an empty text needs an address.
 Statement& Statement::add_text(std::string_view text) {
   check_sqlite(database_, sqlite3_bind_text64(statement_.get(), ++parameters_, text.empty() ? "" : text.data(),
                                               text.size(), SQLITE_STATIC, SQLITE_UTF8));

@@ -13,6 +13,7 @@ struct sqlite3_stmt;
 
 namespace penstock::detail {
 
+// An error of SQLite. Its kind lets StateFile choose the advice for the user.
 class DatabaseError : public Error {
  public:
   enum class Kind : std::uint8_t { kBusy, kForeign, kDamaged, kNoMemory, kSystem, kOther };
@@ -23,7 +24,8 @@ class DatabaseError : public Error {
   Kind kind_;
 };
 
-// All functions throw DatabaseError. Not thread-safe.
+// A prepared statement, which must not outlive its Database. Its functions throw DatabaseError, and are not
+// thread-safe.
 class Statement {
  public:
   Statement(sqlite3* database, const char* sql);
@@ -32,13 +34,13 @@ class Statement {
   Statement& add(std::uint64_t number);
   Statement& add_text(std::string_view text);
   Statement& add_bytes(std::string_view bytes);
-  // Runs it, and prepares it for new parameters.
+  // Runs the statement, and prepares it for new parameters.
   void run();
   // Returns false if there is no further row.
   bool next();
 
   std::uint64_t number(int column) const;
-  // Valid until next().
+  // The bytes are valid until the next call of next().
   std::string_view bytes(int column) const;
 
  private:
@@ -50,6 +52,8 @@ class Statement {
   int parameters_ = 0;
 };
 
+// A connection to one SQLite file. It runs no trigger or view of that file. Until adopt() is called, closing it leaves
+// the file alone, which may belong to another program. Its functions throw DatabaseError, and are not thread-safe.
 class Database {
  public:
   // Creates the file if it is missing. It changes an existing one only when it is told to.
@@ -57,7 +61,7 @@ class Database {
 
   void run(const std::string& sql);
   Statement prepare(const char* sql) const { return {database_.get(), sql}; }
-  // The first column of the first row.
+  // Returns the first column of the first row of a query, or 0 if there is no row.
   std::uint64_t number(const char* sql) const;
   // From now on, closing moves the log into the file.
   void adopt();

@@ -9,7 +9,7 @@ namespace {
 
 using PlansByNode = std::unordered_map<const NodeBase*, const NodePlan*>;
 
-// The nodes after the source, up to and including those for which `is_last` returns true.
+// Returns the nodes after the source, up to and including those for which `is_last` returns true.
 std::vector<const NodePlan*> consumers_of(const NodePlan& source, const PlansByNode& plans,
                                           bool (*is_last)(NodeFacts)) {
   const auto is_border = [is_last](NodeBase& node) { return is_last(node.facts()); };
@@ -37,7 +37,7 @@ void refuse_saved_paths(NodePlan& source, const PlansByNode& plans) {
       "' may still store their paths then. Read the files before that node, for example with map()";
 }
 
-// After a meeting, repeated rows could replace the newer ones of another source.
+// After a node with several inputs, repeated rows could replace the newer ones of another source.
 bool only_fills_tables(const NodePlan& source, const PlansByNode& plans) {
   const auto consumers = consumers_of(source, plans, [](NodeFacts facts) -> bool { return facts.replaces_rows; });
   return !consumers.empty() && std::ranges::none_of(consumers, [](const NodePlan* plan) {

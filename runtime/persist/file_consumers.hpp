@@ -7,7 +7,8 @@
 
 namespace penstock::detail {
 
-// Sets NodeState::may_read_again, and the refusal of a source that would remove unread files. The nodes must have been described.
+// Sets StateContext::may_read_again, and refuses a source that would remove unread files. The nodes must have been
+// described.
 void examine_file_consumers(std::vector<NodePlan>& plans);
 
 }  // namespace penstock::detail

@@ -12,6 +12,7 @@
 namespace penstock::detail {
 namespace {
 
+// A file, and the words that describe its use in a message.
 struct FileRole {
   FileUse use;
   std::string role;

@@ -8,8 +8,8 @@
 
 namespace penstock::detail {
 
-// Throws Error if the state file is also an input or output, or if an input is also an output. It changes no file.
-// Otherwise it sets NodeState::state_file.
+// Throws Error if the state file is also an input or output, or if an input is also an output. Otherwise it sets
+// StateContext::state_file. It changes no file.
 void check_file_roles(const std::string& subject, const std::string& state_file, SnapshotPlan& graph_plan);
 
 // A dead-letter file has no name but its path. This gives it the name that the state file has for the same file.

@@ -1,7 +1,4 @@
-// Starts a job from its beginning: it drops the state, and the output that belongs to that state.
-//
-// Only the old state knows the files of a dataset, so the output is removed first. A marker beside the state file keeps a run
-// after a crash in between from continuing without that output.
+// Starts a job from its beginning.
 #pragma once
 
 #include <string>
@@ -11,7 +8,10 @@
 
 namespace penstock::detail {
 
-// All functions throw Error.
+// Drops the state of a job, and the output that belongs to that state. Its functions throw Error.
+//
+// Only the old state knows the files of a dataset, so the output is removed first. If the program crashes before the
+// new state is durable, a marker beside the state file keeps the next run from continuing without that output.
 class FreshStart {
  public:
   // `state_file` is empty for a state on a server.

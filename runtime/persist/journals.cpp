@@ -14,6 +14,7 @@
 namespace penstock::detail {
 namespace {
 
+// The folder of a journal that exists beside the state file.
 struct FoundJournal {
   // The state of a durable source begins with its id, as a text.
   bool belongs_to(std::string_view state) const {
@@ -75,7 +76,8 @@ void remove_unused_journals(const std::string& state_file, const Snapshot& first
       log(LogLevel::kWarning, "persist",
           "dropping the confirmed messages in '" + journal.folder.string() + "', because their source is forgotten");
     }
-    std::error_code ignored;  // the next run finds the folder again
+    // If the removal fails, the next run finds the folder again.
+    std::error_code ignored;
     std::filesystem::remove_all(journal.folder, ignored);
   }
 }

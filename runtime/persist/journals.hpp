@@ -10,7 +10,8 @@
 
 namespace penstock::detail {
 
-// Throws Error if a journal has messages, but no source will emit them and `forget` does not name it. It changes no file.
+// Throws Error if a journal has messages, but no source will emit them and `forget` does not name it. It changes no
+// file.
 void check_journals(const std::string& subject, const std::string& state_file, const SnapshotPlan& graph_plan,
                     const StoredState& stored, const PersistOptions& options);
 

@@ -10,6 +10,7 @@
 
 namespace penstock::detail {
 
+// The callbacks share this with the pause, because a loop may run its callback after the pause has ended.
 struct LoopPause::State {
   std::mutex mutex;
   std::condition_variable changed;

@@ -8,7 +8,8 @@
 
 namespace penstock::detail {
 
-// A loop of the program may not run yet. So after a short wait, it is enough that its next callback would block.
+// Blocks each loop of the nodes in a callback until the object is destroyed. A loop of the program may not run yet. So
+// after a short wait, it is enough that its next callback would block.
 class LoopPause {
  public:
   explicit LoopPause(const std::vector<NodePtr>& nodes);

@@ -48,7 +48,8 @@ bool copy_two_doubles(Decoder& in, std::string& out) {
   return !std::isnan(both.first) || both.second != kWideSumMark || repeating<std::uint64_t>(copying(1))(in, out);
 }
 
-// Reads both signatures side by side: see signature.hpp. Its functions return null if these do not fit together.
+// Reads an old and a new signature side by side, and builds the function that converts a value. signature.hpp defines
+// their syntax. The functions of this class return null if the signatures do not fit together.
 class SignatureWalk {
  public:
   SignatureWalk(std::string_view from, std::string_view to, const Conversion& part)

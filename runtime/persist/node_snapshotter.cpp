@@ -17,7 +17,7 @@
 namespace penstock::detail {
 namespace {
 
-// Those of the inlets, and those of the edges by their labels.
+// A node saves the watermarks of its inlets, and those of its edges by their labels.
 using SavedWatermarks = std::pair<std::vector<EventNanos>, std::map<std::string, EventNanos>>;
 
 // Ends are not saved, because sources end again.
@@ -97,9 +97,10 @@ bool NodeSnapshotterImpl::receives_mail() const { return exchange_of(*plan_.node
 
 bool NodeSnapshotterImpl::barrier_enters(Upstreams& inlet, const NodeBase& from, Mark barrier) {
   std::int64_t& last = edge_barriers_[edge_of(inlet, from)];
-  if (last == barrier.time) return false;  // the same stream is connected twice
-  // The results of workers cannot be recorded. No row follows the end of a table, so the node can wait for the cut of its elements.
-  // In a cycle, that cut may have to come from this node.
+  // The barrier comes again if the same stream is connected twice.
+  if (last == barrier.time) return false;
+  // The results of workers cannot be recorded. No row follows the end of a table, so the node can wait for the barrier
+  // of its elements. In a cycle, that barrier may have to come from this node.
   const bool waits =
       plan_.node->facts().sends_table && &inlet != plan_.inlets.front() && inlet.is_over() && !is_in_cycle(*plan_.node);
   const bool is_first = !waits && enter(barrier.time);

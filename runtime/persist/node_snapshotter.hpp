@@ -1,7 +1,4 @@
 // The part of one node in the snapshots, after Chandy and Lamport (Distributed snapshots, ACM TOCS 3(1), 1985).
-//
-// A node saves its state when it passes the cut on. Where streams meet, the first copy of the cut goes on to the node. The
-// other edges are recorded until their copy arrives, so nothing has to wait. Several cuts may be in flight.
 #pragma once
 
 #include <atomic>
@@ -19,6 +16,11 @@ namespace penstock::detail {
 
 class SnapshotCoordinatorImpl;
 
+// Follows the barriers through one node, and saves the node's state when it passes a barrier on.
+//
+// Where streams meet, the first copy of a barrier goes on to the node. The other edges are recorded until their copy
+// arrives, so nothing has to wait. Several barriers may be in flight, and they pass each edge in the order of their
+// numbers. The node owns this object, and calls it where its elements pass.
 class NodeSnapshotterImpl final : public NodeSnapshotter {
  public:
   NodeSnapshotterImpl(std::shared_ptr<SnapshotCoordinatorImpl> coordinator, NodePlan& plan, std::size_t index);
@@ -38,11 +40,12 @@ class NodeSnapshotterImpl final : public NodeSnapshotter {
   void between_elements() override;
   void input_ends(Delivery* delivery) override;
 
-  // For a root, or a node that the last snapshot has waited for: starts all cuts up to this one that it has not started.
+  // Starts all barriers up to `last` that have not started here. Call it for a root, or for a node that the last
+  // snapshot has waited for.
   void start_barriers(std::int64_t last);
-  // For a source: adds 1 for each of its elements.
+  // Makes a source add 1 to the counter for each of its elements.
   void count_elements(std::uint64_t& counter);
-  // The last cut that has come. Any thread.
+  // Returns the last barrier that has entered the node. Any thread may call it.
   std::int64_t entered() const { return entered_; }
 
  private:
@@ -54,18 +57,22 @@ class NodeSnapshotterImpl final : public NodeSnapshotter {
   const std::shared_ptr<SnapshotCoordinatorImpl> coordinator_;
   NodePlan& plan_;
   const std::size_t index_;
-  std::vector<std::int64_t> edge_barriers_;  // the last cut of each edge
-  std::size_t open_edges_ = 0;               // the copies of cuts that have entered and are still to come
+  // Each edge has the number of its last barrier here.
+  std::vector<std::int64_t> edge_barriers_;
+  // This many copies of the barriers that have entered are still to come.
+  std::size_t open_edges_ = 0;
   std::atomic<std::int64_t> entered_{0};
   std::atomic<std::int64_t> left_{0};
-  std::int64_t wanted_ = 0;  // of a root
+  // A root starts the barriers up to this one as soon as its position is exact.
+  std::int64_t wanted_ = 0;
   Position position_ = Position::kExact;
   bool awaits_input_ = false;
   std::uint64_t* counter_ = nullptr;
-  const Upstreams* counted_inlet_ = nullptr;  // its first downstream
+  // A source counts the elements that enter this inlet, which is its first downstream.
+  const Upstreams* counted_inlet_ = nullptr;
 };
 
-// The watermarks of a node's inputs, which are not part of its own state.
+// Encodes the watermarks of a node's inputs, which are not part of its own state.
 std::string save_watermarks(const NodePlan& plan);
 // Throws Error if the bytes are invalid.
 void load_watermarks(const NodePlan& plan, std::string_view bytes);

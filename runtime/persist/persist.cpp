@@ -22,7 +22,7 @@
 #include "runtime/persist/snapshot_coordinator.hpp"
 #include "runtime/persist/snapshot_plan.hpp"
 
-// See runtime/state/may_persist.hpp.
+// The runtime looks for this symbol, as runtime/state/may_persist.hpp describes.
 extern "C" void penstock_may_persist() {}
 
 namespace penstock {
@@ -33,7 +33,8 @@ std::string in_state_folder(const std::filesystem::path& path) {
   const char* const folder = std::getenv("PENSTOCK_STATE_FOLDER");  // NOLINT(concurrency-mt-unsafe): nothing sets it
   if (folder == nullptr || *folder == '\0' || path.empty() || path.is_absolute()) return path;
   const std::filesystem::path moved = folder / path;
-  std::error_code ignored;  // opening the file reports it
+  // Opening the file reports any error.
+  std::error_code ignored;
   if (std::filesystem::exists(path, ignored) && !std::filesystem::exists(moved, ignored)) return path;
   if (std::filesystem::is_directory(folder, ignored)) std::filesystem::create_directories(moved.parent_path(), ignored);
   return moved;
@@ -66,7 +67,8 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
     std::unique_ptr<StateStore> store;
     if (is_on_server) {
       check_can_move(subject, graph_plan, options);
-      pause.reset();  // the loops may have other work while this copy is a standby
+      // The loops may have other work while this copy is a standby.
+      pause.reset();
       store = wait_for_state(subject, path, options, fixed, graph_plan, *standby);
       pause.emplace(nodes);
     } else {

@@ -30,7 +30,7 @@ std::vector<std::string> lines_of_signature(std::string_view text) {
   return lines;
 }
 
-// The lines of the file, with the program's own for each added setting that the file lacks.
+// Returns the lines of the file, with the program's own line for each added setting that the file lacks.
 std::vector<std::string> with_added_settings(std::vector<std::string> lines, const NodeState& state) {
   for (std::size_t i = 0; i < state.slots.size() && i <= lines.size(); ++i) {
     const std::string& line = state.slots[i].signature;
@@ -47,7 +47,7 @@ std::string on_one_line(const std::string& signature) {
   return text.empty() ? "nothing" : text;
 }
 
-// For a sink that has no state.
+// Warns if a sink that starts without a state appends to a file that has lines.
 void warn_of_old_lines(const NodePlan& plan, bool is_forgotten) {
   for (const FileUse& file : plan.state.spec.files) {
     std::error_code no_regular_file;
@@ -61,7 +61,8 @@ void warn_of_old_lines(const NodePlan& plan, bool is_forgotten) {
   }
 }
 
-// `forget` leaves the other nodes as they are, so a source repeats its elements to them, and any other node misses some.
+// `forget` leaves the other nodes as they are, so a source repeats its elements to them, and any other node misses
+// some.
 std::string or_start_afresh() {
   return std::string("Forgetting one node can repeat or omit elements. To compute all results again, ") + kStartAfresh;
 }
@@ -73,7 +74,7 @@ std::string or_forget(const std::string& name, std::uint64_t flags) {
              : "give the node a new name and use " + option + ", which acts only once for each name";
 }
 
-// New shards would take only the state of shard 0.
+// A state is stranded outside shard 0 if new shards would take only the state of shard 0.
 bool is_stranded(const NodeState& state, const FileNodeHeader& stored) {
   return state.reshard_mode == ReshardMode::kOnlyFirst && state.context.shard.index != 0 &&
          (stored.mode() != ReshardMode::kOnlyFirst || (stored.flags & FileNodeHeader::kIsStranded) != 0);
@@ -115,7 +116,8 @@ Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const Pe
       stored_(with_former_headers(std::move(stored))),
       starts_afresh_(starts_afresh) {
   check_options();
-  std::set<const NodeBase*> reading_again;  // sources that start from the beginning, and the nodes after them
+  // These are the sources that start from the beginning, and the nodes after them.
+  std::set<const NodeBase*> reading_again;
   for (NodePlan& plan : plans_) {
     const StoredNode*& chosen =
         chosen_.emplace_back(plan.is_stored() && !starts_afresh ? choose_stored(plan) : nullptr);
@@ -189,7 +191,7 @@ const StoredNode* Restoration::choose_stored(const NodePlan& plan) {
   return nullptr;
 }
 
-// Returns what is different and what to do, or nothing.
+// Returns what is different and what to do, or an empty text.
 std::string Restoration::compare(NodePlan& plan, const StoredNode& stored) {
   if (stored.header.kind != plan.node->kind())
     return "has the kind " + std::string(plan.node->kind()) + ", but had the kind " + stored.header.kind +
@@ -223,7 +225,8 @@ std::string Restoration::fit_slots(NodeState& state, const std::string& signatur
       if (fitting == nullptr) continue;
       state.slots[i].conversion = fitting;
       is_used = true;
-      if (old[i] == state.slots[i].signature) break;  // only the state, and not a key of the same type
+      // If the type stays the same, the upgrade converts only the state, and not a key of that type.
+      if (old[i] == state.slots[i].signature) break;
     }
     if (!is_used && upgrade.from != upgrade.to && &state == &plan.state && !old.empty())
       return "has an upgrade from " + conversion->old_signature + " to " + conversion->new_signature + ". It saves " +
@@ -290,7 +293,8 @@ void Restoration::load(bool (*is_wanted)(const NodePlan&)) {
     try {
       load_node(i);
     } catch (const std::bad_alloc&) {
-      throw;  // forgetting the state would be bad advice
+      // The advice to forget the state would be wrong here.
+      throw;
     } catch (...) {
       throw Error(subject_ + ": cannot continue with " + plans_[i].title() + ": " +
                   Failure{std::current_exception(), ""}.message() + ", or " +

@@ -18,25 +18,32 @@ namespace penstock::detail {
 
 // A node that was loaded, and the elements and watermarks that were in flight to it.
 struct RestoredNode {
+  // A recorded element or watermark.
   struct Entry {
     std::size_t inlet;
     EventNanos time;
-    std::unique_ptr<void, void (*)(void*)> element{nullptr, nullptr};  // null for a watermark
-    std::string edge = {};                                             // of a watermark
+    // The element is null for a watermark.
+    std::unique_ptr<void, void (*)(void*)> element{nullptr, nullptr};
+    // Only a watermark has the label of its edge.
+    std::string edge = {};
   };
 
-  // Call it on the node's thread.
+  // Calls on_restored() of the node, and delivers the entries. Call it on the node's thread.
   void resume(const NodePlan& plan);
 
-  std::size_t index;  // of its plan
+  // This is the position of the node in the SnapshotPlan.
+  std::size_t index;
   std::vector<Entry> entries = {};
 };
 using Replay = std::vector<RestoredNode>;
 
-// Use it while the loops are paused. All functions throw Error.
+// Brings a graph back to a stored snapshot, in three steps. The constructor matches the nodes with the stored ones,
+// load() changes the nodes, and accept() changes the files. So a graph that is refused leaves all files alone.
+//
+// Use it while the loops are paused. Its functions throw Error.
 class Restoration {
  public:
-  // Lists all nodes that do not fit the file.
+  // Throws an Error that lists all nodes that do not fit the stored state.
   Restoration(std::string subject, SnapshotPlan& graph_plan, const PersistOptions& options, StoredState stored,
               bool starts_afresh = false);
   // Changes the nodes, but no file. It loads all of them, unless `is_wanted` chooses.
@@ -65,13 +72,16 @@ class Restoration {
   std::vector<NodePlan>& plans_;
   const PersistOptions& options_;
   const StoredState stored_;
-  const bool starts_afresh_;               // no node is loaded
-  std::vector<const StoredNode*> chosen_;  // for each plan; null if the node starts empty
+  // In a fresh start, no node is loaded.
+  const bool starts_afresh_;
+  // Each node of the plan has its stored node here, or null if it starts empty.
+  std::vector<const StoredNode*> chosen_;
   std::deque<Conversion> nested_;
   std::string problems_;
   FileHeader header_;
   SharedByNodes shared_;
-  std::set<std::string> own_partitions_;  // see ReshardInput
+  // RestoreAccess::own_partitions() returns this set.
+  std::set<std::string> own_partitions_;
   std::vector<std::function<void()>> when_accepted_;
   Replay replay_;
 };

@@ -1,7 +1,4 @@
 // Keeps the dashboard's counts of rows in each snapshot, so that a restart takes them back as far as the output.
-//
-// They are the state of one further stored node, after those of the plans. It may vanish, so older programs open the file too.
-// Only a watched graph counts its rows. A state that has never had one lacks this node.
 #pragma once
 
 #include <cstddef>
@@ -18,37 +15,47 @@
 
 namespace penstock::detail {
 
-// Thread-safe.
+// Reads the counts of each node when a barrier passes it, and adds those of earlier runs. The class is thread-safe.
+//
+// The counts are the state of one further stored node, after those of the plan. That node may vanish, so older programs
+// open the file too. Only a watched graph counts its rows. A state that has never had such a graph lacks the node.
 class SavedCounts {
  public:
   // Loads the counts, and adds their node to the header and to the first snapshot.
   SavedCounts(const std::vector<NodePlan>& plans, const StoredState& stored, bool starts_afresh, FileHeader& header,
               Snapshot& first);
 
-  // Call them where the node's elements pass. Later elements may enter a node before the cut leaves it.
+  // Call these two functions where the node's elements pass. Later elements may enter a node before the barrier leaves
+  // it.
   void barrier_enters(std::size_t index, std::int64_t barrier);
   void barrier_leaves(std::size_t index, Snapshot& snapshot);
 
   std::shared_ptr<const EarlierRows> earlier() const { return earlier_; }
 
  private:
+  // A node, and the label by which a later run recognises its counts.
   struct Node {
     NodeBase* node;
     std::string label;
     bool is_aside;
   };
+  // The stored form of the counts.
   struct Content {
     bool is_partial = false;
-    std::map<std::string, RowCounts> by_label = {};  // nodes that the program no longer has share the empty label
+    // The nodes that the program lacks share the empty label.
+    std::map<std::string, RowCounts> by_label = {};
   };
+  // The counts that a barrier has collected so far.
   struct OpenBarrier {
-    std::map<std::size_t, std::uint64_t> taken;  // by the nodes that it is in
-    std::size_t passed = 0;                      // nodes
+    // Each node had taken this many elements when the barrier entered it.
+    std::map<std::size_t, std::uint64_t> taken;
+    // The barrier has left this many nodes.
+    std::size_t passed = 0;
     Content content;
   };
 
   void assign(Content loaded);
-  // Returns the encoded sum.
+  // Adds the counts of earlier runs, and returns the encoded sum.
   std::string with_earlier(Content content) const;
 
   std::vector<Node> nodes_;

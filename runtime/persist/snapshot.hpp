@@ -1,23 +1,24 @@
 // One snapshot, from its start until it is written.
 //
 // These rules make a snapshot consistent:
-// - A queue keeps the cut behind its elements, so it saves nothing. A node that may keep elements for long saves them
-//   instead (graph/backlog.cpp).
-// - Where streams meet, the first copy of the cut passes. The other edges are recorded until their copy comes. Cycles
-//   are such edges (persist/participant.hpp). The cut of a finished table that workers may have waits instead.
-// - A sink that sends passes the cut when the elements before it have arrived (nodes/cut_confirmations.cpp).
+// - A queue keeps the barrier behind its elements, so it saves nothing. A node that may keep elements for long saves
+//   them instead (graph/backlog.cpp).
+// - Where streams meet, the first copy of the barrier passes. The other edges are recorded until their copy comes.
+//   Cycles are such edges (persist/node_snapshotter.hpp). The barrier of a finished table that workers may have waits
+//   instead.
+// - A sink that sends passes the barrier when the elements before it have arrived (nodes/barrier_confirmations.cpp).
 // - A file sink notes the length of its file. Several sinks of one file record their lines in the same way as edges
-//   (state/output_ledger.hpp).
+//   (state/output_position.hpp).
 // - The rows of a node with keys note their own changes. A row has a number, so no key must be compared as bytes
 //   (detail/state/saved_table.hpp).
-// - No snapshot moves past an outage, a full node or a lack of memory (graph/shortage.hpp).
+// - No snapshot moves past an outage, a full node or a lack of memory (graph/errors/shortage.hpp).
 // - A restart cuts back only the job's own file, or its copy in a copy of the job (state/output_place.hpp).
 // - filenames() moves a file after the commit (sources/folder/unsaved_files.hpp).
 // - The scatter gate and each Room admit as many elements as have finished in the last period
 //   (client/core/snapshot_pace.hpp).
-// - Repeated crashes at one snapshot are counted beside the file (persist/starts.hpp).
+// - Repeated crashes at one snapshot are counted beside the file (persist/crash_loop_detector.hpp).
 // - A value that is still on a worker leaves a gap, and the snapshot stays open until it is filled
-//   (state/node_changes.hpp, client/streams/saved_elements.hpp).
+//   (state/snapshot_access.hpp, client/streams/saved_elements.hpp).
 // - One thread commits complete snapshots in order. The changes of one that fails join the next (persist/writer.hpp).
 #pragma once
 
@@ -39,20 +40,25 @@
 
 namespace penstock::detail {
 
-// Begins each entry of NodeChanges::recorded. The element follows, or the label of the watermark's edge.
+// The start of each entry of NodeChanges::recorded. The element follows, or the label of the watermark's edge.
 struct RecordedHead {
   bool is_watermark = false;
   std::uint32_t inlet = 0;
   EventNanos time = kUntimed;
 };
 
-// Thread-safe. Each node changes only its own entry of `nodes`, and only until it has finished its parts.
+// Collects the changes of all nodes for one barrier. A snapshot is complete when its parts are finished: one for each
+// node, one for each edge, and one for each deferred text. It is over when the writer has committed or dropped it.
+//
+// The class is thread-safe. Each node changes only its own entry of `nodes`, and only until it has finished its parts.
 class Snapshot final : public OpenSnapshot, public SnapshotContent, public std::enable_shared_from_this<Snapshot> {
  public:
-  // Why it was not committed. Both are empty if it was.
+  // Says why the snapshot was not committed. Both members are empty if it was.
   struct Result {
-    std::string skipped;       // nothing is broken, and the next one may succeed
-    std::exception_ptr error;  // to be reported
+    // A snapshot is skipped if nothing is broken, and the next one may succeed.
+    std::string skipped;
+    // The graph's error handler gets this error.
+    std::exception_ptr error;
   };
   using Over = absl::AnyInvocable<void(const Result&)>;
 
@@ -74,7 +80,7 @@ class Snapshot final : public OpenSnapshot, public SnapshotContent, public std::
   // Adds an element or a watermark that is in flight to the node.
   void record(NodePlan& plan, std::size_t index, const RecordedHead& head, void* element, const std::string& edge);
 
-  // Calls `over` when the snapshot was committed or dropped, or at once if it is.
+  // Calls `over` when the snapshot was committed or dropped, or at once if that has happened.
   void when_over(Over over);
   void set_over(bool are_later_ones_refused = false);
 
@@ -91,7 +97,7 @@ class Snapshot final : public OpenSnapshot, public SnapshotContent, public std::
   std::vector<Over> waiting_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
-// The error of a snapshot that fails in the node.
+// Returns the error of a snapshot that fails in the node.
 std::exception_ptr cannot_save(const NodePlan& plan, const std::exception_ptr& cause);
 
 }  // namespace penstock::detail

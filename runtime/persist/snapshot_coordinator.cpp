@@ -23,10 +23,10 @@ namespace penstock::detail {
 namespace {
 
 constexpr unsigned kTicksUntilStuck = 10;
-// save() takes so many snapshots before it gives up, if they are skipped.
+// If its snapshots are skipped, save() gives up after this many.
 constexpr int kMostAttempts = 20;
 
-// The snapshot or a timer ends it, whichever comes first.
+// The wait of one save(). The snapshot or a timer ends it, whichever comes first.
 struct SaveWait {
   enum State : std::uint8_t { kWaiting, kOver, kTooLate };
 
@@ -42,7 +42,7 @@ struct SaveWait {
 
 bool has_position(const NodePlan& plan) { return plan.is_named_by_user && plan.inlets.empty(); }
 
-// Whether the end of this node reaches a batch or a window without waiting for a table.
+// Returns whether the end of this node reaches a batch or a window without waiting for a table.
 bool flushes_with_its_end(NodeBase& node) {
   const auto has_table = [](NodeBase& each) { return each.facts().has_table; };
   return std::ranges::any_of(nodes_after(node, kOnlyStreams, has_table),
@@ -148,8 +148,8 @@ void SnapshotCoordinatorImpl::explain_crashes(const CrashLoopDetector& crash_det
           "Or move the function after scatter(), where a crash fails only its element");
 }
 
-// One callback for each loop, so that no element of a cycle or of another loop gets in between. Recorded elements are older
-// than anything that the nodes before them emit, so the last nodes come first.
+// Each loop gets one callback, so that no element of a cycle or of another loop gets in between. Recorded elements are
+// older than anything that the nodes before them emit, so the last nodes come first.
 void SnapshotCoordinatorImpl::replay_and_begin(Replay replay) {
   std::map<Loop*, Replay> by_loop;
   for (auto node = replay.rbegin(); node != replay.rend(); ++node)
@@ -173,7 +173,8 @@ std::shared_ptr<Snapshot> SnapshotCoordinatorImpl::take(Reason reason) {
   {
     const MutexLock lock(mutex_);
     if (last_ && reason != Reason::kFurther) return last_;
-    snapshot = writer_->open(plans_.size() + 1, parts_);  // the last node has the counts
+    // One further node has the counts of rows.
+    snapshot = writer_->open(plans_.size() + 1, parts_);
     snapshot->is_draining = is_draining_;
     snapshot->is_periodic = reason == Reason::kPeriod;
     snapshot->is_at_end = last_ || reason == Reason::kEnd;
@@ -209,7 +210,7 @@ bool SnapshotCoordinatorImpl::is_cut_short() const {
          });
 }
 
-// The elements before a cut may wait in front of a join for those of a source that has stopped.
+// The elements before a barrier may wait in a join for those of a source that has stopped.
 void SnapshotCoordinatorImpl::save_before_exit() {
   const auto is_join = [](const NodePlan& plan) { return plan.inlets.size() > 1; };
   if (clock_ == nullptr || std::ranges::none_of(plans_, is_join)) return save();
@@ -374,7 +375,7 @@ std::string SnapshotCoordinatorImpl::waits_for(std::int64_t barrier) const {
   return "it waits for workers or for the disk";
 }
 
-// With shape_mutex() or on a loop of the graph, so that the nodes exist.
+// Call it with shape_mutex() or on a loop of the graph, so that the nodes exist.
 std::string SnapshotCoordinatorImpl::problem() const {
   if (std::string doubt = lease_ ? lease_->problem() : ""; !doubt.empty()) return doubt;
   const std::string failure = writer_->report().problem;

@@ -21,11 +21,15 @@ namespace penstock::detail {
 
 class NodeSnapshotterImpl;
 
-// The nodes own it, through their Participants. Thread-safe.
+// Starts the barriers of one graph: on a timer, on request, and when the input ends. It stops the sources for good when
+// no further snapshot may be written, which is after a lost element or a lost lease.
+//
+// The nodes own it through their snapshotters, so it lasts as long as the graph. The class is thread-safe.
 class SnapshotCoordinatorImpl final : public SnapshotCoordinator,
                                       public std::enable_shared_from_this<SnapshotCoordinatorImpl> {
  public:
-  // The loops must be paused. `first` is in the file already.
+  // Gives each node its snapshotter, and replays the recorded elements. The loops must be paused, and the store must
+  // have `first` already.
   static std::shared_ptr<SnapshotCoordinatorImpl> start(SnapshotPlan graph_plan, Replay replay,
                                                         std::unique_ptr<StateStore> store, FileHeader header,
                                                         const Snapshot& first,
@@ -51,15 +55,16 @@ class SnapshotCoordinatorImpl final : public SnapshotCoordinator,
   SnapshotReport report() const override;
   Duration period() const override { return every_; }
 
-  // ---- for Participants ----
-  // The snapshot must not be complete.
+  // ---- for the snapshotters of the nodes ----
+  // Returns the snapshot of a barrier. That snapshot must not be complete.
   std::shared_ptr<Snapshot> of(std::int64_t barrier) const { return writer_->find(barrier); }
   SavedCounts& counts() const { return *counts_; }
   void take_if_due();
   void set_awaits_input(std::size_t node, bool awaits);
   void input_ends(std::size_t node, Delivery* delivery);
   void give_up(const NodePlan& plan, const std::exception_ptr& error);
-  // Ends the run after the loss of the lease. Returns false if the program emits elements itself, so that they must fail.
+  // Ends the run after the loss of the lease. Returns false if the program emits elements itself, so that they must
+  // fail.
   bool step_down();
 
  private:
@@ -71,7 +76,7 @@ class SnapshotCoordinatorImpl final : public SnapshotCoordinator,
   NodeSnapshotterImpl& snapshotter(std::size_t index) const;
   void explain_crashes(const CrashLoopDetector& crash_detector, const Snapshot& first);
   void replay_and_begin(Replay replay);
-  // Returns the last snapshot instead, once that was taken.
+  // Begins a snapshot. Once the last one was begun, it returns that one instead, except for kFurther.
   std::shared_ptr<Snapshot> take(Reason reason);
   // Returns false if the time is over.
   bool save_within(std::optional<Duration> limit);
@@ -90,20 +95,25 @@ class SnapshotCoordinatorImpl final : public SnapshotCoordinator,
   const std::shared_ptr<SavedCounts> counts_;
   const Duration every_;
   std::vector<std::size_t> roots_;
-  std::size_t parts_ = 0;      // of each snapshot
-  NodeBase* clock_ = nullptr;  // the node that has the timer; null unless all roots have loops
+  // Each snapshot begins with this many parts.
+  std::size_t parts_ = 0;
+  // This node has the timer. It is null unless all roots have loops.
+  NodeBase* clock_ = nullptr;
   std::shared_ptr<Writer> writer_;
-  std::shared_ptr<Lease> lease_;             // null with a state file
-  std::shared_ptr<DrainOrder> drain_order_;  // the same
+  // The lease and the order are null with a state file.
+  std::shared_ptr<Lease> lease_;
+  std::shared_ptr<DrainOrder> drain_order_;
 
   mutable Mutex mutex_;
-  std::set<std::size_t> open_ PENSTOCK_GUARDED_BY(mutex_);  // the nodes whose ends come before the last snapshot
+  // The ends of these nodes come before the last snapshot.
+  std::set<std::size_t> open_ PENSTOCK_GUARDED_BY(mutex_);
   std::set<std::size_t> awaiting_input_ PENSTOCK_GUARDED_BY(mutex_);
   std::shared_ptr<Snapshot> last_ PENSTOCK_GUARDED_BY(mutex_);
   std::atomic<bool> has_given_up_{false};
   std::atomic<bool> is_cut_short_{false};
   std::atomic<bool> is_draining_{false};
-  std::atomic<std::chrono::steady_clock::time_point> due_;  // without a timer
+  // A graph without a timer takes its next snapshot at this time.
+  std::atomic<std::chrono::steady_clock::time_point> due_;
   std::atomic<unsigned> ticks_without_snapshot_{0};
   std::atomic<std::uint64_t> saved_at_tick_{0};
   Loop::Timer timer_;

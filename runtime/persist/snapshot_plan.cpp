@@ -59,7 +59,7 @@ std::vector<NodePlan> upstream_first(std::vector<NodePlan> plans) {
   return sorted;
 }
 
-// Cuts start at the nodes without an input. A cycle that none of them reaches gets a root of its own.
+// Barriers start at the nodes without an input. A cycle that none of them reaches gets a root of its own.
 void choose_roots(std::vector<NodePlan>& plans) {
   const PlanOf index = indices_of(plans);
   std::vector<bool> is_reached(plans.size());
@@ -118,10 +118,11 @@ std::string made_unique(const std::string& text, std::map<std::string, int>& cou
   return count == 1 ? text : text + " (" + std::to_string(count) + ")";
 }
 
-// Returns a line for each node that lacks a name.
+// Sets the names of the stored nodes and the labels of the edges. Returns a line for each node that lacks a name.
 std::string give_names(std::vector<NodePlan>& plans) {
   const PlanOf index = indices_of(plans);
-  std::vector<std::string> nearest(plans.size());  // the name of the node, or else of one before it
+  // Each node has its own name here, or else that of a node before it.
+  std::vector<std::string> nearest(plans.size());
   std::map<std::string, int> own_names;
   std::string unnamed;
   for (std::size_t i = 0; i < plans.size(); ++i) {

@@ -1,4 +1,4 @@
-// Finds out what each node of a graph saves, under which name, and where cuts start.
+// Finds out what each node of a graph saves, under which name, and where barriers start.
 #pragma once
 
 #include <cstddef>
@@ -12,32 +12,41 @@
 
 namespace penstock::detail {
 
+// The facts about one node that snapshots need. A persisted graph cannot change, so its edges stay valid for the whole
+// run.
 struct NodePlan {
+  // An edge into the node. A stream that is connected twice to the same inlet has one edge.
   struct Edge {
     NodeBase* from;
     std::size_t inlet;
     bool closes_cycle;
-    std::string label = {};  // stays the same in later versions of the program, as far as possible
+    // The label identifies the edge in a snapshot. As far as possible, it stays the same in later versions of the
+    // program.
+    std::string label = {};
   };
 
-  // Whether a cut comes more than once, so that elements have to be recorded.
+  // Returns whether a barrier comes more than once, so that elements have to be recorded.
   bool has_several_inputs() const { return edges.size() + (is_root ? 1 : 0) > 1; }
   bool is_stored() const { return !name.empty(); }
-  // Whether it is a sink that must get no element while the lease is not held.
+  // Returns whether the node is a sink that must get no element while the lease is not held.
   bool is_fenced() const { return state.context.lease && !state.spec.checks_lease && is_last; }
-  // For messages.
+  // Returns the quoted name for messages.
   std::string title() const;
 
   NodeBase* node;
   std::vector<Upstreams*> inlets = {};
   std::vector<Edge> edges = {};
-  bool is_root = false;  // cuts start here
+  // Barriers start at the roots.
+  bool is_root = false;
   NodeState state = {};
-  // One slot for each inlet of a meeting. It has none if its elements are failures, which cannot be recorded.
+  // A node with several inputs has one slot for each inlet here. It has none if its elements are failures, which cannot
+  // be recorded.
   NodeState recorded = {};
-  std::string name = {};  // in the file
+  // The store knows the node by this name. It is empty if the node is not stored.
+  std::string name = {};
   bool is_named_by_user = false;
-  bool is_last = false;  // it has no downstream node
+  // The node has no downstream node.
+  bool is_last = false;
 };
 
 // Gives each source its loop. Throws Error if persist() comes too late, or for the second time.
@@ -45,12 +54,15 @@ void prepare_nodes(const std::string& subject, const std::vector<NodePtr>& nodes
 
 class SavedCounts;
 
+// The plans of all nodes of a graph. Making it calls saves() of each node for the first time, and changes no file.
 struct SnapshotPlan {
-  // Throws Error with all nodes that cannot be saved. The loops must be paused.
+  // Throws an Error that lists all nodes that cannot be saved. The loops must be paused.
   SnapshotPlan(const std::string& subject, const std::vector<NodePtr>& graph);
 
-  std::vector<NodePlan> nodes;          // each node comes after those that feed it, except through a cycle
-  std::shared_ptr<SavedCounts> counts;  // null until the state is loaded
+  // Each node comes after those that feed it, except through a cycle.
+  std::vector<NodePlan> nodes;
+  // The counts are null until the state is loaded.
+  std::shared_ptr<SavedCounts> counts;
 };
 
 }  // namespace penstock::detail

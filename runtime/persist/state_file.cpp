@@ -17,7 +17,8 @@
 namespace penstock::detail {
 namespace {
 
-constexpr std::uint64_t kApplicationId = 0x50656E73;  // "Pens"
+// These are the bytes of "Pens".
+constexpr std::uint64_t kApplicationId = 0x50656E73;
 constexpr std::size_t kBlockBytes = std::size_t{1} << 20;
 
 constexpr const char* kTables =
@@ -88,7 +89,8 @@ StateFile::StateFile(const std::string& path, const std::string& shown)
   }
 }
 
-// The exclusive mode comes first. So SQLite keeps the lock after the transaction, and needs no shared memory for its log.
+// The exclusive mode comes first. So SQLite keeps the lock after the transaction, and needs no shared memory for its
+// log.
 void StateFile::open() {
   if (!claim_.take(path_)) throw DatabaseError(DatabaseError::Kind::kBusy, "");
   Database& database = database_.emplace(path_);
@@ -234,7 +236,7 @@ void StateFile::commit(const FileHeader& header, const SnapshotContent& snapshot
   shrink();
 }
 
-// It costs as much as the pages that are in use, which are fewer than those that were freed.
+// Shrinking costs as much as the pages that are in use, so it waits until these are fewer than the free ones.
 void StateFile::shrink() {
   constexpr std::uint64_t kLeastFreeBytes = std::uint64_t{1} << 20;
   try {
@@ -307,12 +309,14 @@ void StateFile::copy_to(const std::string& path) {
 void StateFile::replace(const std::string& path, const std::function<void(const std::string&)>& write) {
   const std::string partial = std::filesystem::absolute(path + ".partial");
   std::error_code error;
-  if (std::filesystem::exists(path, error)) static_cast<void>(StateFile(path));  // refuses other files
+  // Opening an existing file refuses it unless it is a state file that is not in use.
+  if (std::filesystem::exists(path, error)) static_cast<void>(StateFile(path));
   std::filesystem::remove(partial, error);
   try {
     write(partial);
     DiskFile(partial, O_RDONLY).sync();
-    std::filesystem::remove(path + "-wal");  // SQLite would apply it to the new file
+    // SQLite would apply the old log to the new file.
+    std::filesystem::remove(path + "-wal");
     std::filesystem::rename(partial, path);
   } catch (const std::runtime_error& failure) {
     std::filesystem::remove(partial, error);

@@ -15,23 +15,26 @@ namespace penstock::detail {
 
 inline constexpr std::uint64_t kStateFormat = 1;
 
-// It has the file to itself. Not thread-safe.
+// The store of a program without standbys: a SQLite file, which it locks for as long as it exists. Each snapshot is one
+// transaction, and each row has a checksum. The class is not thread-safe.
 class StateFile final : public StateStore {
  public:
-  // So long it waits for a program that is just ending.
+  // The constructor waits this long for the lock of a program that is just ending.
   static constexpr std::chrono::milliseconds kPatience{1000};
 
-  // Both throw Error if the file is in use, foreign, damaged or too new, and std::bad_alloc without memory. `shown` stands for the path in messages.
+  // The constructor and read() throw Error if the file is in use, foreign, damaged or too new, and std::bad_alloc
+  // without memory. `shown` stands for the path in messages.
   explicit StateFile(const std::string& path, const std::string& shown = "");
   StoredState read() override;
   std::uint64_t size() const override;
-  // Throws Error.
+  // Writes a savepoint. Throws Error.
   void copy_to(const std::string& path);
   // Lets `write` make a state file under another name, and moves it to `path`. Throws Error.
   static void replace(const std::string& path, const std::function<void(const std::string& partial)>& write);
 
  private:
-  // A process loses SQLite's locks when it closes any descriptor of the file, such as that of a backup. This lock stays.
+  // A lock on the file in addition to that of SQLite. A process loses SQLite's locks when it closes any descriptor of
+  // the file, such as that of a backup. This lock stays.
   class Claim {
    public:
     Claim() = default;
@@ -60,11 +63,13 @@ class StateFile final : public StateStore {
 
   const std::string path_;
   const std::string shown_;
-  Claim claim_;  // outlives the database, because closing a descriptor ends SQLite's locks
+  // The claim outlives the database, because closing a descriptor ends SQLite's locks.
+  Claim claim_;
   std::optional<Database> database_;
   bool is_new_ = false;
   bool is_adopted_ = false;
-  std::uint64_t free_after_failure_ = 0;  // in bytes, when shrink() has last failed
+  // This many bytes were free when shrink() has last failed.
+  std::uint64_t free_after_failure_ = 0;
 };
 
 }  // namespace penstock::detail

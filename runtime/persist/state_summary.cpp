@@ -15,6 +15,7 @@
 namespace penstock::detail {
 namespace {
 
+// A new folder that is removed with its content when the object is destroyed.
 class TemporaryFolder {
  public:
   TemporaryFolder() : path_(std::filesystem::temp_directory_path() / "penstock-state-XXXXXX") {
@@ -55,7 +56,7 @@ bool copy_with_log(const std::string& path, const std::string& copy) {
   return header == header_of_log(path);
 }
 
-// Also returns the size of the file.
+// Reads a copy of the file, and returns its state and its size.
 std::pair<StoredState, std::uint64_t> peek_at_file(const std::string& path) {
   if (std::error_code unknown; std::filesystem::is_directory(path, unknown))
     throw Error("'" + path + "' is a folder. Name the file that the program passes to persist()");
@@ -63,7 +64,8 @@ std::pair<StoredState, std::uint64_t> peek_at_file(const std::string& path) {
   const TemporaryFolder folder;
   const std::string copy = folder.path() + "/state";
   std::error_code missing;
-  const std::string real = std::filesystem::weakly_canonical(path, missing);  // the log is beside the target of a link
+  // The log is beside the target of a symbolic link.
+  const std::string real = std::filesystem::weakly_canonical(path, missing);
   for (int copies = 1; !copy_with_log(missing ? path : real, copy); ++copies) {
     if (copies == kMostCopies) throw Error("'" + path + "' changes too often to be read. Look at a savepoint instead");
   }
@@ -98,7 +100,7 @@ std::vector<StateServer::Entry> chosen_states(const std::string& address, const 
               (choice.name.empty() ? "" : " of '" + choice.name + "'") + ". Check the address, --name and --shard");
 }
 
-// Completes the name.
+// Reads the chosen state. For a state in a database, it also sets the name in `choice`.
 StoredState state_to_copy(const std::string& from, StateChoice& choice) {
   if (is_server_address(from)) {
     const std::vector<StateServer::Entry> entries = chosen_states(from, choice);

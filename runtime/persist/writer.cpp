@@ -162,7 +162,8 @@ void Writer::commit(Snapshot& snapshot) {
       if (snapshot.nodes[i].end_of_state) snapshot.nodes[i].state.bytes += snapshot.nodes[i].end_of_state();
       if (!uncommitted_.empty()) snapshot.nodes[i].add_earlier(uncommitted_[i]);
     }
-  } catch (const std::bad_alloc&) {  // the changes are incomplete, so every later snapshot would be wrong
+  } catch (const std::bad_alloc&) {
+    // The changes are incomplete, so every later snapshot would be wrong.
     snapshot.nodes.clear();
     uncommitted_.clear();
     const auto error = std::make_exception_ptr(
@@ -187,7 +188,7 @@ void Writer::commit(Snapshot& snapshot) {
   uncommitted_ = std::move(snapshot.nodes);
 }
 
-// The state is valid without them.
+// A failure is only a warning, because the state is valid without the amendments.
 void Writer::write_amendments() try {
   Snapshot again(0, 0, 0, {});
   const MutexLock lock(store_mutex_);
@@ -206,7 +207,8 @@ void Writer::write_amendments() try {
 void Writer::note_saved(const Snapshot& snapshot) {
   std::uint64_t bytes = 0;
   for (const NodeChanges& node : snapshot.nodes) {
-    if (&node == &snapshot.nodes.back()) break;  // the counts of rows are no state of the program
+    // The last node has the counts of rows, which are no state of the program.
+    if (&node == &snapshot.nodes.back()) break;
     bytes += node.state.bytes.size() + node.recorded.bytes.size() + node.values.bytes.size();
     if (node.after_commit) node.after_commit();
   }

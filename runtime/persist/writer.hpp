@@ -1,4 +1,4 @@
-// Commits complete snapshots to the state file, in the order of their cuts.
+// Commits complete snapshots to the store, in the order of their barriers.
 #pragma once
 
 #include <condition_variable>
@@ -20,34 +20,37 @@
 
 namespace penstock::detail {
 
-// Thread-safe.
+// Owns the store, and the snapshots that are not over. It commits them on its own thread, so that no node waits for the
+// disk. A snapshot has only the rows that have changed, so the rows of one that is not committed join the next.
+//
+// The class is thread-safe. A thread that needs both mutexes takes store_mutex_ first.
 class Writer : public std::enable_shared_from_this<Writer> {
  public:
   using Report = std::function<void(std::exception_ptr)>;
 
-  // Without a thread, the node that completes a snapshot writes it, so that tests in virtual time are repeatable. `report`
-  // gets the first error after each success.
+  // Without a thread, the node that completes a snapshot writes it, so that tests in virtual time are repeatable.
+  // `report` gets the first error after each success.
   static std::shared_ptr<Writer> start(std::unique_ptr<StateStore> store, FileHeader header, const Snapshot& first,
                                        std::shared_ptr<CrashLoopDetector> crash_detector, bool has_thread,
                                        Report report);
-  // Writes the snapshots that are complete, and closes the file.
+  // Writes the snapshots that are complete, and closes the store.
   void stop();
-  // See NodeChanges::amend.
+  // Writes the last snapshot again if a node has replaced a text of SnapshotAccess::amendable_text().
   void write_amendments();
 
   std::shared_ptr<Snapshot> open(std::size_t nodes, std::size_t parts);
   std::shared_ptr<Snapshot> find(std::int64_t barrier) const;
-  // The cut of the first snapshot that is not over, or 0.
+  // Returns the barrier of the first snapshot that is not over, or 0.
   std::int64_t oldest_open() const;
-  // Whether that snapshot is incomplete.
+  // Returns whether the first snapshot that is not over is incomplete.
   bool waits_for_barriers() const;
-  // All snapshots from now on fail with this error.
+  // Makes all further snapshots fail with this error.
   void refuse_all(std::exception_ptr error);
   void copy_to(const std::string& path);
 
-  // Its problem is the error of the last snapshot.
+  // The problem in the report is the error of the last snapshot.
   SnapshotReport report() const;
-  // Why the last snapshot was skipped, if it was.
+  // Returns why the last snapshot was skipped, or an empty text.
   std::string last_skipped() const;
 
  private:
@@ -67,7 +70,8 @@ class Writer : public std::enable_shared_from_this<Writer> {
 
   Mutex store_mutex_;
   std::unique_ptr<StateStore> store_ PENSTOCK_GUARDED_BY(store_mutex_);
-  std::vector<NodeChanges> amendable_ PENSTOCK_GUARDED_BY(store_mutex_);  // see NodeChanges::amend
+  // These are the nodes of the last snapshot, if one of them may amend it.
+  std::vector<NodeChanges> amendable_ PENSTOCK_GUARDED_BY(store_mutex_);
   std::vector<NodeChanges> uncommitted_ PENSTOCK_GUARDED_BY(store_mutex_);
 
   mutable Mutex mutex_;

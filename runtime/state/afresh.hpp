@@ -1,4 +1,5 @@
-// The step that starts a persisted job from its beginning: see runtime/persist/fresh_start.hpp.
+// Tells whether the user wants a persisted job to start from its beginning. runtime/persist/fresh_start.hpp carries
+// that out.
 #pragma once
 
 #include <cstdlib>
@@ -6,7 +7,7 @@
 
 namespace penstock::detail {
 
-// The advice that ends a message.
+// Messages end with this advice.
 inline constexpr const char* kStartAfresh =
     "start afresh if all input still exists: run the program once with PENSTOCK_START_AFRESH=1, and persist() drops "
     "its state and its output files. Shards that use exchange() need a new .name and an empty output instead";

@@ -1,4 +1,4 @@
-// Whether a connector reaches its server. A copy that does not gives its shard to a standby that does.
+// Tells whether a connector reaches its server. A copy that does not gives its shard to a standby that does.
 #pragma once
 
 #include <atomic>
@@ -8,13 +8,15 @@
 
 namespace penstock::detail {
 
-// A connector puts it into NodeState::reach when it is described. Thread-safe.
+// A connector and the store of the state share a HealthProbe, which the connector declares in its StateSpec. The
+// connector reports its outages, and the store probes the server before it hands a shard over. The class is
+// thread-safe.
 class HealthProbe {
  public:
   static constexpr std::chrono::seconds kLongestProbe{3};
 
-  // `probe` logs in on a connection of its own, changes nothing on the server, and throws if that fails or takes longer than
-  // kLongestProbe. It runs on any thread, also before the node starts and after it was destroyed.
+  // `probe` logs in on a connection of its own, changes nothing on the server, and throws if that fails or takes longer
+  // than kLongestProbe. It runs on any thread, also before the node starts and after it was destroyed.
   explicit HealthProbe(std::function<void()> probe) : probe_(std::move(probe)) {}
 
   // Any outage may count, because the probes of both copies decide.
@@ -22,7 +24,8 @@ class HealthProbe {
   bool is_in_outage() const { return is_in_outage_; }
   void probe() const { probe_(); }
 
-  // This copy has lost its state. A sink then fails its elements with kAbandoned instead of reconnecting, so that the program ends.
+  // Notes that this copy has lost its state. A sink then fails its elements with kAbandoned instead of reconnecting, so
+  // that the program ends.
   void abandon() { is_abandoned_ = true; }
   bool is_abandoned() const { return is_abandoned_; }
   static constexpr const char* kAbandoned = "the server is unreachable, and this copy no longer runs the stream";

@@ -1,4 +1,5 @@
-// Where the journals of durable sources are. The connectors write them, and persist() looks for those without a source.
+// The location of the journals of durable sources. The connectors write them, and persist() looks for those without a
+// source.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +10,8 @@
 
 namespace penstock::detail {
 
-// The folder has one folder for each journal. Its name is the id, which is also in the saved state of the source.
+// This folder has one folder for each journal, which is named after its id. The saved state of the source has that id
+// too.
 inline std::string folder_of_journals(const std::string& state_file) { return state_file + "-messages"; }
 
 inline constexpr std::size_t kJournalIdLength = 16;

@@ -1,7 +1,7 @@
 // Notices that two shards have state for the same key, which means that the keys do not follow the partitions.
 //
-// A sample has the smallest hashes of the keys that a node has had in this run. All shards choose by the same rule, so a
-// key that is in two shards tends to be in both samples or in neither. Random samples would hardly ever meet.
+// A sample has the smallest hashes of the keys that a node has had in this run. All shards choose by the same rule, so
+// a key that is in two shards tends to be in both samples or in neither. Random samples would hardly ever meet.
 //
 // A node without a key counts as having the empty one, as soon as its state has changed.
 #pragma once
@@ -23,7 +23,8 @@ namespace penstock::detail {
 
 struct NodeChanges;
 
-// Of one node.
+// The smallest hashes of the keys of one node. Each hash includes the name of the node, so equal keys of different
+// nodes do not match.
 struct KeySample {
   static constexpr std::size_t kMostHashes = 32;
 
@@ -31,25 +32,31 @@ struct KeySample {
   void add_hash(std::uint64_t hash);
 
   std::string node;
-  std::vector<std::uint64_t> hashes;  // sorted
+  // The hashes are sorted and distinct, and there are at most kMostHashes.
+  std::vector<std::uint64_t> hashes;
   bool has_no_key = false;
-  std::string exchanges = {};                               // names those before the node, for the warning
-  std::function<void(const void* key)> check_passing = {};  // tells KeyPlacement about the keys of PassingKeys
+  // The warning uses this text to name the exchanges before the node.
+  std::string exchanges = {};
+  // PassingKeys calls this function with each key, so that KeyPlacement learns of it.
+  std::function<void(const void* key)> check_passing = {};
 };
 
-// Of one shard. Not thread-safe.
+// Collects the samples of all nodes of one shard over a run, and compares them with those of the other shards. The
+// class is not thread-safe.
 class KeySamples {
  public:
   // Adds the samples of a snapshot. Returns the text for the other shards: decimal hashes, each followed by a space.
   std::string update(const std::vector<NodeChanges>& nodes);
-  // Compares them with that text of another shard. Warns once for each node.
+  // Compares the samples with the text that update() has returned in another shard. It warns once for each node.
   void compare(std::size_t other_shard, std::string_view its_text);
-  // The first warning, or an empty text.
+  // Returns the first warning, or an empty text.
   const std::string& finding() const { return finding_; }
 
  private:
-  std::map<std::string, KeySample> samples_;         // by node
-  std::map<std::string, std::size_t> first_states_;  // their hashes, for nodes without a key
+  // Both maps have the names of the nodes as keys.
+  std::map<std::string, KeySample> samples_;
+  // A node without a key has the hash of its first state here, which shows when that state has changed.
+  std::map<std::string, std::size_t> first_states_;
   std::set<std::string> warned_;
   std::string finding_;
 };

@@ -58,7 +58,7 @@ void Lease::when_lost(std::function<void()> notice) {
   when_lost_.swap(notice);
 }
 
-// It has its own descriptor, because the store's may be closed and used again at any time.
+// The lease keeps its own descriptor, because that of the store may be closed and used again at any time.
 void Lease::attach(int socket) {
   doubt("");
   const MutexLock lock(mutex_);

@@ -16,7 +16,9 @@
 
 namespace penstock::detail {
 
-// A lease is held, in doubt, or lost. It comes into doubt by itself, before the server gives the lock to another copy. Thread-safe.
+// A lease is held, in doubt, or lost. The store renews it while it has the lock on the server. Otherwise the lease
+// comes into doubt by itself, before the server gives the lock to another copy. A doubt can end, but a loss is final.
+// The class is thread-safe.
 class Lease {
  public:
   Lease() = default;
@@ -25,24 +27,25 @@ class Lease {
   Lease& operator=(const Lease&) = delete;
 
   // ---- for sinks ----
-  // Cheap enough for each element. The next two also notice at once that the server has closed the connection.
+  // This check is cheap enough for each element. Unlike confirm() and wait(), it does not notice at once that the
+  // server has closed the connection.
   bool is_held() const { return now() < until_.load(std::memory_order_relaxed); }
-  // Throws Unavailable while it is in doubt, and Error if it is lost.
+  // Throws Unavailable while the lease is in doubt, and Error if it is lost.
   void confirm() const;
-  // Blocks while it is in doubt. Returns false if it is lost.
+  // Blocks while the lease is in doubt. Returns false if it is lost.
   bool wait() const;
-  // Why it is lost, or nothing.
+  // Returns why the lease is lost, or an empty text.
   std::string loss() const;
-  // The loss as an Unavailable.
+  // Returns the loss as an Unavailable, or as a ShardReplaced if the number of shards has changed.
   std::exception_ptr error() const;
 
   // ---- for persist() ----
-  // Why it is not held, or nothing.
+  // Returns why the lease is not held, or an empty text.
   std::string problem() const;
   CopiesReport report() const;
   // `notice` runs in each lose(), and must not block.
   void when_lost(std::function<void()> notice);
-  // The program ends, so the store should not wait out an outage.
+  // Notes that the program ends, so that the store does not wait out an outage.
   void hurry() { is_hurried_ = true; }
   bool is_hurried() const { return is_hurried_; }
   // Counts the successful snapshots, including those that had no changes to write.
@@ -50,14 +53,14 @@ class Lease {
   std::uint64_t saved() const { return saved_; }
 
   // ---- for the store ----
-  // A steady clock that may be 10 ms behind.
+  // Reads a steady clock that may be 10 ms behind.
   static std::chrono::nanoseconds now();
   // The lock lasts only while this socket is connected.
   void attach(int socket);
   void renew(std::chrono::nanoseconds until);
-  // Releases the socket.
+  // Puts the lease in doubt, and releases the socket.
   void doubt(const std::string& why);
-  // The first reason stays.
+  // Ends the lease for good. If it is lost already, it keeps the first reason.
   void lose(const std::string& why, bool is_resharded = false);
   void set_report(CopiesReport report);
 

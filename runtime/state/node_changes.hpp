@@ -16,25 +16,26 @@
 
 namespace penstock::detail {
 
-// A snapshot that is being taken. Thread-safe.
+// A snapshot that is being taken, as the state layer sees it. runtime/persist implements it. The snapshot counts its
+// unfinished parts, and is written when none is left. The class is thread-safe.
 class OpenSnapshot {
  public:
   // Calls `notice` on any thread when the snapshot is over, before save() returns.
   virtual void add_notice(std::function<void(SnapshotResult)> notice) = 0;
-  // Whether it was begun at the end of the input or later.
+  // Returns whether the snapshot was begun at the end of the input or later.
   virtual bool is_last() const = 0;
 
-  // It is complete when all parts are finished.
+  // Keeps the snapshot open until a further call of finish_part().
   virtual void add_part() = 0;
   virtual void finish_part() = 0;
-  // It will not be committed, and its changes join the next one.
+  // Keeps the snapshot from being committed. Its changes join the next one.
   virtual void abort(const std::string& why) = 0;
 
  protected:
   ~OpenSnapshot() = default;
 };
 
-// Bytes with gaps for texts that arrive later.
+// Encoded values, with gaps for the texts that DeferredBytes supply later. The gaps are in the order of their offsets.
 struct StateBytes {
   struct Gap {
     std::size_t at;
@@ -51,24 +52,32 @@ struct LoadedRow {
   std::string_view value;
 };
 
+// A row that has changed or was erased since the last snapshot. Its value is a range of NodeChanges::values.
 struct RowChange {
   static constexpr unsigned kIdBits = 32;
 
-  std::uint64_t key;   // the number of its SavedRows in the node, and then its id
-  std::uint64_t turn;  // rows are loaded in this order; 0 if the row was erased
+  // The high bits number the SavedRows within the node, and the low kIdBits are the id of the row.
+  std::uint64_t key;
+  // Rows are loaded in the order of their turns. An erased row has the turn 0.
+  std::uint64_t turn;
   std::size_t offset;
   std::size_t size;
 };
 
 // Says why new shards could not continue from the state of a node.
 struct ReshardObstacle {
-  bool has_stray_keys = false;         // see KeyPlacement
-  std::string delay = {};              // a reason that will pass; follows the name of the node in a message
-  std::function<bool()> is_over = {};  // whether it has passed without a further snapshot. Any thread.
+  // KeyPlacement has found keys that do not follow the exchange.
+  bool has_stray_keys = false;
+  // This reason will pass. It follows the name of the node in a message.
+  std::string delay = {};
+  // Any thread may ask here whether the reason has passed without a further snapshot.
+  std::function<bool()> is_over = {};
 };
 
+// Everything that one node adds to a snapshot: its whole state, and those of its rows that have changed. The thread of
+// the node fills it. When the snapshot is complete, it belongs to the writer.
 struct NodeChanges {
-  // Call it when all gaps have their texts. Afterwards, the rows are sorted by key.
+  // Fills the gaps, which must all have their texts. Afterwards, the rows are sorted by key.
   void finish();
   // Takes the rows of an earlier snapshot that was not committed. Both must be finished.
   void add_earlier(const NodeChanges& earlier);
@@ -77,24 +86,29 @@ struct NodeChanges {
   }
 
   StateBytes state;
+  // These elements and watermarks were in flight to a node with several inputs.
   StateBytes recorded;
   std::string watermarks;
-  std::vector<std::size_t> watermarks_in_state;  // their offsets; such a state has no gaps
+  // SavedState::watermark() has written to these offsets of the state. Such a state has no gaps.
+  std::vector<std::size_t> watermarks_in_state;
   std::vector<RowChange> rows;
-  StateBytes values;       // of the rows
-  std::uint64_t keys = 0;  // that the node has
-  std::string position;    // for people
-  KeySample key_sample;    // only with shards
+  // The values of all rows follow each other here.
+  StateBytes values;
+  // The node has this many rows, including those that have not changed.
+  std::uint64_t keys = 0;
+  // Only people read the position.
+  std::string position;
+  // The sample is empty without shards.
+  KeySample key_sample;
   std::optional<MailChanges> mail;
   ReshardObstacle obstacle;
 
-  // Returns the last bytes of the state. It runs on the writer's thread, when all nodes have been saved.
+  // SnapshotAccess::append_at_commit() sets this function.
   std::function<std::string()> end_of_state;
-  // These run on the writer's thread. The first may throw.
+  // The next two functions run on the writer's thread. Only the first may throw.
   std::function<void()> before_commit;
   std::function<void()> after_commit;
-  // If run() or the graph ends and this snapshot is still the newest, the node can add to its state what it has learned since. A
-  // further snapshot would also save what other nodes have flushed. Returns whether it has changed the state. Any thread.
+  // SnapshotAccess::amendable_text() sets this function. It returns whether it has changed the state.
   std::function<bool(std::string& state)> amend;
 };
 

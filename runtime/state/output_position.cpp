@@ -57,7 +57,8 @@ OutputPosition::~OutputPosition() {
 }
 
 void OutputPosition::write(std::string_view bytes, std::int64_t last_barrier) {
-  if (lease_ && !lease_->wait()) return;  // the copy that has taken over writes these lines
+  // After the loss of the lease, the copy that has taken over writes these lines.
+  if (lease_ && !lease_->wait()) return;
   const MutexLock lock(mutex_);
   if (!bytes.empty()) roll_back_locked();
   write_all(bytes);
@@ -103,8 +104,8 @@ void OutputPosition::save(SavedState& saved) {
   Saved{path_, extent, place_}.saves(saved);
   snapshot_of(saved).set_position(path_ + ", byte " + std::to_string(extent.length + extent.rest.size()));
   saved.before_commit([self = shared_from_this()] { self->sync(); });
-  if (++extent.sinks == sinks_)
-    extents_.erase(extents_.begin(), std::next(entry));  // an error may have left earlier ones
+  // An error may have left the extents of earlier barriers.
+  if (++extent.sinks == sinks_) extents_.erase(extents_.begin(), std::next(entry));
 }
 
 bool OutputPosition::is_state_of(SavedState& saved, const std::string& path) {
@@ -121,7 +122,7 @@ bool OutputPosition::is_state_of(SavedState& saved, const std::string& path) {
   return before == now.path || (before.filename() == real_path(path).filename() && now.file.size > 0);
 }
 
-// Whether the bytes after the saved length are from this job. The bytes before it have been compared.
+// Returns whether the bytes after the saved length are from this job. The bytes before it have been compared.
 bool OutputPosition::has_written_it(const Saved& then) const {
   // Other files may begin with the same header.
   const bool is_recognised = then.extent.length > kOutputSampleBytes || std::ranges::count(then.extent.end, '\n') > 1;

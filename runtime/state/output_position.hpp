@@ -1,10 +1,4 @@
 // Keeps an output file in step with the snapshots.
-//
-// Several sinks may write one file, and a cut reaches them at different times. The file's length is taken at the first of
-// them. The lines that the others write until the cut reaches them too are saved in the snapshot.
-//
-// A finite job with totals or any_order writes all of its lines after its last snapshot. So its restart cuts the file back only
-// when it has new lines, and a run that fails leaves the old results alone.
 #pragma once
 
 #include <cstddef>
@@ -25,20 +19,27 @@ namespace penstock::detail {
 class Lease;
 struct StateContext;
 
-// Thread-safe.
+// The length of an output file at each barrier. All sinks of the file share one object, which is thread-safe.
+//
+// A barrier reaches these sinks at different times. The length is taken at the first of them. The lines that the others
+// write until the barrier reaches them too are saved in the snapshot.
+//
+// A finite job with totals or any_order writes all of its lines after its last snapshot. So its restart cuts the file
+// back only when it has new lines, and a run that fails leaves the old results alone.
 class OutputPosition : public std::enable_shared_from_this<OutputPosition> {
  public:
-  // Returns the ledger of this open file, and counts one more sink of it.
+  // Returns the object of this open file, and counts one more sink of it. Call it while persist() runs.
   static std::shared_ptr<OutputPosition> join(SavedState& saved, const std::shared_ptr<DiskFile>& file,
                                               const std::string& path);
   OutputPosition(std::shared_ptr<DiskFile> file, std::string path, const StateContext& context);
-  ~OutputPosition();  // logs a warning if the file has fewer lines than before the restart
+  // Logs a warning if the file has fewer lines than before the restart.
+  ~OutputPosition();
   OutputPosition(const OutputPosition&) = delete;
   OutputPosition& operator=(const OutputPosition&) = delete;
 
-  // Writes all bytes or none, for a sink that this cut has passed last. Throws DiskError.
+  // Writes all bytes or none, for a sink that `last_barrier` has passed last. Throws DiskError.
   void write(std::string_view bytes, std::int64_t last_barrier);
-  // Call it once for each sink and cut.
+  // Call it once for each sink and barrier.
   void save(SavedState& saved);
   // Throws Error if the file does not fit. Returns false if the state is that of another file, which was empty.
   bool load(SavedState& saved);
@@ -46,21 +47,26 @@ class OutputPosition : public std::enable_shared_from_this<OutputPosition> {
   void roll_back();
   // Lets roll_back() replace the content by this text. Returns false if the file must be truncated now.
   bool truncate_later(SavedState& saved, std::string start);
-  // Whether a sink has saved this state for the file that `path` leads to now.
+  // Loads the state of a sink, and returns whether it belongs to the file that `path` leads to now.
   static bool is_state_of(SavedState& saved, const std::string& path);
 
  private:
+  // The content of the file at one barrier, which is its first `length` bytes and then `rest`.
   struct Extent {
     std::uint64_t length = 0;
-    std::string end;   // the last bytes before `length`
-    std::string rest;  // to be appended
+    // A restart recognises the file by these last bytes before `length`.
+    std::string end;
+    std::string rest;
+    // The barrier has passed this many sinks.
     std::size_t sinks = 0;
   };
 
+  // The state that each sink of the file saves.
   struct Saved {
     void saves(SavedState& saved);
 
-    std::string path;  // as the program has spelled it
+    // The path is spelled as in the program.
+    std::string path;
     Extent extent;
     OutputPlace place;
   };
@@ -79,15 +85,20 @@ class OutputPosition : public std::enable_shared_from_this<OutputPosition> {
   const OutputPlace place_;
   const std::shared_ptr<Lease> lease_;
   const std::shared_ptr<DiskFile> file_;
-  std::optional<DiskFile> reader_;  // none if the program may only write the file
+  // There is no reader if the program may only write the file.
+  std::optional<DiskFile> reader_;
   Mutex mutex_;
   std::size_t sinks_ PENSTOCK_GUARDED_BY(mutex_) = 0;
   std::map<std::int64_t, Extent> extents_ PENSTOCK_GUARDED_BY(mutex_);
-  Extent loaded_ PENSTOCK_GUARDED_BY(mutex_);  // has no sinks once the file is cut back
+  // The loaded extent has no sinks once the file is cut back.
+  Extent loaded_ PENSTOCK_GUARDED_BY(mutex_);
   bool waits_for_lines_ PENSTOCK_GUARDED_BY(mutex_) = true;
-  std::uint64_t owed_lines_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // that the restart has cut off, less those written since
-  std::string damage_ PENSTOCK_GUARDED_BY(mutex_);            // why no further snapshot may rely on the file
-  bool is_folder_synced_ = false;                             // for the writer's thread
+  // The restart has cut off this many lines more than were written since.
+  std::uint64_t owed_lines_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  // If this text is not empty, it says why no further snapshot may rely on the file.
+  std::string damage_ PENSTOCK_GUARDED_BY(mutex_);
+  // Only the writer's thread uses this flag.
+  bool is_folder_synced_ = false;
 };
 
 }  // namespace penstock::detail

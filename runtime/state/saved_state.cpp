@@ -225,7 +225,8 @@ void SavedState::index(std::uint64_t& index) {
 
 void SavedState::text(std::string& text) { detail::transfer_plain(call_, text); }
 
-// The same time gives the same bytes in each snapshot, unless the wall clock was set. Otherwise no stream would be idle.
+// The same time gives the same bytes in each snapshot, unless the wall clock was set. Otherwise no stream would be
+// idle.
 void SavedState::time(TimePoint& time) {
   constexpr Duration kFarthest = std::chrono::hours{24 * 365 * 100};
   constexpr Duration kJitter = std::chrono::milliseconds{50};

@@ -90,8 +90,8 @@ struct ReshardInput {
 // The objects that several nodes of a graph use, by their names.
 using SharedByNodes = std::map<std::string, std::shared_ptr<void>>;
 
-// One call of a node's saves(), with the bytes that it reads or writes. persist() makes it on the stack, and wraps it in
-// a SavedState. A call that loads has `in`. The other calls have `changes` and `out`, which the first call discards.
+// One call of a node's saves(), with the bytes that it reads or writes. persist() makes it on the stack, and wraps it
+// in a SavedState. A call that loads has `in`. The other calls have `changes` and `out`, which the first call discards.
 struct SavesCall {
   enum class Mode : std::uint8_t { kDescribe, kLoad, kSave };
 

@@ -9,7 +9,7 @@ namespace penstock::detail {
 
 void StableHasher::add_text(std::string_view text) { add_word(Checksum().add(text).all_bits()); }
 
-// A whole number equals an integer, and -0.0 is one of these.
+// A whole number gets the hash of the equal integer, and -0.0 gets that of 0.
 void StableHasher::add_real(double number) {
   if (std::isnan(number)) return add_word(0);
   if (number != std::trunc(number) || number < -0x1p63 || number >= 0x1p64)

@@ -9,7 +9,7 @@
 namespace penstock::detail {
 namespace {
 
-// Leaves out the rows, and the watermarks that the clock can move.
+// The digest leaves out the rows, and the watermarks that the clock can move.
 std::size_t digest_of_snapshot(const SnapshotContent& snapshot) {
   std::size_t digest = 0;
   const auto add = [&digest](std::string_view bytes) {
@@ -28,7 +28,7 @@ std::size_t digest_of_snapshot(const SnapshotContent& snapshot) {
   return digest;
 }
 
-// Several nodes may have one id: see NodeState::shared_name.
+// Nodes with the same StateSpec::shared_name have one id. The store gets the longest of their states.
 std::vector<std::size_t> nodes_to_store(const FileHeader& header, const SnapshotContent& snapshot) {
   std::map<std::uint64_t, std::size_t> by_id;
   for (std::size_t i = 0; i < header.nodes.size(); ++i) {
@@ -70,7 +70,8 @@ bool StateStore::write(const FileHeader& header, const SnapshotContent& snapshot
   const auto has_rows = [](const NodeChanges& node) { return !node.rows.empty(); };
   if (snapshot.is_periodic && digest == digest_ && std::ranges::none_of(snapshot.nodes, has_rows)) return false;
   check_state_sizes(header, snapshot);
-  digest_.reset();  // a failed commit may have reached the disk
+  // A commit that fails may still have reached the disk.
+  digest_.reset();
   commit(header, snapshot, nodes_to_store(header, snapshot));
   ++number_;
   digest_ = digest;

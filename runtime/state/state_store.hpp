@@ -21,37 +21,51 @@ namespace penstock::detail {
 class HealthProbe;
 class Lease;
 
-inline constexpr unsigned kKeyBits = 40;  // of a row within its node
+// The key of a row within its node has this many bits.
+inline constexpr unsigned kKeyBits = 40;
 inline constexpr std::size_t kMostShards = 1024;
 
 // The columns of a node that stay the same during a run.
 struct FileNodeHeader {
-  static constexpr std::uint64_t kMayVanish = 1;     // Penstock has given it its name
-  static constexpr std::uint64_t kWasForgotten = 2;  // so PersistOptions::forget has done its work
-  static constexpr std::uint64_t kWasDivided = 4;    // see KeyPlacement
-  static constexpr std::uint64_t kIsStranded = 8;    // outside shard 0, and older than an exchange without a key
+  // Penstock has named the node, so a program that lacks it may drop its state.
+  static constexpr std::uint64_t kMayVanish = 1;
+  // PersistOptions::forget has dropped the state of this name once, and must not do so again.
+  static constexpr std::uint64_t kWasForgotten = 2;
+  // This flag stores KeyPlacement::was_divided.
+  static constexpr std::uint64_t kWasDivided = 4;
+  // The state is outside shard 0, and older than the exchange without a key before its node.
+  static constexpr std::uint64_t kIsStranded = 8;
   static constexpr unsigned kReshardModeShift = 8;
-  static constexpr const char* kRowCounts = "row counts";  // a kind: see persist/saved_counts.hpp
+  // The node of SavedCounts has this kind.
+  static constexpr const char* kRowCounts = "row counts";
 
   bool has_row_counts() const { return kind == kRowCounts; }
   ReshardMode mode() const { return static_cast<ReshardMode>(flags >> kReshardModeShift & 0xFFU); }
 
-  std::uint64_t id = 0;  // 0 for a node that is not in the file
+  // A node that is not stored has the id 0.
+  std::uint64_t id = 0;
   std::string name;
   std::string kind;
-  std::string signature;           // one line for each slot
-  std::string recorded_signature;  // the same
+  // Both signatures have one line for each slot.
+  std::string signature;
+  std::string recorded_signature;
   std::uint64_t flags = 0;
 };
 
+// The facts about a graph that stay the same during a run. The store gets them with each snapshot.
 struct FileHeader {
-  std::vector<FileNodeHeader> nodes;   // in the order of the plans
-  std::vector<std::uint64_t> dropped;  // the ids of nodes that the first snapshot removes
+  // The nodes are in the order of the SnapshotPlan.
+  std::vector<FileNodeHeader> nodes;
+  // The first snapshot removes the nodes with these ids.
+  std::vector<std::uint64_t> dropped;
   Shard shard = {};
-  std::size_t most_shards = 0;          // 0 unless a program keeps the state on a server
-  std::string refusal_to_reshard = {};  // each reason follows a line break
+  // The limit is 0 unless a program keeps the state on a server.
+  std::size_t most_shards = 0;
+  // Each reason follows a line break.
+  std::string refusal_to_reshard = {};
 };
 
+// The part of one node in a StoredState.
 struct StoredNode {
   FileNodeHeader header;
   std::string position;
@@ -59,30 +73,44 @@ struct StoredNode {
   std::string state;
   std::string watermarks;
   std::string recorded;
-  std::vector<LoadedRow> rows;  // sorted by key
+  // The rows are sorted by key.
+  std::vector<LoadedRow> rows;
 };
 
+// The last snapshot of one shard, as a store has read it. The rows point into `blocks`, so move the object instead of
+// copying it.
 struct StoredState {
-  std::uint64_t number = 0;  // of the snapshot; 0 in a new file
+  // This is the number of the snapshot, or 0 in a new store.
+  std::uint64_t number = 0;
   std::chrono::system_clock::time_point taken_at;
   std::vector<StoredNode> nodes;
-  std::deque<std::string> blocks;  // have the values of the rows
+  std::deque<std::string> blocks;
   Shard shard = {};
-  std::optional<std::chrono::system_clock::time_point> start_of_shards = {};  // see NodeState
+  // persist() passes this time on to the StateContext of each node.
+  std::optional<std::chrono::system_clock::time_point> start_of_shards = {};
   Readiness readiness = {};
-  // After a change of the number of shards, until this one has a snapshot: the states of all former shards.
+  // After a change of the number of shards, a new shard gets the states of all former shards here, until it has a
+  // snapshot.
   std::vector<std::shared_ptr<const StoredState>> former = {};
 };
 
+// A snapshot as a store writes it. The three flags are set before its barriers start.
 struct SnapshotContent {
-  std::vector<NodeChanges> nodes;  // in the order of the plans
+  // The nodes are in the order of the SnapshotPlan.
+  std::vector<NodeChanges> nodes;
   std::chrono::system_clock::time_point taken_at = std::chrono::system_clock::now();
-  bool is_periodic = false;  // nobody has asked for it; set before its cuts start
-  bool is_at_end = false;    // of the input; the same
-  bool is_draining = false;  // see SnapshotCoordinator; the same
+  // Nobody has asked for this snapshot.
+  bool is_periodic = false;
+  // The input has ended.
+  bool is_at_end = false;
+  // The sources are paused, because the number of shards is about to change.
+  bool is_draining = false;
 };
 
-// It has the state to itself. Its functions throw Error. Not thread-safe.
+// Keeps the last snapshot of one shard. No other program changes that state while the store has it. This base class
+// runs the steps before a commit and skips snapshots without changes, and a derived class commits.
+//
+// Its functions throw Error, and are not thread-safe.
 class StateStore {
  public:
   virtual ~StateStore() = default;
@@ -93,15 +121,15 @@ class StateStore {
   bool write(const FileHeader& header, const SnapshotContent& snapshot);
   // Writes a whole state into a store that has none.
   void fill(const StoredState& state);
-  // In bytes.
+  // Returns the size of the stored state in bytes.
   virtual std::uint64_t size() const = 0;
-  // Null if the number of shards cannot change.
+  // Returns null if the number of shards cannot change.
   virtual std::shared_ptr<DrainOrder> drain_order() const { return nullptr; }
-  // Of the last snapshot.
+  // Returns the number of the last snapshot.
   std::uint64_t number() const { return number_; }
-  // Null if no other copy of the program can take the state away.
+  // Returns null if no other copy of the program can take the state away.
   virtual std::shared_ptr<Lease> lease() const { return nullptr; }
-  // Null for a store that shards cannot share. The result may outlive the store.
+  // Returns null for a store that shards cannot share. The mailbox may outlive the store.
   virtual std::unique_ptr<Mailbox> open_mailbox() { return nullptr; }
 
  protected:
@@ -112,47 +140,58 @@ class StateStore {
                       const std::vector<std::size_t>& stored) = 0;
 
   std::uint64_t number_ = 0;
-  std::function<Readiness()> readiness_;  // of the snapshot in commit()
+  // This function judges the snapshot that commit() writes.
+  std::function<Readiness()> readiness_;
 
  private:
-  std::optional<std::size_t> digest_;  // of the last snapshot
+  // This is the digest of the last snapshot that was written.
+  std::optional<std::size_t> digest_;
 };
 
-// A state on a server.
+// The description of one shard's state in the list of a server.
 struct StateEntry {
   std::string name;
   Shard shard;
-  std::uint64_t number;  // of its snapshot
+  // This is the number of the last snapshot.
+  std::uint64_t number;
   std::uint64_t bytes;
-  std::string holder;  // empty if nobody runs it
+  // The holder is the copy that runs the shard. The text is empty if there is none.
+  std::string holder;
   std::uint64_t format = 1;
   bool has_exchange = false;
-  std::uint64_t mail_bytes = 0;  // that it has not read
-  std::size_t next_shards = 0;   // while the number is changing
-  bool is_former = false;        // the new shards continue from it
+  // The shard has not read this much of its mail.
+  std::uint64_t mail_bytes = 0;
+  // While the number of shards is changing, this is the new number.
+  std::size_t next_shards = 0;
+  // The new shards continue from this state.
+  bool is_former = false;
 };
 
-// Says which state of a server a copy wants.
+// Says which state of a server a copy wants, and how the copy waits for it.
 struct StateClaim {
-  std::string subject;  // begins messages
+  // Messages begin with this text.
+  std::string subject;
   std::string address;
   std::string name;
-  std::optional<std::size_t> shard = {};  // none: any that is free
+  // Without a number, the copy takes any shard that is free.
+  std::optional<std::size_t> shard = {};
   std::size_t shards = 1;
   Duration takeover_after = std::chrono::seconds{10};
-  bool is_program = true;  // a tool waits neither for the server nor for the lock
+  // This is false for a tool, which waits neither for the server nor for the lock.
+  bool is_program = true;
   std::function<bool()> is_interrupted = [] { return false; };
   bool may_stand_by = true;
-  // A standby calls it regularly with the states that it could get, and says whether it has reached all its servers. A state
-  // that is being taken over has the number 0. It must not block, and its Error ends the wait.
-  // It returns the shards whose states it could load.
+  // A standby calls this function regularly with the states that it could get, and says whether it has reached all its
+  // servers. A state that is being taken over has the number 0. The function returns the shards whose states the copy
+  // could load. It must not block, and its Error ends the wait.
   std::function<std::vector<std::size_t>(std::vector<StateEntry>, bool has_reached)> while_waiting = {};
   std::vector<std::shared_ptr<HealthProbe>> servers = {};
-  // Those of the sources that cannot read their elements again. Null for such a source without a server.
+  // Each source that cannot read its elements again has its probe here, or null if it has no server.
   std::vector<std::shared_ptr<HealthProbe>> servers_without_replay = {};
   bool has_exchange = false;
 };
 
+// A database that keeps the states of many programs, and lets one copy at a time have each of them. The library
 // penstock::postgres implements it, so that other programs need no libpq. Its functions throw Error.
 class StateServer {
  public:
@@ -160,7 +199,7 @@ class StateServer {
 
   // Blocks as a standby until it has the lock.
   virtual std::unique_ptr<StateStore> take(StateClaim claim) const = 0;
-  // These two need no lock, and change nothing.
+  // list() and peek() need no lock, and change nothing.
   virtual std::vector<Entry> list(const std::string& address) const = 0;
   virtual StoredState peek(const std::string& address, const Entry& entry,
                            std::function<bool()> is_cancelled) const = 0;
@@ -171,7 +210,7 @@ class StateServer {
   ~StateServer() = default;
 };
 
-// Ends the refusal of a changed number of shards. `steps` say how to change it.
+// Returns the end of the message that refuses a changed number of shards. `steps` say how to change it.
 std::string steps_to_reshard(std::size_t before, std::size_t now, const std::string& steps);
 
 }  // namespace penstock::detail

@@ -5,11 +5,11 @@
 // without this function.
 //
 // A node that stores elements for a timer must keep them too. It can start its timer again in on_restored(Delivery&),
-// which runs after all nodes were loaded and before the first element. flush() may run again after a restart, so it must
-// clear what it emits.
+// which runs after all nodes were loaded and before the first element. flush() may run again after a restart, so it
+// must clear what it emits.
 //
-// Errors: persist() throws Error if a member has no encoding (codec.hpp), or if its type has changed. If saves() throws,
-// that snapshot is dropped and the graph's error handler gets the exception.
+// Errors: persist() throws Error if a member has no encoding (codec.hpp), or if its type has changed. If saves()
+// throws, that snapshot is dropped and the graph's error handler gets the exception.
 //
 // Thread safety: saves() runs between two elements, and never at the same time as another function of the node.
 //
@@ -45,7 +45,8 @@ template <class T>
 class SavedValues;
 }  // namespace detail
 
-// The argument of a node's saves().
+// The argument of a node's saves(). It stands for one call, which describes, loads or saves the state. It is valid only
+// until that call returns.
 class SavedState {
  public:
   explicit SavedState(detail::SavesCall& call) : call_(call) {}
@@ -55,9 +56,9 @@ class SavedState {
   void keep(T&... members) {
     (value(declare(detail::stored_type<T>(), nullptr), std::addressof(members)), ...);
   }
-  // Whether keep() loads.
+  // Returns whether keep() loads.
   bool is_loading() const;
-  // Whether keep() saves. In the first call, it neither saves nor loads: persist() only learns the types.
+  // Returns whether keep() saves. In the first call, it neither saves nor loads: persist() only learns the types.
   bool is_saving() const;
   // Saves or loads a text.
   void text(std::string& text);
@@ -65,29 +66,30 @@ class SavedState {
   void index(std::uint64_t& index);
   // Refuses a loaded state whose parts contradict each other, with an Error.
   void require(bool is_consistent) const;
-  // Calls `notice` on the node's loop when the snapshot that is being saved is on the disk. If that snapshot fails or is
-  // skipped, there is no call, so the notice of a later one must cover it. It does nothing while the node is loaded.
+  // Calls `notice` on the node's loop when the snapshot that is being saved is on the disk. If that snapshot fails or
+  // is skipped, there is no call, so the notice of a later one must cover it. It does nothing while the node is loaded.
   // persist() refuses the node if its graph has no loop.
   void when_durable(std::function<void()> notice);
 
   // ---- for nodes that have files of their own ----
 
-  // The absolute path of the state file. It is empty in the first call. Later it throws Error if the state is in PostgreSQL.
+  // Returns the absolute path of the state file, which is empty in the first call. Later it throws Error if the state
+  // is in PostgreSQL.
   const std::string& state_file() const;
   // Calls `work` before this snapshot is written, on the thread that writes it. If `work` throws, the snapshot fails.
   void before_commit(std::function<void()> work);
-  // Calls `work` on that thread when the snapshot is on the disk. It must not throw. A node may add several functions of each
-  // kind, which run in that order. They may outlive the node.
+  // Calls `work` on the thread that writes snapshots, when this one is on the disk. `work` must not throw. A node may
+  // add several functions before and after the commit, which run in the order of the calls. They may outlive the node.
   void after_commit(std::function<void()> work);
   // Says that the state is useless without this file or folder, so a standby on another machine needs it too.
   void needs_local_files(const std::string& path);
 
   // ---- for shards: see shard.hpp ----
 
-  // Says that this source can read a share of its input. `own` is its option. Returns the share that it must read: `own`, or
-  // the one that persist() has taken. That is known from the second call on, before the source starts.
+  // Says that this source can read a share of its input. `own` is its option. Returns the share that it must read:
+  // `own`, or the one that persist() has taken. That is known from the second call on, before the source starts.
   Shard shard(Shard own);
-  // The shard of the graph, from the second call on.
+  // Returns the shard of the graph, which is known from the second call on.
   Shard shard() const;
 
   // ---- for Penstock's own nodes. Functions with a reference both save and load. ----
@@ -97,24 +99,25 @@ class SavedState {
   detail::SavedValues<T> type() {
     return {*this, declare(detail::stored_type<T>(), nullptr)};
   }
-  // The same for keys whose elements must all be in one shard. A row has the key that it writes or reads with the result.
+  // Declares a type of keys whose elements must all be in one shard. A row has the key that it writes or reads with the
+  // result.
   template <class K>
   detail::SavedValues<K> keys() {
     const std::size_t slot = declare(detail::stored_type<K>(), nullptr);
     if (!std::is_empty_v<K>) declare_keys(slot, &detail::hash_key_at<K>);
     return {*this, slot};
   }
-  // The same for the elements of an input.
+  // Declares the type of the elements of an input.
   template <class T>
   detail::SavedValues<T> elements(detail::Upstreams& inlet) {
     return {*this, declare(detail::stored_type<T>(), &inlet)};
   }
-  // The same for values that are encoded already: see upgraded().
+  // Declares a type whose values are encoded already. Pass each loaded value to upgraded().
   std::size_t encoded_type(std::string signature);
-  // An argument of the node that gives the state its meaning. It must not change between runs.
+  // Declares an argument of the node that gives the state its meaning. It must not change between runs.
   void setting(std::string_view name, std::string_view text);
   void setting(std::string_view name, std::int64_t number);
-  // The same for a setting that earlier releases did not save. A file that lacks it gets it, so declare it always.
+  // Declares a setting that earlier releases did not save. A file that lacks it gets it, so declare it always.
   void added_setting(std::string_view name, std::string_view text);
   void added_setting(std::string_view name, std::int64_t number);
 
@@ -124,22 +127,23 @@ class SavedState {
   }
   // Returns the saved number, which is `now` unless it loads.
   std::uint64_t number(std::uint64_t now);
-  // A number that only grows. A new shard gets the largest one of the former shards.
+  // Saves or loads a number that only grows. A new shard gets the largest one of the former shards.
   void counter(std::uint64_t& counter);
-  // Like number(), for the number of entries that follow, each of at least one byte.
+  // Saves or loads the number of entries that follow, as number() does. Each entry must have at least one byte.
   std::size_t count(std::size_t now);
   bool flag(bool now);
-  // Whether the loaded state or row has more bytes, because earlier releases saved less. True unless it loads.
+  // Returns whether the loaded state or row has more bytes, because earlier releases saved less. It returns true unless
+  // it loads.
   bool has_more() const;
-  // A number that the clock can move. If nothing else has changed, no snapshot is written for it. A new shard gets the
-  // smallest one of the former shards.
+  // Saves or loads a number that the clock can move. If nothing else has changed, no snapshot is written for it. A new
+  // shard gets the smallest one of the former shards.
   void watermark(detail::EventNanos& watermark);
-  // The file has it as a time of the wall clock.
+  // Saves or loads a time of the loop. The file has it as a time of the wall clock.
   void time(TimePoint& time);
-  // The same for a timeout that a program may add or remove. If it was added, it is due at once.
+  // Saves or loads the time of a timeout that a program may add or remove. If it was added, it is due at once.
   void due_time(TimePoint& time, bool has_timeout);
-  // The watermarks that wait among the node's `stored` elements. A loaded backlog has one more element at its front, so
-  // on_restored() must call left().
+  // Saves or loads the watermarks that wait among the node's `stored` elements. A loaded backlog has one more element
+  // at its front, so on_restored() must call left().
   void backlog(detail::Backlog& backlog, std::size_t stored);
   void value(std::size_t slot, void* value);
   // Converts a loaded value of an encoded_type() if the program has an upgrade for it.
@@ -157,7 +161,7 @@ class SavedState {
   // Throws Error if a new shard has loaded more keys than the node would keep.
   void require_room(std::size_t keys, std::size_t max_keys) const;
 
-  // For the elements that a snapshot records.
+  // Declares a type that is known only at run time, such as that of the elements that a snapshot records.
   std::size_t declare(const detail::StoredType& type, detail::Upstreams* inlet);
 
  private:
@@ -170,7 +174,8 @@ class SavedState {
 
 namespace detail {
 
-// Saves and loads the values of one type. It compiles for any T.
+// Saves and loads the values of one type that a node has declared. It compiles for any T, because every program
+// compiles saves(). persist() refuses the node if T cannot be stored.
 template <class T>
 class SavedValues {
  public:
@@ -183,7 +188,8 @@ class SavedValues {
       saved_.value(slot_, std::addressof(value));
       return value;
     } else {
-      std::abort();  // persist() has refused the node
+      // persist() has refused the node, so nothing loads it.
+      std::abort();
     }
   }
 

@@ -16,7 +16,7 @@
 namespace penstock::detail {
 namespace {
 
-// How the elements of a stream are spread over the shards. A union may have several of these bits.
+// A Spread says how the elements of a stream are spread over the shards. A union may have several of these bits.
 using Spread = unsigned;
 constexpr Spread kInEachShard = 1;
 constexpr Spread kAsRead = 2;
@@ -37,6 +37,7 @@ Spread spread_of_root(const NodePlan& plan) {
 
 // These return the end of a sentence that begins with the node's name, or nothing.
 
+// This function and the next return the end of a sentence that begins with the node's name, or an empty text.
 std::string problem_of_exchange(ExchangeNode& node, const SnapshotPlan& graph_plan) {
   if (!node.life()->is_named()) return "keeps its mail under its name. Add .named(\"...\") to it";
   const auto is_namesake = [&](const NodePlan& other) { return other.node != &node && other.name == node.name(); };
@@ -64,7 +65,7 @@ std::string problem_after_exchange(NodeBase& node, const std::vector<Spread>& in
   return "";
 }
 
-// The program may divide that input itself.
+// This is only a warning, because the program may divide that input itself.
 void warn_of_whole_input(const NodeBase& node) {
   log(LogLevel::kWarning, "persist",
       "'" + node.name() +
@@ -89,7 +90,7 @@ void activate_exchange(NodePlan& plan, ExchangeNode& node, const SnapshotPlan& g
   }
 }
 
-// Its mail has elements that the sources are past.
+// The mail of a stored exchange has elements that the sources will not emit again.
 void check_mail_is_readable(const std::string& subject, const FileNodeHeader& stored, const SnapshotPlan& graph_plan,
                             const PersistOptions& options) {
   const auto reads_it = [&](const NodePlan& plan) {

@@ -11,16 +11,18 @@
 
 namespace penstock::detail {
 
-// Call it with several shards, after the sources were divided. Returns a line for each problem.
+// Activates the exchanges of a graph with several shards. Call it after the sources were divided. Returns a line for
+// each problem.
 std::string plan_exchanges(SnapshotPlan& graph_plan, std::size_t shards, bool is_on_server);
-// Its first half, which changes no node. It adds the exchanges that would send mail.
+// Does the first half of plan_exchanges(), which changes no node. It appends the exchanges that would send mail to
+// `exchanges`.
 std::string find_exchanges(SnapshotPlan& graph_plan, std::vector<NodePlan*>& exchanges, bool warns);
 
 // Throws Error if the program would drop the state of an exchange. Call it before anything is changed.
 void check_exchanges_continue(const std::string& subject, const SnapshotPlan& graph_plan, const StoredState& stored,
                               const PersistOptions& options, bool starts_afresh);
 
-// Call it after the nodes were loaded. Throws Error.
+// Connects the exchanges to their mail. Call it after the nodes were loaded. Throws Error.
 void open_exchanges(const SnapshotPlan& graph_plan, StateStore& store, const PersistOptions& options);
 
 }  // namespace penstock::detail

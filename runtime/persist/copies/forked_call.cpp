@@ -42,6 +42,7 @@ void detach_descriptors() {
 
 }  // namespace
 
+// The child writes its result into a shared page.
 struct ForkedCall::Verdict {
   bool has_succeeded = false;
   std::array<char, 4000> error = {};
@@ -64,7 +65,8 @@ ForkedCall::ForkedCall(absl::FunctionRef<void()> work) {
     verdict_->has_succeeded = true;
   } catch (const std::exception& error) {
     std::string_view(error.what()).copy(verdict_->error.data(), verdict_->error.size() - 1);
-  } catch (...) {  // the child must not return into the program
+  } catch (...) {
+    // The child must not return into the program.
   }
   ::_exit(0);
 }

@@ -11,8 +11,8 @@
 
 namespace penstock::detail {
 
-// The child logs nothing, has none of the program's connections, and can only read the program's open files. It ends with this
-// object, or with the thread that has made it.
+// A call that runs in a child process. The child logs nothing, has none of the program's connections, and can only read
+// the program's open files. It ends with this object, or with the thread that has made it.
 class ForkedCall {
  public:
   // Throws Unavailable if there can be no child.
@@ -21,13 +21,14 @@ class ForkedCall {
   ForkedCall(const ForkedCall&) = delete;
   ForkedCall& operator=(const ForkedCall&) = delete;
 
-  // Blocks. Returns why the function has not succeeded, or nothing.
+  // Blocks until the child has ended. Returns why the function has not succeeded, or an empty text.
   std::string problem(const std::atomic<bool>& is_cancelled);
 
  private:
   struct Verdict;
 
-  std::shared_ptr<Verdict> verdict_;  // both processes see it
+  // Both processes see the verdict.
+  std::shared_ptr<Verdict> verdict_;
   pid_t child_ = 0;
 };
 

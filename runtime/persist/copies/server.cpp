@@ -96,7 +96,8 @@ std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std
     throw Error(subject + ": takeover_after must be from 100 ms to 1 h");
   StateClaim claim{subject, address, options.name, std::nullopt, fixed ? fixed->count : options.shards, timeout};
   if (fixed) claim.shard = static_cast<std::size_t>(fixed->index);
-  claim.may_stand_by = !is_asked_to_start_afresh();  // a takeover would drop the state
+  // A standby that starts afresh would drop the state at its takeover.
+  claim.may_stand_by = !is_asked_to_start_afresh();
   claim.is_interrupted = [life = graph_plan.nodes.front().node->life()] { return life->is_interrupted(); };
   for (const NodePlan& plan : graph_plan.nodes) {
     if (exchange_of(*plan.node) != nullptr) claim.has_exchange = true;

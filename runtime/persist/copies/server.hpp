@@ -18,15 +18,15 @@ inline constexpr const char* kNoCopyOfOneShard =
 
 // All of these throw Error, which never shows an address.
 
-// False for a file.
+// Returns false for the path of a file. This function and the others throw Error, whose text never shows an address.
 bool is_server_address(const std::string& location);
 const StateServer& state_server();
-// For simulations. Null brings PostgreSQL back.
+// Gives a simulation its own server. Null brings PostgreSQL back.
 void replace_state_server(const StateServer* server);
 void check_state_name(const std::string& what, const std::string& name);
 // Refuses the nodes that another machine could not continue.
 void check_can_move(const std::string& subject, const SnapshotPlan& graph_plan, const PersistOptions& options);
-// Takes any free shard, unless one is fixed. A signal exits the process.
+// Blocks until this copy has a shard. It takes any free one, unless one is fixed. A signal exits the process.
 std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std::string& address,
                                            const PersistOptions& options, const std::optional<Shard>& fixed,
                                            const SnapshotPlan& graph_plan, StandbyMark& mark);

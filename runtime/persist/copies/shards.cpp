@@ -20,7 +20,8 @@ std::string text_of_shard(std::size_t index, std::size_t count) {
 
 bool has_own_shard(const NodePlan& plan) { return plan.state.spec.own_shard && plan.state.spec.own_shard->count > 1; }
 
-// Finds the nodes whose elements become output, and those that fill tables. Dead letters do not count.
+// Finds the nodes whose elements become output, and those that fill tables. Shards can divide the former, but each
+// shard needs a table whole. Dead letters do not count.
 class SourceRoles {
  public:
   explicit SourceRoles(const SnapshotPlan& graph_plan) {
@@ -72,7 +73,7 @@ std::optional<Shard> shard_of_sources(const std::string& subject, const Snapshot
   return found;
 }
 
-// Returns a line for each problem.
+// Marks the sources that read the shard of the graph. Returns a line for each problem.
 std::string mark_divided_sources(SnapshotPlan& graph_plan, const std::vector<std::string>& undivided) {
   const SourceRoles roles(graph_plan);
   std::set<std::string> unknown(undivided.begin(), undivided.end());
@@ -98,17 +99,20 @@ std::string mark_divided_sources(SnapshotPlan& graph_plan, const std::vector<std
   return problems;
 }
 
-// Such a node promises a distance between its results, as throttle() and debounce() do. Several shards cannot keep it.
+// A node that drops by the clock promises a distance between its results, as throttle() and debounce() do. Several
+// shards cannot keep that promise.
 bool drops_by_the_clock(const NodePlan& plan) {
   const NodeFacts facts = plan.node->facts();
   return facts.role == Role::kBuffer && facts.filters && plan.state.clock_offset.has_value();
 }
 
-// All shards rightly have the keys of an input that they read whole. And streams from the same sources may meet without a key,
-// because the branches of an element stay in its shard.
+// Gives a KeySample to each node whose keys must be in only one shard. All shards rightly have the keys of an input
+// that they read whole. And streams from the same sources may meet without a key, because the branches of an element
+// stay in its shard.
 void choose_compared_nodes(SnapshotPlan& graph_plan) {
   using Sources = std::set<const NodeBase*>;
-  std::map<const NodeBase*, Sources> divided;  // the divided sources that feed each node
+  // This map has the divided sources that feed each node.
+  std::map<const NodeBase*, Sources> divided;
   for (const NodePlan& plan : graph_plan.nodes) {
     if (!plan.state.context.takes_shard && !has_own_shard(plan)) continue;
     for (const NodePtr& node : nodes_after(*plan.node, {})) divided[node.get()].insert(plan.node);
@@ -125,7 +129,7 @@ void choose_compared_nodes(SnapshotPlan& graph_plan) {
   }
 }
 
-// Equal copies have equal paths.
+// Returns a line for each file that all shards would write, because equal copies have equal paths.
 std::string outputs_of_all_shards(const SnapshotPlan& graph_plan) {
   std::string problems;
   for (const NodePlan& plan : graph_plan.nodes) {

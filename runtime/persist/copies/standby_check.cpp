@@ -19,8 +19,8 @@
 namespace penstock::detail {
 namespace {
 
-// The saves() of a program's own node or source may roll something back, which the active copy still uses. That copy also
-// removes the local files of a snapshot, and encoded elements need the client, whose threads a child lacks.
+// The saves() of a program's own node or source may roll something back that the active copy still uses. That copy also
+// removes the local files of a snapshot. Encoded elements need the client, whose threads a child lacks.
 bool may_try_to_load(const NodePlan& plan) {
   const NodeBase& node = *plan.node;
   const NodeState& state = plan.state;

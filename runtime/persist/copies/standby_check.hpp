@@ -1,7 +1,4 @@
-// Finds out while a standby waits whether it could continue from the state. It changes neither the state nor any output.
-//
-// A node can be loaded only once, so a ForkedCall loads it. Each state is checked again after a takeover, because another build may
-// have converted it.
+// Finds out while a standby waits whether it could continue from the state.
 #pragma once
 
 #include <atomic>
@@ -19,7 +16,11 @@
 
 namespace penstock::detail {
 
-// It works on another thread, so that it delays no takeover. The survey must not change meanwhile.
+// Tries to load each state that a standby could take over. It changes neither the state nor any output.
+//
+// A node can be loaded only once, so a ForkedCall loads it. Each state is checked again after a takeover, because
+// another build may have converted it. The check works on another thread, so that it delays no takeover. The
+// SnapshotPlan must not change meanwhile.
 class StandbyCheck {
  public:
   StandbyCheck(const StateClaim& claim, const SnapshotPlan& graph_plan, const PersistOptions& options,
@@ -29,16 +30,18 @@ class StandbyCheck {
   StandbyCheck(const StandbyCheck&) = delete;
   StandbyCheck& operator=(const StandbyCheck&) = delete;
 
-  // See StateClaim::while_waiting. Throws Error if the names, types or settings of the nodes fit none of the states. Any other
-  // problem may pass, so the standby then only warns, and does not become ready.
+  // Implements StateClaim::while_waiting. Throws Error if the names, types or settings of the nodes fit none of the
+  // states. Any other problem may pass, so the standby then only warns, and does not become ready.
   std::vector<std::size_t> look(std::vector<StateEntry> states, bool has_reached);
 
  private:
+  // The result of checking one state, which is valid until another copy runs that state.
   struct Finding {
     std::string holder;
     std::string problem = {};
     bool is_misfit = false;
-    unsigned failures = 0;  // in a row
+    // This many checks in a row have failed.
+    unsigned failures = 0;
     std::chrono::steady_clock::time_point due = {};
   };
 
@@ -51,11 +54,14 @@ class StandbyCheck {
   const SnapshotPlan& graph_plan_;
   const PersistOptions& options_;
   StandbyMark& mark_;
-  std::map<std::size_t, Finding> findings_;  // by shard
+  // The key is the index of the shard.
+  std::map<std::size_t, Finding> findings_;
   bool is_ready_ = false;
   std::atomic<bool> is_cancelled_{false};
-  std::vector<std::size_t> loaded_;                // the result of the last round
-  std::future<std::vector<std::size_t>> running_;  // the last member, because its destructor waits for the thread
+  // The last round could load these shards.
+  std::vector<std::size_t> loaded_;
+  // This must be the last member, because its destructor waits for the thread.
+  std::future<std::vector<std::size_t>> running_;
 };
 
 }  // namespace penstock::detail

@@ -1,4 +1,5 @@
-// The part of SnapshotCoordinatorImpl that brings a shard to rest, so that the number of shards can change. See state/reshard/readiness.hpp.
+// The part of SnapshotCoordinatorImpl that brings a shard to rest, so that the number of shards can change.
+// runtime/state/reshard/readiness.hpp explains why that is enough.
 #include <algorithm>
 #include <chrono>
 #include <memory>

@@ -1,4 +1,5 @@
-// Loads a new shard from the states of the former shards. Only the program can do that, because only it can decode the keys.
+// Loads a new shard from the states of the former shards. Only the program can do that, because only it can decode the
+// keys.
 #pragma once
 
 #include <set>
@@ -10,11 +11,11 @@
 
 namespace penstock::detail {
 
-// Gives a state with former shards the headers of the nodes that it inherits, so that they are matched like its own.
+// Gives the state of a new shard the headers of the former shards' nodes, so that they are matched like its own.
 StoredState with_former_headers(StoredState state);
 
-// Calls `load` for each former state that the node needs, and loads the watermarks of its inputs. Returns false if it needs none.
-// Throws Error.
+// Calls `load` for each former state that the node needs, and loads the watermarks of its inputs. Returns false if it
+// needs none. Throws Error.
 bool load_from_former_shards(NodePlan& plan, const FileNodeHeader& header, const StoredState& state,
                              std::set<std::string>& own_partitions,
                              absl::FunctionRef<void(const StoredNode& former, ReshardInput& reshard_input)> load);

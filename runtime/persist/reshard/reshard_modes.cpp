@@ -27,10 +27,13 @@ struct Distribution {
   bool operator==(const Distribution&) const = default;
 
   Kind kind = kUnknown;
-  std::set<ExchangeNode*> exchanges = {};  // the last ones on its paths
-  bool is_direct = true;                   // no node has stored its elements since
+  // These exchanges are the last ones on the paths of the elements.
+  std::set<ExchangeNode*> exchanges = {};
+  // No node has stored the elements since those exchanges.
+  bool is_direct = true;
 };
 
+// Computes the Distribution of the output of each node, from the sources downwards.
 class Distributions {
  public:
   // A cycle needs further rounds. They end, because a distribution only grows.
@@ -46,7 +49,7 @@ class Distributions {
     }
   }
 
-  // Of one input, or else of all.
+  // Returns the distribution of one input, or of all inputs if none is given.
   Distribution before(const NodePlan& plan, std::optional<std::size_t> inlet = {}) {
     Distribution all = plan.is_root ? outputs_[plan.node] : Distribution();
     for (const NodePlan::Edge& edge : plan.edges) {
@@ -71,7 +74,7 @@ class Distributions {
   std::map<const NodeBase*, Distribution> outputs_;
 };
 
-// Returns the refusal, or nothing.
+// Chooses the mode kKeys if the exchanges before the node allow it. Returns the refusal, or an empty text.
 std::string plan_keys(NodePlan& plan, const Distribution& input, const Readiness& last) {
   NodeState& state = plan.state;
   const ReshardSpec& reshard = state.spec.reshard;
@@ -109,7 +112,7 @@ std::string plan_keys(NodePlan& plan, const Distribution& input, const Readiness
   return "";
 }
 
-// The same.
+// Sets the mode of the node. Returns the refusal, or an empty text.
 std::string choose_reshard_mode(NodePlan& plan, Distributions& distributions, const Readiness& last) {
   NodeState& state = plan.state;
   const ReshardSpec& reshard = state.spec.reshard;

@@ -10,13 +10,14 @@
 
 namespace penstock::detail {
 
-// See the members of FileHeader.
+// The limits that a graph sets for a reshard. They become FileHeader::most_shards and FileHeader::refusal_to_reshard.
 struct ReshardLimits {
   std::size_t most_shards = 0;
   std::string refusal = {};
 };
 
-// Sets the ReshardSpec of each node. `last` is that of the snapshot from which the run continues. The loops must be paused.
+// Sets the ReshardMode of each node. `last` belongs to the snapshot from which the run continues. The loops must be
+// paused.
 ReshardLimits choose_reshard_modes(SnapshotPlan& graph_plan, const PersistOptions& options, const Readiness& last);
 
 }  // namespace penstock::detail

@@ -25,7 +25,7 @@ std::string checksum_of_nodes(const FileHeader& header) {
   return std::to_string(sum);
 }
 
-// Follows the words "shard N".
+// The result follows the words "shard N" in a message.
 std::string delay_of_shard(const ShardStanding& shard) {
   if (shard.readiness.kind == Readiness::Kind::kWaiting) return ": " + shard.readiness.detail;
   if (shard.has_mail) return " has mail to read";

@@ -1,8 +1,8 @@
 // Decides when the number of shards can change.
 //
-// Mail leaves and arrives in the transactions of snapshots. So while there is no mail, the last snapshots of all shards are one
-// consistent state, whatever their copies do next. If no node in them holds elements, new shards can continue from them. The
-// copies pause their sources only to reach that moment, so each of them may die at any time.
+// Mail leaves and arrives in the transactions of snapshots. So while there is no mail, the last snapshots of all shards
+// are one consistent state, whatever their copies do next. If no node in them holds elements, new shards can continue
+// from them. The copies pause their sources only to reach that moment, so each of them may die at any time.
 #pragma once
 
 #include <chrono>
@@ -20,14 +20,16 @@ namespace penstock::detail {
 struct FileHeader;
 struct SnapshotContent;
 
-// Says whether new shards could continue from a snapshot.
+// Says whether new shards could continue from a snapshot. Only the program can tell, so the store keeps the answer with
+// each snapshot.
 struct Readiness {
   enum class Kind : std::uint8_t {
     kUnknown,
     kRefused,
     kWaiting,
     kReady,
-    kPaused,  // it is ready, and its sources are paused
+    // The snapshot is ready, and the sources are paused.
+    kPaused,
   };
 
   // docs/state-file.md defines this text.
@@ -36,20 +38,24 @@ struct Readiness {
 
   Kind kind = Kind::kUnknown;
   std::size_t most_shards = 0;
-  std::string detail = {};  // the reason, or else a checksum of the nodes
+  // The detail is the reason for a refusal or a wait, and otherwise a checksum of the nodes.
+  std::string detail = {};
 };
 
-// The answer can improve later, when the rows of the snapshot's outboxes have arrived. Any thread may ask for it.
+// Returns a function, because the answer can improve when the rows of the snapshot's outboxes have arrived. Any thread
+// may call that function.
 std::function<Readiness()> readiness_of(const FileHeader& header, const SnapshotContent& snapshot);
-// Begins with the quoted name.
+// Returns a message that begins with the quoted name of the node.
 std::string refusal_of_stray_keys(const std::string& node);
 
+// The facts about one shard that decide whether the number of shards can change.
 struct ShardStanding {
   Readiness readiness;
   bool is_running = false;
-  bool has_mail = false;  // that it has not read
+  // The shard has mail that it has not read.
+  bool has_mail = false;
 };
-// The change can happen now if both texts are empty.
+// The decision about all shards. The change can happen now if both texts are empty.
 struct ReshardVerdict {
   std::string refusal = {};
   std::string delay = {};
@@ -59,17 +65,23 @@ ReshardVerdict judge_shards(const std::vector<ShardStanding>& shards, std::size_
 // The arguments of `penstock state reshard`.
 struct ReshardRequest {
   std::string name;
-  std::size_t shards = 0;                 // 0 cancels
-  bool is_forced = false;                 // also if the state has that number already
-  std::chrono::nanoseconds timeout = {};  // 0 leaves the rest to the copies
+  // The number 0 cancels an earlier request.
+  std::size_t shards = 0;
+  // A forced request is also carried out if the state has that number of shards already.
+  bool is_forced = false;
+  // With the timeout 0, the command returns at once and leaves the rest to the copies.
+  std::chrono::nanoseconds timeout = {};
   std::function<void(const std::string& delay)> tell = {};
 };
+// The result of `penstock state reshard`.
 struct ReshardResult {
-  std::size_t shards;  // that the state has now
+  // The state has this many shards now.
+  std::size_t shards;
   bool is_pending = false;
 };
 
-// A store tells its graph here that a change of the number of shards waits for it. Thread-safe.
+// A store tells its graph here that a change of the number of shards waits for it. The store may set the order before
+// the graph watches it, and may withdraw it. The class is thread-safe.
 class DrainOrder {
  public:
   void set(bool must_drain);

@@ -8,6 +8,8 @@
 
 namespace penstock::detail {
 
+// An upgrade from one stored type to another. It works on bytes, so the code that loads a node needs to know neither
+// type.
 struct Conversion {
   std::string old_signature;
   std::string new_signature;

@@ -1,5 +1,5 @@
-// Counts the keys of a node for show_elements: see NodeBase::show_key(). It uses their encoding for snapshots, which a program
-// compiles anyway.
+// Counts the keys of a node for show_elements, on behalf of NodeBase::show_key(). It uses their encoding for snapshots,
+// which a program compiles anyway.
 #pragma once
 
 #include <cstdint>

@@ -17,6 +17,8 @@
 
 namespace penstock::detail {
 
+// Mixes the parts of a key into one hash, field by field. Equal keys give equal hashes in all programs and releases, so
+// the order of the entries of a set or a map does not count.
 class StableHasher {
  public:
   std::uint64_t hash() const { return mixed(state_); }
@@ -106,7 +108,7 @@ class StableHasher {
   std::uint64_t state_ = 0x243F6A8885A308D3;
 };
 
-// It compiles for each type that can be encoded, for views of texts, and for tuples of these.
+// This function compiles for each type that can be encoded, for views of texts, and for tuples of these.
 template <class K>
 std::uint64_t stable_hash(const K& key) {
   StableHasher hasher;
@@ -114,10 +116,11 @@ std::uint64_t stable_hash(const K& key) {
   return hasher.hash();
 }
 
-// For null, it hashes a value-initialised key. That tells apart most types whose keys can never be equal.
+// A KeyHash hashes the key at an address. For null, it hashes a value-initialised key. That tells apart most types
+// whose keys can never be equal.
 using KeyHash = std::uint64_t (*)(const void* key);
 
-// A KeyHash that compiles for any K. It returns 0 unless K can be stored.
+// This KeyHash compiles for any K. It returns 0 unless K can be stored.
 template <class K>
 std::uint64_t hash_key_at([[maybe_unused]] const void* key) {
   if constexpr (is_storable<K>()) {
@@ -132,7 +135,7 @@ std::uint64_t hash_as_key(const K& key) {
   return hash_key_at<K>(std::addressof(key));
 }
 
-// A KeyHash for a std::string that has an encoded K.
+// This KeyHash takes the address of a std::string that has an encoded K.
 template <class K>
 std::uint64_t hash_encoded_key_at([[maybe_unused]] const void* bytes) {
   if constexpr (is_storable<K>()) {

@@ -15,29 +15,32 @@ class SavedState;
 
 namespace penstock::detail {
 
-// The functions are null if the type cannot be stored.
+// The functions that save and load the values of one type through untyped pointers. They are null if the type cannot be
+// stored.
 struct StoredType {
   const std::type_info* info;
   std::string (*signature)() = nullptr;
   void (*write)(const void* value, std::string& out) = nullptr;
   bool (*read)(Decoder& in, void* value) = nullptr;
-  // Only for recorded_type():
+  // Only recorded_type() sets the next three functions.
   void* (*make)() = nullptr;
   void (*free)(void* value) = nullptr;
   void (*push)(Upstreams& inlet, void* value, Delivery& delivery) = nullptr;
 
-  bool is_encoded = false;  // see kIsEncodedElement
+  // This is the value of kIsEncodedElement for the type.
+  bool is_encoded = false;
 };
 
-// True for the elements of distributed streams, whose values are encoded already.
+// This is true for the elements of distributed streams, whose values are encoded already.
 template <class T>
 inline constexpr bool kIsEncodedElement = false;
 
-// The base class of the nodes that give such elements to local nodes.
+// The base class of the nodes that give the elements of a distributed stream to local nodes. Only such a node knows the
+// type behind the encoded values, so it saves and loads them for the nodes after it.
 class EncodedElements {
  public:
   virtual std::string element_signature() const = 0;
-  // Empty for elements without keys.
+  // Returns an empty text for elements without keys.
   virtual std::string key_signature() const = 0;
   // Saves or loads one element.
   virtual void transfer(void* element, SavedState& saved, std::size_t slot) = 0;
@@ -46,6 +49,7 @@ class EncodedElements {
   ~EncodedElements() = default;
 };
 
+// The functions of a StoredType for the type T.
 template <class T>
 struct StoredCalls {
   static void write(const void* value, std::string& out) { Coder<T>::encode(*static_cast<const T*>(value), out); }
@@ -68,7 +72,8 @@ StoredType stored_type() {
   }
 }
 
-// For the elements of an input with several upstreams, which a snapshot records.
+// Returns the type of the elements of an input with several upstreams. A snapshot records them, and a restart pushes
+// them again.
 template <class T>
 StoredType recorded_type() {
   StoredType type = stored_type<T>();
