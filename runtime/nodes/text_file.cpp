@@ -9,6 +9,7 @@
 #include <system_error>
 #include <utility>
 
+#include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
