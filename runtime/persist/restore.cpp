@@ -74,7 +74,8 @@ std::string or_forget(const std::string& name, std::uint64_t flags) {
              : "give the node a new name and use " + option + ", which acts only once for each name";
 }
 
-// A state is stranded outside shard 0 if new shards would take only the state of shard 0.
+// A state outside shard 0 is stranded if it is older than the exchange without a key before its node. New shards would
+// take only the state of shard 0.
 bool is_stranded(const NodeState& state, const FileNodeHeader& stored) {
   return state.reshard_mode == ReshardMode::kOnlyFirst && state.context.shard.index != 0 &&
          (stored.mode() != ReshardMode::kOnlyFirst || (stored.flags & FileNodeHeader::kIsStranded) != 0);
