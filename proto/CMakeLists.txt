@@ -39,8 +39,8 @@ endif()
 find_package(nlohmann_json REQUIRED)
 penstock_library(penstock_transport access/access_file.cpp access/certificate.cpp access/credentials.cpp access/gate.cpp
   access/holder.cpp frame.cpp own_addresses.cpp link/access_watch.cpp link/guarded_server.cpp link/listener.cpp
-  link/packets.cpp link/poller.cpp link/renewal.cpp link/session.cpp sha256.cpp values/shared_bytes.cpp
-  values/value_reader.cpp)
+  link/packets.cpp link/poller.cpp link/renewal.cpp link/session.cpp sha256.cpp stream_report.cpp
+  values/shared_bytes.cpp values/value_reader.cpp)
 target_link_libraries(penstock_transport
   PUBLIC penstock_proto penstock_runtime absl::cord absl::statusor spdlog::spdlog
   PRIVATE absl::strings absl::synchronization fmt::fmt OpenSSL::Crypto $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)

@@ -1,4 +1,5 @@
-# The scheduler: the core, and around it the driver, the gRPC service and the dashboard.
+# The scheduler: the core and its monitor, and around them the driver, the gRPC service and the dashboard.
+add_subdirectory(monitor)
 add_subdirectory(core)
 add_subdirectory(dashboard)
 

@@ -7,6 +7,7 @@
 #include "proto/failure_message.hpp"
 #include "proto/features.hpp"
 #include "proto/peer_clock.hpp"
+#include "proto/stream_report.hpp"
 
 namespace penstock::scheduler::wire {
 namespace {
@@ -49,24 +50,6 @@ Event event_of(WorkerId worker, v1::TaskDone& done, absl::Cord&& value) {
   return event;
 }
 
-Duration duration_of(std::uint64_t ns) {
-  return Duration{static_cast<std::int64_t>(std::min<std::uint64_t>(ns, INT64_MAX / 4))};
-}
-
-StreamCopies copies_of(const v1::CopiesReport& from, TimePoint now) {
-  StreamCopies copies{from.name(), from.own(), {}, {from.standbys().begin(), from.standbys().end()}, from.split_keys()};
-  if (from.age_ns() > 0) copies.read = now - duration_of(from.age_ns());
-  if (const auto& mail = from.mail(); from.has_mail()) {
-    copies.mail = StreamCopies::Mail{mail.incoming_bytes(), mail.outgoing_bytes(), std::nullopt};
-    if (mail.awaited() > 0) copies.mail->awaited = mail.awaited() - 1;
-  }
-  for (const auto& shard : from.shards()) {
-    copies.shards.push_back({shard.holder(), shard.previous()});
-    if (shard.takeover_age_ns() > 0) copies.shards.back().takeover = now - duration_of(shard.takeover_age_ns());
-  }
-  return copies;
-}
-
 TasksAbandoned abandoned_of(WorkerId worker, const v1::AbandonedTasks& from) {
   TasksAbandoned event{worker, from.count(), {}, from.cancels()};
   for (const v1::AbandonedTask& task : from.tasks()) {
@@ -98,85 +81,6 @@ WorkerJoined joined_of(WorkerId worker, v1::WorkerHello& hello) {
 ProgramOffer offer_of(v1::ProgramOffer&& message) {
   return {std::move(*message.mutable_sha256()), message.size(), std::move(*message.mutable_build_id()),
           std::move(*message.mutable_name()), message.has_certificate()};
-}
-
-RowFates fates_of(const v1::RowCounts& from) {
-  return RowFates({from.read(), from.filtered(), from.late(), from.failed(), from.aggregated(), from.waiting(),
-                   from.written(), from.set_aside()});
-}
-
-StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
-  StreamReport::Node node;
-  StreamNode& shown = node.shown;
-  shown.id = from.id();
-  shown.name = std::move(*from.mutable_name());
-  shown.kind = std::move(*from.mutable_kind());
-  shown.role = std::move(*from.mutable_role());
-  shown.on_workers = from.on_workers();
-  shown.part_of = from.part_of();
-  shown.title = std::move(*from.mutable_title());
-  shown.location = std::move(*from.mutable_location());
-  shown.rows = fates_of(from.rows());
-  node.in_blocks = from.in_blocks();
-  shown.failed = from.failed();
-  shown.held = from.held();
-  shown.ready = from.ready();
-  shown.has_failed = from.has_failed();
-  shown.slow_path = std::move(*from.mutable_slow_path());
-  if (from.has_lag()) node.lag = {from.lag().amount(), from.lag().is_in_bytes()};
-  if (from.has_event_time()) {
-    const auto& time = from.event_time();
-    shown.event_time = {time.watermark_ns(), time.clock_ns(),  time.open(),
-                        time.late(),         time.partition(), static_cast<double>(time.ahead_ns()) / 1e9};
-    shown.event_time->dropped = time.dropped();
-    shown.event_time->awaits_backlog = time.awaits_backlog();
-  }
-  shown.used = from.in_flight().used();
-  shown.limit = from.in_flight().limit();
-  shown.run_times.assign(from.run_times().begin(), from.run_times().end());
-  for (auto& error : *from.mutable_errors()) {
-    const auto age = std::chrono::milliseconds(std::min<std::uint64_t>(error.age_ms(), 1'000'000'000));
-    shown.errors.push_back(
-        {now - age, std::move(*error.mutable_type()), std::move(*error.mutable_text()), error.origin()});
-  }
-  if (!from.elements().empty()) shown.elements = std::make_shared<const std::string>(from.elements());
-  node.taken = from.taken();
-  node.emitted = from.emitted();
-  node.busy = duration_of(from.busy_ns());
-  node.running = duration_of(from.running_ns());
-  node.range = {duration_of(from.shortest_ns()), duration_of(from.longest_ns())};
-  node.finished = from.in_flight().finished();
-  node.blocked = duration_of(from.in_flight().blocked_ns());
-  node.oldest = duration_of(from.in_flight().oldest_ns());
-  return node;
-}
-
-StreamReport report_of(v1::StreamReport& from, TimePoint now) {
-  StreamReport report{from.id(), std::move(*from.mutable_name()), {}, {}, from.left_out()};
-  report.reporter = std::move(*from.mutable_reporter());
-  report.has_ended = from.has_ended();
-  report.failure = std::move(*from.mutable_failure());
-  if (from.has_removed_rows()) report.rows = {fates_of(from.removed_rows()), from.has_partial_rows()};
-  if (from.has_snapshot()) {
-    v1::SnapshotReport& last = *from.mutable_snapshot();
-    report.saving = {.saved = last.saved(),
-                     .failed = last.failed(),
-                     .began = now - duration_of(last.age_ns()),
-                     .duration = duration_of(last.duration_ns()),
-                     .bytes = last.bytes(),
-                     .file_bytes = last.file_bytes(),
-                     .problem = std::move(*last.mutable_problem())};
-    if (last.has_copies()) report.copies = copies_of(last.copies(), now);
-    for (const auto& each : last.recent()) {
-      report.saving->recent.push_back(
-          {now - duration_of(each.age_ns()), duration_of(each.duration_ns()), each.bytes(), each.problem()});
-    }
-  }
-  for (auto& node : *from.mutable_nodes()) report.nodes.push_back(node_of(node, now));
-  for (const auto& edge : from.edges()) {
-    report.edges.push_back({edge.from(), edge.to(), edge.order(), edge.input(), edge.errors()});
-  }
-  return report;
 }
 
 }  // namespace
@@ -274,7 +178,8 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
   if (batch.has_streams()) {
     StreamsReported event{client, {}, batch.streams().left_out(), batch.streams().reporter()};
     const TimePoint now = std::chrono::steady_clock::now();
-    for (auto& stream : *batch.mutable_streams()->mutable_streams()) event.streams.push_back(report_of(stream, now));
+    for (auto& stream : *batch.mutable_streams()->mutable_streams())
+      event.streams.push_back(proto_report::decode(std::move(stream), now));
     events.emplace_back(std::move(event));
   }
   return events;

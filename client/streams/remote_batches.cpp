@@ -47,7 +47,7 @@ void RemoteBatchNode::mark_now(Mark mark, Delivery& delivery) {
 void RemoteBatchNode::report(NodeReport& report) const {
   report.on_workers = true;
   filtered_.report(report);
-  if (!life()->is_named()) report.node.name = function_;
+  if (!life()->is_named()) report.name = function_;
 }
 
 void RemoteBatchNode::set_options(TaskOptions options) {

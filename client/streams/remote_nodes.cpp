@@ -139,7 +139,7 @@ void RemoteMapNode::report(NodeReport& report) const {
   report.on_workers = true;
   report.rows.filtered = filtered_in_blocks_.count();
   if (facts().role == Role::kRemote) report.part = NodePart::kOfNext;  // it computes the keys of that node
-  if (!life()->is_named()) report.node.name = function_;
+  if (!life()->is_named()) report.name = function_;
 }
 
 // Whether this stage can run in one task with the others. That needs the same worker and resources, and a timeout for

@@ -4,6 +4,7 @@
 
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
 #include "runtime/graph/topology/edges.hpp"
 
 namespace penstock::detail {
@@ -17,7 +18,7 @@ std::optional<std::int64_t> rows_after(const NodeBase& node, std::int64_t entere
       own = rows_after(*map, entered - map->filtered_in_blocks().count());
     } else if (auto* const gather = dynamic_cast<Gather*>(&inlet->node());
                gather != nullptr && gather->meter() != nullptr) {
-      const NodeMeter::Figures left = gather->meter()->figures();
+      const NodeFigures left = gather->meter()->figures();
       own = gather->is_unneeded() ? 0
                                   : entered - gather->filtered_rows() - gather->repeated_errors() -
                                         static_cast<std::int64_t>(left.emitted + left.failed);
@@ -37,7 +38,7 @@ void FilteredRows::report(NodeReport& report) const {
 
 std::optional<std::int64_t> rows_before_gather(const NodeBase& scatter) {
   if (scatter.meter() == nullptr) return std::nullopt;
-  const NodeMeter::Figures figures = scatter.meter()->figures();
+  const NodeFigures figures = scatter.meter()->figures();
   return rows_after(scatter, static_cast<std::int64_t>(figures.taken - figures.failed));
 }
 

@@ -67,7 +67,6 @@ void Scatter::pass_open_run() {
 }
 
 void Scatter::report(NodeReport& report) const {
-  report.is_scatter = true;
   if (is_inner() || life()->names_upstream()) report.part = NodePart::kOfPrevious;
   shape_mutex().assume_held();
   const std::optional<std::int64_t> waiting = rows_before_gather(*this);

@@ -49,7 +49,7 @@ class StreamReports {
   const bool shows_elements_;
   const std::shared_ptr<detail::LastReports> ended_ = std::make_shared<detail::LastReports>();
   std::atomic<bool> is_open_{false};                        // between watch() and close()
-  const std::string reporter_ = proto_random::letters(12);  // as in StreamReport
+  const std::string reporter_ = proto_random::letters(12);  // as in GraphReport
   detail::Mutex mutex_;
   std::vector<detail::Shared<detail::Graph>> graphs_ PENSTOCK_GUARDED_BY(mutex_);
   v1::StreamReports reports_ PENSTOCK_GUARDED_BY(mutex_);

@@ -9,6 +9,7 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/input_end.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/graph/waiter.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/log.hpp"

@@ -4,6 +4,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/log.hpp"
 #include "runtime/exchange/exchange.hpp"
 #include "runtime/state/reshard/reshard_spec.hpp"

@@ -67,9 +67,9 @@ void NodeMeter::failed(const std::exception_ptr& error, std::string origin) {
   if (errors_.size() > kMostErrors) errors_.pop_front();
 }
 
-NodeMeter::Figures NodeMeter::figures() const {
-  Figures figures{taken_, emitted_, failed_, busy_ns_};
-  for (std::size_t i = 0; i < kBuckets; ++i) figures.run_times[i] = run_times_[i];
+NodeFigures NodeMeter::figures() const {
+  NodeFigures figures{taken_, emitted_, failed_, busy_ns_};
+  figures.run_times.assign(run_times_.begin(), run_times_.end());
   figures.in_blocks = in_blocks_;
   figures.unwritten = unwritten_;
   figures.dropped = dropped_;
@@ -80,7 +80,7 @@ NodeMeter::Figures NodeMeter::figures() const {
   const std::int64_t running_ns = running > 0 ? clock_ns(Clock::now()) - running : -running;
   figures.running_ns = static_cast<std::uint64_t>(std::max<std::int64_t>(running_ns, 0));
   const MutexLock lock(mutex_);
-  figures.errors = errors_;
+  figures.errors.assign(errors_.begin(), errors_.end());
   return figures;
 }
 

@@ -12,13 +12,13 @@ void assign_inner_nodes(const std::vector<NodeBase*>& nodes, GraphReport& report
   std::map<std::uint64_t, NodeReport*> by_id;
   std::map<std::string, std::uint64_t> first_sinks;
   for (NodeReport& node : report.nodes) {
-    by_id.emplace(node.node.id, &node);
+    by_id.emplace(node.id, &node);
     if (node.dead_letter_file.empty()) continue;
-    const auto [first, is_first] = first_sinks.emplace(node.dead_letter_file, node.node.id);
+    const auto [first, is_first] = first_sinks.emplace(node.dead_letter_file, node.id);
     if (!is_first) node.part_of = first->second;
     node.title = std::filesystem::path(node.dead_letter_file).filename();
   }
-  for (const Description::Edge& edge : report.edges) {
+  for (const EdgeReport& edge : report.edges) {
     if (edge.errors) continue;
     NodeReport& from = *by_id.at(edge.from);
     NodeReport& to = *by_id.at(edge.to);
@@ -33,11 +33,11 @@ void assign_inner_nodes(const std::vector<NodeBase*>& nodes, GraphReport& report
     if (node.part_of == 0) continue;
     NodeReport* whole = &node;
     for (std::size_t left = nodes.size(); whole->part_of != 0 && left > 0; --left) whole = by_id.at(whole->part_of);
-    node.part_of = whole->node.id;
+    node.part_of = whole->id;
     // The program has a handle only to the last part.
     if (node.part != NodePart::kOfPrevious) continue;
     const bool is_named = nodes[i]->life()->is_named();
-    if (is_named) whole->title = node.node.name;
+    if (is_named) whole->title = node.name;
     if (is_named || !node.location.empty()) whole->location = node.location;
   }
 }

@@ -7,6 +7,8 @@
 #include <optional>
 #include <unordered_map>
 
+#include "penstock/detail/graph/description.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/source_throttle.hpp"
 #include "runtime/graph/sequence/node_sequence.hpp"
@@ -25,18 +27,18 @@ void move_counts_to_filters(const std::vector<NodeBase*>& nodes, GraphReport& re
     std::vector<Step*> next = {};
   };
   std::unordered_map<std::uint64_t, Step> steps;
-  for (NodeReport& node : report.nodes) steps[node.node.id].node = &node;
-  for (const Description::Edge& edge : report.edges) {
+  for (NodeReport& node : report.nodes) steps[node.id].node = &node;
+  for (const EdgeReport& edge : report.edges) {
     if (!edge.errors) steps.at(edge.from).next.push_back(&steps.at(edge.to));
   }
   // Between scatter() and gather(), each node is newer than its input.
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    Step& step = steps.at(report.nodes[i].node.id);
+    Step& step = steps.at(report.nodes[i].id);
     step.follows_filter = step.node->on_workers && (step.follows_filter || nodes[i]->facts().filters);
     for (Step* const next : step.next) next->follows_filter = step.follows_filter && next->node->on_workers;
   }
   for (std::size_t i = nodes.size(); i-- > 0;) {
-    Step& step = steps.at(report.nodes[i].node.id);
+    Step& step = steps.at(report.nodes[i].id);
     if (step.node->takes_results) step.rows = step.node->rows.filtered;
     std::erase_if(step.next, [](const Step* next) { return !next->rows; });
     if (!step.follows_filter || step.next.empty()) continue;
@@ -48,16 +50,6 @@ void move_counts_to_filters(const std::vector<NodeBase*>& nodes, GraphReport& re
 }
 
 }  // namespace
-
-RowCounts& RowCounts::operator+=(const RowCounts& more) {
-  for (const auto count : {&RowCounts::read, &RowCounts::filtered, &RowCounts::late, &RowCounts::failed,
-                           &RowCounts::aggregated, &RowCounts::waiting, &RowCounts::written, &RowCounts::set_aside}) {
-    // Counts from a file may be too large for a signed sum.
-    this->*count =
-        static_cast<std::int64_t>(static_cast<std::uint64_t>(this->*count) + static_cast<std::uint64_t>(more.*count));
-  }
-  return *this;
-}
 
 RowCounts rows_of_run(NodeBase& node, const NodeReport& report, bool is_aside) {
   const NodeFacts facts = node.facts();
@@ -95,7 +87,7 @@ void count_rows(const std::vector<NodeBase*>& nodes, GraphReport& report) {
     NodeReport& node = report.nodes[i];
     const bool is_aside = aside.contains(nodes[i]);
     RowCounts rows = rows_of_run(*nodes[i], node, is_aside);
-    if (const auto found = earlier.of_nodes.find(node.node.id); found != earlier.of_nodes.end()) rows += found->second;
+    if (const auto found = earlier.of_nodes.find(node.id); found != earlier.of_nodes.end()) rows += found->second;
     const auto unwritten = static_cast<std::int64_t>(node.figures.unwritten);
     if (!is_aside) {
       const NodeFacts facts = nodes[i]->facts();
@@ -107,7 +99,7 @@ void count_rows(const std::vector<NodeBase*>& nodes, GraphReport& report) {
       rows += is_in_vain ? RowCounts{.filtered = held} : RowCounts{.waiting = held};
       rows += {.filtered = facts.filters ? -unwritten : 0, .aggregated = facts.has_table ? -unwritten : 0};
     }
-    if (node.node.role == Role::kSink)
+    if (node.role == word_of(Role::kSink))
       rows += is_aside ? RowCounts{.set_aside = -unwritten} : RowCounts{.written = -unwritten};
     node.rows = rows;
   }

@@ -1,13 +1,16 @@
 #include "runtime/monitor/watch.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <exception>
 #include <map>
 #include <set>
 #include <utility>
 
 #include "penstock/detail/fork.hpp"
+#include "penstock/detail/graph/description.hpp"
 #include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/utf8.hpp"
@@ -21,17 +24,17 @@ namespace {
 std::string name_of(const std::vector<NodeReport>& nodes, const std::vector<NodeBase*>& originals) {
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     const bool is_anonymous = originals[i]->facts().takes_emits && !originals[i]->life()->is_named();
-    if (nodes[i].node.role == Role::kSource && !is_anonymous) return nodes[i].node.name;
+    if (nodes[i].role == word_of(Role::kSource) && !is_anonymous) return nodes[i].name;
   }
   const auto remote = std::find_if(nodes.begin(), nodes.end(), [](const auto& node) { return node.on_workers; });
-  if (remote != nodes.end()) return remote->node.name;
-  return nodes.empty() ? "" : nodes.front().node.name;
+  if (remote != nodes.end()) return remote->name;
+  return nodes.empty() ? "" : nodes.front().name;
 }
 
 // Returns an empty text unless the node has stopped or has raised an error.
 std::string failure_of(const NodeReport& node, const NodeLife& life) {
   if (!node.has_failed && (node.figures.failed == 0 || life.error_kind() != ErrorPolicy::Kind::kRaise)) return "";
-  const std::string text = "error in '" + node.node.name + "'";
+  const std::string text = "error in '" + node.name + "'";
   return node.figures.errors.empty() ? text : text + ": " + node.figures.errors.back().text;
 }
 
@@ -62,15 +65,21 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
   report.edges = std::move(description.edges);
   report.nodes.reserve(nodes.size());
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    NodeReport& node = report.nodes.emplace_back(NodeReport{std::move(description.nodes[i])});
+    auto& [id, name, kind, role] = description.nodes[i];
+    NodeReport& node =
+        report.nodes.emplace_back(NodeReport{id, std::move(name), std::move(kind), std::string(word_of(role))});
     nodes[i]->report(node);
     if (const char* const location = nodes[i]->life()->location()) node.location = valid_utf8(location);
     if (!node.on_workers) node.figures = start_meter(*nodes[i]).figures();
     if (const NodeMeter* const meter = nodes[i]->meter()) node.slow_path = meter->slow_path;
-    node.elements = report_elements(*nodes[i]);
+    if (std::string elements = report_elements(*nodes[i]); !elements.empty())
+      node.elements = std::make_shared<const std::string>(std::move(elements));
+    if (node.time)
+      node.time->clock = std::chrono::nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count();
     if (report.failure.empty()) report.failure = failure_of(node, *nodes[i]->life());
   }
   if (report.failure.empty() && std::uncaught_exceptions() > 0) report.failure = "an exception has destroyed it";
+  report.id = nodes.empty() ? 0 : report.nodes.front().id;
   report.name = name_of(report.nodes, nodes);
   report.is_standby = !nodes.empty() && standby_graphs().contains(nodes.front()->life()->id());
   if (!nodes.empty() && nodes.front()->snapshotter() != nullptr)

@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/observers.hpp"
 

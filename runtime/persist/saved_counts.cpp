@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "penstock/codec.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
 #include "runtime/monitor/row_counts.hpp"
 
 namespace penstock::detail {

@@ -99,9 +99,7 @@ void Writer::copy_to(const std::string& path) {
 
 SnapshotReport Writer::report() const {
   const MutexLock lock(mutex_);
-  SnapshotReport report = figures_;
-  report.age_ns = nanoseconds_since(last_began_);
-  return report;
+  return figures_;
 }
 
 std::string Writer::last_skipped() const {
@@ -221,7 +219,7 @@ void Writer::note_saved(const Snapshot& snapshot) {
   figures_.bytes = bytes;
   figures_.file_bytes = file_bytes;
   add_recent(figures_, {snapshot.began, figures_.duration_ns, bytes});
-  last_began_ = snapshot.began;
+  figures_.began = snapshot.began;
   lock.unlock();
   if (has_recovered) log(LogLevel::kInfo, "persist", "snapshots work again");
 }

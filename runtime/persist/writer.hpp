@@ -82,7 +82,6 @@ class Writer : public std::enable_shared_from_this<Writer> {
   bool is_stopping_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::exception_ptr refusal_ PENSTOCK_GUARDED_BY(mutex_);
   SnapshotReport figures_ PENSTOCK_GUARDED_BY(mutex_);
-  std::chrono::steady_clock::time_point last_began_ PENSTOCK_GUARDED_BY(mutex_);
   std::string last_skipped_ PENSTOCK_GUARDED_BY(mutex_);
 };
 

@@ -16,7 +16,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "proto/access/credentials.hpp"
 #include "scheduler/access/folder.hpp"
-#include "scheduler/core/snapshot.hpp"
+#include "scheduler/monitor/snapshot.hpp"
 
 namespace penstock::scheduler {
 

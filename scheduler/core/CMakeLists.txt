@@ -7,15 +7,11 @@ penstock_library(penstock_scheduler_core
   core.cpp
   credit.cpp
   deadlines.cpp
-  diagnosis.cpp
   dispatch.cpp
-  ended_streams.cpp
-  histogram.cpp
   invariants.cpp
   lane.cpp
   loss.cpp
   names.cpp
-  node_errors.cpp
   output.cpp
   placement.cpp
   plan_table.cpp
@@ -25,26 +21,15 @@ penstock_library(penstock_scheduler_core
   quarantine.cpp
   resources.cpp
   rights.cpp
-  run_time_estimate.cpp
   scaling.cpp
   snapshot.cpp
-  source_lags.cpp
-  statistics.cpp
   strays.cpp
-  stream_flow.cpp
-  stream_losses.cpp
-  stream_rows.cpp
   stream_tasks.cpp
-  stream_time.cpp
-  streams.cpp
   task_index.cpp
   task_table.cpp
   tasks.cpp
   ticks.cpp
-  timeline.cpp
-  user_graph.cpp
   waits.cpp
   wording.cpp
-  worker_history.cpp
   workers.cpp)
-target_link_libraries(penstock_scheduler_core PUBLIC penstock_runtime_headers absl::cord)
+target_link_libraries(penstock_scheduler_core PUBLIC penstock_scheduler_monitor penstock_runtime_headers absl::cord)

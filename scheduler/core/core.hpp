@@ -17,8 +17,8 @@
 
 #include "scheduler/core/action.hpp"
 #include "scheduler/core/event.hpp"
-#include "scheduler/core/snapshot.hpp"
 #include "scheduler/core/types.hpp"
+#include "scheduler/monitor/snapshot.hpp"
 
 namespace penstock::scheduler {
 

@@ -12,8 +12,8 @@
 
 #include "scheduler/core/event.hpp"
 #include "scheduler/core/kit.hpp"
-#include "scheduler/core/timeline.hpp"
 #include "scheduler/core/types.hpp"
+#include "scheduler/monitor/timeline.hpp"
 
 namespace penstock::scheduler {
 

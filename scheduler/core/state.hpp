@@ -23,11 +23,11 @@
 #include "scheduler/core/program.hpp"
 #include "scheduler/core/published.hpp"
 #include "scheduler/core/scaling.hpp"
-#include "scheduler/core/statistics.hpp"
-#include "scheduler/core/streams.hpp"
 #include "scheduler/core/task_table.hpp"
 #include "scheduler/core/worker.hpp"
-#include "scheduler/core/worker_history.hpp"
+#include "scheduler/monitor/statistics.hpp"
+#include "scheduler/monitor/streams.hpp"
+#include "scheduler/monitor/worker_history.hpp"
 
 namespace penstock::scheduler {
 

@@ -1,4 +1,4 @@
-// Ids, times and limits of the scheduler core.
+// Ids and limits of the scheduler core. Those that the monitor needs too are in monitor/ids.hpp.
 #pragma once
 
 #include <chrono>
@@ -10,26 +10,12 @@
 #include <vector>
 
 #include "absl/strings/cord.h"
-#include "proto/failure.hpp"
+#include "scheduler/monitor/ids.hpp"
 
 namespace penstock::scheduler {
 
-// Monotonic time, which the driver passes in. The core never reads a clock.
-using TimePoint = std::chrono::time_point<std::chrono::steady_clock, std::chrono::nanoseconds>;
-using Duration = std::chrono::nanoseconds;
-
-// The driver assigns these ids, one for each session. They are never reused.
-enum class ClientId : std::uint64_t {};
-enum class WorkerId : std::uint64_t {};
-
 // Identifies a task within this scheduler: its slot in the task table and the generation of the slot.
 enum class TaskId : std::uint64_t {};
-
-// Identifies a plan, which says what its tasks run. Equal plans of several clients have the same id.
-enum class PlanId : std::uint64_t {};
-
-using proto_failure::Failure;
-using proto_failure::FailureKind;
 
 // Identifies a value that a worker stores: the task and attempt that produced it.
 struct ValueName {

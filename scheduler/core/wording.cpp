@@ -10,9 +10,7 @@
 namespace penstock::scheduler {
 namespace {
 
-constexpr std::size_t kLongestName = 256;
 constexpr std::size_t kLongestLabel = 1024;
-constexpr std::size_t kLongestLastLines = 4096;
 constexpr std::size_t kMostModules = 1000;
 constexpr std::size_t kMostNamedTasks = 10'000;
 constexpr std::size_t kMostThreads = 1024;
@@ -102,8 +100,6 @@ std::string missing_task_text(const Plan& plan, const Pools& pools) {
 }
 
 // Returns whether the byte continues a UTF-8 character.
-bool continues_character(char byte) { return (static_cast<unsigned char>(byte) & 0xc0) == 0x80; }
-
 bool is_bad_name(std::string_view name) { return name.empty() || name.size() > kLongestName; }
 
 // Returns why they are refused, or an empty string.
@@ -124,27 +120,6 @@ bool is_bad_module(const ModuleInfo& module) {
 
 }  // namespace
 
-// Skips at most three bytes, because the text need not be UTF-8.
-std::string shortened(std::string_view text, std::size_t limit) {
-  if (text.size() <= limit) return std::string(text);
-  for (int i = 0; i < 3 && limit > 0 && continues_character(text[limit]); ++i) --limit;
-  return std::string(text.substr(0, limit)) + "...";
-}
-
-std::string last_part(std::string_view text) {
-  if (text.size() <= kLongestLastLines) return std::string(text);
-  std::size_t begin = text.size() - kLongestLastLines;
-  for (int i = 0; i < 3 && continues_character(text[begin]); ++i) ++begin;
-  return "..." + std::string(text.substr(begin));
-}
-
-std::string in_quotes(std::string_view name) {
-  std::string text = "'" + shortened(name, kLongestName) + "'";
-  std::replace_if(
-      text.begin(), text.end(), [](unsigned char c) { return c < 0x20 || c == 0x7f; }, '?');
-  return text;
-}
-
 std::string short_build(std::string_view build_id) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   std::string text;
@@ -153,10 +128,6 @@ std::string short_build(std::string_view build_id) {
     text += kDigits[byte & 15];
   }
   return text;
-}
-
-std::string counted(std::size_t count, std::string_view noun) {
-  return std::to_string(count) + " " + std::string(noun) + (count == 1 ? "" : "s");
 }
 
 std::string cause_of_death(const WorkerExited* report) {

@@ -11,6 +11,7 @@
 #include "scheduler/core/plan_table.hpp"
 #include "scheduler/core/pools.hpp"
 #include "scheduler/core/types.hpp"
+#include "scheduler/monitor/text.hpp"
 
 namespace penstock::scheduler {
 
@@ -19,19 +20,8 @@ inline constexpr std::size_t kLongestReason = 4096;
 inline constexpr std::size_t kMostHostsNamed = 3;
 inline constexpr std::size_t kLongestBuild = 256;
 
-// Returns at most `limit` bytes of the text, with an ellipsis if it was longer. Never cuts a UTF-8 character apart.
-std::string shortened(std::string_view text, std::size_t limit);
-
-// Returns the last 4096 bytes, because the end of a dead worker's output says most about its death.
-std::string last_part(std::string_view text);
-
-// Puts a name from outside in single quotes, shortened and without control characters.
-std::string in_quotes(std::string_view name);
-
 // Returns the first 12 hexadecimal digits of a build-id.
 std::string short_build(std::string_view build_id);
-
-std::string counted(std::size_t count, std::string_view noun);  // "1 task", "2 tasks"
 
 // Returns "signal 11 (SIGSEGV)" or "exit code 3", or "connection lost" without a report.
 std::string cause_of_death(const WorkerExited* report);

@@ -18,9 +18,9 @@
 #include "scheduler/core/plan_table.hpp"
 #include "scheduler/core/resources.hpp"
 #include "scheduler/core/task.hpp"
-#include "scheduler/core/timeline.hpp"
 #include "scheduler/core/types.hpp"
-#include "scheduler/core/worker_history.hpp"
+#include "scheduler/monitor/timeline.hpp"
+#include "scheduler/monitor/worker_history.hpp"
 
 namespace penstock::scheduler {
 

@@ -47,6 +47,6 @@ penstock_library(penstock_dashboard
 target_include_directories(penstock_dashboard SYSTEM PRIVATE
   $<TARGET_PROPERTY:restinio::restinio,INTERFACE_INCLUDE_DIRECTORIES>)
 target_link_libraries(penstock_dashboard
-  PUBLIC penstock_scheduler_core absl::status absl::statusor
+  PUBLIC penstock_scheduler_monitor absl::status absl::statusor
   PRIVATE penstock_runtime penstock_asio fmt::fmt ${penstock_restinio} prometheus-cpp::core spdlog::spdlog
           absl::strings $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)

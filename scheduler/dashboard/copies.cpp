@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "scheduler/core/wording.hpp"
 #include "scheduler/dashboard/streams_json.hpp"
+#include "scheduler/monitor/text.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -18,7 +18,7 @@ CopyGroup group_of_copies(const std::vector<const StreamSnapshot*>& streams) {
   const auto freshness = [](const StreamSnapshot* one) {
     return std::pair(one->saving->problem.empty(), one->copies->read.value_or(one->saving->began));
   };
-  const StreamCopies& view = *std::ranges::max(streams, {}, freshness)->copies;
+  const CopiesReport& view = *std::ranges::max(streams, {}, freshness)->copies;
   CopyGroup group{&view, std::vector<const StreamSnapshot*>(view.shards.size())};
   for (const StreamSnapshot* stream : streams) {
     const std::size_t own = stream->copies->own;
@@ -34,7 +34,7 @@ std::string vacancy_text(const CopyGroup& group) {
   const std::size_t vacant = group.vacant_shards();
   if (vacant == 0) return "";
   const auto& shards = group.view->shards;
-  const auto first = std::ranges::find_if(shards, &std::string::empty, &StreamCopies::Shard::holder) - shards.begin();
+  const auto first = std::ranges::find_if(shards, &std::string::empty, &CopiesReport::Shard::holder) - shards.begin();
   return "No copy runs shard " + std::to_string(first) +
          (vacant > 1 ? " and " + counted(vacant - 1, "other shard") : "") + " of " + group.view->name +
          ". Start more copies.";
@@ -48,7 +48,7 @@ std::string split_keys_text(const CopyGroup& group) {
   return "";
 }
 
-nlohmann::json shard_json(const StreamCopies::Shard& shard, const StreamSnapshot* stream, TimePoint started) {
+nlohmann::json shard_json(const CopiesReport::Shard& shard, const StreamSnapshot* stream, TimePoint started) {
   nlohmann::json out = {{"holder", text_or_null(shard.holder)},
                         {"previous", text_or_null(shard.previous)},
                         {"takeover", nullptr},
@@ -62,7 +62,7 @@ nlohmann::json shard_json(const StreamCopies::Shard& shard, const StreamSnapshot
   if (const auto& mail = stream->copies->mail) {
     out["mail"] = {{"incoming", mail->incoming_bytes},
                    {"outgoing", mail->outgoing_bytes},
-                   {"awaited", mail->awaited ? nlohmann::json(*mail->awaited) : nlohmann::json()}};
+                   {"awaited", mail->awaited_shard ? nlohmann::json(*mail->awaited_shard) : nlohmann::json()}};
   }
   return out;
 }
@@ -71,7 +71,7 @@ nlohmann::json shard_json(const StreamCopies::Shard& shard, const StreamSnapshot
 
 std::size_t CopyGroup::vacant_shards() const {
   return static_cast<std::size_t>(
-      std::ranges::count_if(view->shards, &std::string::empty, &StreamCopies::Shard::holder));
+      std::ranges::count_if(view->shards, &std::string::empty, &CopiesReport::Shard::holder));
 }
 
 std::vector<CopyGroup> copy_groups(const Snapshot& snapshot) {

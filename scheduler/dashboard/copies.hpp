@@ -5,7 +5,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <vector>
 
-#include "scheduler/core/snapshot.hpp"
+#include "scheduler/monitor/snapshot.hpp"
 
 namespace penstock::scheduler {
 
@@ -13,7 +13,7 @@ namespace penstock::scheduler {
 struct CopyGroup {
   std::size_t vacant_shards() const;
 
-  const StreamCopies* view = nullptr;
+  const CopiesReport* view = nullptr;
   std::vector<const StreamSnapshot*> streams;  // for each shard; null unless its copy reports to this dashboard
 };
 

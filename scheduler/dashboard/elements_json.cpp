@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "scheduler/core/wording.hpp"
+#include "scheduler/monitor/text.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -58,7 +58,7 @@ struct NextGather {
 NextGather gather_after(const StreamSnapshot& stream, const StreamNode& function) {
   const StreamNode* node = &function;
   for (std::size_t hops = 0; node->on_workers && hops < stream.nodes.size(); ++hops) {
-    const auto edge = std::ranges::find(stream.edges, node->id, &StreamEdge::from);
+    const auto edge = std::ranges::find(stream.edges, node->id, &EdgeReport::from);
     if (edge == stream.edges.end()) break;
     const auto next = std::ranges::find(stream.nodes, edge->to, &StreamNode::id);
     if (next == stream.nodes.end()) break;
@@ -70,11 +70,11 @@ NextGather gather_after(const StreamSnapshot& stream, const StreamNode& function
 
 }  // namespace
 
-std::vector<StreamError> gathered_errors(const StreamSnapshot& stream, const StreamNode& function) {
+std::vector<NodeError> gathered_errors(const StreamSnapshot& stream, const StreamNode& function) {
   const StreamNode* const gather = gather_after(stream, function).node;
-  if (gather == nullptr || function.failed == 0) return {};
-  std::vector<StreamError> errors = gather->errors;
-  std::erase_if(errors, [](const StreamError& error) { return error.origin.empty(); });
+  if (gather == nullptr || function.figures.failed == 0) return {};
+  std::vector<NodeError> errors = gather->figures.errors;
+  std::erase_if(errors, [](const NodeError& error) { return error.origin.empty(); });
   return errors;
 }
 
@@ -82,7 +82,7 @@ std::vector<StreamError> gathered_errors(const StreamSnapshot& stream, const Str
 // a chain of inner nodes for each node that writes to it.
 json elements_json(const StreamSnapshot& stream, const StreamNode& node) try {
   const NextGather gather = gather_after(stream, node);
-  const bool has_dead_letters = node.rows.counts[RowFates::kSetAside] > 0;
+  const bool has_dead_letters = node.rows.set_aside != 0;
   std::string kind_with_good;
   json out;
   for (const StreamNode& part : stream.nodes) {
@@ -94,7 +94,7 @@ json elements_json(const StreamSnapshot& stream, const StreamNode& node) try {
       add_samples(sent.at("good"), out["good"]);
       kind_with_good = part.kind;
     }
-    if (is_own || node.failed > 0) add_samples(sent.at("failed"), out["failed"]);
+    if (is_own || node.figures.failed > 0) add_samples(sent.at("failed"), out["failed"]);
     add_samples(sent.at("late"), out["late"]);
     if (out["keys"].empty()) set_keys(sent, out);
   }

@@ -11,7 +11,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include <vector>
-#include "scheduler/core/snapshot.hpp"
+#include "scheduler/monitor/snapshot.hpp"
 
 namespace penstock::scheduler {
 
@@ -20,6 +20,6 @@ nlohmann::json elements_json(const StreamSnapshot& stream, const StreamNode& nod
 
 // The scheduler does not know the origins of failed tasks. Returns the errors with origins that the program's own gather() has for
 // this function, oldest first.
-std::vector<StreamError> gathered_errors(const StreamSnapshot& stream, const StreamNode& function);
+std::vector<NodeError> gathered_errors(const StreamSnapshot& stream, const StreamNode& function);
 
 }  // namespace penstock::scheduler

@@ -8,10 +8,10 @@
 #include <string>
 #include <string_view>
 
-#include "scheduler/core/node_errors.hpp"
-#include "scheduler/core/statistics.hpp"
-#include "scheduler/core/wording.hpp"
 #include "scheduler/dashboard/streams_json.hpp"
+#include "scheduler/monitor/node_errors.hpp"
+#include "scheduler/monitor/statistics.hpp"
+#include "scheduler/monitor/text.hpp"
 
 namespace penstock::scheduler {
 namespace {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <nlohmann/json_fwd.hpp>
 
-#include "scheduler/core/snapshot.hpp"
+#include "scheduler/monitor/snapshot.hpp"
 
 namespace penstock::scheduler {
 

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "absl/strings/escaping.h"
-#include "scheduler/core/diagnosis.hpp"
-#include "scheduler/core/wording.hpp"
 #include "scheduler/dashboard/errors_json.hpp"
 #include "scheduler/dashboard/streams_json.hpp"
+#include "scheduler/monitor/diagnosis.hpp"
+#include "scheduler/monitor/text.hpp"
 
 namespace penstock::scheduler {
 namespace {

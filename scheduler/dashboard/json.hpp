@@ -30,7 +30,7 @@
 #include <optional>
 #include <string>
 
-#include "scheduler/core/snapshot.hpp"
+#include "scheduler/monitor/snapshot.hpp"
 
 namespace penstock::scheduler {
 

@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "penstock/detail/utf8.hpp"
-#include "scheduler/core/diagnosis.hpp"
 #include "scheduler/dashboard/copies.hpp"
 #include "scheduler/dashboard/ended_json.hpp"
+#include "scheduler/monitor/diagnosis.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -293,9 +293,10 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
     add(held_up, stream.verdict.is_held_up() ? 1 : 0);
     held_up.metric.back().label.push_back({"verdict", detail::valid_utf8(stream.verdict.words)});
     add(unhealthy, stream.verdict.is_unhealthy() ? 1 : 0);
-    for (std::size_t i = 0; stream.rows && i < RowFates::kNames.size(); ++i) {
-      add(rows, static_cast<double>(stream.rows->all.counts[i]));
-      rows.metric.back().label.push_back({"fate", RowFates::kNames[i]});
+    for (const detail::RowFate& fate : detail::kRowFates) {
+      if (!stream.rows) break;
+      add(rows, static_cast<double>(count_of(stream.rows->all, fate)));
+      rows.metric.back().label.push_back({"fate", fate.name});
     }
     if (const auto& time = stream.event_time) {
       if (time->is_running()) add(watermark, time->watermark_seconds());
@@ -308,7 +309,7 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
       add(saved, static_cast<double>(saving->saved));
       add(unsaved, static_cast<double>(saving->failed));
       add(age, std::chrono::duration<double>(snapshot.at - saving->began).count());
-      add(duration, std::chrono::duration<double>(saving->duration).count());
+      add(duration, std::chrono::duration<double>(duration_of(saving->duration_ns)).count());
       add(bytes, static_cast<double>(saving->bytes));
       add(file_bytes, static_cast<double>(saving->file_bytes));
       add(stuck, saving->problem.empty() ? 0 : 1);
@@ -323,8 +324,8 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
         add(lags, static_cast<double>(lag->amount));
         lags.metric.back().label.push_back(label);
       }
-      if (node.run_times.empty()) continue;
-      run.metric.push_back(run_histogram(node.run_times, std::chrono::duration<double>(node.run_time).count()));
+      if (node.figures.run_times.empty()) continue;
+      run.metric.push_back(run_histogram(node.figures.run_times, std::chrono::duration<double>(node.run_time).count()));
       run.metric.back().label = labels;
       run.metric.back().label.push_back(label);
     }

@@ -17,8 +17,8 @@
 
 #include <string>
 
-#include "scheduler/core/snapshot.hpp"
 #include "scheduler/dashboard/http_counters.hpp"
+#include "scheduler/monitor/snapshot.hpp"
 
 namespace penstock::scheduler {
 

@@ -18,7 +18,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/profile/part.hpp"
-#include "scheduler/core/snapshot.hpp"
+#include "scheduler/monitor/snapshot.hpp"
 
 namespace penstock::scheduler {
 

@@ -31,10 +31,10 @@
 #include <utility>
 #include <vector>
 
-#include "scheduler/core/snapshot.hpp"
 #include "scheduler/dashboard/allowed_hosts.hpp"
 #include "scheduler/dashboard/http_counters.hpp"
 #include "scheduler/dashboard/login.hpp"
+#include "scheduler/monitor/snapshot.hpp"
 
 namespace penstock::scheduler {
 

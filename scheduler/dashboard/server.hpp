@@ -19,9 +19,9 @@
 #include <string>
 #include <vector>
 
-#include "scheduler/core/snapshot.hpp"
 #include "scheduler/dashboard/http_counters.hpp"
 #include "scheduler/dashboard/login.hpp"
+#include "scheduler/monitor/snapshot.hpp"
 
 namespace penstock::scheduler {
 

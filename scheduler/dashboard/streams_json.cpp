@@ -7,13 +7,13 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "scheduler/core/diagnosis.hpp"
-#include "scheduler/core/user_graph.hpp"
-#include "scheduler/core/wording.hpp"
 #include "scheduler/dashboard/copies.hpp"
 #include "scheduler/dashboard/elements_json.hpp"
 #include "scheduler/dashboard/ended_json.hpp"
 #include "scheduler/dashboard/errors_json.hpp"
+#include "scheduler/monitor/diagnosis.hpp"
+#include "scheduler/monitor/text.hpp"
+#include "scheduler/monitor/user_graph.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -91,13 +91,13 @@ const char* level_of(const StreamVerdict& verdict) {
 
 // An exception belongs to the nodes of its task that have thrown. A timeout or a lost worker belongs to all of them.
 bool belongs_to(const ErrorSample& error, const StreamNode& node, const StreamSnapshot& stream) {
-  if (error.client_id != stream.client || (error.failure.kind == FailureKind::kRaised && node.failed == 0))
+  if (error.client_id != stream.client || (error.failure.kind == FailureKind::kRaised && node.figures.failed == 0))
     return false;
   return std::find(error.nodes.begin(), error.nodes.end(), node.id) != error.nodes.end();
 }
 
 // The watermark is null before the first one and after the end.
-json event_time_json(const StreamTime& time) {
+json event_time_json(const TimeReport& time) {
   return {{"watermark", time.is_running() ? json(time.watermark / 1'000'000) : json()},
           {"behind", time.is_running() ? json(std::round(1000 * time.seconds_behind())) : json()},
           {"has_ended", time.has_ended()},
@@ -108,9 +108,9 @@ json event_time_json(const StreamTime& time) {
 }
 
 // The problem is null while snapshots work. It is no verdict, because the stream goes on without them.
-json saving_json(const StreamSaving& saving, const std::string& stream, TimePoint now) {
+json saving_json(const SnapshotReport& saving, const std::string& stream, TimePoint now) {
   return {{"age", three_digits(ms(now - saving.began))},
-          {"duration", three_digits(ms(saving.duration))},
+          {"duration", three_digits(ms(duration_of(saving.duration_ns)))},
           {"bytes", saving.bytes},
           {"file_bytes", saving.file_bytes},
           {"saved", saving.saved},
@@ -118,9 +118,9 @@ json saving_json(const StreamSaving& saving, const std::string& stream, TimePoin
           {"problem", saving.problem.empty() ? json() : json("In " + stream + ", " + saving.problem + ".")}};
 }
 
-json fates_json(const RowFates& rows) {
+json fates_json(const RowCounts& rows) {
   json out = json::object();
-  for (std::size_t i = 0; i < rows.counts.size(); ++i) out[RowFates::kNames[i]] = rows.counts[i];
+  for (const detail::RowFate& fate : detail::kRowFates) out[fate.name] = count_of(rows, fate);
   return out;
 }
 
@@ -244,9 +244,9 @@ class Writer {
     if (one.rows) {
       out["rows"] = fates_json(one.rows->all);
       out["rows"]["is_partial"] = one.rows->is_partial;
-      RowFates former = one.rows->removed;
+      RowCounts former = one.rows->removed;
       former += one.rows->destroyed;
-      if (former != RowFates()) out["former_rows"] = fates_json(former);
+      if (former != RowCounts()) out["former_rows"] = fates_json(former);
     }
     if (one.event_time) out["event_time"] = event_time_json(*one.event_time);
     if (one.saving) out["snapshot"] = saving_json(*one.saving, one.name, snapshot_.at);
@@ -274,7 +274,7 @@ class Writer {
     json& recent = out["snapshot"]["recent"] = json::array();
     for (auto each = one.saving->recent.rbegin(); each != one.saving->recent.rend(); ++each) {
       recent.push_back({{"at", at(each->began)},
-                        {"duration", three_digits(ms(each->duration))},
+                        {"duration", three_digits(ms(duration_of(each->duration_ns)))},
                         {"bytes", each->bytes},
                         {"problem", each->problem.empty() ? json() : json(each->problem)}});
     }
@@ -288,7 +288,7 @@ class Writer {
     }
     json nodes = json::array(), edges = json::array();
     for (const StreamNode& each : one.nodes) nodes.push_back(node(each, one));
-    for (const StreamEdge& edge : one.edges) {
+    for (const EdgeReport& edge : one.edges) {
       edges.push_back({{"from", edge.from},
                        {"to", edge.to},
                        {"order", edge.order},
@@ -309,14 +309,14 @@ class Writer {
             {"place", one.on_workers ? "workers" : "here"},
             {"worker_share", one.on_workers ? 1 : three_digits(one.worker_share)},
             {"worker_threads", three_digits(one.on_workers ? one.busy : one.worker_busy)},
-            {"rows", one.rows == RowFates() ? json() : fates_json(one.rows)},
+            {"rows", one.rows == RowCounts() ? json() : fates_json(one.rows)},
             {"after_gather", one.after_gather},
             {"rate", three_digits(one.rate)},
             {"busy", three_digits(one.on_workers ? one.busy / threads : one.busy)},
             {"threads", three_digits(one.busy)},
             {"waits", three_digits(one.waits)},
             {"mean", ms(one.mean)},
-            {"failed", one.failed},
+            {"failed", one.figures.failed},
             {"queued", one.held + one.ready},
             {"tasks", one.tasks}};
   }
@@ -324,8 +324,9 @@ class Writer {
   json with_details(const StreamNode& one, const StreamSnapshot& stream) const {
     json out = node(one, stream);
     json upper = json::array();
-    for (std::size_t i = 0; i < one.run_times.size(); ++i) upper.push_back(std::ldexp(1e-6, static_cast<int>(i)));
-    out["latency"] = {{"upper", std::move(upper)}, {"counts", one.run_times}};
+    for (std::size_t i = 0; i < one.figures.run_times.size(); ++i)
+      upper.push_back(std::ldexp(1e-6, static_cast<int>(i)));
+    out["latency"] = {{"upper", std::move(upper)}, {"counts", one.figures.run_times}};
     out["p50"] = ms(one.p50);
     out["p99"] = ms(one.p99);
     out["workers"] = json::array();
@@ -333,11 +334,12 @@ class Writer {
       out["workers"].push_back({{"name", name}, {"calls", stage.calls}, {"mean", ms(stage.mean)}});
     }
     out["errors"] = json::array();
-    for (auto error = one.errors.rbegin(); error != one.errors.rend(); ++error) {
+    for (auto error = one.figures.errors.rbegin(); error != one.figures.errors.rend(); ++error) {
       out["errors"].push_back({{"at", at(error->at)}, {"type", error->type}, {"text", error->text}});
       if (!error->origin.empty()) out["errors"].back()["origin"] = error->origin;
     }
-    if (one.on_workers && !one.errors.empty()) return out;  // they are those of its tasks, from an inner gather()
+    // The errors of a function on workers are those of its tasks, and come from an inner gather().
+    if (one.on_workers && !one.figures.errors.empty()) return out;
     for (auto error = snapshot_.errors.rbegin(); error != snapshot_.errors.rend(); ++error) {
       if (out["errors"].size() >= kMostNodeErrors || !belongs_to(*error, one, stream)) continue;
       out["errors"].push_back(
@@ -399,7 +401,7 @@ json find(const Snapshot& snapshot, std::string_view path) {
                                  [&](const StreamNode& each) { return std::to_string(each.id) == parts[3]; });
   if (node == stream->nodes.end()) return nullptr;
   StreamNode whole = merges ? *std::ranges::find(shown.nodes, shown_id(*stream, node->id), &StreamNode::id) : *node;
-  if (merges && whole.errors.empty()) whole.errors = gathered_errors(*stream, whole);
+  if (merges && whole.figures.errors.empty()) whole.figures.errors = gathered_errors(*stream, whole);
   json out = writer.with_details(whole, shown);
   if (json elements = elements_json(*stream, whole); !elements.is_null()) out["elements"] = std::move(elements);
   return out;

@@ -54,7 +54,7 @@
 #include <string>
 #include <string_view>
 
-#include "scheduler/core/snapshot.hpp"
+#include "scheduler/monitor/snapshot.hpp"
 
 namespace penstock::scheduler {
 

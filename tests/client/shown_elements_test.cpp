@@ -33,7 +33,7 @@ void show_graph_of(const NodeHandle& node) { detail::show_elements(ShownGraph(no
 // Of the first node with this name.
 ShownNode shown_at(const NodeHandle& any, const std::string& name) {
   for (const detail::NodeReport& node : detail::report(ShownGraph(any).get()).nodes) {
-    if (node.node.name == name) return parse_json<ShownNode>(node.elements);
+    if (node.name == name) return parse_json<ShownNode>(node.elements ? *node.elements : "");
   }
   throw Error("no node " + name);
 }

@@ -1,6 +1,6 @@
 penstock_test(proto_test LABEL unit
   SOURCES config_file_test.cpp dialler_test.cpp batch_test.cpp frame_test.cpp recent_senders_test.cpp
-          shared_bytes_test.cpp text_test.cpp transfer_test.cpp
+          shared_bytes_test.cpp stream_report_test.cpp text_test.cpp transfer_test.cpp
   LIBRARIES penstock_command_line penstock_transport)
 
 penstock_test(listener_test LABEL integration SOURCES listener_test.cpp idle_memory_test.cpp poller_test.cpp

@@ -7,6 +7,7 @@
 #include <stdexcept>
 #include <vector>
 
+#include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/own_node.hpp"
 #include "tests/runtime/join_support.hpp"
 
@@ -22,7 +23,7 @@ class Watched : public NodeHandle {
   detail::GraphReport report() const { return detail::report(*hold_); }
   detail::NodeReport report(const std::string& name) const {
     for (auto& node : report().nodes) {
-      if (node.node.name == name) return node;
+      if (node.name == name) return node;
     }
     throw std::out_of_range(name);
   }
@@ -160,8 +161,7 @@ TEST(GraphReport, CountsTheFirstElementsOfAGraphThatJoins) {
   small.emit(2);
   const auto nodes = Watched(source).report().nodes;
   ASSERT_EQ(nodes.size(), 5u);
-  for (const auto& node : nodes)
-    EXPECT_EQ(node.figures.emitted, node.node.name == "stream" ? 2u : 1u) << node.node.name;
+  for (const auto& node : nodes) EXPECT_EQ(node.figures.emitted, node.name == "stream" ? 2u : 1u) << node.name;
 }
 
 class UnconfirmedSink : public detail::SendingSink<UnconfirmedSink, int> {

@@ -31,7 +31,7 @@ class Reported : public penstock::NodeHandle {
   explicit Reported(const NodeHandle& node) : NodeHandle(node) {}
   std::string location() const {
     for (const auto& node : penstock::detail::report(*hold_).nodes) {
-      if (node.node.id == life()->id()) return node.location;
+      if (node.id == life()->id()) return node.location;
     }
     return "the node is missing";
   }

@@ -1,12 +1,14 @@
 find_package(nlohmann_json REQUIRED)
 penstock_test(scheduler_test LABEL unit BUSY
   SOURCES
-    clients_test.cpp credit_test.cpp dashboard_json_test.cpp elements_json_test.cpp dashboard_metrics_test.cpp dashboard_server_test.cpp diagnosis_test.cpp
-    absences_test.cpp dispatch_test.cpp histogram_test.cpp hold_test.cpp loss_test.cpp names_test.cpp options_test.cpp plans_test.cpp profiles_test.cpp
-    random_events_test.cpp resources_test.cpp scaling_test.cpp scenario_test.cpp snapshot_test.cpp streams_test.cpp
-    copies_test.cpp ended_streams_test.cpp stream_losses_test.cpp stream_progress_test.cpp stream_rows_test.cpp stream_tasks_test.cpp
-    quarantine_test.cpp shared_cluster_test.cpp
-    requests_test.cpp structures_test.cpp tasks_test.cpp ticks_test.cpp timeline_test.cpp waits_test.cpp workers_test.cpp
+    absences_test.cpp clients_test.cpp credit_test.cpp dashboard_json_test.cpp dashboard_metrics_test.cpp dashboard_server_test.cpp
+    dispatch_test.cpp elements_json_test.cpp hold_test.cpp loss_test.cpp names_test.cpp options_test.cpp plans_test.cpp
+    profiles_test.cpp quarantine_test.cpp random_events_test.cpp requests_test.cpp resources_test.cpp scaling_test.cpp
+    scenario_test.cpp shared_cluster_test.cpp snapshot_test.cpp stream_tasks_test.cpp structures_test.cpp tasks_test.cpp
+    ticks_test.cpp waits_test.cpp workers_test.cpp
+    monitor/copies_test.cpp monitor/diagnosis_test.cpp monitor/ended_streams_test.cpp monitor/histogram_test.cpp
+    monitor/stream_losses_test.cpp monitor/stream_progress_test.cpp monitor/stream_rows_test.cpp monitor/streams_test.cpp
+    monitor/timeline_test.cpp
   LIBRARIES penstock_scheduler_core penstock_scheduler_options penstock_dashboard nlohmann_json::nlohmann_json
             absl::strings)
 target_compile_definitions(scheduler_test PRIVATE

@@ -3,7 +3,7 @@
 
 #include <chrono>
 
-#include "scheduler/core/snapshot.hpp"
+#include "scheduler/monitor/snapshot.hpp"
 
 namespace penstock::scheduler {
 
@@ -66,9 +66,9 @@ inline Snapshot sample_snapshot() {
   stream.nodes[0].id = 5;
   stream.nodes[0].name = stream.nodes[1].name = "store";
   stream.nodes[0].busy = 0.98;
-  stream.nodes[0].run_times = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7, 3};
+  stream.nodes[0].figures.run_times = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7, 3};
   stream.nodes[0].p50 = std::chrono::microseconds(2);
-  stream.nodes[0].errors = {{out.at - seconds(1), "std::runtime_error", "no \xff price"}};
+  stream.nodes[0].figures.errors = {{out.at - seconds(1), "std::runtime_error", "no \xff price"}};
   stream.nodes[1].id = 6;
   stream.edges = {{5, 6}};
   stream.verdict = {StreamVerdict::State::kWaitsForNode, 5, "waits for store", "orders waits for 'store'."};

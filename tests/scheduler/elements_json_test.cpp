@@ -42,9 +42,9 @@ TEST(ElementsOfNodes, AFunctionOnWorkersHasTheOriginsOfItsGather) {
   StreamNode& function = stream.nodes[0];
   StreamNode& gather = stream.nodes[1];
   function.on_workers = true;
-  function.failed = gather.failed = 1;
+  function.figures.failed = gather.figures.failed = 1;
   gather.kind = "gather";
-  gather.errors.push_back({{}, "std::out_of_range", "map::at", "a.csv, line 7"});
+  gather.figures.errors.push_back({{}, "std::out_of_range", "map::at", "a.csv, line 7"});
   stream.edges.push_back({function.id = 2, gather.id = 3});
   EXPECT_THAT(streams_json(snapshot, {}, "graphs/1-1/nodes/2").value_or(""),
               ::testing::HasSubstr(R"("origin":"a.csv, line 7")"));
@@ -59,7 +59,7 @@ TEST(ElementsOfNodes, AFileOfDeadLettersHasThoseOfAllNodesNewestFirst) {
     StreamNode& sink = stream.nodes.emplace_back();
     sink.id = id;
     sink.part_of = id == 2 ? 0 : 2;
-    sink.rows.counts[RowFates::kSetAside] = 1;
+    sink.rows.set_aside = 1;
     sink.elements = std::make_shared<const std::string>(R"({"failed":[],"late":[],"keys":[],"keyed":0,"is_exact":true,)"
                                                         R"("good":[{"json":"0","origin":"","error":"","unix_ms":)" +
                                                         std::to_string(id) + "}]}");

@@ -25,14 +25,14 @@ class StreamTasks : public SchedulerCoreTest {
 
   // Reports scatter | price, whose in-flight limit is reached.
   StreamSnapshot report(std::uint64_t in_flight, const char* kind = "map") {
-    StreamReport stream{1, "trips", std::vector<StreamReport::Node>(2), {{1, 2}}};
-    stream.nodes[0].shown.id = 1;
-    stream.nodes[0].shown.kind = "scatter";
-    stream.nodes[0].shown.used = stream.nodes[0].shown.limit = in_flight;
-    stream.nodes[1].shown.id = 2;
-    stream.nodes[1].shown.name = "price";
-    stream.nodes[1].shown.kind = kind;
-    stream.nodes[1].shown.on_workers = true;
+    GraphReport stream{1, "trips", std::vector<NodeReport>(2), {{1, 2}}};
+    stream.nodes[0].id = 1;
+    stream.nodes[0].kind = "scatter";
+    stream.nodes[0].in_flight.used = stream.nodes[0].in_flight.limit = in_flight;
+    stream.nodes[1].id = 2;
+    stream.nodes[1].name = "price";
+    stream.nodes[1].kind = kind;
+    stream.nodes[1].on_workers = true;
     handle(StreamsReported{ClientId{1}, {stream}});
     return snapshot().streams.at(0);
   }

@@ -153,8 +153,12 @@ def check_folders_are_small():
             breach(folder, f"{count} sources, and {most} are allowed: give one of its subjects a sub-folder")
 
 
+# Headers of the runtime with plain data and calculations that the scheduler's monitor needs too.
+SHARED_WITH_SCHEDULER = ("penstock/detail/graph/graph_report.hpp", "penstock/detail/row_totals.hpp")
+
+
 def check_scheduler_sees_only_small_headers_of_the_runtime():
-    allowed = ("penstock/detail/check.hpp", "penstock/detail/mutex.hpp", "penstock/detail/row_totals.hpp", "penstock/detail/utf8.hpp")
+    allowed = ("penstock/detail/check.hpp", "penstock/detail/mutex.hpp", "penstock/detail/utf8.hpp", *SHARED_WITH_SCHEDULER)
     for path in sources("scheduler"):
         for header in includes(path):
             if room_of(header) == "runtime" and header not in allowed:
@@ -163,19 +167,30 @@ def check_scheduler_sees_only_small_headers_of_the_runtime():
 
 # Headers without state that a core may include.
 PURE = ("penstock/detail/check.hpp", "penstock/detail/few.hpp", "proto/failure.hpp", "proto/limits.hpp",
-        "proto/allocation.hpp", "proto/peer_clock.hpp", "penstock/detail/row_totals.hpp", "absl/strings/cord.h")
+        "proto/allocation.hpp", "proto/peer_clock.hpp", "absl/strings/cord.h", *SHARED_WITH_SCHEDULER)
+# The pure folders, and the other folders that each may include.
+PURE_FOLDERS = {"scheduler/monitor": (), "scheduler/core": ("scheduler/monitor/",), "worker/core": (), "client/core": ()}
 
 
 def check_cores_are_pure():
     forbidden = re.compile(r"\b(steady_clock|system_clock)::now|\bstd::(thread|mutex|random_device|"
                            r"condition_variable|atomic)\b|\brand\(")
-    for room in ("scheduler", "worker", "client"):
-        for path in sources(f"{room}/core"):
-            for header in includes(path):
-                if "/" in header and not header.startswith(f"{room}/core/") and header not in PURE:
-                    breach(path, f"a core must not include {header}")
-            for match in forbidden.finditer(path.read_text()):
-                breach(path, f"a core must not use {match.group(0)}")
+    checked = [(path, (f"{folder}/", *others, *PURE)) for folder, others in PURE_FOLDERS.items() for path in sources(folder)]
+    checked += [(ROOT / "runtime/include" / header, ()) for header in SHARED_WITH_SCHEDULER]
+    for path, allowed in checked:
+        for header in includes(path):
+            if "/" in header and not header.startswith(allowed):
+                breach(path, f"pure code must not include {header}")
+        for match in forbidden.finditer(path.read_text()):
+            breach(path, f"pure code must not use {match.group(0)}")
+
+
+def check_dashboard_needs_no_core():
+    """A program without a cluster links only the dashboard and the monitor."""
+    for path in sources("scheduler/dashboard"):
+        for header in includes(path):
+            if header.startswith("scheduler/core/") or header.endswith(".pb.h"):
+                breach(path, f"the dashboard must not include {header}")
 
 
 def check_runtime_knows_no_network():
@@ -202,7 +217,7 @@ def check_only_wire_and_driver_see_both_vocabularies():
                                                            "value_server"):
                 continue
             found = includes(path)
-            sees_core = any(h.startswith(f"{room}/core/") for h in found)
+            sees_core = any(h.startswith((f"{room}/core/", f"{room}/monitor/")) for h in found)
             sees_proto = any(h.endswith(("cluster.pb.h", "cluster.grpc.pb.h")) for h in found)
             if sees_core and sees_proto:
                 breach(path, "includes the messages and the core: only wire and driver may do that")

@@ -7,6 +7,8 @@
 #include <unordered_set>
 #include <utility>
 
+#include "penstock/detail/graph/description.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/row_totals.hpp"
 #include "runtime/graph/topology/topology.hpp"
@@ -23,7 +25,7 @@ JobCounts job_counts_of(NodeBase& node, bool is_aside) PENSTOCK_REQUIRES(shape_m
   if (node.meter() == nullptr) return {};
   NodeReport report{};
   node.report(report);
-  const NodeMeter::Figures figures = node.meter()->figures();
+  const NodeFigures figures = node.meter()->figures();
   const bool writes = !is_aside && (node.as_outlet() == nullptr || node.facts().role == Role::kSink);
   return {.read = node.as_source() != nullptr ? figures.emitted : 0,
           .written = writes ? figures.taken - std::min(figures.taken, figures.failed) : 0,
@@ -40,7 +42,7 @@ JobCounts total_of_job(const std::vector<NodeBase*>& nodes, const std::vector<Jo
   for (std::size_t i = 0; i < nodes.size(); ++i)
     steps.push_back({graph.nodes[i].id, of_nodes[i].read > 0, graph.nodes[i].role == Role::kWindow});
   std::vector<RowTotals::Edge> edges;
-  for (const Description::Edge& edge : graph.edges) {
+  for (const EdgeReport& edge : graph.edges) {
     if (!edge.errors) edges.emplace_back(edge.from, edge.to);
   }
   const RowTotals totals(steps, edges);

@@ -137,9 +137,9 @@ class GraphRun {
   void note_blocks(const Stream<Item>& part) {
     for (const detail::NodeReport& node : detail::report(*part.pin()->graph()).nodes) {
       if (node.figures.in_blocks == 0) continue;
-      if (node.node.role == detail::Role::kSource) coverage_.note("blocks");
-      if (node.node.role == detail::Role::kWindow) coverage_.note("partial aggregates");
-      if (node.node.role == detail::Role::kSink) coverage_.note("encoded sinks");
+      if (node.role == "source") coverage_.note("blocks");
+      if (node.role == "window") coverage_.note("partial aggregates");
+      if (node.role == "sink") coverage_.note("encoded sinks");
     }
   }
 

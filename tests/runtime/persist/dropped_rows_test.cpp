@@ -28,7 +28,7 @@ class CountedNode {
 
   RowCounts rows() const {
     for (const detail::NodeReport& node : detail::report(*left.pin()->graph()).nodes) {
-      if (node.node.name == "it") return node.rows;
+      if (node.name == "it") return node.rows;
     }
     throw std::out_of_range("it");
   }

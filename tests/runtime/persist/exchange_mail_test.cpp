@@ -52,7 +52,7 @@ TEST_F(ExchangeMail, LetsAWindowShowTheKeysOfPartialResults) {
   std::string shown;
   for (const auto& copy : job.copies) {
     for (const detail::NodeReport& node : detail::report(*copy->sources.front().pin()->graph()).nodes) {
-      if (node.node.name == "sums") shown += node.elements;
+      if (node.name == "sums" && node.elements) shown += *node.elements;
     }
   }
   EXPECT_THAT(shown, HasSubstr(R"("keys":[{"json":"0","count":70}])"));

@@ -11,7 +11,7 @@ namespace penstock::postgres {
 detail::CopiesReport CopyMembership::take(StateSession& session, std::size_t own, bool is_last) {
   enum Fact : std::uint8_t { kShard, kHolder, kPrevious, kAgeMs, kSample, kSnapshot };
   due_ = Clock::now() + std::chrono::milliseconds(1000 + 20 * claim_.shards);  // each shard reads the rows of all
-  detail::CopiesReport report{claim_.name, own, detail::NodeMeter::Clock::now()};
+  detail::CopiesReport report{claim_.name, own, std::chrono::steady_clock::now()};
   const Result rows = session.ask(
       "SELECT shard, " + present_holder() +
           ", previous_holder, (1000 * extract(epoch FROM now() - taken_over_at))::bigint, key_sample, snapshot "
@@ -25,7 +25,7 @@ detail::CopiesReport CopyMembership::take(StateSession& session, std::size_t own
     shard.holder = cell_of(rows, row, kHolder);
     shard.previous = cell_of(rows, row, kPrevious);
     if (!cell_of(rows, row, kAgeMs).empty())
-      shard.takeover = detail::NodeMeter::Clock::now() - std::chrono::milliseconds(number_in_cell(rows, row, kAgeMs));
+      shard.takeover = std::chrono::steady_clock::now() - std::chrono::milliseconds(number_in_cell(rows, row, kAgeMs));
     if (index != own) samples_.compare(index, cell_of(rows, row, kSample));
     if (must_warn(index, shard.holder.empty(), is_last && number_in_cell(rows, row, kSnapshot) == 0))
       vacant += (vacant.empty() ? "" : ", ") + std::to_string(index);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/node_facts.hpp"
 #include "penstock/loop.hpp"
 
@@ -20,15 +21,8 @@ struct Description {
     std::string kind;
     Role role;
   };
-  struct Edge {
-    std::uint64_t from;
-    std::uint64_t to;
-    std::size_t order;  // position among the edges of `from`, in the order of connecting, starting at 0
-    std::size_t input;  // index of the input, for joins; otherwise 0
-    bool errors;        // leads to a dead-letter stream; such edges have no `order`
-  };
-  std::vector<Node> nodes;  // in the order of creation
-  std::vector<Edge> edges;  // sorted by `from`, then by `order`
+  std::vector<Node> nodes;        // in the order of creation
+  std::vector<EdgeReport> edges;  // sorted by `from`, then by `order`
 };
 
 // Describes all nodes of a graph. Thread-safe.

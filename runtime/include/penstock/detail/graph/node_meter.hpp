@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 
 namespace penstock::detail {
@@ -32,32 +33,10 @@ class NodeMeter {
   static constexpr std::size_t kBuckets = 40;    // of run times: bucket i has those below 2^i ns
   static constexpr std::size_t kMostErrors = 5;  // that are kept
 
-  struct Error {
-    Clock::time_point at;
-    std::string type;
-    std::string text;
-    std::string origin = {};  // of its element
-  };
-  struct Figures {
-    std::uint64_t taken = 0;    // elements that the node received
-    std::uint64_t emitted = 0;  // elements that it passed on
-    std::uint64_t failed = 0;
-    std::uint64_t busy_ns = 0;  // without the nodes behind it
-    std::array<std::uint64_t, kBuckets> run_times{};
-    std::deque<Error> errors = {};  // the newest ones
-    std::uint64_t running_ns = 0;   // for the present element; not yet part of busy_ns
-    std::uint64_t shortest_ns = 0;  // of run_times
-    std::uint64_t longest_ns = 0;
-    std::uint64_t in_blocks = 0;  // elements for which a worker has done the node's work
-    std::uint64_t unwritten = 0;  // see note_unwritten()
-    std::uint64_t rowless = 0;    // the part of `failed` that belongs to no element
-    std::uint64_t dropped = 0;    // see note_dropped()
-  };
-
   explicit NodeMeter(bool began_late = false) : began_late_(began_late) {}
   ~NodeMeter();
 
-  Figures figures() const;
+  NodeFigures figures() const;
   void emitted(std::uint64_t elements = 1) { add(emitted_, elements); }
   std::uint64_t emitted_so_far() const { return emitted_.load(std::memory_order_relaxed); }
   void taken(std::uint64_t elements) { add(taken_, elements); }
@@ -121,7 +100,7 @@ class NodeMeter {
   std::atomic<std::uint32_t> stands_for_{1};
   const bool began_late_;
   mutable Mutex mutex_;
-  std::deque<Error> errors_ PENSTOCK_GUARDED_BY(mutex_);
+  std::deque<NodeError> errors_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 // One element in a node, while this object exists. The time in nodes behind it does not count.

@@ -1,0 +1,39 @@
+// The figures that workers measure for the stages of a plan.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "scheduler/monitor/ids.hpp"
+#include "scheduler/monitor/run_time_estimate.hpp"
+
+namespace penstock::scheduler {
+
+// The calls of one stage and their run time. Workers time only a sample of the short calls.
+struct StageFigures {
+  std::uint64_t calls = 0;     // elements that the stage processed
+  std::uint64_t failures = 0;  // of these calls
+  std::uint64_t timed = 0;     // calls that `time` covers
+  std::uint64_t time = 0;      // nanoseconds
+
+  void add(const StageFigures& other) {
+    calls += other.calls;
+    failures += other.failures;
+    timed += other.timed;
+    time += other.time;
+  }
+};
+
+// Counts elements by their run time, as NodeFigures::run_times does.
+using RunTimes = std::vector<std::uint64_t>;
+
+// This event of the core has the work of a plan's stages on one worker, since the previous report of that worker.
+struct PlanMeasured {
+  WorkerId worker;
+  PlanId plan;
+  std::vector<StageFigures> stages;
+  std::vector<RunTimes> run_times = {};  // of each stage
+  std::vector<RunRange> ranges = {};     // of each stage
+};
+
+}  // namespace penstock::scheduler

@@ -1,0 +1,107 @@
+#include "scheduler/monitor/stream_flow.hpp"
+
+#include <algorithm>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+#include "scheduler/monitor/stream_rows.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+using Links = std::unordered_multimap<std::uint64_t, std::uint64_t>;
+
+// Returns these nodes and all that the links lead to.
+std::set<std::uint64_t> reached(std::vector<std::uint64_t> next, const Links& links) {
+  std::set<std::uint64_t> found;
+  while (!next.empty()) {
+    const std::uint64_t node = next.back();
+    next.pop_back();
+    if (!found.insert(node).second) continue;
+    const auto [begin, end] = links.equal_range(node);
+    for (auto link = begin; link != end; ++link) next.push_back(link->second);
+  }
+  return found;
+}
+
+// These nodes emit each element that they take, unless it fails.
+bool is_queue(const std::string& kind) {
+  return kind == "buffer" || kind == "delay" || kind == "rate_limit" || kind == "map_async";
+}
+
+std::set<std::uint64_t> between_scatter_and_gather(const GraphReport& report) {
+  std::vector<std::uint64_t> scatters;
+  std::set<std::uint64_t> gathers;
+  for (const NodeReport& node : report.nodes) {
+    if (node.kind == "scatter") scatters.push_back(node.id);
+    if (node.kind == "gather") gathers.insert(node.id);
+  }
+  Links down;
+  for (const EdgeReport& edge : report.edges) {
+    if (!edge.errors && !gathers.contains(edge.from)) down.emplace(edge.from, edge.to);
+  }
+  return reached(std::move(scatters), down);
+}
+
+}  // namespace
+
+// A program can also emit into a Stream that has upstream nodes, as in a cycle. Dead letters are not new elements.
+std::uint64_t entered_at(const NodeReport& node, const std::vector<EdgeReport>& edges) {
+  if (node.role == "source") return node.figures.emitted;
+  const auto brings_errors = [&](const EdgeReport& edge) { return edge.errors && edge.to == node.id; };
+  if (node.kind != "stream" || std::any_of(edges.begin(), edges.end(), brings_errors)) return 0;
+  return node.figures.emitted - std::min(node.figures.emitted, node.figures.taken);
+}
+
+std::uint64_t unfinished_in(const GraphReport& report) {
+  const std::set<std::uint64_t> in_flight = between_scatter_and_gather(report);
+  std::uint64_t waiting = 0;
+  bool is_running = false;
+  for (const NodeReport& node : report.nodes) {
+    waiting += node.in_flight.used;
+    is_running = is_running || node.figures.running_ns > 0;
+    if (!is_queue(node.kind) || in_flight.contains(node.id)) continue;
+    waiting += node.figures.taken - std::min(node.figures.taken, node.figures.emitted + node.figures.failed);
+  }
+  return std::max<std::uint64_t>(waiting, is_running ? 1 : 0);
+}
+
+std::optional<StreamRows> sum_rows(GraphReport& report, const StreamSnapshot& before) {
+  if (!report.rows_of_removed_nodes) return std::nullopt;
+  StreamRows rows{*report.rows_of_removed_nodes, report.has_partial_rows};
+  const std::set<std::uint64_t> in_flight = between_scatter_and_gather(report);
+  std::set<std::uint64_t> present;
+  std::vector<const NodeReport*> nodes;
+  for (NodeReport& node : report.nodes) {
+    present.insert(node.id);
+    // scatter() has the waiting rows, except those that have given up their slots in a join.
+    if (node.kind != "scatter" && node.role != "join" && in_flight.contains(node.id)) node.rows.waiting = 0;
+    nodes.push_back(&node);
+  }
+  if (before.rows) rows.destroyed = before.rows->destroyed;
+  for (const StreamNode& node : before.nodes) {
+    if (!present.contains(node.id)) rows.destroyed += node.rows;
+  }
+  rows.destroyed.waiting = 0;
+  add_up(nodes, report.edges, rows);
+  return rows;
+}
+
+std::set<std::uint64_t> mark_sides(StreamSnapshot& stream) {
+  std::vector<std::uint64_t> scatters, gathers;
+  for (const StreamNode& node : stream.nodes) {
+    if (node.kind == "scatter") scatters.push_back(node.id);
+    if (node.kind == "gather") gathers.push_back(node.id);
+  }
+  Links up, down;
+  for (const EdgeReport& edge : stream.edges) {
+    up.emplace(edge.to, edge.from);
+    down.emplace(edge.from, edge.to);
+  }
+  const std::set<std::uint64_t> after = reached(std::move(gathers), down);
+  for (StreamNode& node : stream.nodes) node.after_gather = node.kind != "gather" && after.contains(node.id);
+  return reached(std::move(scatters), up);
+}
+
+}  // namespace penstock::scheduler

@@ -1,0 +1,98 @@
+#include "scheduler/monitor/stream_losses.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+
+namespace penstock::scheduler {
+namespace {
+
+constexpr double kLargeShare = 0.2;
+constexpr std::uint64_t kLeastLost = 3;  // elements of a node
+// The recent elements are those of this period, but at least so many, so that a slow stream has a share too.
+constexpr std::chrono::seconds kLossPeriod{60};
+constexpr std::uint64_t kLeastRecent = 50;
+constexpr std::chrono::seconds kLossStep{10};
+constexpr std::size_t kMostLossSteps = 64;
+
+// The path from the sources to a node.
+struct LossPath {
+  std::uint64_t emitted = 0;  // by its last nodes in the client
+  double share = 0;           // that all of its nodes lose together
+  StreamLoss worst = {};      // of one node
+
+  void add(const StreamLoss& loss) {
+    share += (1 - share) * loss.share;
+    if (loss.share > worst.share) worst = loss;
+  }
+  void merge(const LossPath& other) {
+    emitted += other.emitted;
+    if (other.share <= share) return;
+    share = other.share;
+    worst = other.worst;
+  }
+};
+
+}  // namespace
+
+StreamLoss StreamLosses::Counts::since(const Counts& before) const {
+  // The counts come from another process, so they may fall or be too large for a sum.
+  const auto rise = [&](std::uint64_t Counts::*count) {
+    return std::min(this->*count - std::min(this->*count, before.*count), UINT64_MAX / 4);
+  };
+  StreamLoss loss{.failed = rise(&Counts::failed), .dropped = rise(&Counts::dropped)};
+  const std::uint64_t lost = loss.failed + loss.dropped;
+  loss.elements = std::max(rise(&Counts::in), rise(&Counts::out) + lost);  // a source has no input
+  if (lost >= kLeastLost) loss.share = static_cast<double>(lost) / static_cast<double>(loss.elements);
+  return loss;
+}
+
+void StreamLosses::advance(std::vector<Counts>& history, const Counts& last) {
+  if (history.empty()) history = {Counts{}, last};
+  if (last.at - history.back().at >= kLossStep && last.since(history.back()).elements > 0) history.push_back(last);
+  const auto is_old = [&](const Counts& counts) {
+    const Duration age = last.at - counts.at;
+    return age >= kLongestAttention || (age >= kLossPeriod && last.since(counts).elements >= kLeastRecent);
+  };
+  while (history.size() > kMostLossSteps || (history.size() > 1 && is_old(history[1]))) history.erase(history.begin());
+}
+
+std::optional<StreamLoss> StreamLosses::judge(const GraphReport& report, TimePoint now) {
+  std::unordered_multimap<std::uint64_t, std::uint64_t> upstreams;
+  for (const EdgeReport& edge : report.edges) {
+    if (!edge.errors) upstreams.emplace(edge.to, edge.from);
+  }
+  std::unordered_map<std::uint64_t, LossPath> paths;
+  LossPath all;
+  // The nodes are in the order of their creation. An edge to an older node begins a new path.
+  for (const NodeReport& node : report.nodes) {
+    if (paths.contains(node.id)) continue;
+    LossPath path;
+    for (auto [edge, end] = upstreams.equal_range(node.id); edge != end; ++edge) {
+      if (const auto before = paths.find(edge->second); before != paths.end()) path.merge(before->second);
+    }
+    // Workers count each attempt. The final errors of tasks are in gather(), which never sees filtered elements.
+    if (!node.on_workers) {
+      const Counts counts{.at = now,
+                          .in = node.kind == "gather" ? path.emitted : node.figures.taken,
+                          .out = node.time ? 0 : node.figures.emitted,  // an element can be in many windows
+                          .failed = node.figures.failed,
+                          .dropped = node.time ? node.time->dropped : 0};
+      std::vector<Counts>& history = nodes_[node.id];
+      advance(history, counts);
+      StreamLoss loss = counts.since(report.has_ended ? Counts{} : history.front());
+      loss.node = node.id;
+      path.add(loss);
+      path.emitted =
+          node.kind == "scatter" ? node.figures.taken : node.figures.emitted;  // a scatter() counts only its input
+    }
+    all.merge(path);
+    paths.emplace(node.id, path);
+  }
+  std::erase_if(nodes_, [&](const auto& node) { return !paths.contains(node.first); });
+  if (all.share < kLargeShare) return std::nullopt;
+  all.worst.share = all.share;
+  return all.worst;
+}
+
+}  // namespace penstock::scheduler
