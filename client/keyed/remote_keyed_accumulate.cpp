@@ -85,8 +85,8 @@ void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
   const std::size_t keys = saved.encoded_type(signatures_.key());
   const std::size_t states = saved.encoded_type(signatures_.state());
   saved.divides_by(signatures_.key_hash);
-  const auto write = [&](Key& key) {
-    std::string bytes = *key.bytes;
+  const auto write = [&](const Row& row, Key& key) {
+    std::string bytes = row.key();
     saved.row_key([&] { return signatures_.key_hash(&bytes); });
     sample_encoded_key(saved, bytes);
     saved.text(bytes);
@@ -94,14 +94,16 @@ void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
     if (key.unfinished == 0) return saved.text(key.state);
     key.owed.push_back({key.unfinished, snapshot_of(saved).deferred_text()});
   };
-  rows_.saves(saved, keys_.size(), write, [&] {
+  const auto read_key = [&] {
     std::string bytes;
     saved.text(bytes);
     bytes = saved.upgraded(keys, std::move(bytes));
     saved.row_key([&] { return signatures_.key_hash(&bytes); });
-    if (saved.is_foreign_row() || keys_.contains(bytes)) return;
+    return bytes;
+  };
+  keys_.saves_with_own_keys(saved, write, read_key, [&](std::string&& bytes) {
     sample_encoded_key(saved, bytes);
-    Row& row = add_key(std::move(bytes), "");
+    Row& row = keys_.emplace(std::move(bytes), Key{.state = ""});
     Key& key = row.change();
     saved.numbers(key.last_use);
     saved.text(key.state);
@@ -244,9 +246,9 @@ RemoteKeyedAccumulateNode::Row* RemoteKeyedAccumulateNode::use(std::string_view 
   while (found == keys_.end() && keys_.size() >= max_keys_) {
     if ((*by_use_.begin()->second)->unfinished > 0) return nullptr;
     warn_of_evicted_key(*this, max_keys_);
-    keys_.erase(keys_.find(*(*by_use_.extract(by_use_.begin()).value().second)->bytes));
+    keys_.erase(*by_use_.extract(by_use_.begin()).value().second);
   }
-  Row& row = found != keys_.end() ? found->second : add_key(std::string(key), start_);
+  Row& row = found != keys_.end() ? found->second : keys_.emplace(std::string(key), Key{.state = start_});
   Key& used = row.change();
   by_use_.erase({used.last_use, &row});
   if (used.unfinished++ == 0) {
@@ -256,12 +258,6 @@ RemoteKeyedAccumulateNode::Row* RemoteKeyedAccumulateNode::use(std::string_view 
   used.last_use = ++uses_;
   note_use(row);
   return &row;
-}
-
-RemoteKeyedAccumulateNode::Row& RemoteKeyedAccumulateNode::add_key(std::string key, std::string state) {
-  auto& [bytes, row] = *keys_.try_emplace(std::move(key), rows_, Key{.state = std::move(state)}).first;
-  row.change().bytes = &bytes;
-  return row;
 }
 
 void RemoteKeyedAccumulateNode::note_use(Row& row) {
@@ -402,7 +398,7 @@ void RemoteKeyedAccumulateNode::read_share(const Share& share, KeyedBatchReader&
   }
   for (std::size_t i = 0; i < share.elements; ++i) {
     if (const std::string_view result = in.text(); !result.empty()) {
-      key.first->run->finish(*key.first, *key.bytes, result);
+      key.first->run->finish(*key.first, share.row->key(), result);
     } else {
       AccumulateItem item;
       const std::string why = decode_error(in.text(), item);

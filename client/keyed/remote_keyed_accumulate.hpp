@@ -26,7 +26,7 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/nodes/encoded_states.hpp"
 #include "penstock/detail/nodes/state_access.hpp"
-#include "penstock/detail/state/saved_table.hpp"
+#include "penstock/detail/state/keyed_state.hpp"
 #include "penstock/detail/tasks/keyed_batch.hpp"
 #include "runtime/state/snapshot_access.hpp"
 
@@ -74,7 +74,6 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   // A key has its state, and a list of its unfinished elements from `first` to `last`.
   struct Key {
     std::string state;
-    const std::string* bytes = nullptr;
     WorkerNamePtr worker = {};  // This worker has run the key's last task. A new key has none.
     std::uint64_t last_use = 0;
     Duration pace = client::KeyBatching::kUnknown;
@@ -85,7 +84,9 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
     std::list<Owed> owed = {};
     bool is_readable = false;  // The application sees no state before the key's first result.
   };
-  using Row = SavedTable<Key>::Row;
+  using Row = KeyedRow<std::string, Key>;
+  // Unlike a KeyMap, this map finds a key by a view of its bytes, so an element needs no copy of its key.
+  using RowsByBytes = std::unordered_map<std::string, Row, KeyBytesHash, std::equal_to<>>;
 
   // A share is the part of a task that belongs to one key. It consists of the key's first unfinished elements.
   struct Share {
@@ -107,7 +108,6 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   void pass_run(OrderedQueue::Item& item);
   void pass_on(Ticket ticket, CellPtr cell, std::size_t elements);
   Row* use(std::string_view key);
-  Row& add_key(std::string key, std::string state);
   void note_use(Row& row);
 
   void submit_ready();
@@ -133,8 +133,7 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
 
   // Only the client's loop uses the following members, except that other threads read keys_ through StateAccess.
   KeyedTasks tasks_;
-  SavedTable<Key> rows_;
-  std::unordered_map<std::string, Row, KeyBytesHash, std::equal_to<>> keys_;
+  KeyedState<std::string, Key, Row, RowsByBytes> keys_;
   std::set<std::pair<std::uint64_t, Row*>> by_use_;  // With max_keys, this orders all keys by their last use.
   std::optional<OrderedQueue::Item> stalled_;        // Its first element waits to evict a key that is still busy.
   std::uint64_t uses_ = 0;

@@ -138,6 +138,13 @@ def check_nodes_stay_out_of_snapshots():
             breach(path, f"uses {found.group(0)}: call spec_of(), context_of(), snapshot_of() or restore_of() instead")
 
 
+def check_only_the_state_skips_foreign_rows():
+    for path in sources("runtime", "client"):
+        is_state = path.is_relative_to(ROOT / "runtime/state") or path.is_relative_to(ROOT / DETAIL / "state")
+        if not is_state and path.name != "saved_state.hpp" and "is_foreign_row" in path.read_text():
+            breach(path, "uses is_foreign_row(): keep the keys in a KeyedState, which skips the rows of other shards")
+
+
 def check_casts_are_few():
     most = 60
     count = sum(path.read_text().count("dynamic_cast<") for path in sources("runtime", "client", "scheduler", "worker", "proto"))

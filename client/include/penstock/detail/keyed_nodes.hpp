@@ -248,7 +248,7 @@ class RemoteTimedNode final : RoundsLink,
   }
 
   KeyNumber key_of_timer(const TimerKeeper::Own& timers) override {
-    return this->number_of(*static_cast<const Slot&>(timers).key);
+    return this->number_of(static_cast<const Slot&>(timers).row->key());
   }
   KeyFacts encode_key(KeyNumber number, std::string& key, std::string& state) override {
     const auto found = this->slots_.find(this->key_at(number));

@@ -181,14 +181,11 @@ class KeyedProcessNode
       return item;
     });
     const auto write = [&](Slot& slot) {
-      keys.write(*slot.key);
       states.write(slot.state);
       timers_.saves(saved, slot);
     };
-    rows_.saves(saved, slots_.size(), write, [&] {
-      const K key = keys.read();
-      if (!saved.is_foreign_row() && !slots_.contains(key)) timers_.saves(saved, add_slot(key, states.read()).change());
-    });
+    slots_.saves(saved, keys, write,
+                 [&](const K& key) { timers_.saves(saved, add_slot(key, states.read()).change()); });
     figures_.saves_losses(saved, {&late_});
   }
 
@@ -199,7 +196,7 @@ class KeyedProcessNode
     OriginId origin = 0;
   };
   using Slot = KeySlot<K, State>;
-  using Row = typename SavedTable<Slot>::Row;
+  using Row = KeyedRow<K, Slot>;
 
   // Returns whether the element is late.
   bool check_arrival(const Delivery& delivery) {
@@ -273,8 +270,7 @@ class KeyedProcessNode
   }
 
   Row& add_slot(const K& key, const State& state) {
-    auto& [own_key, row] = *slots_.try_emplace(key, rows_, state).first;
-    row.change().key = &own_key;
+    Row& row = slots_.emplace(key, state);
     row.change().row = &row;
     figures_.set_open(slots_.size());
     return row;
@@ -283,11 +279,11 @@ class KeyedProcessNode
   template <class F>
   void call(Row& row, bool has_ended, Delivery& delivery, const F& function, DueResults<Out>& due) {
     Slot& slot = row.change();
-    Context context(*slot.key, timers_, slot, delivery.stamp(), has_ended, due);
+    Context context(row.key(), timers_, slot, delivery.stamp(), has_ended, due);
     detail::invoke(function, slot.state, context);
     if (context.forgets_) {
       timers_.cancel(slot);
-      slots_.erase(slots_.find(*slot.key));
+      slots_.erase(row);
       figures_.set_open(slots_.size());
     }
   }
@@ -301,7 +297,6 @@ class KeyedProcessNode
   const std::size_t max_elements_;
   const bool processes_late_;
   ByEventTime<Item> waiting_;
-  SavedTable<Slot> rows_;
   KeySlots<K, State> slots_;
   KeyTimers timers_;
   TimeFigures figures_;

@@ -1,6 +1,7 @@
 // Reads the table of each kind of node, for key_states.hpp.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -59,33 +60,33 @@ struct StateQuery {
   // Returns false if the node has other types.
   bool read(const StateAccess& access) const {
     if (const auto* const table = access.table_as<RecentKeys<K, RunningState<std::pair<K, State>>>>())
-      return read(table->by_key(), [](const auto& slot) -> auto& { return slot.row->value.peek().second; });
+      return read(table->by_key(), [](const auto& entry) { return std::addressof(entry.value.peek().second); });
     if (const auto* const table = access.table_as<RecentKeys<K, State>>())
-      return read(table->by_key(), [](const auto& slot) -> auto& { return slot.row->value; });
+      return read(table->by_key(), [](const auto& entry) { return std::addressof(entry.value); });
     if (const auto* const table = access.table_as<RecentKeys<K, UsedState<State>>>())
-      return read(table->by_key(), [](const auto& slot) -> auto& { return slot.row->value.state; });
+      return read(table->by_key(), [](const auto& entry) { return std::addressof(entry.value.state); });
     if (const auto* const table = access.table_as<KeySlots<K, State>>())
-      return read(*table, [](const auto& slot) -> auto& { return slot->state; });
-    if (const auto* const table = access.table_as<LatestRows<K, State>>())
-      return read(table->by_key(), [](const auto& entry) -> auto& { return entry->row; });
+      return read(*table, [](const auto& slot) { return std::addressof(slot.state); });
+    if (const auto* const table = access.table_as<LatestRows<K, State>>()) {
+      return read(table->by_key(),
+                  [](const auto& entry) { return entry.choice.is_tombstone() ? nullptr : std::addressof(entry.row); });
+    }
     if constexpr (is_storable<K>() && is_storable<State>()) {
       if (const auto* const table = access.table_as<EncodedStates>()) return read_encoded(*table);
     }
     return false;
   }
 
-  template <class Map, class Part>
-  bool read(const Map& map, Part part) const {
-    const auto show = [&](const K& key, const auto& entry) {
-      if constexpr (requires { entry->choice; }) {
-        if (entry->choice.is_tombstone()) return;
-      }
-      visit(key, part(entry));
+  // Reads a KeyedState. state_in(value) returns the address of the user's state, or null if the key counts as absent.
+  template <class Rows, class StateIn>
+  bool read(const Rows& rows, StateIn state_in) const {
+    const auto show = [&](const auto& row) {
+      if (const State* const state = state_in(*row)) visit(row.key(), *state);
     };
     if (only != nullptr) {
-      if (const auto found = map.find(checked_key(*only)); found != map.end()) show(found->first, found->second);
+      if (const auto found = rows.find(checked_key(*only)); found != rows.end()) show(found->second);
     } else if (wants_all) {
-      for (const auto& [key, entry] : map) show(key, entry);
+      for (const auto& entry : rows) show(entry.second);
     }
     return true;
   }

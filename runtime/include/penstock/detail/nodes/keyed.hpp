@@ -4,9 +4,7 @@
 #include <concepts>
 #include <cstddef>
 #include <functional>
-#include <map>
 #include <memory>
-#include <set>
 #include <type_traits>
 #include <utility>
 
@@ -14,25 +12,10 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/state/shown_keys.hpp"
-#include "penstock/detail/tables/flat_table.hpp"
-#include "penstock/detail/tables/indexed_map.hpp"
+#include "penstock/detail/tables/key_map.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock::detail {
-
-// A hash table groups keys as their std::hash and == do or, without these, as their < does.
-template <class K>
-concept FlatKey = Hashable<K> || (insight_into<K>() == Insight::kFull);
-template <class K>
-concept IndexedKey = !Hashable<K> && (insight_into<K>() == Insight::kParts);
-
-// Their entries never move. They have these functions of std::map and std::set: size, empty, begin, end, find, contains,
-// try_emplace or insert, erase(iterator) and clear.
-template <class K, class V>
-using KeyMap =
-    std::conditional_t<FlatKey<K>, FlatMap<K, V>, std::conditional_t<IndexedKey<K>, IndexedMap<K, V>, std::map<K, V>>>;
-template <class K>
-using KeySet = std::conditional_t<FlatKey<K>, FlatSet<K>, std::set<K>>;
 
 // Calls a key function, and explains at compile time which types cannot be keys.
 template <class Key, class T>
@@ -92,12 +75,6 @@ void call_key(NodeBase& node, Delivery& delivery, const Key& key, const T& eleme
     call_user(
         node, delivery, [&] { return detail::key_of(key, element); }, [&](const K& made) { use(made); });
   }
-}
-
-// For searches that not every element needs. They share their code, which compiles faster.
-template <class Map, class K>
-[[gnu::noinline]] auto find_out_of_line(Map& map, const K& key) {
-  return map.find(key);
 }
 
 }  // namespace penstock::detail

@@ -1,20 +1,18 @@
 // The node of s.partition(n, key). See nodes/partition.hpp.
 #pragma once
 
-#include <list>
 #include <vector>
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/nodes/batch_tokens.hpp"
 #include "penstock/detail/nodes/keyed.hpp"
-#include "penstock/detail/state/saved_table.hpp"
+#include "penstock/detail/state/keyed_state.hpp"
 #include "penstock/nodes/options.hpp"
 
 namespace penstock::detail {
 
-template <class T, class K>
+template <class T>
 struct BatchOfKey {
-  const K* key = nullptr;
   std::vector<T> elements = {};
   BatchTokens tokens = {};
   Loop::Timer timer = {};
@@ -52,25 +50,26 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
 
   // Takes all batches first, because elements that come back through a cycle start new ones.
   void flush(Delivery& delivery) {
-    Batches rest = std::exchange(batches_, {});
-    by_key_.clear();
-    for (Row& batch : rest) {
-      batch.leave();
-      if (options_.timeout) this->loop()->cancel(batch->timer);
+    [[maybe_unused]] const auto rows = batches_.take_all();
+    const LinkedList<Row> rest = std::exchange(by_age_, {});
+    for (Row* batch = rest.first(); batch != nullptr; batch = rest.after(batch)) {
+      batch->leave();
+      if (options_.timeout) this->loop()->cancel((*batch)->timer);
     }
-    for (Row& batch : rest) send(batch.take(), delivery);
+    for (Row* batch = rest.first(); batch != nullptr; batch = rest.after(batch)) send(batch->take(), delivery);
   }
   std::size_t unflushed_elements() const override {
     std::size_t count = 0;
-    for (const Row& batch : batches_) count += batch->elements.size();
+    for (const auto& [key, batch] : batches_) count += batch->elements.size();
     return count;
   }
   void hold_until_emitted(Delivery& probe) override {
-    for (Row& batch : batches_) batch.change().tokens.hold(probe);
+    for (Row* batch = by_age_.first(); batch != nullptr; batch = by_age_.after(batch))
+      batch->change().tokens.hold(probe);
   }
 
   EventNanos on_watermark(EventNanos watermark, Delivery&) override {
-    return batches_.empty() ? watermark : batches_.front()->watermark;
+    return by_age_.empty() ? watermark : oldest()->watermark;
   }
 
   // The key of a batch comes from its first element.
@@ -85,43 +84,48 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
       saved.numbers(batch.number, batch.watermark);
       saved.due_time(batch.due_at, options_.timeout.has_value());
     };
-    const auto write = [&](Batch& batch) {
+    const auto write = [&](const Row& /*row*/, Batch& batch) {
       if (!batch.elements.empty()) note_key(batch.elements.front());
       elements.all(batch.elements);
       transfer(batch);
     };
-    rows_.saves(saved, batches_.size(), write, [&] {
-      std::vector<T> all;
-      elements.all(all);
-      check_restored_batch(all.size(), n_);
-      const K key = detail::key_of(key_, static_cast<const T&>(std::as_const(all).at(0)));
-      note_key(all.front());
-      if (saved.is_foreign_row() || by_key_.contains(key)) return;
-      Batch& batch = begin(key)->change();
-      batch.elements.swap(all);
+    std::vector<T> loaded;
+    const auto read_key = [&] {
+      elements.all(loaded);
+      check_restored_batch(loaded.size(), n_);
+      K key = detail::key_of(key_, static_cast<const T&>(std::as_const(loaded).at(0)));
+      note_key(loaded.front());
+      return key;
+    };
+    batches_.saves_with_own_keys(saved, write, read_key, [&](const K& key) {
+      Batch& batch = begin(key).change();
+      batch.elements.swap(loaded);
       transfer(batch);
     });
     saved.counter(begun_);
   }
   void on_restored(Delivery&) override {
     // The numbers of batches from different shards say nothing about their order.
-    batches_.sort([](const Row& a, const Row& b) {
-      return a->watermark != b->watermark ? a->watermark < b->watermark : a->number < b->number;
+    by_age_.sort([](const ListLinks& first, const ListLinks& second) {
+      const Batch& a = *static_cast<const Row&>(first);
+      const Batch& b = *static_cast<const Row&>(second);
+      return a.watermark != b.watermark ? a.watermark < b.watermark : a.number < b.number;
     });
-    for (auto batch = batches_.begin(); options_.timeout && batch != batches_.end(); ++batch)
-      start_clock(batch, (*batch)->due_at);
+    for (Row* batch = by_age_.first(); options_.timeout && batch != nullptr; batch = by_age_.after(batch))
+      start_clock(*batch, (*batch)->due_at);
   }
 
  private:
-  using Batch = BatchOfKey<T, K>;
-  using Row = typename SavedTable<Batch>::Row;
-  using Batches = std::list<Row>;
+  using Batch = BatchOfKey<T>;
+  using Row = ListedRow<K, Batch>;
+
+  Row& oldest() const { return *by_age_.first(); }
 
   template <class U>
   void add(const K& key, U&& value, Delivery& delivery) {
-    const auto found = by_key_.find(Hashable<K> ? checked_key(key) : key);
-    const auto batch = found != by_key_.end() ? found->second : begin(key);
-    Batch& open = batch->change();
+    const auto found = batches_.find(Hashable<K> ? checked_key(key) : key);
+    Row& batch = found != batches_.end() ? found->second : begin(key);
+    Batch& open = batch.change();
     try {
       open.elements.push_back(std::forward<U>(value));
     } catch (...) {
@@ -131,25 +135,23 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
     open.tokens.add(delivery);
     if (open.elements.size() >= n_) return send_one(batch, delivery);
     if (open.elements.size() == 1 && options_.timeout) start_clock(batch, this->loop()->now() + *options_.timeout);
-    if (options_.max_keys && by_key_.size() > *options_.max_keys) return send_one(batches_.begin(), delivery);
+    if (options_.max_keys && batches_.size() > *options_.max_keys) return send_one(oldest(), delivery);
     due_batches_.wait_while_busy(delivery);
   }
 
-  typename Batches::iterator begin(const K& key) {
-    Batches begun;
-    const auto batch = begun.emplace(begun.end(), rows_);
-    Batch& made = batch->change();
+  Row& begin(const K& key) {
+    Row& batch = batches_.emplace(key);
+    by_age_.push_back(batch);
+    Batch& made = batch.change();
     made.watermark = this->input_watermark();
     made.number = ++begun_;
-    made.key = &by_key_.try_emplace(key, batch).first->first;
-    batches_.splice(batches_.end(), begun);
     return batch;
   }
 
-  Batch take(typename Batches::iterator batch) {
-    if (options_.timeout) this->loop()->cancel((*batch)->timer);
-    Batch taken = batch->take();
-    by_key_.erase(by_key_.find(*taken.key));
+  Batch take(Row& batch) {
+    if (options_.timeout) this->loop()->cancel(batch->timer);
+    Batch taken = batch.take();
+    by_age_.erase(batch);
     batches_.erase(batch);
     return taken;
   }
@@ -159,25 +161,25 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
     this->push_down(std::move(batch.elements), delivery);
   }
 
-  void send_one(typename Batches::iterator batch, Delivery& delivery) {
+  void send_one(Row& batch, Delivery& delivery) {
     send(take(batch), delivery);
     this->release_watermark(delivery);
   }
 
-  void start_clock(typename Batches::iterator batch, TimePoint due) {
-    Batch& open = batch->change();
+  void start_clock(Row& batch, TimePoint due) {
+    Batch& open = batch.change();
     open.flight = Flight(this->graph());
     open.due_at = due;
-    open.timer = this->loop()->call_at(due, this->while_alive([this, batch] {
-      batch->change().due = true;
+    open.timer = this->loop()->call_at(due, this->while_alive([this, &batch] {
+      batch.change().due = true;
       send_due();
     }));
   }
 
   // Sends due batches one at a time. All have the same timeout, so they become due in the order in which they began.
   void send_due() {
-    while (!due_batches_.busy() && !batches_.empty() && batches_.front()->due) {
-      Batch batch = take(batches_.begin());
+    while (!due_batches_.busy() && !by_age_.empty() && oldest()->due) {
+      Batch batch = take(oldest());
       due_batches_.deliver(
           *this, batch.tokens.take(),
           [&](Delivery& d) {
@@ -191,9 +193,8 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
   const std::size_t n_;
   const Key key_;
   const PartitionOptions options_;
-  SavedTable<Batch> rows_;
-  Batches batches_;  // in the order of their first elements
-  KeyMap<K, typename Batches::iterator> by_key_;
+  KeyedState<K, Batch, Row> batches_;
+  LinkedList<Row> by_age_;  // in the order of their first elements
   OneByOne due_batches_;
   std::uint64_t begun_ = 0;
 };

@@ -8,7 +8,7 @@
 
 #include "penstock/detail/nodes/keyed.hpp"
 #include "penstock/detail/nodes/row_choice.hpp"
-#include "penstock/detail/state/saved_table.hpp"
+#include "penstock/detail/state/keyed_state.hpp"
 
 namespace penstock::detail {
 
@@ -19,7 +19,6 @@ class LatestRows {
     Row row;
     Token token;
     mutable RowChoice choice;  // a sweep visits each, and replaces only the entries that it changes
-    const K* key = nullptr;
   };
 
   std::size_t size() const { return by_key_.size(); }
@@ -50,14 +49,15 @@ class LatestRows {
     std::vector<Token> tokens;
     // The loop may visit a replaced entry again, which does not change it.
     for (auto next = by_key_.begin(); next != by_key_.end();) {
+      const K& key = next->first;
       const Entry& entry = *next->second;
       ++next;
       const RowChoice::Verdict verdict = entry.choice.apply(sweep);
-      if (verdict == RowChoice::Verdict::kGone) tokens.push_back(erase(*entry.key));
+      if (verdict == RowChoice::Verdict::kGone) tokens.push_back(erase(key));
       if (verdict != RowChoice::Verdict::kChanged) continue;
       Row chosen = copy_of(entry.choice.chosen());
       entry.choice.shrink();
-      put(*entry.key, std::move(chosen), entry.token, std::move(entry.choice));
+      put(key, std::move(chosen), entry.token, std::move(entry.choice));
     }
     return tokens;
   }
@@ -73,13 +73,10 @@ class LatestRows {
   void saves(SavedState& saved, const SavedValues<K>& keys) {
     const auto rows = saved.type<Row>();
     const auto write = [&](Entry& entry) {
-      keys.write(*entry.key);
       rows.write(entry.row);
       if (const void* const fallback = entry.choice.save(saved)) rows.write(*static_cast<const Row*>(fallback));
     };
-    saved_.saves(saved, size(), write, [&] {
-      K key = keys.read();
-      if (find(key) != nullptr) return;
+    by_key_.saves(saved, keys, write, [&](K&& key) {
       Row row = rows.read();
       RowChoice choice(kEarlierUnknownRow);
       if (choice.load(saved)) {
@@ -95,14 +92,11 @@ class LatestRows {
 
   Token put(K key, Row&& row, Token token, RowChoice choice) {
     Token replaced = erase(key);
-    auto& [own_key, entry] =
-        *by_key_.try_emplace(std::move(key), saved_, std::move(row), std::move(token), std::move(choice)).first;
-    entry.change().key = &own_key;
+    by_key_.emplace(std::move(key), std::move(row), std::move(token), std::move(choice));
     return replaced;
   }
 
-  SavedTable<Entry> saved_;
-  KeyMap<K, typename SavedTable<Entry>::Row> by_key_;
+  KeyedState<K, Entry> by_key_;
 };
 
 }  // namespace penstock::detail

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "penstock/detail/nodes/keyed.hpp"
-#include "penstock/detail/state/saved_table.hpp"
+#include "penstock/detail/state/keyed_state.hpp"
 
 namespace penstock::detail {
 
@@ -23,25 +23,17 @@ class RecentKeys {
   // is never saved and never drops keys need not keep the order.
   template <class Make>
   Value& use(const Key& key, Make make, bool keeps_order = true) {
-    auto found = table_.find(checked_key(key));
-    if (found == table_.end()) {
-      found = table_.try_emplace(key, rows_, make).first;
-      found->second.row.change().key = &found->first;
-      link(found->second);
-    }
-    Slot& slot = found->second;
-    Value& value = slot.row.change().value;
-    if (keeps_order && &slot != newest_) {
-      unlink(slot);
-      link(slot);
-    }
+    const auto found = table_.find(checked_key(key));
+    Row& row = found != table_.end() ? found->second : add(key, make);
+    Value& value = row.change().value;
+    if (keeps_order) by_use_.move_to_back(row);
     return value;
   }
 
   // Returns null for an unknown key. It does not count as a use.
   const Value* find(const Key& key) const {
     const auto found = table_.find(key);
-    return found != table_.end() ? &found->second.row->value : nullptr;
+    return found != table_.end() ? &found->second->value : nullptr;
   }
 
   const auto& by_key() const { return table_; }
@@ -49,19 +41,19 @@ class RecentKeys {
   // Requires a known key.
   void erase(const Key& key) {
     const auto found = table_.find(key);
-    unlink(found->second);
+    by_use_.erase(found->second);
     table_.erase(found);
   }
 
   // These require that the map is not empty.
-  const Value& oldest() const { return oldest_->row->value; }
+  const Value& oldest() const { return (*by_use_.first())->value; }
   template <class Last>
   void drop_oldest(Last last_use) {
-    Slot& slot = *oldest_;
-    slot.row.leave();
-    unlink(slot);
-    last_use(slot.row.change().value);
-    table_.erase(table_.find(*slot.row->key));
+    Row& row = *by_use_.first();
+    row.leave();
+    by_use_.erase(row);
+    last_use(row.change().value);
+    table_.erase(row);
   }
   void drop_oldest() {
     drop_oldest([](Value&) {});
@@ -72,18 +64,11 @@ class RecentKeys {
   template <class Write, class Read>
   void saves(SavedState& saved, const SavedValues<Key>& keys, const Write& write, const Read& read,
              EqualKeys equal = EqualKeys::kRefuse) {
-    rows_.reorder();
-    for (Slot* slot = newest_; slot != nullptr && slot->row.has_changed(); slot = slot->older)
-      rows_.put_before(slot->row);
-    const auto write_entry = [&](Entry& entry) {
-      keys.write(*entry.key);
-      write(entry.value);
-    };
-    const auto read_entry = [&] {
-      const Key key = keys.read();
-      if (!saved.is_foreign_row()) read(key);
-    };
-    rows_.saves(saved, size(), write_entry, read_entry, equal);
+    table_.reorder();
+    for (Row* row = by_use_.last(); row != nullptr && row->has_changed(); row = by_use_.before(row))
+      table_.put_before(*row);
+    const auto write_entry = [&](Entry& entry) { write(entry.value); };
+    table_.saves(saved, keys, write_entry, read, equal);
   }
 
  private:
@@ -92,32 +77,18 @@ class RecentKeys {
     explicit Entry(Make& make) : value(make()) {}
 
     Value value;
-    const Key* key = nullptr;
   };
-  struct Slot {
-    template <class Make>
-    Slot(SavedTable<Entry>& rows, Make& make) : row(rows, make) {}
+  using Row = ListedRow<Key, Entry>;
 
-    typename SavedTable<Entry>::Row row;
-    Slot* older = nullptr;
-    Slot* newer = nullptr;
-  };
-
-  void link(Slot& slot) {
-    slot.older = newest_;
-    slot.newer = nullptr;
-    (newest_ != nullptr ? newest_->newer : oldest_) = &slot;
-    newest_ = &slot;
-  }
-  void unlink(Slot& slot) {
-    (slot.older != nullptr ? slot.older->newer : oldest_) = slot.newer;
-    (slot.newer != nullptr ? slot.newer->older : newest_) = slot.older;
+  template <class Make>
+  Row& add(const Key& key, Make& make) {
+    Row& row = table_.emplace(key, make);
+    by_use_.push_back(row);
+    return row;
   }
 
-  SavedTable<Entry> rows_;
-  KeyMap<Key, Slot> table_;
-  Slot* oldest_ = nullptr;
-  Slot* newest_ = nullptr;
+  KeyedState<Key, Entry, Row> table_;
+  LinkedList<Row> by_use_;  // the most recent key is the last
 };
 
 }  // namespace penstock::detail

@@ -121,9 +121,8 @@ class WindowOfEachKey {
     const auto keys = saved.keys<Key>();
     const auto parts = saved.type<Partial>();
     const auto transfer = [&](Window& window) { window.elements.saves(saved, parts, bounds_); };
-    windows_.saves(saved, keys, transfer, [&](const Key& key) {
-      if (windows_.find(key) == nullptr) transfer(windows_.use(key, [] { return Window(); }));
-    });
+    windows_.saves(saved, keys, transfer,
+                   [&](const Key& key) { transfer(windows_.use(key, [] { return Window(); })); });
     saved.require_room(windows_.size(), max_keys_);
   }
 

@@ -48,7 +48,18 @@ class SavedTable : public SavedRows {
     saves_with(saved, size, {&write, &call_write<Write>, &read, &call_read<Read>}, equal);
   }
 
+ protected:
+  // Does the same as saves() for a table whose rows all have the derived class OwnRow. It calls write(row, value).
+  template <class OwnRow, class Write, class Read>
+  void saves_rows(SavedState& saved, std::size_t size, const Write& write, const Read& read, EqualKeys equal) {
+    saves_with(saved, size, {&write, &call_write_row<OwnRow, Write>, &read, &call_read<Read>}, equal);
+  }
+
  private:
+  template <class OwnRow, class Write>
+  static void call_write_row(const void* write, SavedRow& row) {
+    (*static_cast<const Write*>(write))(static_cast<const OwnRow&>(row), static_cast<Row&>(row).value_);
+  }
   template <class Write>
   static void call_write(const void* write, SavedRow& row) {
     (*static_cast<const Write*>(write))(static_cast<Row&>(row).value_);

@@ -17,6 +17,7 @@ inline constexpr SlabId kNoSlabId = ~SlabId{0};
 // The part of Slabs that does not depend on the type of the values.
 class SlabPool {
  public:
+  std::size_t size() const { return taken_; }
   // Returns the first id in use that is not below `from`, or kNoSlabId.
   SlabId next(SlabId from) const {
     std::uint64_t wanted = kAll << (from % kWidth);

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/state/paned_state.hpp"
 #include "penstock/detail/time/grid.hpp"
 #include "penstock/detail/time/grid_slices.hpp"
 #include "penstock/detail/time/window_node.hpp"
@@ -49,7 +50,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     if (aim_.is_late) this->late_.drop(folded.elements, folded.newest, this->figures_.watermark());
   }
   const auto* likely_table() const {
-    return aim_.pane != nullptr && this->figures_.watermark() < aim_.until ? &aim_.pane->windows : nullptr;
+    return aim_.pane != nullptr && this->figures_.watermark() < aim_.until ? &aim_.pane->rows : nullptr;
   }
 
   // Queues merge watermarks, so a large step must give the same results as several small ones.
@@ -69,19 +70,14 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   [[gnu::cold]] void saves(SavedState& saved) override {
     grid_.saves(saved);
     const auto windows = this->begin_saving(saved);
-    const auto write = [&](Placed& placed) {
-      saved.numbers(placed.pane);
-      windows.write(*placed.key, placed.window);
+    const auto write = [&](const Window& window) { windows.write(window); };
+    const auto loaded_pane = [&](std::int64_t number) -> Pane& {
+      Pane& pane = pane_of(number);
+      saved.require(pane.end > kUntimed && pane.number < INT64_MAX);
+      return pane;
     };
-    rows_.saves(
-        saved, this->figures_.open(), write, [&]() __attribute__((cold)) {
-          const auto number = static_cast<std::int64_t>(saved.number(0));
-          const K key = windows.keys.read();
-          if (saved.is_foreign_row()) return;
-          Pane& pane = pane_of(number);
-          saved.require(pane.end > kUntimed && pane.number < INT64_MAX);
-          if (!has_window(pane, key)) open(pane, key, windows.read());
-        });
+    panes_.saves(saved, windows.keys, write, loaded_pane,
+                 [&](Pane& pane, const K& key) { open(pane, key, windows.read()); });
     slices_.saves(saved, grid_, windows);
     this->end_saving(saved);
     if (saved.is_loading() && this->figures_.watermark() != kUntimed)
@@ -91,25 +87,18 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   std::size_t unflushed_elements() const override {
     std::size_t count = 0;
     for (const Pane* pane = panes_.first(); pane != nullptr; pane = panes_.after(pane))
-      count += pane->is_emitted ? 0 : pane->windows.size();
+      count += pane->is_emitted ? 0 : pane->rows.size();
     return count;
   }
 
  private:
-  struct Placed {
-    Window window;
-    std::int64_t pane;
-    const K* key = nullptr;
-  };
-  using Row = typename SavedTable<Placed>::Row;
-  using Entry = std::pair<const K, Row>;
+  using Entry = std::pair<const K, PaneRow<K, Window>>;
   static Entry& entry_at(void* address) { return *static_cast<Entry*>(address); }
   // The windows of all keys that have the same bounds.
-  struct Pane : NumberedValue {
+  struct Pane : KeyedPane<K, Window> {
     EventNanos start = 0;
     EventNanos end = 0;
     bool is_emitted = false;
-    KeyMap<K, Row> windows;
     WindowList unreported;  // with early results
   };
   using Slices = GridSlices<K, Content>;
@@ -121,7 +110,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     bool is_late = false;
     // Shortcuts that the first element sets, unless it revises a window. A pane is set only if windows do not overlap.
     Pane* pane = nullptr;
-    typename Slices::Keys* keys = nullptr;
+    typename Slices::Slice* shared = nullptr;
   };
 
   // Returns whether the time has windows.
@@ -150,15 +139,15 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     if (aim_.pane != nullptr) [[likely]]
       return static_cast<void>(add_to_pane(*aim_.pane, key, piece, delivery));
     if constexpr (F::kCommutes) {
-      if (aim_.keys != nullptr && add_to_slice(*aim_.keys, key, piece, delivery)) return;
+      if (aim_.shared != nullptr && add_to_slice(*aim_.shared, key, piece, delivery)) return;
     }
     add_to_all(checked_key(key), piece, delivery);
   }
 
   template <class Piece>
   Window& add_to_pane(Pane& pane, const K& key, const Piece& piece, const Delivery& delivery) {
-    if (const auto found = find_for<Piece>(pane.windows, key); found != pane.windows.end()) [[likely]] {
-      Window& window = found->second.change().window;
+    if (const auto found = find_for<Piece>(pane.rows, key); found != pane.rows.end()) [[likely]] {
+      Window& window = found->second.change();
       if (window.is_reported != 0) [[unlikely]]
         note_change(pane, *found);
       this->add_to(window, piece, delivery.token());
@@ -170,10 +159,10 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
 
   // Returns false for the first element of the key.
   template <class Piece>
-  bool add_to_slice(typename Slices::Keys& keys, const K& key, const Piece& piece, const Delivery& delivery) {
-    const auto found = find_for<Piece>(keys, key);
-    if (found == keys.end()) return false;
-    auto& content = found->second.change().content;
+  bool add_to_slice(typename Slices::Slice& slice, const K& key, const Piece& piece, const Delivery& delivery) {
+    const auto found = find_for<Piece>(slice.rows, key);
+    if (found == slice.rows.end()) return false;
+    auto& content = found->second.change();
     content ? this->add_to(*content, piece, delivery.token())
             : static_cast<void>(content.emplace(this->content_of(piece, delivery.token())));
     return true;
@@ -185,8 +174,8 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     const bool revises = aim_.until <= this->figures_.watermark();
     const bool has_slice = F::kCommutes && grid_.overlaps() && !revises;
     if constexpr (F::kCommutes) {
-      if (has_slice && aim_.keys == nullptr &&
-          add_to_slice(*(aim_.keys = &slices_.keys_in(slice)), key, piece, delivery))
+      if (has_slice && aim_.shared == nullptr &&
+          add_to_slice(*(aim_.shared = &slices_.slice_of(slice)), key, piece, delivery))
         return;
     }
     require_room_in_all(slice.windows, key);
@@ -202,7 +191,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
       this->add_result(due, pane.start, pane.end, key, window, delivery);
       next = panes_.from(number + 1);
     }
-    if (has_slice) slices_.add(slices_.keys_in(slice), key, slice.from);
+    if (has_slice) slices_.add(slices_.slice_of(slice), key);
     push_all(revisions, delivery);
   }
 
@@ -217,7 +206,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   }
 
   static bool has_window(Pane& pane, const K& key) {
-    return detail::find_out_of_line(pane.windows, key) != pane.windows.end();
+    return detail::find_out_of_line(pane.rows, key) != pane.rows.end();
   }
 
   template <class Piece, class Map>
@@ -231,17 +220,15 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
 
   // NOLINTNEXTLINE(performance-unnecessary-value-param): it moves the window
   Window& open(Pane& pane, const K& key, Window window) {
-    Entry& entry = *pane.windows.try_emplace(key, rows_, std::move(window), pane.number).first;
+    Entry& entry = panes_.emplace(pane, key, std::move(window));
     this->figures_.set_open(this->figures_.open() + 1);
-    Placed& placed = entry.second.change();
-    placed.key = &entry.first;
-    if (placed.window.is_reported == 0) note_change(pane, entry);
-    return placed.window;
+    if (entry.second->is_reported == 0) note_change(pane, entry);
+    return entry.second.change();
   }
 
   void note_change(Pane& pane, Entry& entry) {
     if (grid_.options.early_every && !pane.is_emitted) append_window(pane.unreported, &entry);
-    entry.second.change().window.is_reported = 0;
+    entry.second.change().is_reported = 0;
   }
 
   [[gnu::noinline]] Pane& pane_of(std::int64_t number) {
@@ -285,9 +272,9 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     FailedWindows failures;
     take_slices(pane, failures);
     slices_.drop_until(pane.number);
-    WindowList order = window_list(pane.windows.size());
+    WindowList order = window_list(pane.rows.size());
     void** next = order.data();
-    for (auto& window : pane.windows) *next++ = &window;
+    for (auto& window : pane.rows) *next++ = &window;
     if (this->is_dropped(pane.end)) {
       const auto dropped = drop(pane);
       add_results({*this, delivery, nullptr}, pane, order, delivery);
@@ -309,7 +296,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     DueResults<Out> due;
     for (Pane* pane = panes_.from(next_); pane != nullptr; pane = panes_.after(pane)) {
       WindowList order = take_windows(pane->unreported);
-      for (void* const window : order) entry_at(window).second.change().window.is_reported = 1;
+      for (void* const window : order) entry_at(window).second.change().is_reported = 1;
       add_results({*this, delivery, &due}, *pane, order, delivery);
     }
     push_all(due, delivery);
@@ -318,16 +305,16 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
 
   [[gnu::noinline]] void take_slices(Pane& pane, FailedWindows& failures) {
     slices_.each(pane.start, pane.end, [&](const K& key, const Content& later) {
-      const auto found = detail::find_out_of_line(pane.windows, key);
-      if (found == pane.windows.end()) return;
-      Window& window = found->second.change().window;
+      const auto found = detail::find_out_of_line(pane.rows, key);
+      if (found == pane.rows.end()) return;
+      Window& window = found->second.change();
       if (window.is_reported != 0) note_change(pane, *found);
       try {
         this->merge_into(window, later);
       } catch (...) {
         failures.add(window.token, later.token, pane.end - 1);
         erase_window(pane.unreported, &*found);
-        pane.windows.erase(found);
+        pane.rows.erase(found);
         this->figures_.set_open(this->figures_.open() - 1);
       }
     });
@@ -337,7 +324,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     Base::template sort<Entry>(order);
     for (void* const window : order) {
       auto& [key, row] = entry_at(window);
-      this->add_result(due, pane.start, pane.end, key, row.change().window, delivery, due.later == nullptr);
+      this->add_result(due, pane.start, pane.end, key, row.change(), delivery, due.later == nullptr);
     }
   }
 
@@ -345,15 +332,14 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   Owned<NumberedValue> drop(Pane& pane) {
     auto dropped = panes_.extract(pane);
     if (this->snapshotter() != nullptr) {
-      for (Entry& window : pane.windows) window.second.leave();
+      for (Entry& window : pane.rows) window.second.leave();
     }
-    this->figures_.set_open(this->figures_.open() - pane.windows.size());
+    this->figures_.set_open(this->figures_.open() - pane.rows.size());
     return dropped;
   }
 
   const Grid grid_;
-  SavedTable<Placed> rows_;
-  NumberedList<Pane> panes_;
+  PanedState<K, Window, Pane> panes_;
   Slices slices_;
   std::int64_t next_ = INT64_MIN;  // all panes before this one are emitted
   EventNanos next_early_ = grid_.options.early_every ? kUntimed : kEndOfTime;

@@ -9,9 +9,7 @@
 #include <optional>
 #include <utility>
 
-#include "penstock/detail/nodes/keyed.hpp"
-#include "penstock/detail/state/saved_table.hpp"
-#include "penstock/detail/tables/numbered_list.hpp"
+#include "penstock/detail/state/paned_state.hpp"
 #include "penstock/detail/time/grid.hpp"
 
 namespace penstock::detail {
@@ -19,32 +17,28 @@ namespace penstock::detail {
 template <class K, class Content>
 class GridSlices {
  public:
-  struct Later {
-    EventNanos time;                      // of its slice
-    std::optional<Content> content = {};  // the elements after the first one
-    const K* key = nullptr;
+  // The elements of a key in a slice, without the first one.
+  using Later = std::optional<Content>;
+  // The number of a slice is the time at which it starts.
+  struct Slice : KeyedPane<K, Later> {
+    Grid::Numbers windows{};
   };
-  using Keys = KeyMap<K, typename SavedTable<Later>::Row>;
 
-  // The result is valid until the last window of the slice is emitted, or clear().
-  Keys& keys_in(const Grid::Slice& slice) {
-    Slice& own = all_[slice.from];
-    own.windows = slice.windows;
-    return own.keys;
+  // The result is valid until the last window of the slice is emitted, or until clear().
+  Slice& slice_of(const Grid::Slice& bounds) {
+    Slice& slice = all_[bounds.from];
+    slice.windows = bounds.windows;
+    return slice;
   }
 
-  Later& add(Keys& keys, const K& key, EventNanos time) {
-    auto& [own_key, row] = *keys.try_emplace(key, rows_, time).first;
-    row.change().key = &own_key;
-    return row.change();
-  }
+  Later& add(Slice& slice, const K& key) { return all_.emplace(slice, key).second.change(); }
 
   // Calls visit(key, content) for the slices of a window, in the order of their times.
   template <class Visit>
   void each(EventNanos start, EventNanos end, Visit visit) const {
     for (const Slice* slice = all_.from(start); slice != nullptr && slice->number < end; slice = all_.after(slice)) {
-      for (const auto& [key, row] : slice->keys) {
-        if (row->content) visit(key, *row->content);
+      for (const auto& [key, row] : slice->rows) {
+        if (row->has_value()) visit(key, **row);
       }
     }
   }
@@ -57,31 +51,18 @@ class GridSlices {
 
   template <class SavedWindows>
   void saves(SavedState& saved, const Grid& grid, const SavedWindows& values) {
-    const auto write = [&](Later& later) {
-      saved.numbers(later.time);
-      values.keys.write(*later.key);
-      if (saved.flag(later.content.has_value())) values.write_state(*later.content);
+    const auto write = [&](const Later& later) {
+      if (saved.flag(later.has_value())) values.write_state(*later);
     };
-    rows_.saves(
-        saved, all_.size(), write, [&]() __attribute__((cold)) {
-          const Grid::Slice slice = grid.slice_at(static_cast<EventNanos>(saved.number(0)));
-          const K key = values.keys.read();
-          if (saved.is_foreign_row()) return;
-          Keys& keys = keys_in(slice);
-          if (detail::find_out_of_line(keys, key) != keys.end()) return;
-          Later& later = add(keys, key, slice.from);
-          if (saved.flag(false)) later.content.emplace(Content{values.states.read(), {}});
-        });
+    const auto slice_at = [&](EventNanos time) -> Slice& { return slice_of(grid.slice_at(time)); };
+    all_.saves(saved, values.keys, write, slice_at, [&](Slice& slice, const K& key) {
+      Later& later = add(slice, key);
+      if (saved.flag(false)) later.emplace(Content{values.states.read(), {}});
+    });
   }
 
  private:
-  struct Slice : NumberedValue {  // by its start
-    Grid::Numbers windows{};
-    Keys keys;
-  };
-
-  SavedTable<Later> rows_;
-  NumberedList<Slice> all_;
+  PanedState<K, Later, Slice> all_;
 };
 
 }  // namespace penstock::detail

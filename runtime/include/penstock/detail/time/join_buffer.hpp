@@ -8,7 +8,7 @@
 
 #include "penstock/detail/nodes/keyed.hpp"
 #include "penstock/detail/state/by_time.hpp"
-#include "penstock/detail/state/saved_table.hpp"
+#include "penstock/detail/state/grouped_state.hpp"
 #include "penstock/detail/tables/prefetch.hpp"
 
 namespace penstock::detail {
@@ -24,7 +24,7 @@ struct JoinChain {
 
 // Both inputs share this table, so an element needs one lookup.
 template <class K>
-using JoinKeys = KeyMap<K, std::array<JoinChain, 2>>;
+using JoinKeys = KeyGroups<K, std::array<JoinChain, 2>>;
 
 // Saves or loads the last part of an element's row. The row of an element that has had a partner lacks it.
 bool saves_lack_of_partner(SavedState& saved, bool is_alone);
@@ -39,7 +39,7 @@ class JoinBuffer {
   std::size_t size() const { return by_time_.size(); }
 
   void add(Owner& owner, T&& value, EventNanos time, const Token& token, bool is_alone) {
-    const SlabId id = items_.emplace(rows_, time, &owner, kNoSlabId, is_alone, token, std::move(value));
+    const SlabId id = items_.emplace(time, &owner, kNoSlabId, is_alone, token, std::move(value));
     try {
       by_time_.insert({time, id});
       link(owner.second[side_], {time, id});
@@ -81,15 +81,11 @@ class JoinBuffer {
   void saves(SavedState& saved, const SavedValues<K>& keys) {
     const auto values = saved.type<T>();
     const auto write = [&](Item& item) {
-      keys.write(item.owner->first);
       values.write(item.value);
       saved.numbers(item.time);
       saves_lack_of_partner(saved, item.is_alone);
     };
-    rows_.saves(saved, size(), write, [&] {
-      K key = keys.read();
-      if (saved.is_foreign_row()) return;
-      Owner& owner = *keys_.try_emplace(std::move(key)).first;
+    items_.saves(saved, keys, keys_, write, [&](Owner& owner) {
       T value = values.read();
       const auto time = static_cast<EventNanos>(saved.number(0));
       add(owner, std::move(value), time, {}, saves_lack_of_partner(saved, false));
@@ -105,7 +101,7 @@ class JoinBuffer {
     Token token;
     T value;
   };
-  using Row = typename SavedTable<Item>::Row;
+  using Row = typename GroupedState<Item>::Row;
 
   void link(JoinChain& chain, TimedId entry) {
     if (!chain.many && chain.size == JoinChain::kMostLinked) [[unlikely]] {
@@ -153,8 +149,7 @@ class JoinBuffer {
 
   JoinKeys<K>& keys_;
   const std::size_t side_;
-  SavedTable<Item> rows_;
-  Slabs<Row> items_;
+  GroupedState<Item> items_;
   SortedRuns<TimedId> by_time_;
 };
 

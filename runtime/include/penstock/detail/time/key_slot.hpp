@@ -1,8 +1,7 @@
 // The state and the timers of one key of keyed_process() in event time.
 #pragma once
 
-#include "penstock/detail/nodes/keyed.hpp"
-#include "penstock/detail/state/saved_table.hpp"
+#include "penstock/detail/state/keyed_state.hpp"
 #include "penstock/detail/time/key_timers.hpp"
 
 namespace penstock::detail {
@@ -12,11 +11,10 @@ struct KeySlot : KeyTimers::Own {
   explicit KeySlot(const State& start) : state(start) {}
 
   State state;
-  const K* key = nullptr;
-  typename SavedTable<KeySlot>::Row* row = nullptr;  // for its timers
+  KeyedRow<K, KeySlot>* row = nullptr;  // leads from a timer to the key
 };
 
 template <class K, class State>
-using KeySlots = KeyMap<K, typename SavedTable<KeySlot<K, State>>::Row>;
+using KeySlots = KeyedState<K, KeySlot<K, State>>;
 
 }  // namespace penstock::detail

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/state/grouped_state.hpp"
 #include "penstock/detail/tables/slabs.hpp"
 #include "penstock/detail/tables/sorted_runs.hpp"
 #include "penstock/detail/time/grid.hpp"
@@ -69,13 +70,10 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     saved.setting("gap in ns", gap_);
     const auto windows = this->begin_saving(saved);
     const auto write = [&](Session& session) {
-      windows.write(session.key(), session.window);
+      windows.write(session.window);
       saved.numbers(session.start, session.end);
     };
-    rows_.saves(saved, this->figures_.open(), write, [&] {
-      K key = windows.keys.read();
-      if (saved.is_foreign_row()) return;
-      Owner& owner = *keys_.try_emplace(std::move(key)).first;
+    sessions_.saves(saved, windows.keys, keys_, write, [&](Owner& owner) {
       Session loaded{&owner, 0, 0, windows.read()};
       saved.numbers(loaded.start, loaded.end);
       saved.require(loaded.start < loaded.end);
@@ -102,13 +100,11 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     EventNanos start;
     EventNanos end;
     typename Base::Window window;
+    // These two are not saved. They say whether the session is in open_ or in emitted_, and under which entry.
+    mutable List* list = nullptr;
+    mutable Entry entry = {};
   };
-  struct Row : SavedTable<Session>::Row {
-    Row(SavedTable<Session>& table, Session&& session) : SavedTable<Session>::Row(table, std::move(session)) {}
-
-    List* list = nullptr;
-    Entry entry = {};  // in that list
-  };
+  using Row = typename GroupedState<Session>::Row;
 
   Entry* first_overlapping(Owner& owner, EventNanos start, EventNanos end) const {
     Entry* const first = owner.second.find([&](const Entry& entry) { return sessions_[entry.id]->end <= start; });
@@ -145,9 +141,9 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
   }
 
   Row& store(Session&& session) {
-    const SlabId id = sessions_.emplace(rows_, std::move(session));
+    const SlabId id = sessions_.emplace(std::move(session));
     Row& row = sessions_[id];
-    row.entry.id = id;
+    row->entry.id = id;
     try {
       row->owner->second.insert({row->start, id});
     } catch (...) {
@@ -168,32 +164,31 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
 
   // An open session moves in its list only when the watermark reaches its entry, and not with each element.
   void keep_open(Row& row) {
-    if (row.list != &open_) file(row, open_);
+    if (row->list != &open_) file(row, open_);
   }
 
   void file(Row& row, List& list) {
-    const Entry entry{row->end, row.entry.id};
+    const Entry entry{row->end, row->entry.id};
     list.insert(entry);
-    if (row.list != nullptr) row.list->erase(row.entry);
-    row.entry = entry;
-    row.list = &list;
+    if (row->list != nullptr) row->list->erase(row->entry);
+    row->entry = entry;
+    row->list = &list;
   }
 
   // The tokens are released last, because their callbacks may emit.
   void drop(Row& row) {
     row.leave();
-    if (row.list != nullptr) row.list->erase(row.entry);
+    if (row->list != nullptr) row->list->erase(row->entry);
     Owner& owner = *row->owner;
-    owner.second.erase({row->start, row.entry.id});
+    owner.second.erase({row->start, row->entry.id});
     if (owner.second.empty()) keys_.erase(keys_.find(owner.first));
     this->figures_.set_open(this->figures_.open() - 1);
-    sessions_.erase(row.entry.id);
+    sessions_.erase(row->entry.id);
   }
 
   const std::int64_t gap_;
-  SavedTable<Session> rows_;
-  Slabs<Row> sessions_;
-  KeyMap<K, List> keys_;
+  GroupedState<Session> sessions_;
+  KeyGroups<K, List> keys_;
   List open_;     // by their ends, or earlier times
   List emitted_;  // by their ends; kept for the allowed lateness
 };

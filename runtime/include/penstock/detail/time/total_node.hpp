@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/state/keyed_state.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/time/window_node.hpp"
 
@@ -47,7 +48,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
     add(detail::key_of(this->key_, std::as_const(value)), this->fold_.input(value, delivery.event_time()), delivery);
   }
   void merge(const typename Base::Folded& folded, Delivery& delivery) { add(folded.key, folded, delivery); }
-  const auto* likely_table() const { return totals_.get(); }
+  const auto* likely_table() const { return &totals_; }
 
   EventNanos on_watermark(EventNanos /*watermark*/, Delivery& /*delivery*/) override { return kUntimed; }
   void change_timing(Timing& timing) const override { remove_times(timing); }
@@ -57,18 +58,19 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
 
   // The totals leave the node first, because a function downstream may emit into it.
   void close_until(EventNanos /*end*/, Delivery& delivery) {
-    const Owned<Totals> totals = std::exchange(totals_, Owned<Totals>(new Totals));
+    auto totals = totals_.take_all();
     this->figures_.set_open(0);
-    std::vector<void*> order(totals->size());
+    std::vector<void*> order(totals.size());
     void** next = order.data();
-    for (Entry& entry : *totals) {
+    for (Entry& entry : totals) {
       *next++ = &entry;
       entry.second.leave();
     }
     Base::template sort<Entry>(order);
     for (std::size_t i = 0; i < order.size(); ++i) {
       detail::prefetch(*static_cast<Entry*>(order[std::min(i + 8, order.size() - 1)]));
-      emit(static_cast<Entry*>(order[i])->second.change(), delivery);
+      Entry& entry = *static_cast<Entry*>(order[i]);
+      emit(entry.first, entry.second.change(), delivery);
     }
     if constexpr (!kHasKey && kHasZero<F> && std::is_default_constructible_v<Result>) {
       const WithStamp none(delivery, Stamp());
@@ -80,46 +82,37 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
   void saves(SavedState& saved) override {
     const auto windows = this->begin_saving(saved);
     has_emitted_ = saved.flag(has_emitted_) || works_in_another_shard(saved);
-    const auto write = [&](Total& total) { windows.write(*total.key, total.window); };
-    rows_.saves(saved, totals_->size(), write, [&] {
-      const K key = windows.keys.read();
-      if (!saved.is_foreign_row() && !totals_->contains(key)) open(key, windows.read());
-    });
+    const auto write = [&](const Window& window) { windows.write(window); };
+    totals_.saves(saved, windows.keys, write, [&](const K& key) { open(key, windows.read()); });
     this->end_saving(saved);
   }
 
  private:
-  struct Total {
-    Window window;
-    const K* key;
-  };
-  using Totals = KeyMap<K, typename SavedTable<Total>::Row>;
-  using Entry = std::pair<const K, typename SavedTable<Total>::Row>;
+  using Entry = typename KeyedState<K, Window>::Entry;
 
   template <class Piece>
   void add(const K& key, const Piece& piece, const Delivery& delivery) {
     if (!std::exchange(has_begun_, true)) [[unlikely]]
       warn_of_endless_input(*this);
-    if (const auto found = totals_->find(checked_key(key)); found != totals_->end()) [[likely]]
-      return this->add_to(found->second.change().window, piece, delivery.token());
+    if (const auto found = totals_.find(checked_key(key)); found != totals_.end()) [[likely]]
+      return this->add_to(found->second.change(), piece, delivery.token());
     admit_key(*this, this->figures_, this->max_windows_);
     open(key, this->new_window(piece, delivery));
   }
 
   void open(const K& key, Window window) {
-    auto& entry = *totals_->try_emplace(key, rows_, std::move(window), nullptr).first;
-    entry.second.change().key = &entry.first;
-    this->figures_.set_open(totals_->size());
+    totals_.emplace(key, std::move(window));
+    this->figures_.set_open(totals_.size());
   }
 
   // If the aggregate throws, the policy applies to this key only.
-  void emit(Total& total, Delivery& delivery) {
-    const WithStamp own(delivery, Stamp(std::move(total.window.token)));
+  void emit([[maybe_unused]] const K& key, Window& window, Delivery& delivery) {
+    const WithStamp own(delivery, Stamp(std::move(window.token)));
     try {
       if constexpr (kHasKey) {
-        this->push_down(Result{*total.key, this->last_value_of(total.window)}, delivery);
+        this->push_down(Result{key, this->last_value_of(window)}, delivery);
       } else {
-        this->push_down(this->last_value_of(total.window), delivery);
+        this->push_down(this->last_value_of(window), delivery);
       }
     } catch (...) {
       note_rowless_error(*this);
@@ -127,8 +120,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
     }
   }
 
-  SavedTable<Total> rows_;
-  Owned<Totals> totals_{new Totals};
+  KeyedState<K, Window> totals_;
   bool has_begun_ = false;
   bool has_emitted_ = false;  // in this run or an earlier one
 };

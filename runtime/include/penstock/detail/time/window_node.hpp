@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "penstock/detail/graph/viewed_input.hpp"
-#include "penstock/detail/state/saved_table.hpp"
 #include "penstock/detail/tables/key_order.hpp"
 #include "penstock/detail/time/folds.hpp"
 #include "penstock/detail/time/pending_parts.hpp"
 #include "penstock/detail/time/timed_node.hpp"
 #include "penstock/event_time/window_result.hpp"
+#include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
 
@@ -100,16 +100,14 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     std::uint64_t is_reported : 1 = 0;  // it has not changed since its last early result
   };
 
-  // Saves and loads keys and windows.
+  // Writes and reads the part of a row that follows its key.
   struct SavedWindows {
-    void write(const K& key, Window& window) const {
-      keys.write(key);
+    void write(const Window& window) const {
       write_state(window);
       saved.number(window.number);
       saved.number(std::uint64_t{window.results} | (window.is_reported != 0 ? kReported : 0));
     }
     void write_state(const Content& content) const { states.write(node.state_of(content)); }
-    // After the key.
     Window read() const {
       Window window{{states.read(), {}}, saved.number(0)};
       const std::uint64_t results = saved.number(0);
@@ -181,7 +179,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     const auto is_before = [](void* first, void* second) {
       const Entry& a = *static_cast<Entry*>(first);
       const Entry& b = *static_cast<Entry*>(second);
-      return comes_first(a.first, a.second->window, b.first, b.second->window);
+      return comes_first(a.first, *a.second, b.first, *b.second);
     };
     if constexpr (kIsPlainKey<K>) {
       const auto rank_of = [](void* entry) { return detail::rank_of_key(static_cast<Entry*>(entry)->first); };
