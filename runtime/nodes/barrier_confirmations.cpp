@@ -8,10 +8,11 @@
 
 namespace penstock::detail {
 
+// The barriers that have not passed, oldest first, and the actions that wait for the next one to pass.
 struct BarrierConfirmations::Waiting {
   struct Barrier {
     Mark mark;
-    std::size_t unconfirmed;  // since the cut before it
+    std::size_t unconfirmed;  // It counts the elements between the previous barrier and this one.
   };
   std::deque<Barrier> barriers;
   std::vector<absl::AnyInvocable<void()>> actions;

@@ -52,8 +52,8 @@ void Batcher::close_batch(Delivery& delivery) {
 }
 
 void Batcher::work(Delivery& delivery) {
-  if (std::exchange(is_working_, true)) return;  // a node downstream has emitted into this one
-  Delivery* waiting = &delivery;                 // it takes only one error
+  if (std::exchange(is_working_, true)) return;  // A node downstream has emitted into this one.
+  Delivery* waiting = &delivery;                 // A delivery takes only one error.
   while (!parts_.empty() && paused_.empty()) {
     Part part = parts_.front();
     parts_.pop_front();

@@ -12,8 +12,8 @@
 
 namespace penstock::detail {
 
-// A fixed-point number in base 2^32. Each digit has its own sign, so a carry rarely goes far. The range of the exponents
-// limits its size: a sum of doubles has fewer than 70 digits.
+// A fixed-point number in base 2^32. Each digit has its own sign, so a carry rarely goes far. The range of the
+// exponents limits its size: a sum of doubles has fewer than 70 digits.
 class WideNumber {
  public:
   static auto penstock_fields(auto& number) { return std::tie(number.first_, number.digits_); }
@@ -61,7 +61,7 @@ class WideNumber {
   static constexpr int kLogBits = 5;
   static constexpr int kBits = 1 << kLogBits;
   static constexpr std::int64_t kBase = std::int64_t{1} << kBits;
-  static constexpr int kMostDigits = 2048;  // enough for long double
+  static constexpr int kMostDigits = 2048;  // This is enough for long double.
 
   int size() const { return static_cast<int>(digits_.size()); }
   bool has_bit(int bit) const { return (digits_[bit / kBits] >> (bit % kBits) & 1) != 0; }
@@ -87,7 +87,7 @@ class WideNumber {
     while (!digits_.empty() && digits_.back() == 0) digits_.pop_back();
   }
 
-  // Leaves the absolute value, without negative digits or leading zeros.
+  // Returns the sign, and leaves the absolute value without negative digits or leading zeros.
   int take_sign() {
     trim();
     if (digits_.empty()) return 0;
@@ -102,7 +102,7 @@ class WideNumber {
     return sign;
   }
 
-  std::int32_t first_ = 0;  // the position of the first and lowest digit
+  std::int32_t first_ = 0;  // This is the position of the first and lowest digit.
   std::vector<std::int64_t> digits_;
 };
 
@@ -115,7 +115,8 @@ WideNumber& ExactSum<R>::rest() {
   return *rest_;
 }
 
-// It also moves the high bits of lost_ into sum_, so that the next errors fit again.
+// Adds a value whose error does not fit into lost_. It also moves the high bits of lost_ into sum_, so that the next
+// errors fit again.
 template <class R>
 void ExactSum<R>::add_slowly(R value) {
   if (!std::isfinite(value) || !std::isfinite(sum_)) {
@@ -145,7 +146,8 @@ ExactSum<R> ExactSum<R>::plus_slowly(const ExactSum& other) const {
 
 template <class R>
 R ExactSum<R>::divide_slowly(R count) const {
-  if (std::isnan(sum_)) return std::numeric_limits<R>::quiet_NaN();  // its sign would depend on the order
+  // The sign of a NaN would depend on the order of the numbers.
+  if (std::isnan(sum_)) return std::numeric_limits<R>::quiet_NaN();
   if (std::isinf(sum_)) return sum_;
   const auto scaled = [this](int scale) {
     WideNumber all = rest_ != nullptr ? *rest_ : WideNumber();

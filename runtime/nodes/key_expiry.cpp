@@ -19,7 +19,7 @@ void KeyExpiry::saves(SavedState& saved) {
   saved.watermark(time);
   if (!saved.is_loading()) return;
   saved.require(time < kEndOfTime / 2);
-  earlier_ = std::max(Duration(time), Duration::zero());  // a restart may reset watermarks
+  earlier_ = std::max(Duration(time), Duration::zero());  // A restart may reset watermarks.
   if (is_on()) since_ = expire_.node->loop()->now();
 }
 

@@ -11,6 +11,7 @@
 
 namespace penstock::detail {
 
+// The copies of all rows that one key has.
 struct RowChoice::Candidates {
   struct One {
     std::unique_ptr<void, void (*)(void*)> row;
@@ -27,9 +28,11 @@ struct RowChoice::Candidates {
     all.push_back(std::move(copy));
   }
 
-  std::vector<One> all;  // the last one is chosen, and only the first one can be plain
+  // The last candidate is the chosen one, and only the first one can be plain.
+  std::vector<One> all;
   RowOrigin newest = kPlainRow;
-  bool is_ordered = false;  // the order of a result has decided between them
+  // This is set if the order of a result has decided between the candidates.
+  bool is_ordered = false;
 };
 
 RowChoice::RowChoice(RowOrigin origin, bool is_tombstone) : origin_(origin), is_tombstone_(is_tombstone) {}

@@ -17,7 +17,8 @@ namespace {
 
 thread_local int held_state_locks = 0;
 
-// Makes the earlier stores of all threads visible. Without the system call, it waits far longer than a processor delays a store.
+// Makes the earlier stores of all threads visible. Without the system call, it waits far longer than a processor delays
+// a store.
 void fence_all_threads() {
   if (::syscall(SYS_membarrier, MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED, 0, 0) != 0 ||
       ::syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0) != 0)
@@ -39,6 +40,8 @@ void poll_for_states(absl::FunctionRef<bool()> is_free) {
 
 }  // namespace
 
+// A recursive mutex that is fair between the node and its readers. A thread that already has the lock of another node
+// polls with a timeout, because it could otherwise deadlock.
 struct StateAccess::Lock {
   void take(bool may_deadlock) {
     if (owner.load(std::memory_order_relaxed) != this_thread()) {
@@ -54,7 +57,8 @@ struct StateAccess::Lock {
     ++held_state_locks;
   }
 
-  std::mutex next;  // a waiting thread has it, so that a busy one cannot take `table` again and again
+  // A waiting thread holds this mutex, so that a busy one cannot take `table` again and again.
+  std::mutex next;
   std::mutex table;
   std::atomic<const void*> owner{nullptr};
   int depth = 0;

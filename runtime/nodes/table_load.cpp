@@ -20,8 +20,9 @@
 
 namespace penstock::detail {
 
+// The sources of the table, and the last sweep that has reached the node.
 struct TableLoad::Sources {
-  ShapeWatch shape;  // says when `all` is stale
+  ShapeWatch shape;  // It says when `all` is stale.
   std::vector<TableSource> all;
   TableSweep applied;
   std::set<std::string> warnings;
@@ -54,7 +55,7 @@ RowOrigin TableLoad::origin_of(const Delivery& delivery) {
     if (may_be_restoring_) return kEarlierUnknownRow;
   }
   const RowOrigin origin = delivery.partition();
-  if (origin == kRestoredRow) return kEarlierUnknownRow;  // a queue has delayed it
+  if (origin == kRestoredRow) return kEarlierUnknownRow;  // A queue has delayed it.
   if (!is_refreshed_row(origin) || keeps_missing_rows_) return kPlainRow;
   for (const TableSource& source : sources().all) {
     const auto version = source.throttle && source.obstacle.empty() ? source.throttle->table() : nullptr;
@@ -76,7 +77,7 @@ TableLoad::State TableLoad::look() {
   return state_;
 }
 
-// A node without rows and elements has not looked yet.
+// A node that has had neither rows nor elements has not called look() yet, so the first reader asks for that.
 TableLoad::State TableLoad::state_for_reader() {
   if (const State state = state_; state != State::kLoading) return state;
   if (Loop* const loop = join_.loop(); loop != nullptr && !has_reader_.exchange(true))
@@ -150,7 +151,7 @@ void TableLoad::warn_if_rows_come_last() {
       "source twice, and compute the table from the second one");
 }
 
-// A source of the table that was stopped and has not ended, or null.
+// Returns a source of the table that was stopped and has not ended, or null.
 const TableLoad::Source* TableLoad::stopped_source() {
   if (join_.loop() == nullptr || inputs_[1]->is_over()) return nullptr;
   for (const Source& source : sources_of(1)) {
@@ -160,7 +161,8 @@ const TableLoad::Source* TableLoad::stopped_source() {
   return nullptr;
 }
 
-// A program that ends stops its sources one after the other, and then delivers the elements in flight. That needs no warning.
+// A program that ends stops its sources one after the other, and then delivers the elements in flight. That needs no
+// warning.
 void TableLoad::log_stopped_source() {
   constexpr std::chrono::seconds kTimeToStopAll{1};
   const auto may_emit = [](const Source& source) {

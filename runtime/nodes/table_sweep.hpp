@@ -11,7 +11,9 @@
 
 namespace penstock::detail {
 
-// Apply it only when the elements that were emitted before that moment have arrived.
+// An immutable record of the rows that all sources of a table had at one moment. Rows from an earlier run count as gone
+// only when all sources have caught up, and would have sent them again. Apply a sweep only when the rows that were
+// emitted before that moment have arrived.
 class TableSweep {
  public:
   TableSweep() = default;

@@ -12,14 +12,15 @@
 
 namespace penstock::detail {
 
-// The source publishes it through its SourceThrottle, and look_up() drops the rows that it lacks.
+// The origins of the rows in one result of a source, with their positions. The source publishes it through its
+// SourceThrottle, and does not change it afterwards. look_up() drops the rows that it lacks.
 struct TableVersion {
   // Returns the position of a row in the result, or nothing if it is gone. The rows of later results come last.
   std::optional<std::size_t> position_of(RowOrigin origin) const;
 
-  std::vector<std::pair<RowOrigin, std::size_t>> positions = {};  // sorted
-  RowOrigin last = kPlainRow;                                     // the newest one that the source has given out
-  bool is_complete = true;                                        // false before the end of the first result
+  std::vector<std::pair<RowOrigin, std::size_t>> positions = {};  // They are sorted by origin.
+  RowOrigin last = kPlainRow;  // This is the newest origin that the source has given out.
+  bool is_complete = true;     // It is false before the end of the first result.
 };
 
 inline std::optional<std::size_t> TableVersion::position_of(RowOrigin origin) const {

@@ -20,20 +20,22 @@ std::span<const LoadedRow> rows_of_group(std::span<const LoadedRow> all, std::ui
 
 }  // namespace
 
-// Ids are used again, so all lists are at most about as long as the most rows that the node has had.
+// The changes of one table since the last snapshot, and the ids of its rows. A changed row is in `changed` exactly
+// once, at the position that it stores. Ids are used again, so all lists are at most about as long as the most rows
+// that the node has had.
 struct RowChanges {
-  // Free ids between two loaded rows. There can be billions of them.
+  // A range of free ids between two loaded rows. There can be billions of them.
   struct Gap {
     std::uint32_t first;
     std::uint32_t last;
   };
 
-  // The hash of the element that has changed a row.
+  // A changed row, with the hash by which an exchange has routed the element that changed it.
   struct Routed {
     const SavedRow* row;
     std::uint64_t hash;
   };
-  static constexpr std::size_t kMostRouted = 16;  // in each snapshot
+  static constexpr std::size_t kMostRouted = 16;  // The limit applies to each snapshot.
 
   void compact() {
     std::erase(changed, nullptr);
@@ -42,7 +44,8 @@ struct RowChanges {
   }
 
   std::uint32_t new_id() {
-    if (erased.capacity() <= ids_in_use) erased.reserve(2 * ids_in_use + 16);  // so that destructors need no memory
+    // This room lets the destructors of rows work without allocating.
+    if (erased.capacity() <= ids_in_use) erased.reserve(2 * ids_in_use + 16);
     ++ids_in_use;
     if (free_ids.empty() && gaps.empty()) return ++last_id;
     if (free_ids.empty()) {
@@ -62,7 +65,7 @@ struct RowChanges {
     placement->is_in_doubt = false;
   }
 
-  // If write() throws, its row and those after it stay changed.
+  // Writes the erased and changed rows. If write() throws, its row and those after it stay changed.
   void save(std::uint64_t group, SavesCall& call, absl::FunctionRef<void(SavedRow&)> write) {
     NodeChanges& to = *call.changes;
     to.rows.reserve(to.rows.size() + erased.size() + changed.size() - holes);
@@ -85,7 +88,7 @@ struct RowChanges {
     to.keys += ids_in_use;
   }
 
-  // `rows` are sorted by id.
+  // Loads the rows in the order in which they were saved. `rows` must be sorted by id.
   void load(std::span<const LoadedRow> rows, SavesCall& call, absl::FunctionRef<void()> read, EqualKeys equal) {
     std::vector<std::pair<std::uint64_t, const LoadedRow*>> in_turn;
     in_turn.reserve(rows.size());
@@ -121,7 +124,8 @@ struct RowChanges {
     }
   }
 
-  // The rows stay changed, because the new shard has saved none of them. Those of one former shard keep their order.
+  // Loads the rows of all former shards. They stay changed, because the new shard has saved none of them. The rows of
+  // one former shard keep their order.
   void inherit(std::uint64_t group, SavesCall& call, absl::FunctionRef<void()> read, EqualKeys equal) {
     std::vector<std::pair<std::uint64_t, const LoadedRow*>> in_turn;
     for (const std::vector<LoadedRow>* const of_shard : call.reshard_input->rows) {
@@ -146,7 +150,7 @@ struct RowChanges {
 
   std::shared_ptr<KeyPlacement> placement;
   std::vector<Routed> routed;
-  std::vector<SavedRow*> changed;  // null for a row that was erased
+  std::vector<SavedRow*> changed;  // An erased row leaves a null pointer.
   std::size_t holes = 0;
   std::vector<std::uint32_t> erased;
   std::vector<std::uint32_t> free_ids;
@@ -154,7 +158,7 @@ struct RowChanges {
   std::uint32_t last_id = 0;
   std::uint64_t ids_in_use = 0;
   std::uint64_t last_turn = 0;
-  std::size_t unordered = 0;  // the changes before this position still need put_before()
+  std::size_t unordered = 0;  // The changes before this position still need put_before().
 };
 
 SavedRows::SavedRows() = default;

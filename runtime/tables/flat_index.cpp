@@ -11,7 +11,7 @@ void FlatIndex::grow() {
 void FlatIndex::shrink() {
   try {
     resize(capacity_ / 4);
-  } catch (const std::bad_alloc&) {  // the larger table works too
+  } catch (const std::bad_alloc&) {  // The larger table works too.
   }
 }
 

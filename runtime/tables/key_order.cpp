@@ -14,7 +14,7 @@ struct RankedEntry {
   void* entry;
 };
 
-// A radix sort in place, by the highest eight bits in which the ranks differ.
+// Sorts in place with a radix sort, by the highest eight bits in which the ranks differ.
 void sort_ranked(std::span<RankedEntry> all, bool (*comes_first)(void*, void*)) {
   constexpr std::size_t kFewEntries = 48;
   std::uint64_t differing = 0;

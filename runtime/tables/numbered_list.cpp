@@ -6,6 +6,7 @@
 
 namespace penstock::detail {
 
+// Owns the values, by their numbers.
 struct NumberedListBase::Index : std::map<std::int64_t, Owned<NumberedValue>> {
   NumberedValue*& link_to(iterator entry, NumberedValue*& first) {
     return entry == begin() ? first : std::prev(entry)->second->next;

@@ -14,22 +14,24 @@
 
 namespace penstock::detail {
 
-// A partition emits its elements in turns. It gets no turn while it is ahead of a partition that has a backlog. Each partition has
-// one time, so the slowest never waits. But that one may be stuck, or a filter may drop its elements. So all get a turn if no backlog
-// has moved for kPatience, and each such turn is twice as long as the one before.
+// Keeps the partitions of related sources close to each other in event time, which Flink calls watermark alignment. A
+// partition emits its elements in turns. It gets no turn while it is ahead of a partition that has a backlog. Each
+// partition has one time, so the slowest one never waits. But that one may be stuck, or a filter may drop its elements.
+// So all partitions get a turn if no backlog has moved for kPatience, and each such turn is twice as long as the one
+// before.
 //
 // Use it on the source's thread. It reads no clock.
 class Alignment {
  public:
-  static constexpr std::uint64_t kTurn = 256;  // elements
+  static constexpr std::uint64_t kTurn = 256;  // A usual turn has this many elements.
   static constexpr Duration kPatience = std::chrono::seconds{2};
 
-  // `sources`: from sources_in_step_with().
+  // It takes the result of sources_in_step_with().
   explicit Alignment(std::vector<std::shared_ptr<Partitions>> sources) : sources_(std::move(sources)) {}
 
-  // `is_waiting`: a partition of this source has elements, but no turn.
+  // Reads the progress of all partitions. `is_waiting` says that a partition of this source has elements, but no turn.
   void look(TimePoint now, EventNanos wall, bool is_waiting);
-  // How many elements the partition may emit, as of the last look().
+  // Returns how many elements the partition may emit, as of the last look().
   std::uint64_t turn_of(const PartitionPace& partition) const;
   void wake_sources() const;
 

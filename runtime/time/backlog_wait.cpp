@@ -14,7 +14,7 @@ namespace {
 
 constexpr Duration kBetweenQuestions = std::chrono::milliseconds{10};
 
-// Returns nothing unless one of them is live and has not ended.
+// Returns the sources before the node that have not ended. The result is empty unless one of them is live.
 NodeLives sources_to_ask(NodeBase& node) {
   const auto has_ended = [](const Shared<NodeLife>& life) {
     const NodePtr source = life->pin();
@@ -36,8 +36,8 @@ void BacklogWait::offer(EventNanos newest) {
   if (!is_waiting_ && (offered_ > released_ || released_ == kUntimed)) begin_round();
 }
 
-// Without a live source, the wait lasts until the end of the stream. So no snapshot has a watermark, and the next run can add
-// elements to all windows.
+// Without a live source, the wait lasts until the end of the stream. So no snapshot has a watermark, and the next run
+// can add elements to all windows.
 void BacklogWait::begin_round() {
   is_waiting_ = true;
   if (sources_to_ask(node_).empty()) return;

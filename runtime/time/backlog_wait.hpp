@@ -1,8 +1,4 @@
-// The option any_order of event_time().
-//
-// A round notes the newest time, waits until the sources have emitted all that they have then, and sends a probe after these
-// elements. Only then may the watermark follow that time. So no element makes another one late that was there when it was read.
-// Most live sources need one round. A watched folder needs one for each step of the watermark.
+// Holds the watermark back until the sources have emitted their backlog, for the option any_order of event_time().
 #pragma once
 
 #include <atomic>
@@ -16,23 +12,29 @@
 
 namespace penstock::detail {
 
+// Works in rounds, one at a time. A round notes the newest time, waits until the sources have emitted all that they
+// have then, and sends a probe after these elements. Only then may the watermark follow that time. So an element never
+// makes another one late that was already in the input when it was read. Most live sources need one round. A watched
+// folder needs one for each step of the watermark.
+//
 // Use it on the node's thread.
 class BacklogWait {
  public:
-  // `is_over` says that the watermark need not wait again.
+  // This function lets the watermark follow `newest`. `is_over` says that the watermark need not wait again.
   using Release = std::function<void(EventNanos newest, bool is_over, Delivery&)>;
 
-  // It keeps `is_waiting` up to date.
+  // The object sets `is_waiting` while it holds the watermark back, so that other threads can report that.
   BacklogWait(NodeBase& node, std::atomic<bool>& is_waiting, Release release);
 
   // Says that the watermark would follow this time.
   void offer(EventNanos newest);
 
  private:
-  // A probe takes it to the threads of the sources.
+  // The progress of one round. A probe takes it to the threads of the sources.
   struct Round {
     EventNanos newest = kUntimed;
-    std::map<std::uint64_t, PresentInput> inputs = {};  // by the ids of the live sources
+    // The keys are the ids of the live sources.
+    std::map<std::uint64_t, PresentInput> inputs = {};
     bool is_read = false;
     bool recurs = false;
   };

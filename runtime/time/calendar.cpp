@@ -30,7 +30,7 @@ constexpr Duration kPlainDay = std::chrono::days{1};
 constexpr Duration kAverageMonth = std::chrono::months{1};
 constexpr Duration kShortestMonth = std::chrono::days{28};
 constexpr Duration kLongestElapsedStep = std::chrono::hours{1};
-// Far beyond EventTime, and far from an overflow. Only the numbers in a damaged state file reach it.
+// This limit is far beyond EventTime, and far from an overflow. Only the numbers in a damaged state file reach it.
 constexpr std::int64_t kFarthestMonth = std::int64_t{12} * 2000;
 constexpr std::int64_t kFarthestSecond = kFarthestMonth * (kAverageMonth.count() / kSecondNanos);
 
@@ -61,7 +61,7 @@ std::optional<MonthsAndRest> split_months(Duration time, Duration unit) {
   return std::nullopt;
 }
 
-// Returns 0 for a fixed length.
+// Returns the number of calendar months in an interval, or 0 if it has a fixed length.
 std::int64_t months_in(const std::string& subject, Interval time) {
   if (time == Interval::kLongest) return 0;
   const bool is_whole = time % kAverageMonth == Duration::zero();
@@ -157,7 +157,7 @@ WideNanos CalendarGrid::when_clock_reaches(WideNanos local) const {
   return local + WideNanos{absl::ToUnixSeconds(found.pre) - seconds} * kSecondNanos;
 }
 
-// `units` counts months or nanoseconds since 1970, without the offset.
+// Returns the time in UTC of a bound. `units` counts months or nanoseconds since 1970, without the offset.
 WideNanos CalendarGrid::bound(WideNanos units) const {
   if (unit_ == Unit::kLocalTime) return when_clock_reaches(units + offset_nanos_);
   if (unit_ == Unit::kMonths) {
@@ -217,7 +217,8 @@ void CalendarGrid::check_resolution(const char* kind, NodeBase& upstream) const 
     require_times(kind, upstream, {{"the difference between the zone and UTC", std::chrono::seconds{offset}}});
 }
 
-// The names are those of fixed windows, so that persist() compares them with a file that has such windows.
+// The settings have the names of those of fixed windows, so that persist() compares them with a file that has such
+// windows.
 void CalendarGrid::saves(SavedState& saved) const {
   const auto text_of = [this](std::int64_t units) {
     return unit_ == Unit::kMonths ? text_of_months(units) : std::to_string(units);

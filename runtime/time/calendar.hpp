@@ -15,6 +15,8 @@ namespace penstock::detail {
 
 __extension__ using WideNanos = __int128;
 
+// Converts between the numbers of windows and their bounds, for windows of months or in a time zone. Grid asks it
+// instead of multiplying. It is immutable, so copies of a Grid share it between threads.
 class CalendarGrid {
  public:
   // Returns null if the windows have a fixed size in UTC. Throws Error for an unknown zone, or if months are mixed with
@@ -22,10 +24,11 @@ class CalendarGrid {
   static std::shared_ptr<const CalendarGrid> if_needed(const std::string& call, Interval size, Interval step,
                                                        const EventWindowOptions& options);
 
-  // These may be outside of the range of EventTime. They never decrease with the number of the window.
+  // These return the bounds of a window, which may be outside of the range of EventTime. A later window never has
+  // earlier bounds.
   WideNanos start(WideNanos window) const;
   WideNanos end(WideNanos window) const;
-  // The first window that ends after `time`, and the last one that does not start after it.
+  // These return the first window that ends after `time`, and the last one that does not start after it.
   WideNanos first_window_at(EventNanos time) const;
   WideNanos last_window_at(EventNanos time) const;
 
@@ -36,8 +39,8 @@ class CalendarGrid {
  private:
   enum class Unit : std::uint8_t {
     kMonths,
-    kLocalTime,    // the bounds are times on the local clock, so a day can have 23 or 25 hours
-    kElapsedTime,  // the zone only aligns the windows, so a repeated hour has its own windows
+    kLocalTime,    // The bounds are times on the local clock, so a day can have 23 or 25 hours.
+    kElapsedTime,  // The zone only aligns the windows, so a repeated hour has its own windows.
   };
 
   CalendarGrid() = default;
@@ -47,11 +50,12 @@ class CalendarGrid {
   WideNanos utc_offset_at(WideNanos time) const;
   WideNanos when_clock_reaches(WideNanos local) const;
 
-  std::string zone_name_;  // empty for UTC
+  std::string zone_name_;  // It is empty for UTC.
   absl::TimeZone zone_;
   Unit unit_ = Unit::kMonths;
-  std::int64_t size_ = 0;  // in months or nanoseconds
-  std::int64_t step_ = 0;  // the same
+  // The size and the step count months for kMonths, and nanoseconds otherwise.
+  std::int64_t size_ = 0;
+  std::int64_t step_ = 0;
   std::int64_t offset_months_ = 0;
   std::int64_t offset_nanos_ = 0;
 };

@@ -11,19 +11,20 @@
 
 namespace penstock::detail {
 
-// Of one event_time(). It may outlive that node. Thread-safe.
+// The options and findings of one event_time() node, which the nodes after it need for their messages. That node writes
+// them, and any thread may read them. They may outlive the node.
 struct ClockFacts {
   explicit ClockFacts(const EventTimeOptions& given) : options(given) {}
 
   const EventTimeOptions options;
-  std::atomic<bool> awaits_backlog{false};  // any_order holds the watermark back now
-  // With this max_delay, no element of this run would have been behind the watermark. In nanoseconds.
+  std::atomic<bool> awaits_backlog{false};  // It is set while any_order holds the watermark back.
+  // With a max_delay of so many nanoseconds, no element of this run would have been behind the watermark.
   std::atomic<std::int64_t> enough_delay{0};
 };
 using Clocks = std::set<std::shared_ptr<const ClockFacts>>;
 
 Clocks clocks_before(const NodeBase& node);
-// Whether any_order holds a watermark back that comes to this node.
+// Returns whether any_order holds a watermark back that comes to this node.
 bool awaits_backlog(const NodeBase& node);
 
 }  // namespace penstock::detail

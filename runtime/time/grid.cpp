@@ -13,7 +13,7 @@ std::int64_t saturated(WideNanos value) {
   return static_cast<std::int64_t>(std::clamp<WideNanos>(value, INT64_MIN, INT64_MAX));
 }
 
-// Leaves room to count one further.
+// Limits the number of a window so that adding 1 cannot overflow.
 std::int64_t window_number(WideNanos window) { return std::min(saturated(window), INT64_MAX - 1); }
 
 std::int64_t steps_in(WideNanos time, std::int64_t step) {

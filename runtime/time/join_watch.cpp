@@ -48,7 +48,7 @@ TimePoint JoinWatch::now() const {
 void JoinWatch::look(std::array<std::size_t, 2> stored, std::optional<std::size_t> side_of_element) {
   const bool had_elements = side_of_element && stored_[*side_of_element] > 0;
   stored_ = stored;
-  if (had_elements && !stall_) return;  // an element moves no watermark
+  if (had_elements && !stall_) return;  // An element moves no watermark.
   const std::optional<Stall> found = find_stall();
   if (!found) {
     stall_.reset();

@@ -49,7 +49,7 @@ void KeyTimers::saves(SavedState& saved, Own& own) {
   for (; count > 0; --count) {
     Timer timer{0, 0, &own};
     saved.numbers(timer.time, timer.number);
-    if (is_merging(saved)) timer.number = ++last_number_;  // each former shard has counted by itself
+    if (is_merging(saved)) timer.number = ++last_number_;  // Each former shard has its own numbers.
     const Timer* const next = all_.find([&](const Timer& other) { return other < timer; });
     if (has_timer(own, timer.time) || (next != nullptr && !(timer < *next)))
       throw Error("the saved state has a timer twice");

@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::chrono::seconds kBetweenLateLines{10};
 
-// It rounds up, so that the delay suffices as it is printed.
+// Formats a delay. It rounds up, so that the delay suffices as it is printed.
 std::string text_of_delay(Duration delay) {
   using namespace std::chrono_literals;
   const auto in = [delay](Duration unit) { return std::to_string((delay - 1ns) / unit + 1); };
@@ -40,7 +40,8 @@ std::string late_elements_text(std::uint64_t count) {
 
 }  // namespace
 
-// It needs no other node, because the summary may come while the graph is destroyed.
+// The data for the messages about late elements. It refers to no other node, because the summary may come while the
+// graph is destroyed.
 struct LateElements::Account {
   bool has(bool EventTimeOptions::*option) const {
     return std::ranges::any_of(clocks, [option](const auto& clock) { return clock->options.*option; });
@@ -59,7 +60,8 @@ struct LateElements::Account {
   }
 
   ShapeWatch shape;
-  Clocks clocks;  // of the event_time() nodes before the owner, as `shape` has last seen them
+  // These belong to the event_time() nodes before the owner, as `shape` has last seen them.
+  Clocks clocks;
   std::int64_t earlier_delay = 0;
   std::uint64_t unlogged = 0;
   std::uint64_t in_summary = 0;

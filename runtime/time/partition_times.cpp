@@ -60,7 +60,7 @@ void PartitionTimes::note(std::uint64_t partition, EventNanos time) {
     return find_slowest();
   }
   const auto found = lanes_.find(partition);
-  if (found == lanes_.end()) return;  // another consumer has it now
+  if (found == lanes_.end()) return;  // Another consumer has taken the partition over.
   const bool may_be_slowest = found->second.is_idle || partition == slowest_;
   found->second.advance(time);
   found->second.measure_pace(time);

@@ -15,7 +15,9 @@
 
 namespace penstock::detail {
 
-// Use it on the node's thread, except for report().
+// Gives event_time() the time of the slowest partition, so that a fast partition makes no element of a slow one late.
+// It has a lane for each partition that its sources have at the moment. Snapshots save the times by the names of the
+// partitions. Use it on the node's thread, except for report().
 class PartitionTimes {
  public:
   // Returns null if no source before the node has partitions.
@@ -23,19 +25,21 @@ class PartitionTimes {
 
   // An element without a partition, such as a batch of several, counts for all of them.
   void note(std::uint64_t partition, EventNanos time);
-  // The partitions that their sources have read to the end. Their last elements may still be in flight.
+  // Returns the partitions that their sources have read to the end. Their last elements may still be in flight.
   std::set<std::uint64_t> caught_up() const;
-  // A partition becomes idle if it was caught up and has had no element since the last call. Returns whether all are idle.
+  // A partition becomes idle if it was caught up and has had no element since the last call. Returns whether all are
+  // idle.
   bool find_idle(const std::set<std::uint64_t>& caught_up);
   bool are_all_among(const std::set<std::uint64_t>& caught_up);
-  // The newest time of the slowest partition that is not idle. If all are idle, that of the fastest.
+  // Returns the newest time of the slowest partition that is not idle. If all are idle, it returns that of the fastest.
   EventNanos newest() const { return newest_; }
   void report(TimeReport& report) const;
   void saves(SavedState& saved);
-  // Drops the loaded times of all other partitions. Returns the smallest time that is left, or kUntimed.
+  // Drops the loaded times of all partitions but the named ones. Returns the smallest time that is left, or kUntimed.
   EventNanos keep_restored(const std::set<std::string>& names);
 
  private:
+  // The progress of one partition. Alignment gets the median of `latest`, so that a single wrong time does not count.
   struct Lane {
     void advance(EventNanos time);
     void measure_pace(EventNanos time);
@@ -54,10 +58,11 @@ class PartitionTimes {
   std::vector<std::shared_ptr<Partitions>> sources_;
   std::uint64_t version_ = 0;
   std::map<std::uint64_t, Lane> lanes_;
-  std::map<std::string, EventNanos> restored_;  // by the names of partitions that have no lane yet
+  // These are the loaded times of partitions that have no lane yet, by their names.
+  std::map<std::string, EventNanos> restored_;
   std::atomic<EventNanos> newest_{kUntimed};
   std::atomic<std::uint64_t> slowest_{0};
-  std::atomic<EventNanos> fastest_{kUntimed};  // its newest time
+  std::atomic<EventNanos> fastest_{kUntimed};  // This is the newest time of all partitions.
 };
 
 }  // namespace penstock::detail

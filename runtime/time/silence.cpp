@@ -1,8 +1,8 @@
 // The option idle_after of event_time().
 //
-// Silence at the node proves nothing, because elements may wait in a queue, on a worker or at a server. So a probe goes from the
-// sources to the node. If each source had nothing to give and no element has come before the probe, the stream was idle when the
-// probe began.
+// Silence at the node proves nothing, because elements may wait in a queue, on a worker or at a server. So a probe goes
+// from the sources to the node. If each source had nothing to give and no element has come before the probe, the stream
+// was idle when the probe began.
 #include <algorithm>
 #include <memory>
 #include <set>
@@ -27,7 +27,8 @@ constexpr Duration kStall = std::chrono::seconds{1};
 
 }  // namespace
 
-// The state of the sources when a probe began.
+// The state of the sources when a probe began. `is_behind` says that one had something to give, and `is_certain` that
+// all know where their backlog ends.
 struct WatermarkMaker::Look {
   TimePoint time;
   EventNanos wall = kUntimed;
@@ -42,8 +43,8 @@ void WatermarkMaker::count_time(bool was_held_up) {
   counted_until_ = now;
 }
 
-// An element of a live stream is no old data if the time in which the stream was held up explains its age. That counts only if
-// the sources can tell where their backlog ends.
+// An element of a live stream is no old data if the time in which the stream was held up explains its age. That counts
+// only if the sources can tell where their backlog ends.
 void WatermarkMaker::note_age(EventNanos time) {
   count_time(is_held_up_ || loop()->now() > next_look_);
   if (is_held_up_) held_up_for_ = std::max(held_up_for_, loop()->now() - last_arrival_);
@@ -136,7 +137,7 @@ void WatermarkMaker::judge(const Look& look) {
   bool is_idle = is_silent && !look.is_behind;
   PartitionTimes* const partitions = partitions_;
   is_held_up_ = look.is_behind || (is_silent && partitions != nullptr && !partitions->are_all_among(look.caught_up));
-  // Nobody has looked since the last element, so it may have begun then.
+  // No probe has looked since the last element, so the stream may have been held up since then.
   if (is_held_up_) held_up_for_ = std::max(held_up_for_, look.time - last_arrival_);
   if (partitions != nullptr) {
     if (look.time >= next_partition_check_) {
@@ -157,7 +158,8 @@ void WatermarkMaker::judge(const Look& look) {
   if (deliver(*this, {}, push, again)) again();
 }
 
-// Before its first element, nobody knows whether the data is old. So the input only stops holding the others back.
+// Returns the time that the watermark of a silent input follows. Before the first element, it is unknown whether the
+// data is old. So the input then only stops holding the others back.
 EventNanos WatermarkMaker::time_in_silence(EventNanos wall) const {
   if (newest_ != kUntimed) return is_live_ || is_backlog_ ? wall : kUntimed;
   EventNanos others = kUntimed;

@@ -10,8 +10,8 @@
 
 namespace penstock::detail {
 
-// The partitions of this source, and of those whose watermarks meet with its own in a window or join. Empty if its elements have
-// no times, or come in any order.
+// Returns the partitions of this source, and of the sources whose watermarks meet with its own in a window or join. The
+// result is empty if its elements have no times, or come in any order.
 std::vector<std::shared_ptr<Partitions>> sources_in_step_with(NodeBase& source);
 
 // A watermark that stays at one partition, although another one is well ahead.

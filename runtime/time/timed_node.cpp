@@ -18,7 +18,8 @@
 namespace penstock::detail {
 namespace {
 
-// The last snapshot waits for such a source, so it saves the windows of this node after their flush.
+// Returns whether another source of the graph is still running. The last snapshot waits for that source, so it saves
+// the windows of this node after their flush.
 bool ends_before_another_source(NodeBase& node) {
   if (node.snapshotter() == nullptr) return false;
   if (awaits_other_shards(node)) return true;

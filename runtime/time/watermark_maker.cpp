@@ -207,7 +207,7 @@ void WatermarkMaker::move_watermark(EventNanos newest, Delivery& delivery) {
   watermark_.store(watermark, std::memory_order_relaxed);
   before_end_ = watermark;
   if (led_shape_.take_change()) lead_silent_inputs();
-  if (outlet_ == nullptr) outlet_ = as_outlet();  // pass_down() would cast for each watermark
+  if (outlet_ == nullptr) outlet_ = as_outlet();  // pass_down() would ask for it at each watermark.
   outlet_->downstreams().pass(Mark::watermark(watermark), delivery, *outlet_);
 }
 

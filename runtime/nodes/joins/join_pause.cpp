@@ -20,7 +20,8 @@ std::shared_ptr<SourceThrottle> throttle_of(NodeBase& node) {
   return source != nullptr ? source->throttle() : nullptr;
 }
 
-// The backlog is at a server already, so it cannot depend on a paused source.
+// Returns whether a live source still has a backlog to read. That is at a server already, so it cannot depend on a
+// paused source.
 bool awaits_backlog_of_partitions(NodeLife& life) {
   const NodePtr node = life.pin();
   const auto* const source = node->as_source();
@@ -31,6 +32,7 @@ bool awaits_backlog_of_partitions(NodeLife& life) {
 
 }  // namespace
 
+// Calls on_sources_changed() on the join's loop, as long as the join exists. Any thread may wake it.
 class JoinPause::Watcher : public GraphWatcher {
  public:
   explicit Watcher(JoinPause& owner) : life_(owner.join_.life()), owner_(&owner) {}
@@ -110,7 +112,8 @@ void JoinPause::resume() {
   for (const auto& source : std::exchange(paused_, {})) source->resume();
 }
 
-// Only a change of the result has a meaning. An input that another join has paused waits for a third source.
+// Returns a number that changes when the input moves. An input that another join has paused waits for a third source,
+// so the progress of all finite sources then counts.
 std::uint64_t JoinPause::progress_of(std::size_t side) {
   std::uint64_t progress = counts_[side];
   bool is_paused = false;

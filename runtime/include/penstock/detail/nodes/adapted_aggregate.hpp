@@ -13,7 +13,7 @@
 
 namespace penstock::detail {
 
-// The aggregate of count(projection).
+// The aggregate of count(projection). It counts the elements whose projected value is not missing.
 struct CountValues : aggregates::Count {
   static constexpr bool is_commutative = true;
 
@@ -23,6 +23,7 @@ struct CountValues : aggregates::Count {
   }
 };
 
+// These aggregates compute or compare values, so they can make no use of an empty optional.
 template <class A>
 concept Calculates = OneOf<A, aggregates::Sum, aggregates::Mean, aggregates::Min, aggregates::Max, aggregates::Variance,
                            aggregates::StandardDeviation, aggregates::Quantile>;
@@ -59,7 +60,8 @@ using ValueFor = std::remove_cvref_t<ValueFrom<A, P, T>>;
 template <class A, class V>
 using PartialOf = std::remove_cvref_t<decltype(std::declval<const A&>().of(std::declval<const V&>()))>;
 
-// Makes an aggregate of V one whose partial results own their data.
+// Wraps an aggregate of V so that its partial results own their data. A window keeps these results after their elements
+// are gone, so a view in them would dangle. The wrapper refers to the aggregate, and must not outlive it.
 template <class A, class V>
 struct WithOwningPartials {
   using Partial = PartialOf<A, V>;
@@ -79,7 +81,7 @@ template <class V, class A>
 template <class A, class V>
 using Adapted = std::remove_cvref_t<decltype(detail::adapted<V>(std::declval<const A&>()))>;
 
-// The sample variance of one value is NULL in SQL.
+// Returns whether a window has enough values for a result. As in SQL, the sample variance of one value is missing.
 template <class A, class Partial>
 bool has_result([[maybe_unused]] const A& aggregate, const std::optional<Partial>& all) {
   if constexpr (OneOf<A, aggregates::Variance, aggregates::StandardDeviation>) {
@@ -89,7 +91,8 @@ bool has_result([[maybe_unused]] const A& aggregate, const std::optional<Partial
   }
 }
 
-// Makes an aggregate of V one of std::optional<V>.
+// Turns an aggregate of V into one of std::optional<V> that skips the empty values. Its partial result is empty until a
+// value comes. The wrapper refers to the aggregate, and must not outlive it.
 template <class A, class V>
 struct WithoutMissing {
   using Partial = std::optional<PartialOf<Adapted<A, V>, V>>;
@@ -121,7 +124,8 @@ template <class V, class A>
   }
 }
 
-// The facts of a window over elements of type T. It may keep the views in these, because of viewed_input.hpp.
+// Returns the facts of a window over elements of type T. Its partial results may keep the views that are in the
+// elements, because viewed_input.hpp keeps their data alive.
 template <class Partial, class T>
 constexpr NodeFacts window_facts(bool needs_whole_input = false) {
   static_assert(!HasViews<Partial> || HasViews<T>,

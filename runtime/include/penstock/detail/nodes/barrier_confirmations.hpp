@@ -1,4 +1,4 @@
-// Makes a cut wait in a sink until the elements before it have arrived. They may arrive in any order.
+// Makes a barrier wait in a sink until the elements before it have reached their destination.
 #pragma once
 
 #include <cstddef>
@@ -12,13 +12,15 @@ namespace penstock::detail {
 
 class NodeBase;
 
-// Use it on the node's thread.
+// Counts the unconfirmed elements between the barriers of a sink whose sends complete in any order. A barrier passes
+// only when all elements before it have left, so a snapshot never covers an element that may still be lost. Barriers
+// pass in their order. Use it on the node's thread.
 class BarrierConfirmations {
  public:
   BarrierConfirmations();
   ~BarrierConfirmations();
 
-  // Returns the number of cuts before the element.
+  // Counts a new element, and returns the number of barriers before it. Pass that number to left().
   std::uint64_t entered() {
     ++after_last_;
     return barriers_;
@@ -26,7 +28,8 @@ class BarrierConfirmations {
   void left(NodeBase& sink, std::uint64_t barriers_before);
   void pass(NodeBase& sink, Mark barrier);
 
-  // A dead letter must not overtake a cut. So a failed element that is behind one calls after_barrier().
+  // Returns whether the element came after a barrier that still waits. A dead letter must not overtake a barrier, so
+  // such an element must fail through after_barrier().
   bool is_behind_barrier(std::uint64_t barriers_before) const { return barriers_before > passed_; }
   void after_barrier(absl::AnyInvocable<void()> action);
 

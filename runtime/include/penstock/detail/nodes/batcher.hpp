@@ -16,17 +16,20 @@ namespace penstock::detail {
 // Throws Error if the options are invalid.
 void check_batch_options(const BatchOptions& options);
 
-// Decides when a batch is complete, and splits batches that fail. The node stores the elements and results.
+// A base class of the node of map_batches(). It decides when a batch is complete, and halves a batch that fails until
+// it has found the failing elements. The node stores the elements and results, and this class stores their stamps in
+// the same order. Batches run one at a time, so results keep the order of the elements.
 class Batcher {
  protected:
   Batcher(NodeBase& node, const BatchOptions& options);
   ~Batcher();
 
-  // The node has stored another element.
+  // The node calls this after it has stored another element.
   void entered(Delivery& delivery);
   void pass_mark(Mark mark, Delivery& delivery);
 
  private:
+  // A complete batch, or a piece of one that has failed.
   struct Part {
     std::size_t elements;
     Retried retried = {};
@@ -47,11 +50,11 @@ class Batcher {
   NodeBase& node_;
   const std::size_t size_;
   const Duration timeout_;
-  std::deque<Stamp> stamps_;  // one for each stored element
-  std::deque<Part> parts_;    // of the complete batches
-  std::size_t open_ = 0;      // the elements after them
+  std::deque<Stamp> stamps_;  // There is one for each stored element.
+  std::deque<Part> parts_;    // They cover the oldest elements.
+  std::size_t open_ = 0;      // So many elements follow the parts.
   bool is_working_ = false;
-  std::vector<Delivery> paused_;  // the emits that wait for a retry
+  std::vector<Delivery> paused_;  // These emits wait for a retry.
   Backlog backlog_{Backlog::End::kInTurn};
   Loop::Timer timer_;
   bool is_due_ = false;

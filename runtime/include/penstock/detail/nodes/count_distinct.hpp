@@ -16,7 +16,8 @@
 
 namespace penstock::detail {
 
-// The form in which a value is stored. It must equal itself.
+// Returns the form in which a set stores a value. That must equal itself, so floating-point numbers become their bits,
+// with one form for all NaNs and one for both zeros.
 template <class V>
 decltype(auto) distinct_form(const V& value) {
   if constexpr (std::is_same_v<V, float> || std::is_same_v<V, double>) {
@@ -42,6 +43,7 @@ std::size_t distinct_values_in(const Table& all) {
   return all.size();
 }
 
+// Counts the distinct values exactly. Its partial result is the set of these values, which it changes in place.
 struct CountDistinct {
   static constexpr bool is_commutative = true;
 
@@ -71,7 +73,8 @@ struct CountDistinct {
   }
 };
 
-// It is used like TwoStacks, which would store a set for each element.
+// Counts the distinct values of a sliding window. It has the interface of TwoStacks, which would store a set for each
+// element. `counts_` says how often each value occurs in `values_`, and has no entry with 0.
 template <class V>
 class DistinctWindow {
  public:

@@ -7,11 +7,13 @@
 
 namespace penstock::detail {
 
+// An interface to keys and states that a node has only as bytes. The reader knows their types, so it compares the
+// signatures first, and then decodes the bytes itself.
 class EncodedStates {
  public:
-  // It takes the signatures of the types.
+  // Returns whether the keys and the states have these signatures.
   virtual bool has_types(const std::string& key, const std::string& state) const = 0;
-  // These need the lock of StateAccess. Returns null for an unknown key.
+  // These two functions need the lock of StateAccess. state_of() returns null for an unknown key.
   virtual const std::string* state_of(const std::string& key) const = 0;
   virtual void each_state(absl::FunctionRef<void(const std::string& key, const std::string& state)> visit) const = 0;
 

@@ -13,11 +13,13 @@ class WideNumber;
 PENSTOCK_EXPORT WideNumber* copy_wide_number(const WideNumber& number);
 PENSTOCK_EXPORT void free_wide_number(WideNumber* number) noexcept;
 
-// An encoded sum is two numbers. If these are NaN and this mark, a string with the real sum follows: see docs/state-file.md.
+// An encoded sum is two numbers. If these are NaN and this mark, a string with the real sum follows: see
+// docs/state-file.md.
 inline constexpr double kWideSumMark = 0x1.50656E73p+1000;
 
-// R is double or long double. The exact value is sum_ + lost_ + *rest_. The first two suffice unless the numbers differ by
-// many orders of magnitude, or overflow. After an infinity or a NaN, only sum_ counts.
+// Adds numbers of the type R, which is double or long double, without rounding. The exact value is always sum_ + lost_
+// + *rest_. The first two suffice unless the numbers differ by many orders of magnitude, or overflow. After an infinity
+// or a NaN, only sum_ counts.
 template <class R>
 class PENSTOCK_EXPORT ExactSum {
  public:
@@ -73,12 +75,13 @@ class PENSTOCK_EXPORT ExactSum {
  private:
   ExactSum(R sum, R lost) : sum_(sum), lost_(lost) {}
 
-  // The rounding error of sum = a + b, by Knuth's TwoSum. It is not finite if any step overflows.
+  // Returns the rounding error of sum = a + b, by Knuth's TwoSum. It is not finite if any step overflows.
   static R error_of(R a, R b, R sum) {
     const R part = sum - a;
     return (a - (sum - part)) + (b - part);
   }
-  // Subtracting the larger operand never rounds. With -ffast-math, the compiler would drop all of these steps.
+  // Returns whether sum = a + b was not rounded. Subtracting the larger operand never rounds. With -ffast-math, the
+  // compiler would drop all of these steps, so each sum then takes the slow path.
   [[gnu::always_inline]] static bool is_exact([[maybe_unused]] R a, [[maybe_unused]] R b, [[maybe_unused]] R sum) {
 #if defined(__ASSOCIATIVE_MATH__) || __FINITE_MATH_ONLY__
     return false;
@@ -94,7 +97,7 @@ class PENSTOCK_EXPORT ExactSum {
 
   R sum_ = 0;
   R lost_ = 0;
-  WideNumber* rest_ = nullptr;  // owned
+  WideNumber* rest_ = nullptr;  // The sum owns it.
 };
 
 }  // namespace penstock::detail

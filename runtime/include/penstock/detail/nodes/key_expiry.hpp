@@ -1,6 +1,7 @@
 // Decides when keyed_process() forgets an idle key, by the time that the job has run.
 //
-// The time between two runs does not count. Otherwise an outage would remove the states of keys whose elements wait in a backlog.
+// The time between two runs does not count. Otherwise an outage would remove the states of keys whose elements wait in
+// a backlog.
 #pragma once
 
 #include <cstddef>
@@ -11,13 +12,16 @@
 
 namespace penstock::detail {
 
+// The state of a key, and the value of KeyExpiry::now() at its last element.
 template <class State>
 struct UsedState {
   State state;
   Duration used;
 };
 
-// Use it on the node's thread. drain() does not wait for its timer.
+// A clock that counts the running time of all runs of a job, with one timer for the oldest key. The node keeps its keys
+// in the order of their use, and drops those that are due. Use it on the node's thread. drain() does not wait for its
+// timer.
 class KeyExpiry {
  public:
   // Throws Error for invalid options. The timer calls `expire`.
@@ -34,12 +38,12 @@ class KeyExpiry {
  private:
   const Method expire_;
   std::optional<Duration> after_;
-  Duration earlier_{};  // the time of all runs before since_
+  Duration earlier_{};  // This is the time of all runs before since_.
   TimePoint since_;
   std::optional<Loop::Timer> timer_;
 };
 
-// These throw Error.
+// These throw the errors of a keyed_process() that has too many keys, or that has emitted into itself.
 [[noreturn]] void refuse_key(const NodeBase& node, std::size_t limit);
 [[noreturn]] void refuse_nested_step(const NodeBase& node);
 

@@ -12,13 +12,18 @@
 
 namespace penstock::detail {
 
+// Stores one row for each key. A new row replaces the old one, unless it comes from a refreshing source: then RowChoice
+// decides which row counts. A replaced entry is destroyed and made again, so Row need not be assignable. A tombstone
+// from a refresh stays as an entry, and readers must skip it.
 template <class K, class Row>
 class LatestRows {
  public:
+  // The row that counts for a key.
   struct Entry {
     Row row;
     Token token;
-    mutable RowChoice choice;  // a sweep visits each, and replaces only the entries that it changes
+    // It is mutable because a sweep visits each entry, and replaces only those whose row changes.
+    mutable RowChoice choice;
   };
 
   std::size_t size() const { return by_key_.size(); }
@@ -30,7 +35,8 @@ class LatestRows {
 
   const auto& by_key() const { return by_key_; }
 
-  // These return the tokens of the rows that have left. Release them last, because their callbacks may emit.
+  // set(), erase() and apply() return the tokens of the rows that have left. Release them last, because their callbacks
+  // may emit.
   Token set(K key, Row row, Token token, RowOrigin origin, bool is_tombstone) {
     const Entry* const old = is_refreshed_row(origin) ? find(key) : nullptr;
     if (old == nullptr) return put(std::move(key), std::move(row), std::move(token), RowChoice(origin, is_tombstone));
@@ -62,7 +68,7 @@ class LatestRows {
     return tokens;
   }
 
-  // The rows stay, because the next run may need them.
+  // Releases the tokens at the end of the stream. The rows stay, because the next run may need them.
   void release_tokens() {
     std::vector<Token> tokens;
     for (auto& [key, entry] : by_key_) {

@@ -18,6 +18,9 @@
 
 namespace penstock::detail {
 
+// Pairs each element of its left input with the latest row of its key from the right input. Elements wait until
+// TableLoad says that the table is complete, and then leave in their order, with the watermarks between them. The node
+// changes its rows only under a StateAccess::Change, because other threads may read them.
 template <class T, class Row, class Key, class RowKey, class Tombstone>
 class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::pair<T, std::optional<Row>>, T, Row>,
                    public StateAccess {
@@ -104,12 +107,13 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
   }
 
  protected:
-  // Whether no row can change any more, and no element waits. Thread-safe.
+  // Returns whether no row can change any more, and no element waits. It is thread-safe.
   bool has_final_table() const { return has_final_table_; }
   const Key& key_of_element() const { return key_; }
   const LatestRows<K, Row>& latest_rows() const { return rows_; }
 
  private:
+  // An element that waits for the table.
   struct Waiting {
     K key;
     T value;
@@ -137,7 +141,8 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
                  {std::move(key), keep<T>(std::forward<U>(value)), delivery.stamp()});
   }
 
-  // The stored key does not say whether its conversion was exact.
+  // Finds the row of an element that has waited. The stored key does not say whether its conversion was exact, so a
+  // converted key is computed again.
   const typename LatestRows<K, Row>::Entry* row_for(const Waiting& element) const {
     if constexpr (kConvertsKeys) {
       bool may_match = true;
@@ -189,7 +194,8 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
   const RowKey row_key_;
   const Tombstone is_tombstone_;
   LatestRows<K, Row> rows_;
-  ByEventTime<Waiting> waiting_;  // by the watermark before them
+  // The time of each element here is the watermark that came before it.
+  ByEventTime<Waiting> waiting_;
   EventNanos passed_ = kUntimed;
   TableLoad load_;
   bool has_ended_ = false;

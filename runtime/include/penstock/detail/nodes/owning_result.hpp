@@ -1,4 +1,4 @@
-// The views that the function of a map() with a queue returns.
+// Copies the data behind the views that the function of a map() with a queue returns.
 #pragma once
 
 #include <optional>
@@ -10,7 +10,8 @@
 
 namespace penstock::detail {
 
-// For the kinds of map() whose input may be gone before its result is emitted. It copies what the views in that result refer to.
+// Wraps the function of those kinds of map() whose input may be gone before its result is emitted. It copies the data
+// that the views in the result refer to, while the element still exists.
 template <class F, class T>
 struct WithOwningResult {
   auto operator()(const T& element) const {
@@ -28,7 +29,8 @@ struct WithOwningResult {
   F function;
 };
 
-// Whether a copy means the same as the view. A pointer or a std::reference_wrapper may stand for the object itself.
+// This is true if a copy means the same as the view. A pointer or a std::reference_wrapper may stand for the object
+// itself.
 template <class R>
 inline constexpr bool kIsAsGoodAsCopy =
     IsOwning<R> ? !std::is_reference_v<R> ||

@@ -12,7 +12,9 @@
 
 namespace penstock::detail {
 
-// With kDelays, each element stays for `interval`. Without it, the node does not read the clock.
+// Stores elements, and delivers them one at a time from its loop. Above `size` elements, each further one keeps the
+// delivery of its emit(), which waits until the element has a slot. With kDelays, each element stays for `interval`,
+// and snapshots save the queue. Without it, the node does not read the clock, and a barrier waits behind the elements.
 template <class T, bool kDelays>
 class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
  public:
@@ -62,7 +64,7 @@ class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
     [[no_unique_address]] Due due;
     T value;
     Stamp stamp;
-    Delivery delivery;  // of the emit() that waits for a slot
+    Delivery delivery;  // It belongs to the emit() that waits for a slot.
   };
 
   void wake() {
@@ -78,7 +80,8 @@ class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
     [[maybe_unused]] TimePoint now = TimePoint::min();
     do {
       if constexpr (kDelays) {
-        if (queue_.front().due > now) now = this->loop()->now();  // read once for all elements that are due
+        // The clock is read once for all elements that are due.
+        if (queue_.front().due > now) now = this->loop()->now();
         if (queue_.front().due > now) return wake();
       }
       const auto push = [this](Delivery& delivery) { this->push_down(take_front(), delivery); };
@@ -105,7 +108,8 @@ class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
 
   const std::size_t size_;
   const Duration interval_;
-  std::deque<Item> queue_;  // may exceed size_ by the number of emit() calls that wait
+  // The queue may exceed size_ by the number of emit() calls that wait.
+  std::deque<Item> queue_;
   InHand in_hand_;
   Backlog backlog_;
 };

@@ -11,7 +11,10 @@ namespace penstock::detail {
 
 class TableSweep;
 
-// Most keys have one row, which the table stores. For the others, this class has a copy of each *candidate*.
+// Decides which row counts for one key of look_up(). Most keys have one row, which the table stores, and this class
+// then has only its origin. If refreshing sources have several rows for the key, it keeps a copy of each *candidate*.
+// So another one can take over when the chosen row is deleted. Rows have no type here, so that all tables share this
+// code.
 class RowChoice {
  public:
   enum class Verdict : std::uint8_t { kSame, kChanged, kGone };
@@ -23,16 +26,17 @@ class RowChoice {
   // A tombstone from a refresh stays, because it hides the other rows of its key only while its source has it.
   bool is_tombstone() const { return is_tombstone_; }
 
-  // Another row has come for the key. Returns the row that counts now, which the caller must copy.
+  // Takes another row for the key. Returns the row that counts from now on, which the caller must copy.
   const void* add(const void* present, const void* row, RowOrigin origin, bool is_tombstone, const ElementCalls& calls);
-  // After kChanged, the caller must copy chosen(), and then call shrink().
+  // Drops the candidates that are gone. After kChanged, the caller must copy chosen(), and then call shrink().
   Verdict apply(const TableSweep& sweep);
   const void* chosen() const;
   void shrink();
 
-  // Only a plain candidate is saved, because the next run refreshes the others again. Returns it for the caller to write, or null.
+  // Saves the origin. Of the other candidates, only a plain one is saved, because the next run refreshes the rest.
+  // Returns that candidate for the caller to write, or null.
   const void* save(SavedState& saved) const;
-  // Returns true if such a row follows. Pass it to add_fallback().
+  // Loads the origin, and returns true if a plain candidate follows. Pass that row to add_fallback().
   bool load(SavedState& saved);
   void add_fallback(const void* present, const void* fallback, const ElementCalls& calls);
 

@@ -7,15 +7,17 @@ namespace penstock::detail {
 
 using RowOrigin = std::uint64_t;
 
-inline constexpr RowOrigin kPlainRow = 0;  // its source does not refresh it
-// These are from an earlier run.
+inline constexpr RowOrigin kPlainRow = 0;  // Its source does not refresh it.
+// These three are the origins of rows from an earlier run.
 inline constexpr RowOrigin kEarlierPlainRow = 1;
 inline constexpr RowOrigin kEarlierRefreshedRow = 2;
 inline constexpr RowOrigin kEarlierUnknownRow = 3;
-// All others consist of this bit, the number of a source and that of its row: see runtime/sources/table_refresh.hpp.
+// All other origins consist of this bit, the number of a source and that of its row: see
+// runtime/sources/table_refresh.hpp.
 inline constexpr RowOrigin kFirstRefreshedRow = RowOrigin{1} << 63U;
 inline constexpr unsigned kRowNumberBits = 44;
-// The partition of a row that was in flight at the last snapshot, which has not saved its origin. Sources count their rows from 1.
+// This is the partition of a row that was in flight at the last snapshot, which has not saved its origin. No other row
+// has it, because sources count their rows from 1.
 inline constexpr RowOrigin kRestoredRow = kFirstRefreshedRow;
 
 inline bool is_plain_row(RowOrigin origin) { return origin <= kEarlierPlainRow; }

@@ -8,19 +8,20 @@ namespace penstock::detail {
 
 class TableLoad;
 
-// A base of such a node. It only points to the table, so that only a program that reads it compiles the code for that.
+// A base class of a node whose states other threads may read. It only points to the table, so that only a program that
+// reads it compiles the code for that.
 //
-// A node without readers takes no lock. It only notes which thread is changing the table. The first reader creates the lock, and
-// waits for the end of that change. A thread that has the lock may take it again.
+// A node without readers takes no lock. It only notes which thread is changing the table. The first reader creates the
+// lock, and waits for the end of that change. A thread that has the lock may take it again.
 class StateAccess {
  public:
-  // The node keeps one while it changes its table, but not while it emits.
+  // A guard that keeps readers away. The node has one while it changes its table, but not while it emits.
   class Change {
    public:
     [[gnu::always_inline]] explicit Change(StateAccess& access)
         : access_(access), outer_(access.unlocked_.load(std::memory_order_relaxed)) {
       access.unlocked_.store(this_thread(), std::memory_order_relaxed);
-      std::atomic_signal_fence(std::memory_order_seq_cst);  // share() makes it a fence between threads
+      std::atomic_signal_fence(std::memory_order_seq_cst);  // share() makes it a fence between threads.
       is_locked_ = access.lock_.load(std::memory_order_relaxed) != nullptr;
       if (is_locked_) [[unlikely]]
         access.lock_for_change(outer_);
@@ -51,9 +52,9 @@ class StateAccess {
   const Table* table_as() const {
     return type_ == typeid(Table*) ? static_cast<const Table*>(table_) : nullptr;
   }
-  // Null except for look_up().
+  // Returns null unless the node is a look_up().
   TableLoad* table_load() const { return load_; }
-  // Call it before the first lock().
+  // Creates the lock. Call it before the first lock().
   void share();
   // Throws Error instead of a deadlock between the functions of two nodes.
   void lock();
@@ -68,8 +69,9 @@ class StateAccess {
   [[gnu::always_inline]] static const void* this_thread() { return __builtin_thread_pointer(); }
   void lock_for_change(const void* outer);
 
-  std::atomic<const void*> unlocked_{nullptr};  // the thread that changes the table without the lock
-  std::atomic<Lock*> lock_{nullptr};            // owned
+  // This identifies the thread that changes the table without the lock.
+  std::atomic<const void*> unlocked_{nullptr};
+  std::atomic<Lock*> lock_{nullptr};  // The object owns the lock.
   const void* const table_;
   const std::type_info& type_;
   TableLoad* const load_;

@@ -17,18 +17,20 @@ namespace penstock::detail {
 
 class TableSweep;
 
-// The table is loaded when its sources have caught up, and their rows have arrived. Use it on the node's thread.
+// Follows the sources of the table of a look_up(). The table is loaded when these have caught up, and their rows have
+// arrived. Until then, the class pauses the sources of the elements. News of a source counts only after a probe has
+// followed the rows that it had emitted. Use it on the node's thread.
 class TableLoad final : public JoinPause {
  public:
   enum class State : std::uint8_t {
     kLoading,
     kLoaded,
-    kBroken,  // a source has failed, or was closed before it had caught up
+    kBroken,  // A source has failed, or was closed before it had caught up.
   };
 
-  // Functions of the node.
+  // The functions of the node that this class calls.
   struct Calls {
-    void (*changed)(NodeBase& node, Delivery& delivery);  // look() may have another answer
+    void (*changed)(NodeBase& node, Delivery& delivery);  // look() may have another answer.
     void (*sweep)(NodeBase& node, const TableSweep& sweep);
   };
 
@@ -37,9 +39,9 @@ class TableLoad final : public JoinPause {
 
   bool is_loaded() const { return state_ == State::kLoaded; }
   State look();
-  // The last answer of look(), for any thread.
+  // Returns the last answer of look(). Any thread may call it.
   State state_for_reader();
-  // For the elements, if it is broken.
+  // Returns the error with which elements fail while the state is kBroken.
   std::exception_ptr error() const;
   // Call it for each element that need not wait.
   void before_look_up() {
@@ -81,16 +83,17 @@ class TableLoad final : public JoinPause {
   const Owned<Sources> table_sources_;
   std::atomic<State> state_{State::kLoading};
   std::atomic<bool> has_reader_{false};
-  bool is_outdated_ = false;  // it has broken after it was loaded
+  bool is_outdated_ = false;  // The table has broken after it was loaded.
   bool was_loaded_ = false;
   bool may_be_restoring_ = true;
   std::string broken_source_;
   enum class Probing : std::uint8_t { kIdle, kSending, kSent } probe_ = Probing::kIdle;
   std::optional<Loop::Timer> log_timer_;
-  std::optional<TimePoint> stopped_since_;  // of stopped_source()
+  std::optional<TimePoint> stopped_since_;  // Since then, stopped_source() has found a source.
 };
 
-// Keeps the times and watermarks of the table away from look_up().
+// A node between a table and its look_up(). It removes the times and watermarks of the rows, so that these do not hold
+// back the watermark of the elements.
 template <class Row>
 class TableNode : public Operator<TableNode<Row>, Row, Row> {
  public:
@@ -99,7 +102,7 @@ class TableNode : public Operator<TableNode<Row>, Row, Row> {
 
   template <class U>
   void receive(U&& row, Delivery& delivery) noexcept {
-    const WithTime none(delivery, kUntimed, delivery.origin());  // which may be the origin of the row
+    const WithTime none(delivery, kUntimed, delivery.origin());  // The origin may be that of the row.
     this->push_down(std::forward<U>(row), delivery);
   }
   EventNanos on_watermark(EventNanos /*watermark*/, Delivery& /*delivery*/) override { return kUntimed; }

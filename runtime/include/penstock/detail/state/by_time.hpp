@@ -12,7 +12,8 @@
 
 namespace penstock::detail {
 
-// For SortedRuns: equal times are in the order of their arrival.
+// Refers to a value in Slabs from a SortedRuns. Only the time is compared, so equal times keep the order of their
+// arrival.
 struct TimedId {
   bool operator<(const TimedId& other) const { return time < other.time; }
 
@@ -20,12 +21,16 @@ struct TimedId {
   SlabId id;
 };
 
+// A value with its event time.
 template <class Item>
 struct Timed {
   EventNanos time;
   Item item;
 };
 
+// A priority queue for the elements that wait in a node. An entry never changes, so a snapshot saves it once, as a row
+// that begins with its time. Rows are loaded in the order of their arrival, so equal times keep their order across
+// runs. If the rows have keys, a new shard loads only its own.
 template <class Item>
 class ByEventTime {
  public:
@@ -50,6 +55,7 @@ class ByEventTime {
     return items_[id].take();
   }
 
+  // Saves each new entry with write(item), or loads all entries with read(), which returns the item.
   template <class Write, class Read>
   void saves(SavedState& saved, const Write& write, const Read& read) {
     const auto write_entry = [&](Timed<Item>& entry) {
@@ -65,6 +71,7 @@ class ByEventTime {
 
  private:
   using Items = Slabs<typename SavedTable<Timed<Item>>::Row>;
+  // Erases an entry after its value has been moved out, even if that move throws.
   struct Erases {
     ~Erases() { items.erase(id); }
     Items& items;

@@ -15,12 +15,15 @@ namespace penstock::detail {
 class SavedRow;
 struct RowChanges;
 
-// An upgrade or another key function can give a loaded row the key of an earlier one.
+// Says what happens if a loaded row has the key of an earlier one. An upgrade or another key function can cause that.
 enum class EqualKeys : std::uint8_t {
   kRefuse,
-  kMerge,  // only if no element is lost by that
+  kMerge,  // Use it only if no element is lost by a merge.
 };
 
+// Tracks which rows of one table were created, changed or destroyed since the last snapshot, and gives the rows their
+// ids in the state. Tracking begins when persist() first loads or saves the table. That is why persist() refuses a
+// table that already has rows.
 class SavedRows {
  public:
   SavedRows();
@@ -28,13 +31,13 @@ class SavedRows {
   SavedRows(const SavedRows&) = delete;
   SavedRows& operator=(const SavedRows&) = delete;
 
-  // Rows are loaded in the order in which they first changed. To replace that order, call reorder() and then put_before()
-  // for all changed rows, from the last to the first.
+  // Rows are loaded in the order in which they first changed. To replace that order, call reorder() and then
+  // put_before() for all changed rows, from the last to the first.
   void reorder();
   void put_before(SavedRow& row);
 
  protected:
-  // Compiles faster than two FunctionRefs.
+  // The functions that write and read a row. This struct compiles faster than two FunctionRefs.
   struct Calls {
     const void* write;
     void (*call_write)(const void* write, SavedRow& row);
@@ -47,15 +50,17 @@ class SavedRows {
   friend class penstock::SavedState;
   friend class SavedRow;
 
-  Owned<RowChanges> changes_;  // null in a graph without persist()
+  Owned<RowChanges> changes_;  // It is null in a graph without persist().
 };
 
+// The base class of a row. The table has its address while it is changed, so a row cannot be copied or moved. Without
+// persist(), a change costs only the test of one pointer.
 class SavedRow {
  public:
   SavedRow(const SavedRow&) = delete;
   SavedRow& operator=(const SavedRow&) = delete;
 
-  // Since the last snapshot.
+  // Returns whether the row has changed since the last snapshot.
   bool has_changed() const { return change_ != 0; }
   // Removes the row from later snapshots now, although it is destroyed later.
   void leave() {
@@ -79,8 +84,8 @@ class SavedRow {
   void forget();
 
   RowChanges* changes_;
-  std::uint32_t id_ = 0;      // in the file; 0 until it is saved
-  std::uint32_t change_ = 0;  // its position among the changes, counted from 1
+  std::uint32_t id_ = 0;      // This is its id in the state, or 0 until it is saved.
+  std::uint32_t change_ = 0;  // This is its position among the changes, counted from 1, or 0.
 };
 
 }  // namespace penstock::detail

@@ -10,11 +10,15 @@
 
 namespace penstock::detail {
 
-// The node keeps the rows in containers of its choice, whose entries do not move. A row notes by itself when it is created,
-// changed or destroyed, so the node cannot forget that. The table must outlive its rows.
+// A set of values that snapshots save as separate rows. The node keeps the rows in containers of its choice, whose
+// entries do not move. A row notes by itself when it is created, changed or destroyed, so the node cannot forget that.
+// The table must outlive its rows.
+//
+// A node with keys uses KeyedState instead, which also skips the rows of other shards.
 template <class V>
 class SavedTable : public SavedRows {
  public:
+  // One value. It is constant except through change() and take(), so no change can escape the next snapshot.
   class Row : public SavedRow {
    public:
     template <class... Parts>
@@ -24,12 +28,12 @@ class SavedTable : public SavedRows {
 
     const V& operator*() const { return value_; }
     const V* operator->() const { return &value_; }
-    // The reference may be used until the next snapshot.
+    // Marks the row as changed. The reference may be used until the next snapshot.
     V& change() {
       touch();
       return value_;
     }
-    // For a row that is about to be destroyed.
+    // Moves the value out of a row that is about to be destroyed.
     V take() {
       leave();
       return std::move(value_);
@@ -40,8 +44,8 @@ class SavedTable : public SavedRows {
     V value_;
   };
 
-  // Saves the changed rows with write(), or calls read() for each row of the file. read() must create one Row, unless it has
-  // one with that key or SavedState::is_foreign_row(). `size` is the number of rows that the node has.
+  // Saves the changed rows with write(), or calls read() for each row of the file. read() must create one Row, unless
+  // it has one with that key or SavedState::is_foreign_row(). `size` is the number of rows that the node has.
   template <class Write, class Read>
   void saves(SavedState& saved, std::size_t size, const Write& write, const Read& read,
              EqualKeys equal = EqualKeys::kRefuse) {

@@ -12,7 +12,9 @@
 
 namespace penstock::detail {
 
-// It stores the hashes, so it grows without reading a key. All bits of a hash must be well mixed.
+// The hash index of FlatTable and IndexedMap. A slot has a hash and an id, and the owner stores the values and compares
+// the keys. So the index grows without reading a key. At most three quarters of the slots are in use, so each search
+// ends at an empty one. All bits of a hash must be well mixed.
 class FlatIndex {
  public:
   FlatIndex() = default;
@@ -46,7 +48,7 @@ class FlatIndex {
     ++size_;
   }
 
-  // Later slots move up, so no marks of erased slots pile up.
+  // Erases an id that the index has. Later slots move up, so no marks of erased slots pile up.
   void erase(std::uint32_t hash, SlabId id) {
     std::uint32_t hole = home(hash);
     while (slots_[hole].id != id) hole = after(hole);
@@ -87,7 +89,8 @@ class FlatIndex {
   void shrink();
   void resize(std::uint32_t capacity);
 
-  Slot* slots_ = nullptr;  // owned; see owned.hpp for the cost of std::unique_ptr
+  // The index owns the slots. owned.hpp explains the cost of std::unique_ptr.
+  Slot* slots_ = nullptr;
   std::uint32_t capacity_ = 0;
   std::uint32_t size_ = 0;
 };

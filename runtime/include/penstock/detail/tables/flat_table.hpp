@@ -13,10 +13,12 @@
 
 namespace penstock::detail {
 
-// Entry is K, or a pair that begins with it. An iterator stays valid until its entry is erased or the table is moved. The order
+// The common part of FlatMap and FlatSet. It keeps the entries in Slabs, and finds their ids with a FlatIndex. Entry is
+// K, or a pair that begins with it. An iterator stays valid until its entry is erased or the table is moved. The order
 // of the entries depends on the calls, and not on the hashes.
 template <class K, class Entry>
 class FlatTable {
+  // Visits the entries in the order of their ids.
   template <class Seen>
   class Iterator {
    public:
@@ -70,8 +72,9 @@ class FlatTable {
   const_iterator find(const K& key) const { return {entries_, id_of(key, hash_of_key(key))}; }
   bool contains(const K& key) const { return find(key) != end(); }
 
+  // Loads the slot of the key in the index into the cache.
   void prefetch(const K& key) const { index_.prefetch(hash_of_key(key)); }
-  // The second step, which needs the memory of the first.
+  // Loads the entry of the key into the cache. It reads the index, so call prefetch() some time before.
   void prefetch_entry(const K& key) const {
     const SlabId id = index_.find(hash_of_key(key), [](SlabId /*id*/) { return true; });
     if (id != kNoSlabId) detail::prefetch(entries_[id]);
@@ -84,10 +87,10 @@ class FlatTable {
   void clear() { *this = FlatTable(); }
 
  protected:
-  // Compiles faster than a std::pair.
+  // The result of an insertion. It compiles faster than a std::pair.
   struct Found {
     iterator first;
-    bool second;  // whether the entry is new
+    bool second;  // It says whether the entry is new.
   };
 
   template <class... Parts>
@@ -123,7 +126,8 @@ class FlatTable {
     return id;
   }
 
-  FlatIndex index_;  // first, so that an assignment has replaced it when it destroys the old entries
+  // The index comes first, so that an assignment has replaced it when it destroys the old entries.
+  FlatIndex index_;
   Slabs<Entry> entries_;
 };
 
@@ -134,6 +138,7 @@ struct MadeInPlace {
   Make& make;
 };
 
+// A hash map whose entries never move, so its values need not be movable. It has a part of the interface of std::map.
 template <class K, class V>
 class FlatMap : public FlatTable<K, std::pair<const K, V>> {
  public:
@@ -142,7 +147,7 @@ class FlatMap : public FlatTable<K, std::pair<const K, V>> {
   template <class Key, class... Parts>
     requires std::same_as<std::remove_cvref_t<Key>, K>
   auto try_emplace(Key&& key, Parts&&... parts) {
-    // NOLINTBEGIN(bugprone-use-after-move): the key moves after the search
+    // NOLINTBEGIN(bugprone-use-after-move): The key moves only after the search.
     // Tuples of the parts would take long to compile.
     if constexpr (sizeof...(Parts) == 0) {
       return this->find_or_add(key, std::piecewise_construct, std::forward_as_tuple(std::forward<Key>(key)),
@@ -157,7 +162,7 @@ class FlatMap : public FlatTable<K, std::pair<const K, V>> {
   }
 };
 
-// It is encoded like other sets.
+// A hash set whose entries never move. It has the functions that codecs need, so it is encoded like other sets.
 template <class K>
 class FlatSet : public FlatTable<K, K> {
  public:

@@ -1,7 +1,7 @@
 // A std::map with a hash index, for structs as keys.
 //
-// The < of a struct may ignore a member or the case of letters, and no compiler says whether it does. So only the map can prove
-// that a key is new. The index finds the keys that are known in this very spelling.
+// The < of a struct may ignore a member or the case of letters, and no compiler says whether it does. So only the map
+// can prove that a key is new. The index finds the keys that are known in this very spelling.
 #pragma once
 
 #include <cstddef>
@@ -16,6 +16,8 @@
 
 namespace penstock::detail {
 
+// The map owns the entries, and decides which keys are equal. The index is only a cache of iterators, so it may lack
+// any key, and is dropped whenever it cannot be kept right. Entries never move.
 template <class K, class V>
 class IndexedMap {
   using Map = std::map<K, V>;
@@ -58,7 +60,7 @@ class IndexedMap {
       index_.erase(hash, id);
       known_.erase(id);
     } else {
-      drop_index();  // a mutable member may have changed the hash
+      drop_index();  // A mutable member may have changed the hash.
     }
     map_.extract(entry);
   }

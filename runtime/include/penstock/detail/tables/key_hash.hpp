@@ -32,14 +32,14 @@ concept Ordered = requires(const K& key) {
   { key < key } -> std::convertible_to<bool>;
 };
 
-// How much Penstock knows about the values of a type.
+// Says how much Penstock knows about the values of a type.
 enum class Insight : std::uint8_t {
   kNone,
-  kParts,  // it has only plain parts, but its < may treat different ones as equal
-  kFull,   // its < and == compare all of them
+  kParts,  // The type has only plain parts, but its < may treat different ones as equal.
+  kFull,   // Its < and == compare all of its parts.
 };
 
-// The syntax of a call does not find the built-in operators.
+// This detects operators that the program has defined, because the syntax of a call does not find the built-in ones.
 template <class E>
 concept HasOwnComparison = requires(const E& value) { operator<(value, value); } || requires(const E& value) {
   operator<=>(value, value);
@@ -54,7 +54,7 @@ inline constexpr bool kIsPlainVector = false;
 template <class T>
 inline constexpr bool kIsPlainVector<std::vector<T>> = !std::is_same_v<T, bool>;
 
-// The depth ends the search in types that contain themselves.
+// Looks through the parts of a type. The depth ends the search in types that contain themselves.
 template <class T, int kDepth = 6>
 consteval Insight insight_into() {
   if constexpr (kDepth == 0 || !std::is_copy_assignable_v<T>) {
@@ -64,7 +64,7 @@ consteval Insight insight_into() {
   } else if constexpr (std::is_enum_v<T>) {
     return HasOwnComparison<T> ? Insight::kParts : Insight::kFull;
   } else if constexpr (OneOf<T, float, double>) {
-    return Insight::kParts;  // because of NaN
+    return Insight::kParts;  // NaN does not equal itself.
   } else if constexpr (kIsDuration<T> || kIs<T, std::chrono::time_point>) {
     return insight_into<typename T::rep, kDepth - 1>();
   } else if constexpr (kIs<T, std::optional> || kIsStdArray<T> || kIsPlainVector<T>) {
@@ -82,7 +82,7 @@ consteval Insight insight_into() {
   }
 }
 
-// Integers, strings and tuples of these. No program can change how they compare.
+// Plain keys are integers, strings and tuples of these. No program can change how they compare.
 template <class K>
 inline constexpr bool kIsPlainKey = (std::is_integral_v<K> && sizeof(K) <= 8) || OwnedString<K>;
 template <class A, class B>
@@ -103,6 +103,7 @@ template <class K>
   }
 }
 
+// Returns its argument. Throws Error for a key such as NaN, which no table could find again.
 template <class K>
 const K& checked_key(const K& key) {
   if constexpr (std::equality_comparable<K> && !kIsPlainKey<K>) {
@@ -111,6 +112,8 @@ const K& checked_key(const K& key) {
   return key;
 }
 
+// Mixes the parts of a key into one hash. The hashes are only for tables in memory, and may differ between releases.
+// stable_hash.hpp has those that decide the shard of a key.
 class KeyHasher {
  public:
   std::uint32_t hash() const { return static_cast<std::uint32_t>(state_ * 0xD6E8FEB86659FD93 >> 32U); }
@@ -162,7 +165,7 @@ class KeyHasher {
   std::uint64_t state_ = 0x243F6A8885A308D3;
 };
 
-// It mixes std::hash too, which is the identity for integers.
+// Returns the hash of a key. It also mixes the result of std::hash, which is the identity for integers.
 template <class K>
 inline std::uint32_t hash_of_key(const K& key) {
   KeyHasher hasher;

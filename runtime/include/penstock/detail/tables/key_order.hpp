@@ -1,4 +1,5 @@
-// Sorts the entries of a table by their keys. Most of that work needs only a number for each key, which saves cache misses.
+// Sorts the entries of a table by their keys. Most of that work needs only a number for each key, which saves cache
+// misses.
 #pragma once
 
 #include <cstdint>
@@ -11,10 +12,10 @@
 
 namespace penstock::detail {
 
-// The first eight bytes, as a big-endian number.
+// Returns the first eight bytes as a big-endian number.
 std::uint64_t rank_of_text(const std::string& text);
 
-// A key with a lower rank is less. Requires kIsPlainKey<K>.
+// Returns a number such that a key with a lower rank is less. It requires kIsPlainKey<K>.
 template <class K>
 std::uint64_t rank_of_key(const K& key) {
   if constexpr (OwnedString<K>) {
@@ -26,7 +27,7 @@ std::uint64_t rank_of_key(const K& key) {
   }
 }
 
-// comes_first() decides between equal ranks.
+// Sorts the entries by their ranks. comes_first() decides between equal ranks.
 void sort_by_rank(std::vector<void*>& entries, std::uint64_t (*rank_of)(void*), bool (*comes_first)(void*, void*));
 
 }  // namespace penstock::detail

@@ -8,7 +8,7 @@
 
 namespace penstock::detail {
 
-// The base class of the values.
+// The base class of the values of a NumberedList. The list sets both members.
 struct NumberedValue {
   virtual ~NumberedValue() = default;
 
@@ -16,6 +16,8 @@ struct NumberedValue {
   NumberedValue* next = nullptr;
 };
 
+// The part of NumberedList that does not depend on the type of the values. An ordered index owns the values, and their
+// `next` pointers follow the same order, so a walk needs no search.
 class NumberedListBase {
  public:
   NumberedListBase();
@@ -36,7 +38,8 @@ class NumberedListBase {
   Owned<Index> index_;
 };
 
-// The pointers are null if there is no such value.
+// Owns values that derive from NumberedValue, each with a different number. Values never move. The functions that
+// return pointers return null if there is no such value.
 template <class V>
 class NumberedList : public NumberedListBase {
  public:
@@ -44,7 +47,7 @@ class NumberedList : public NumberedListBase {
   // Returns the first value whose number is not below this one.
   V* from(std::int64_t number) const { return static_cast<V*>(lower_bound(number)); }
   V* after(const V* value) const { return static_cast<V*>(value->next); }
-  // Adds the value if it is missing.
+  // Returns the value with this number, and adds it if it is missing.
   V& operator[](std::int64_t number) { return static_cast<V&>(find_or_add(number, &make)); }
 
  private:

@@ -28,7 +28,7 @@ void prefetch(const T& value) {
   prefetch_line(bytes + sizeof(T) - 1);
 }
 
-// For a value that will be destroyed: the starts of its strings, which the allocator reads.
+// Prefetches the starts of the strings in a value that will be destroyed, because the allocator reads them.
 template <class T>
 void prefetch_strings(const T& value) {
   if constexpr (std::is_same_v<T, std::string>) {

@@ -1,5 +1,5 @@
-// A short string as two numbers. Keys differ in their lengths, so a loop or a call of memcmp() would mispredict a branch for
-// most of them.
+// A short string as two numbers. Keys differ in their lengths, so a loop or a call of memcmp() would mispredict a
+// branch for most of them.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +15,7 @@ inline std::uint64_t eight_bytes_at(const char* bytes) {
   return word;
 }
 
+// The bytes of a string, padded with zeros, and its length. Two strings are equal exactly if both numbers are.
 struct ShortText {
   static constexpr std::size_t kMostBytes = 15;
 
@@ -35,7 +36,7 @@ struct ShortText {
   bool operator==(const ShortText& other) const { return ((first ^ other.first) | (second ^ other.second)) == 0; }
 
   std::uint64_t first;
-  std::uint64_t second;  // with the length in its last byte
+  std::uint64_t second;  // Its last byte is the length.
 
  private:
   [[gnu::visibility("hidden")]] alignas(32) static constexpr char kMask[32] =

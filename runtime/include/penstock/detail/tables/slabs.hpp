@@ -14,9 +14,11 @@ namespace penstock::detail {
 using SlabId = std::uint32_t;
 inline constexpr SlabId kNoSlabId = ~SlabId{0};
 
-// The part of Slabs that does not depend on the type of the values.
+// The part of Slabs that does not depend on the type of the values. It allocates the slabs and hands out ids. An id
+// consists of the number of a slab and a position in it. The slabs that have room form a list.
 class SlabPool {
  public:
+  // Returns the number of values, including those that are being made or destroyed.
   std::size_t size() const { return taken_; }
   // Returns the first id in use that is not below `from`, or kNoSlabId.
   SlabId next(SlabId from) const {
@@ -33,12 +35,13 @@ class SlabPool {
   ~SlabPool();
 
   static constexpr SlabId kWidth = 64;
-  static constexpr SlabId kSmallSlabs = 5;  // of 2, 4, 8, 16 and 32 values
+  static constexpr SlabId kSmallSlabs = 5;  // These have 2, 4, 8, 16 and 32 values.
   static constexpr std::uint64_t kAll = ~std::uint64_t{0};
 
+  // The memory for up to 64 values. Each mask has one bit for each position.
   struct Slab {
-    void* values;         // null while it is unused
-    std::uint64_t taken;  // also by values that are being made or destroyed
+    void* values;         // It is null while the slab is unused.
+    std::uint64_t taken;  // It includes the values that are being made or destroyed.
     std::uint64_t live;
     SlabId next_open;
   };
@@ -75,14 +78,15 @@ class SlabPool {
   void free_memory(SlabId number);
 
   std::vector<Slab> slabs_;
-  SlabId open_ = kNoSlabId;  // the first of the slabs that have room
+  SlabId open_ = kNoSlabId;  // This is the first of the slabs that have room.
   SlabId spare_ = kNoSlabId;
   SlabId taken_ = 0;
   std::uint32_t alignment_ = 0;
 };
 
-// A slab has up to 64 values, and is freed after its last one. The constructor and the destructor of a value may use the
-// container, because the callback of a token may emit.
+// Owns values, and gives each an id that stays valid until the value is erased. Ids are used again. A slab has up to 64
+// values, and is freed after its last one. The constructor and the destructor of a value may use the container, because
+// the callback of a token may emit.
 template <class T>
 class Slabs : public SlabPool {
  public:

@@ -1,4 +1,5 @@
-// A sorted sequence of small entries, in short arrays. It is fastest for entries that come nearly in order and leave at the front.
+// A sorted sequence of small entries, in short arrays. It is fastest for entries that come nearly in order and leave at
+// the front.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +14,9 @@
 
 namespace penstock::detail {
 
-// Equal entries are in the order of their insertion. A single entry needs no allocation.
+// Keeps its entries sorted by <, in arrays called runs. No run is empty, and an insertion moves only the entries of one
+// run. Equal entries are in the order of their insertion. A single entry needs no allocation. Each change invalidates
+// all pointers to entries.
 //
 // Searches take a predicate `is_before`, which is true for the entries up to some position and false from there on.
 template <class Entry>
@@ -24,7 +27,7 @@ class SortedRuns {
   std::size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
   const Entry& front() const { return has_runs() ? first_run()->front() : only_; }
-  // For prefetching: an entry that is at most so many positions after the first one.
+  // Returns an entry that is at most so many positions after the first one. It serves for prefetching.
   const Entry& near_front(std::size_t positions) const {
     if (!has_runs()) return only_;
     const Run* run = first_run();
@@ -137,7 +140,7 @@ class SortedRuns {
     *place = entry;
   }
 
-  // The last run that does not begin after the entry, or else the first one.
+  // Returns the last run that does not begin after the entry, or else the first one.
   Run* run_for(const Entry& entry) const {
     constexpr std::size_t kNear = 12;
     Run* const first = first_run();
@@ -163,7 +166,7 @@ class SortedRuns {
     std::prev(many_->items.insert(many_->position_of(run + 1), std::move(later)))->items.resize(kept);
   }
 
-  // There is another run.
+  // Removes a run that has become empty. There must be another run.
   [[gnu::noinline]] void remove(Run* run) {
     *run = {};
     many_->erase(run);
@@ -172,7 +175,7 @@ class SortedRuns {
     if (many_->items.size() * 8 < many_->items.capacity()) many_->items.shrink_to_fit();
   }
 
-  // The entries are in one of these. No run is empty.
+  // The entries are in exactly one of the next three members.
   Entry only_ = {};
   mutable Run run_;
   Owned<Runs> many_;

@@ -12,19 +12,20 @@ namespace penstock {
 
 // Describes aggregates for aggregate_all(). It has the same functions as a window.
 struct OfWindow : detail::WindowAggregates<OfWindow> {
-  // A custom aggregate: see aggregates.hpp.
+  // Describes a custom aggregate: see aggregates.hpp.
   template <class A, class P = std::identity>
   auto aggregate(A aggregate, P projection = {}) const {
     return detail::Measure<A, P>{std::move(aggregate), std::move(projection)};
   }
-  // All elements, as a vector.
+  // Describes a vector of all elements.
   static detail::CollectAll collect() { return {}; }
 };
 inline constexpr OfWindow of_window{};
 
 namespace detail {
 
-// Derived has make_node(measure).
+// A base class that gives a description of windows its functions for aggregates, such as sum() and collect(). Each of
+// them passes a measure to Derived::make_node(), which adds the node to the graph.
 template <class Derived, class T>
 class FoldAggregates : public WindowAggregates<Derived> {
  public:

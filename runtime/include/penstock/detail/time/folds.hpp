@@ -27,16 +27,18 @@
 
 namespace penstock::detail {
 
+// The choice of the user: an aggregate, and the projection that selects its input from an element.
 template <class A, class P>
 struct Measure {
   A aggregate;
   P projection;
 };
 
-// Stands for collect().
+// This measure stands for collect().
 struct CollectAll {};
 
-// Reorders the values. Returns NaN if there are none, which only a state file can cause.
+// These return a quantile, and reorder the values. The result is NaN if there are none, which only a state file can
+// cause.
 double quantile_of(std::vector<double>& values, double q);
 long double quantile_of(std::vector<long double>& values, double q);
 
@@ -45,7 +47,7 @@ void copy_to_end(std::vector<Item>& older, const std::vector<Item>& newer) {
   for (const auto& item : newer) older.push_back(item);
 }
 
-// Whether the aggregate only chooses among the values.
+// This is true if the aggregate only chooses among the values, so that its results have no roundings.
 template <class A>
 inline constexpr bool kSelects = OneOf<A, aggregates::Min, aggregates::Max, CountDistinct>;
 template <class P, bool kHighest>
@@ -59,7 +61,7 @@ concept Commutative =
     (OneOf<A, aggregates::Sum, aggregates::Min, aggregates::Max> && std::is_arithmetic_v<V>) ||
     requires { requires A::is_commutative; };
 
-// An aggregate may have other members with these names.
+// These two concepts check the whole signature, because an aggregate may have other members named add or merge.
 template <class A, class State, class V>
 concept AddsInPlace = requires(const A& aggregate, State& state, const V& value) {
   { aggregate.add(state, value) } -> std::same_as<void>;
@@ -69,10 +71,13 @@ concept MergesInPlace = requires(const A& aggregate, State& older, const State& 
   { aggregate.merge(older, newer) } -> std::same_as<void>;
 };
 
-// kMerges says whether windows merge.
+// The fold for elements of type T and the measure M. kMerges says whether whole windows merge, as sessions do. A fold
+// is immutable, and the node stores the states.
 template <class T, class M, bool kMerges>
 struct Fold;
 
+// The general fold, which calls the functions of the aggregate. It prefers add() and merge() to combine(), because
+// these change the state in place.
 template <class T, class A, class P, bool kMerges>
 struct Fold<T, Measure<A, P>, kMerges> {
   using V = ValueFor<A, P, T>;
@@ -85,7 +90,7 @@ struct Fold<T, Measure<A, P>, kMerges> {
   static constexpr bool kCommutes = Commutative<A, V>;
   static constexpr bool kCopies = !kAdds && !MergesInPlace<Used, State> && !std::is_trivially_copyable_v<State>;
 
-  // A reference into the element, if the projection returns one.
+  // The projected value. It refers into the element if the projection returns a reference.
   struct Projected {
     std::conditional_t<std::is_lvalue_reference_v<ValueFrom<A, P, T>>, const V&, V> value;
   };
@@ -125,7 +130,8 @@ struct Fold<T, Measure<A, P>, kMerges> {
   Measure<A, P> of;
 };
 
-// Sum and Mean have no add() themselves, because a derived aggregate with its own of() would inherit it.
+// The fold of means and of floating-point sums, which adds in place. Sum and Mean have no add() themselves, because a
+// derived aggregate with its own of() would inherit it.
 template <class T, class A, class P, bool kMerges>
   requires(std::same_as<A, aggregates::Mean> && !SkipsMissing<A, ValueFor<A, P, T>>) ||
           (std::same_as<A, aggregates::Sum> && std::is_floating_point_v<ValueFor<A, P, T>>)
@@ -156,6 +162,7 @@ struct Fold<T, Measure<A, P>, kMerges> {
   Measure<A, P> of;
 };
 
+// The fold of quantiles. It stores all values unsorted, and selects among them only for a result.
 template <class T, class A, class P, bool kMerges>
   requires(std::same_as<A, aggregates::Quantile> && !SkipsMissing<A, ValueFor<A, P, T>>)
 struct Fold<T, Measure<A, P>, kMerges> {
@@ -178,7 +185,8 @@ struct Fold<T, Measure<A, P>, kMerges> {
   Measure<A, P> of;
 };
 
-// Elements without a time all have the same one, so the order of arrival decides.
+// The fold of first() and last(), which go by event time. Elements without a time all have the same one, so the order
+// of arrival decides between them.
 template <class T, class A, class P, bool kMerges>
   requires OneOf<A, aggregates::First, aggregates::Last>
 struct Fold<T, Measure<A, P>, kMerges> {
@@ -201,7 +209,8 @@ struct Fold<T, Measure<A, P>, kMerges> {
   Measure<A, P> of;
 };
 
-// The projection returns an optional. The state is empty until a value comes, and then it is that of the same aggregate.
+// The fold for a projection that returns an optional. The state is empty until a value comes. Then it is the state of
+// the same aggregate for plain values.
 template <class T, class A, class P, bool kMerges>
   requires SkipsMissing<A, ValueFor<A, P, T>>
 struct Fold<T, Measure<A, P>, kMerges> {
@@ -242,14 +251,14 @@ struct Fold<T, Measure<A, P>, kMerges> {
   Inner inner;
 };
 
-// Windows that merge have no order of arrival, so their elements are sorted by time.
+// The fold of collect(). Windows that merge have no order of arrival, so their elements are sorted by time.
 template <class T, bool kMerges>
 struct Fold<T, CollectAll, kMerges> {
   static_assert(kCopyable<T>, "collect() of a window copies the elements: map() others to a std::shared_ptr");
   using Input = std::pair<const T*, EventNanos>;
   struct State {
     std::vector<T> elements;
-    std::vector<EventNanos> times;  // only with kMerges
+    std::vector<EventNanos> times;  // It is empty without kMerges.
   };
   using Result = std::vector<T>;
   using Calculated = bool;
@@ -275,7 +284,8 @@ struct Fold<T, CollectAll, kMerges> {
     if (order.empty()) return last ? std::move(state.elements) : Result(state.elements);
     Result sorted;
     sorted.reserve(order.size());
-    for (const std::size_t index : order) sorted.push_back(state.elements.at(index));  // may be from a file
+    // The index is checked, because the state may come from a damaged file.
+    for (const std::size_t index : order) sorted.push_back(state.elements.at(index));
     return sorted;
   }
   static std::string name() { return "collect"; }
@@ -283,6 +293,7 @@ struct Fold<T, CollectAll, kMerges> {
   CollectAll of;
 };
 
+// The fold of aggregate_all(). It passes each call to the folds of all measures, and has tuples of their types.
 template <class T, class... M, bool kMerges>
 struct Fold<T, std::tuple<M...>, kMerges> {
   using Input = std::tuple<typename Fold<T, M, kMerges>::Input...>;

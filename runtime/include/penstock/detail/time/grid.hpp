@@ -11,24 +11,27 @@ namespace penstock::detail {
 
 class CalendarGrid;
 
+// Converts between event times and the numbers of windows, and holds the checked arguments of tumbling() or hopping().
+// It has no state, so the client and its workers compute the same bounds from their own copies. All results saturate at
+// the ends of the range of times.
 class Grid {
  public:
   // Throws Error for invalid arguments, or if the elements of `upstream` have no times.
   Grid(const char* its_kind, NodeBase& upstream, Interval its_size, Interval its_step,
        const EventWindowOptions& its_options);
 
-  // The same without the checks of a stream, for a worker.
+  // A worker has no stream, so this constructor checks only the arguments.
   Grid(const char* its_kind, Interval its_size, Interval its_step, const EventWindowOptions& its_options);
   Grid(const Grid& other);
   Grid& operator=(const Grid& other);
   ~Grid();
 
-  // Empty if first > last.
+  // A range of windows that includes both ends. It is empty if first > last.
   struct Numbers {
     std::int64_t first;
     std::int64_t last;
   };
-  // The times from `from` to before `to` are in the same windows.
+  // The times from `from` to before `to`, which are all in the same windows.
   struct Slice {
     bool contains(EventNanos time) const { return time >= from && time < to; }
 
@@ -37,9 +40,9 @@ class Grid {
     EventNanos to = 0;
   };
   Slice slice_at(EventNanos time) const;
-  // The first watermark after this one at which early results are due, or kEndOfTime.
+  // Returns the first watermark after this one at which early results are due, or kEndOfTime.
   EventNanos next_early(EventNanos watermark) const;
-  // The same for any results.
+  // Returns the first watermark after this one at which any results are due.
   EventNanos next_due(EventNanos watermark) const;
   EventNanos start(std::int64_t window) const;
   EventNanos end(std::int64_t window) const;
@@ -54,7 +57,8 @@ class Grid {
  private:
   Numbers windows_at(EventNanos time) const;
 
-  std::shared_ptr<const CalendarGrid> calendar_;  // null for windows of a fixed size in UTC
+  // Windows of a fixed size in UTC have no calendar.
+  std::shared_ptr<const CalendarGrid> calendar_;
 };
 
 // The addresses of windows. They have no type, so that all nodes share this code.
@@ -67,12 +71,13 @@ void erase_window(WindowList& list, void* window);
 // Returns the indexes in the order of their times, or none if the times are sorted already.
 std::vector<std::size_t> order_of_times(const std::vector<EventNanos>& times);
 
-// The errors of windows whose aggregate has thrown. Such a window has no result.
+// Collects the errors of windows whose aggregate has thrown. Such a window has no result. The error policy may emit
+// into the node, so the node calls give_up() only after it has finished its changes.
 class FailedWindows {
  public:
   FailedWindows();
   ~FailedWindows();
-  // Call it in the handler of the exception.
+  // Stores the present exception. Call it in the handler of that exception.
   void add(const Token& window, const Token& slice, EventNanos time);
   void give_up(NodeBase& node, Delivery& delivery);
 
@@ -81,12 +86,12 @@ class FailedWindows {
   std::vector<Failure> all_;
 };
 
-// Throws Unavailable.
+// Throws Unavailable, because a worker has put elements into other windows than the client would.
 [[noreturn]] void refuse_other_bounds(const NodeBase& node);
 
-// The arguments of session().
+// The checked arguments of session().
 struct Gap {
-  // Throws like Grid.
+  // Throws Error for invalid arguments, or if the elements of `upstream` have no times.
   Gap(NodeBase& upstream, Interval gap, const SessionOptions& its_options);
 
   std::int64_t length;

@@ -15,6 +15,11 @@
 
 namespace penstock::detail {
 
+// Folds the elements of each key into the windows of a Grid, and emits a window when the watermark reaches its end. All
+// windows with the same bounds form a pane. Panes are emitted in the order of their numbers, and an emitted pane stays
+// for the allowed lateness. If windows overlap and the fold commutes, most elements go into GridSlices first.
+//
+// Any function of the user may emit into the node again, so the node finishes its changes before it pushes a result.
 template <class T, class Key, class F>
 class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   using Base = EventWindowNode<GridNode, T, Key, F>;
@@ -41,7 +46,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     }
   }
 
-  // If it is late, its elements are only counted.
+  // Adds a partial result of a worker. If that is late, its elements are only counted.
   void merge(const typename Base::Folded& folded, Delivery& delivery) {
     this->late_.count_input(folded.elements);
     const bool has_windows = aim_at(folded.oldest);
@@ -99,21 +104,22 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     EventNanos start = 0;
     EventNanos end = 0;
     bool is_emitted = false;
-    WindowList unreported;  // with early results
+    // With early results, this lists the windows that have changed since their last one.
+    WindowList unreported;
   };
   using Slices = GridSlices<K, Content>;
 
-  // Where the elements of one slice go.
+  // Caches where the elements of one slice go, so that most elements need no division and no search for their pane.
   struct Aim {
-    Grid::Slice slice;            // without the windows that were dropped
-    EventNanos until = kUntimed;  // this watermark ends it
+    Grid::Slice slice;            // It lacks the windows that were dropped.
+    EventNanos until = kUntimed;  // This watermark makes the aim invalid.
     bool is_late = false;
-    // Shortcuts that the first element sets, unless it revises a window. A pane is set only if windows do not overlap.
+    // The first element sets these shortcuts, unless it revises a window. `pane` is set only if windows do not overlap.
     Pane* pane = nullptr;
     typename Slices::Slice* shared = nullptr;
   };
 
-  // Returns whether the time has windows.
+  // Points aim_ at the slice of this time, and returns whether that has windows.
   bool aim_at(EventNanos time) {
     const EventNanos watermark = this->figures_.watermark();
     if (aim_.slice.contains(time) && watermark < aim_.until) [[likely]]
@@ -157,7 +163,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     return open(pane, key, this->new_window(piece, delivery));
   }
 
-  // Returns false for the first element of the key.
+  // Returns false for the first element of the key in this slice, which the caller must add to the windows themselves.
   template <class Piece>
   bool add_to_slice(typename Slices::Slice& slice, const K& key, const Piece& piece, const Delivery& delivery) {
     const auto found = find_for<Piece>(slice.rows, key);
@@ -243,6 +249,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
 
   // ---- results
 
+  // Takes the results of windows, and either pushes them at once or stores them in `later`.
   struct Due {
     void add(Out&& value, Stamp stamp) {
       if (later != nullptr) return later->add(std::move(value), std::move(stamp));
@@ -251,7 +258,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     }
     GridNode& node;
     Delivery& delivery;
-    // Null for the windows of a pane that has left the node. A function downstream cannot reach them any more.
+    // This is null for the windows of a pane that has left the node, because a function downstream cannot reach them.
     DueResults<Out>* later;
   };
 
@@ -328,7 +335,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     }
   }
 
-  // The result has the tokens, whose callbacks may emit.
+  // Takes a pane out of the node. The result owns the tokens of its windows, whose callbacks may emit.
   Owned<NumberedValue> drop(Pane& pane) {
     auto dropped = panes_.extract(pane);
     if (this->snapshotter() != nullptr) {
@@ -341,7 +348,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   const Grid grid_;
   PanedState<K, Window, Pane> panes_;
   Slices slices_;
-  std::int64_t next_ = INT64_MIN;  // all panes before this one are emitted
+  std::int64_t next_ = INT64_MIN;  // All panes before this one are emitted.
   EventNanos next_early_ = grid_.options.early_every ? kUntimed : kEndOfTime;
   Aim aim_;
   Aim earlier_aim_;

@@ -1,8 +1,8 @@
-// Lets overlapping windows share their work. An element is added to its slice of time instead of each of its windows, and a
-// window gets its slices when it is emitted.
+// Lets overlapping windows share their work. An element is added to its slice of time instead of each of its windows,
+// and a window gets its slices when it is emitted.
 //
-// The first element of a key in a slice goes to the windows themselves. So they exist, and count for max_windows, as early as
-// without slices.
+// The first element of a key in a slice goes to the windows themselves. So they exist, and count for max_windows, as
+// early as without slices.
 #pragma once
 
 #include <cstddef>
@@ -14,17 +14,20 @@
 
 namespace penstock::detail {
 
+// Stores the folded elements of each key in each slice. A slice stays until its last window is emitted, or until the
+// node has merged all slices into their windows for early results. Each key in a slice also has all open windows of
+// that slice, unless their aggregate has failed.
 template <class K, class Content>
 class GridSlices {
  public:
-  // The elements of a key in a slice, without the first one.
+  // This holds the elements of a key in a slice, apart from the first one.
   using Later = std::optional<Content>;
-  // The number of a slice is the time at which it starts.
+  // The keys of one slice. Its number is the time at which it starts.
   struct Slice : KeyedPane<K, Later> {
     Grid::Numbers windows{};
   };
 
-  // The result is valid until the last window of the slice is emitted, or until clear().
+  // Finds or adds a slice. It is valid until its last window is emitted, or until clear().
   Slice& slice_of(const Grid::Slice& bounds) {
     Slice& slice = all_[bounds.from];
     slice.windows = bounds.windows;
@@ -43,7 +46,7 @@ class GridSlices {
     }
   }
 
-  // The windows have the tokens by now, so no callback runs.
+  // Drops the slices that no window after this one needs. The windows have their tokens by then, so no callback runs.
   void drop_until(std::int64_t window) {
     while (all_.first() != nullptr && all_.first()->windows.last <= window) all_.extract(*all_.first());
   }

@@ -13,13 +13,14 @@
 
 namespace penstock::detail {
 
-// The elements of one key and input, by time and then by arrival. A few of them form a linked list, which needs no allocation.
+// The elements of one key and input, by time and then by arrival. Up to kMostLinked of them form a linked list, which
+// needs no allocation. With more, `many` has them all, and the list is empty.
 struct JoinChain {
   static constexpr std::uint32_t kMostLinked = 4;
 
   SlabId first = kNoSlabId;
   std::uint32_t size = 0;
-  Owned<SortedRuns<TimedId>> many;  // replaces the list
+  Owned<SortedRuns<TimedId>> many;
 };
 
 // Both inputs share this table, so an element needs one lookup.
@@ -29,6 +30,9 @@ using JoinKeys = KeyGroups<K, std::array<JoinChain, 2>>;
 // Saves or loads the last part of an element's row. The row of an element that has had a partner lacks it.
 bool saves_lack_of_partner(SavedState& saved, bool is_alone);
 
+// Stores the elements of one input until no element of the other input can match them. Each element is in the chain of
+// its key, to find partners, and in `by_time_`, to be dropped. A key leaves the shared table with the last element of
+// both inputs.
 template <class K, class T>
 class JoinBuffer {
  public:
@@ -43,7 +47,8 @@ class JoinBuffer {
     try {
       by_time_.insert({time, id});
       link(owner.second[side_], {time, id});
-    } catch (...) {  // no memory; if it is in by_time_, it only waits to be dropped
+    } catch (...) {
+      // Memory has run out. If the element is in by_time_, it only waits to be dropped.
       items_[id].leave();
       items_[id].change().owner = nullptr;
       throw;
@@ -68,7 +73,7 @@ class JoinBuffer {
                           [&](const TimedId& entry) { return goes_on(items_[entry.id]); });
   }
 
-  // Returns how many of these elements have had no partner.
+  // Drops the elements before this time, and returns how many of them have had no partner.
   std::size_t drop_before(EventNanos time) {
     std::size_t alone = 0;
     while (!by_time_.empty() && by_time_.front().time < time) {
@@ -96,8 +101,8 @@ class JoinBuffer {
   struct Item {
     EventNanos time;
     Owner* owner;
-    mutable SlabId next;  // in its chain; it is not saved
-    bool is_alone;        // it has had no partner
+    mutable SlabId next;  // It links the chain, and is not saved.
+    bool is_alone;        // The element has had no partner.
     Token token;
     T value;
   };
@@ -132,10 +137,10 @@ class JoinBuffer {
       if (--chain.size == 0 && owner->second[1 - side_].size == 0) keys_.erase(keys_.find(owner->first));
     }
     row.leave();
-    items_.erase(id);  // last, because the callback of its token may emit
+    items_.erase(id);  // This comes last, because the callback of its token may emit.
   }
 
-  // Old elements have left the caches. Each step needs the memory of the one before.
+  // Loads the next elements to drop, which have left the caches. Each step needs the memory of the one before.
   void prefetch_next() const {
     prefetch(items_[by_time_.near_front(16).id]);
     const Item& later = *items_[by_time_.near_front(8).id];

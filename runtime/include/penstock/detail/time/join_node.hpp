@@ -16,7 +16,8 @@
 namespace penstock {
 namespace detail {
 
-// The right time minus the left time must be between `lower` and `upper`.
+// The checked arguments of a join. Two elements match if the right time minus the left time is between `lower` and
+// `upper`.
 struct JoinSetup {
   // Throws Error for invalid options, or if the elements of an input have no times.
   JoinSetup(const char* its_kind, NodeBase& left, NodeBase& right, Duration its_lower, Duration its_upper,
@@ -26,16 +27,21 @@ struct JoinSetup {
   std::int64_t lower;
   std::int64_t upper;
   std::size_t max_elements;
-  bool right_is_table;  // right elements give no results themselves
+  bool right_is_table;  // Right elements then give no results themselves.
 };
 
-// Derived has take<kSide>(key, rvalue, delivery), stored<kSide>() and close_until(watermark, delivery).
+// Does the work that as_of() and interval_join() share: it computes keys, sorts out late elements, enforces
+// max_elements, and pauses the input that is ahead. An element is late by the watermark of its own input, so results do
+// not depend on which input is read faster.
+//
+// Derived stores the elements. It has take<kSide>(key, rvalue, delivery), stored<kSide>() and close_until(watermark,
+// delivery). Side 0 is the left input.
 template <class Derived, class Result, class A, class B, class KeyA, class KeyB>
 class EventJoinNode : public Join<Derived, Result, A, B> {
  public:
   using Out = Result;
   using K = KeyOf<KeyA, A>;
-  using RightKey = KeyOf<KeyB, B>;  // its instantiation explains a key that does not fit
+  using RightKey = KeyOf<KeyB, B>;  // Its instantiation explains a key that does not fit.
 
   EventJoinNode(const NodeContext& context, const JoinSetup& setup, KeyA left, KeyB right)
       : Join<Derived, Result, A, B>(context, setup.kind, {.has_table = setup.right_is_table, .uses_event_time = true}),

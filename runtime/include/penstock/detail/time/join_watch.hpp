@@ -9,6 +9,9 @@
 
 namespace penstock::detail {
 
+// Watches the watermarks of both inputs of a join. An input stalls if it is well behind the other one while the join
+// stores that one's elements. The class logs each stall at most once, and never changes what the join does.
+//
 // Use it on the join's thread. Side 0 is the left input.
 class JoinWatch {
  public:
@@ -20,6 +23,7 @@ class JoinWatch {
   void look(std::array<std::size_t, 2> stored, std::optional<std::size_t> side_of_element);
 
  private:
+  // The input that is behind, and the watermark at which it stays.
   struct Stall {
     std::size_t side;
     EventNanos watermark;

@@ -6,12 +6,14 @@
 
 namespace penstock::detail {
 
+// The value that the node keeps for a key. It derives from the key's timers, so that a timer that fires finds the state
+// without a search. The node must cancel these timers before it erases the slot.
 template <class K, class State>
 struct KeySlot : KeyTimers::Own {
   explicit KeySlot(const State& start) : state(start) {}
 
   State state;
-  KeyedRow<K, KeySlot>* row = nullptr;  // leads from a timer to the key
+  KeyedRow<K, KeySlot>* row = nullptr;  // It leads from a timer to the key.
 };
 
 template <class K, class State>

@@ -19,10 +19,12 @@ class TimedKeyCalls;
 // Throws Error unless keyed_process() with timers can follow this node.
 void check_timed_keys(NodeBase& upstream, const KeyedProcessOptions& options);
 
-// Takes the calls of a KeyContext.
+// The interface through which a KeyContext sets and cancels timers. The node implements it with KeyTimers, and a worker
+// has its own implementation. A key has at most one timer for each time.
 class TimerKeeper {
  public:
   struct Own;
+  // One timer. Its number orders the timers that have the same time.
   struct Timer {
     bool operator<(const Timer& other) const { return time != other.time ? time < other.time : number < other.number; }
 
@@ -35,7 +37,7 @@ class TimerKeeper {
     SortedRuns<Timer> timers;
   };
 
-  // Throws Error if the time is not after `now`, or at the limit.
+  // Sets a timer. Throws Error if the time is not after `now`, or if there are too many timers.
   void set(Own& own, EventNanos time, EventNanos now);
   virtual void cancel(Own& own) = 0;
 
@@ -46,7 +48,8 @@ class TimerKeeper {
   virtual void set_new(Own& own, EventNanos time) = 0;
 };
 
-// Timers with equal times fire in the order in which they were set.
+// All timers of a node. Each is in two sorted sequences: that of its key, which cancels and saves it, and that of the
+// node, which fires it. Timers with equal times fire in the order in which they were set.
 class KeyTimers final : public TimerKeeper {
  public:
   KeyTimers(const NodeBase& node, std::size_t limit) : node_(node), limit_(limit) {}

@@ -1,4 +1,4 @@
-// Decides the fate of late elements, and tells the user about those that are dropped.
+// Decides what happens to late elements, and tells the user about those that are dropped.
 #pragma once
 
 #include <atomic>
@@ -11,7 +11,8 @@
 
 namespace penstock::detail {
 
-// The stream of late elements. It follows the results, so that it is part of the graph and ends with them.
+// The node of the stream of late elements. It is attached after the results, so that it is part of the graph and ends
+// with them. It ignores these results, and LateElements pushes its elements, which have no times.
 template <class Result, class T>
 class LateNode : public Operator<LateNode<Result, T>, Result, T> {
  public:
@@ -22,19 +23,19 @@ class LateNode : public Operator<LateNode<Result, T>, Result, T> {
   void change_timing(Timing& timing) const override { remove_times(timing); }
 };
 
-// The late elements of one input. They go to their stream, or fail with late_is_error, or else are dropped. Dropped ones are
-// logged at most once in 10 s, and in a summary at the end of each run. Use it on the owner's thread.
+// Handles the late elements of one input. They go to their stream, or fail with late_is_error, or else are dropped.
+// Dropped ones are logged at most once in 10 s, and in a summary at the end of each run. Use it on the owner's thread.
 class LateElements {
  public:
   // `accessor` is the call that returns their stream.
   LateElements(const NodeBase& owner, const char* accessor);
-  ~LateElements();  // calls finish()
+  ~LateElements();  // It calls finish().
   LateElements(const LateElements&) = delete;
   LateElements& operator=(const LateElements&) = delete;
 
   // Counts elements of the input, whether they are late or not.
   void count_input(std::uint64_t elements = 1) { input_ += elements; }
-  // Throws Error with late_is_error.
+  // Takes a late element. Throws Error with late_is_error.
   template <class T, class U>
   void take(U&& value, EventNanos watermark, Delivery& delivery) {
     show(__builtin_addressof(value), typeid(T), delivery);
@@ -43,7 +44,7 @@ class LateElements {
     const WithTime none(delivery, kUntimed, without_partition(delivery.origin()));
     dynamic_cast<Outlet<T>&>(*node).push_down(std::forward<U>(value), delivery);
   }
-  // The same for elements that have stayed on a worker. `time` is that of one of them.
+  // Counts late elements that have stayed on a worker, and throws like take(). `time` is that of one of them.
   void drop(std::uint64_t elements, EventNanos time, EventNanos watermark);
   // Logs the summary, unless the log has it.
   void finish();
@@ -51,12 +52,12 @@ class LateElements {
   bool has_ever_dropped() const { return dropped() + dropped_earlier_ > 0; }
   void saves(SavedState& saved);
 
-  // ---- these are thread-safe, and the numbers are those of this run
+  // ---- These functions are thread-safe, and their numbers are those of this run.
   std::uint64_t count() const { return passed_on_.load(std::memory_order_relaxed) + dropped(); }
   std::uint64_t dropped() const { return dropped_.load(std::memory_order_relaxed); }
-  // Those of dropped() that have also raised an error.
+  // Returns how many of the dropped elements have also raised an error.
   std::uint64_t raised() const { return raised_.load(std::memory_order_relaxed); }
-  // Whether something takes their stream.
+  // Returns whether a node takes the stream of late elements.
   bool are_wanted() const { return listener() != nullptr; }
 
   template <class T, class Result>
@@ -71,7 +72,7 @@ class LateElements {
   struct Account;
 
   void show(const void* element, const std::type_info& type, const Delivery& delivery) const;
-  // Returns the node of the stream, if something takes its elements.
+  // Counts a late element. Returns the node of their stream if another node takes its elements, or else null.
   NodePtr note(EventNanos time, EventNanos watermark);
   NodePtr listener() const;
   NodePtr pin() const;
@@ -85,7 +86,7 @@ class LateElements {
   std::atomic<std::uint64_t> dropped_{0};
   std::atomic<std::uint64_t> raised_{0};
   std::uint64_t dropped_earlier_ = 0;
-  Owned<Account> account_;  // null until an element is late
+  Owned<Account> account_;  // It is null until an element is late or the node is saved.
   mutable Mutex mutex_;
   Shared<NodeLife> stream_ PENSTOCK_GUARDED_BY(mutex_);
 };

@@ -17,7 +17,7 @@ inline EventNanos time_plus(EventNanos time, std::int64_t nanoseconds) {
 
 inline EventTime event_time_of(EventNanos time) { return EventTime(Duration(time)); }
 
-// Such as 2026-03-04T10:20:30.5Z.
+// Returns a text such as 2026-03-04T10:20:30.5Z.
 std::string text_of_time(EventNanos time);
 
 [[noreturn]] void refuse_time(double seconds);

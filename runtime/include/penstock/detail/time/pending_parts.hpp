@@ -1,5 +1,5 @@
-// An aggregate that only has combine() copies its state for each element, which makes a window with a growing set quadratic.
-// So the parts for a large state wait, and are combined with each other first.
+// An aggregate that only has combine() copies its state for each element, which makes a window with a growing set
+// quadratic. So the parts for a large state wait, and are combined with each other first.
 #pragma once
 
 #include <cstddef>
@@ -21,7 +21,8 @@ concept OwningContainer = requires(const T& all) {
   all.size();
 };
 
-// Whether a state has neither floating-point numbers, whose digits depend on the grouping, nor parts that its copies share.
+// Returns whether a state has neither floating-point numbers, whose digits depend on the grouping, nor parts that its
+// copies share.
 template <class T, int kDepth = 6>
 consteval bool is_exact_value() {
   if constexpr (kDepth == 0) {
@@ -41,7 +42,7 @@ consteval bool is_exact_value() {
   }
 }
 
-// The number of entries in the outermost containers of an exact value.
+// Returns the number of entries in the outermost containers of an exact value.
 template <class T>
 std::size_t entries_of(const T& value) {
   if constexpr (OwningContainer<T>) {
@@ -58,7 +59,9 @@ std::size_t entries_of(const T& value) {
 template <class F>
 concept DefersParts = F::kCopies && is_exact_value<typename F::State>();
 
-// F is a Fold.
+// The partial results that wait to be merged into the large state of one window, in the order of their arrival. F is a
+// Fold. The parts are merged before anything reads the state, and when they reach a fixed share of its size. So the
+// copies cost a constant time for each element.
 template <class F>
 class PendingParts {
   using State = typename F::State;
@@ -70,8 +73,9 @@ class PendingParts {
 
   void add(State part) { entries_ += 1 + entries_of(parts_.emplace_back(std::move(part))) / 2; }
 
-  // The state is then the same as if each part had been merged at once. So a part is missing if that throws, and `errors`
-  // gets the exception. After an outage, which this throws, the remaining parts still wait.
+  // Merges all parts. The state is then the same as if each part had been merged at once. So a part is missing if its
+  // merge throws, and `errors` gets the exception. This function throws an outage, after which the remaining parts
+  // still wait.
   void merge_into(State& state, const F& fold, std::vector<std::exception_ptr>& errors) {
     if (parts_.size() == 1 || !merge_all(state, fold)) merge_each(state, fold, errors);
     *this = {};
@@ -90,7 +94,7 @@ class PendingParts {
 
   bool merge_all(State& state, const F& fold) const {
     try {
-      State all = state;  // an exception may leave some of several aggregates changed
+      State all = state;  // An exception may leave some of several aggregates changed.
       fold.merge(all, combined(parts_, fold));
       state = std::move(all);
       return true;
@@ -114,7 +118,7 @@ class PendingParts {
   }
 
   std::vector<State> parts_;
-  std::size_t entries_ = 0;  // about those of the parts
+  std::size_t entries_ = 0;  // This estimates the entries of all parts.
 };
 
 }  // namespace penstock::detail

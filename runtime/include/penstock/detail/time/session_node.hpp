@@ -13,6 +13,9 @@
 
 namespace penstock::detail {
 
+// Folds the elements of each key into sessions, which end after a gap without elements. The sessions of one key never
+// overlap, because an element that connects two of them merges them. Each session is in the list of its key, and in
+// either `open_` or `emitted_`. A key leaves with its last session.
 template <class T, class Key, class F>
 class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
   using Base = EventWindowNode<SessionNode, T, Key, F>;
@@ -40,7 +43,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     due.push(*this, delivery);
   }
 
-  // None of its elements may be behind the watermark.
+  // Adds a partial result of a worker. None of its elements may be behind the watermark.
   void merge(const typename Base::Folded& folded, Delivery& delivery) {
     this->late_.count_input(folded.elements);
     keep_open(add(folded.key, folded, folded.oldest, folded.newest, delivery));
@@ -85,6 +88,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
   }
 
  private:
+  // Refers to a session in a sorted list.
   struct Entry {
     bool operator<(const Entry& other) const { return time != other.time ? time < other.time : id < other.id; }
 
@@ -92,7 +96,8 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     SlabId id;
   };
   using List = SortedRuns<Entry>;
-  using Owner = std::pair<const K, List>;  // by their starts
+  // An owner is a key with its sessions, in the order of their starts.
+  using Owner = std::pair<const K, List>;
   struct Session {
     const K& key() const { return owner->first; }
 
@@ -111,7 +116,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     return first != nullptr && first->time < end ? first : nullptr;
   }
 
-  // The times of the piece are from `time` to `newest`, without a gap.
+  // Adds a piece to the session that it overlaps, or begins one. Its times are from `time` to `newest`, without a gap.
   template <class Piece>
   Row& add(const K& key, const Piece& piece, EventNanos time, EventNanos newest, const Delivery& delivery) {
     const EventNanos end = time_plus(newest, gap_);
@@ -189,8 +194,8 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
   const std::int64_t gap_;
   GroupedState<Session> sessions_;
   KeyGroups<K, List> keys_;
-  List open_;     // by their ends, or earlier times
-  List emitted_;  // by their ends; kept for the allowed lateness
+  List open_;     // They are sorted by their ends, or by earlier times.
+  List emitted_;  // They are sorted by their ends, and stay for the allowed lateness.
 };
 
 }  // namespace penstock::detail

@@ -21,13 +21,14 @@ struct NamedDuration {
   const char* name;
   Duration value;
 };
-// Throws Error unless all elements of `upstream` have times, and its watermarks can hit the multiples of these durations.
+// Throws Error unless all elements of `upstream` have times, and its watermarks can hit the multiples of these
+// durations.
 void require_times(const char* kind, NodeBase& upstream, std::initializer_list<NamedDuration> durations = {});
 
 // Throws Error if `upstream` has several results for one window.
 void refuse_revisions(const char* kind, NodeBase& upstream);
 
-// These throw Error.
+// These throw the errors for an element without a time, and for a node that has reached a limit.
 [[noreturn]] void refuse_untimed(const NodeBase& node);
 [[noreturn]] void refuse_more(const NodeBase& node, const char* what, const char* option, std::size_t limit);
 
@@ -37,9 +38,10 @@ inline EventNanos required_time(const NodeBase& node, const Delivery& delivery) 
   return delivery.event_time();
 }
 
-// The node's thread writes them, and any thread reads them.
+// The watermark of a node in event time, and the number of its open windows or keys. The watermark never moves back
+// while elements flow. The node's thread writes both, and any thread may read them.
 struct TimeFigures {
-  // Returns false if it has not advanced. It does not advance to the end of an input that has failed.
+  // Moves the watermark, and returns whether it has moved. It does not advance to the end of an input that has failed.
   bool advance(NodeBase& node, EventNanos to) {
     if (to <= watermark() || (to == kEndOfTime && !may_flush(node))) return false;
     if (to != kEndOfTime) before_end_ = to;
@@ -50,7 +52,7 @@ struct TimeFigures {
   std::size_t open() const { return open_.load(std::memory_order_relaxed); }
   void set_open(std::size_t open) { open_.store(open, std::memory_order_relaxed); }
   void report(NodeReport& report, std::initializer_list<const LateElements*> inputs) const;
-  // The end of the stream is not saved, so that the next run can continue.
+  // Saves the last watermark before the end of the stream, so that the next run can continue.
   void saves(SavedState& saved);
   // Remembers why results are incomplete, for the log of later runs. Call it last, because most states lack this part.
   void saves_losses(SavedState& saved, std::initializer_list<LateElements*> inputs);
@@ -61,12 +63,14 @@ struct TimeFigures {
   std::atomic<EventNanos> watermark_{kUntimed};
   std::atomic<std::size_t> open_{0};
   EventNanos before_end_ = kUntimed;
-  bool has_emitted_all_ = false;  // a total or windows with any_order were flushed, in this run or an earlier one
+  // This is set when a total or windows with any_order were flushed, in this run or an earlier one.
+  bool has_emitted_all_ = false;
 };
 
 void note_revisions(Timing& timing);
 
-// Nodes finish their changes before they push results, because a function downstream may emit into them again.
+// Stores results with their stamps until push(). A node finishes its changes before it pushes results, because a
+// function downstream may emit into it again.
 template <class Out>
 class DueResults {
  public:
@@ -118,11 +122,11 @@ class EventResults : public Stream<Out> {
 
   // Sets what happens to elements that fail: see failure.hpp. Returns the same stream.
   EventResults on_error(ErrorPolicy policy) const& { return this->with_policy(*this, std::move(policy)); }
-  // The same for a variable. Returns a reference to it.
+  // Sets what happens to elements that fail, for a variable. Returns a reference to it.
   EventResults& on_error(ErrorPolicy policy) & { return this->with_policy(*this, std::move(policy)); }
   // Sets the name of the node in errors, logs and pictures. Returns the same stream.
   EventResults named(std::string name) const& { return this->with_name(*this, std::move(name)); }
-  // The same for a variable. Returns a reference to it.
+  // Sets the name of the node, for a variable. Returns a reference to it.
   EventResults& named(std::string name) & { return this->with_name(*this, std::move(name)); }
 
  private:

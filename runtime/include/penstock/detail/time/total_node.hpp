@@ -14,7 +14,7 @@
 
 namespace penstock::detail {
 
-// Whether the result of no elements is a value-initialised one.
+// This is true if the result of no elements is a value-initialised one.
 template <class F>
 inline constexpr bool kHasZero = false;
 template <class T, class A, class P>
@@ -31,6 +31,9 @@ void warn_of_endless_input(NodeBase& node);
 // Throws Error if the node has no room for another key, or has emitted its results.
 void admit_key(const NodeBase& node, const TimeFigures& figures, std::size_t max_keys);
 
+// Folds all elements of each key, and emits the totals once, in the order of their keys. It ignores watermarks, and its
+// results have no times. Without a key, an empty input gives a zero if the aggregate has one, but only once in all runs
+// and shards.
 template <class T, class Key, class F, class Result>
 class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F, Result> {
   using Base = EventWindowNode<TotalNode, T, Key, F, Result>;
@@ -122,7 +125,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
 
   KeyedState<K, Window> totals_;
   bool has_begun_ = false;
-  bool has_emitted_ = false;  // in this run or an earlier one
+  bool has_emitted_ = false;  // It also covers earlier runs.
 };
 
 }  // namespace penstock::detail

@@ -17,9 +17,12 @@ class BacklogWait;
 class PartitionTimes;
 struct ClockFacts;
 
-// The watermark after an element with this time.
+// Returns the watermark after an element with this time.
 EventNanos watermark_after(EventNanos newest, const EventTimeOptions& options);
 
+// The base class of the node of event_time(). It follows the newest time, or that of the slowest partition, and sends a
+// watermark max_delay behind it. A watermark follows the element that has advanced it, and never moves back. The node
+// drops the watermarks of its input. silence.cpp has the part for idle_after, and BacklogWait the part for any_order.
 class WatermarkMaker : public NodeBase {
  public:
   // Throws Error for invalid options.
@@ -37,7 +40,7 @@ class WatermarkMaker : public NodeBase {
 
   // These let a shard without input follow the others: see runtime/exchange/idle_watermark.hpp.
   bool is_behind(EventNanos other) const { return watermark() < other; }
-  // Whether it has had no element for idle_after, in a run that began at `start`.
+  // Returns whether the node has had no element for idle_after, in a run that began at `start`.
   bool is_silent(TimePoint start) const;
   void catch_up(EventNanos other, Delivery& delivery);
 
@@ -55,7 +58,8 @@ class WatermarkMaker : public NodeBase {
       note_disorder(time, 0);
     if (time > newest_ || sees_all_.load(std::memory_order_acquire)) advance(time, delivery);
   }
-  // For elements that have not moved the watermark yet. `among_them` is how far one was behind an earlier one of them.
+  // Notes the disorder of elements that have not moved the watermark yet, for the advice on max_delay. `among_them`
+  // says how far one was behind an earlier one of them.
   void note_disorder(EventNanos oldest, std::int64_t among_them);
   void ended();
 
@@ -67,7 +71,7 @@ class WatermarkMaker : public NodeBase {
   void follow_inherited_time();
   void drop_saved_future(SavedState& saved);
   EventNanos wall_time() const;
-  // These are in silence.cpp.
+  // silence.cpp defines the following type and functions.
   struct Look;
   void note_age(EventNanos time);
   void count_time(bool was_held_up);
@@ -83,37 +87,39 @@ class WatermarkMaker : public NodeBase {
 
   const EventTimeOptions options_;
   const std::shared_ptr<ClockFacts> facts_;
-  Owned<BacklogWait> backlog_;          // with any_order
-  bool may_wait_ = options_.any_order;  // for a backlog
+  Owned<BacklogWait> backlog_;          // It exists only with any_order.
+  bool may_wait_ = options_.any_order;  // The watermark may still have to wait for a backlog.
 
-  // The newest time of all former shards. Without partitions, the watermark follows it when the present input was read.
+  // This is the newest time of all former shards. Without partitions, the watermark follows it when the present input
+  // was read.
   EventNanos inherited_ = kUntimed;
   std::atomic<bool> awaits_inherited_{false};
   Owned<BacklogWait> inherited_wait_;
-  EventNanos followed_ = kUntimed;     // the time that the watermark follows
-  std::atomic<bool> sees_all_{false};  // advance() also needs the elements that are not the newest
+  EventNanos followed_ = kUntimed;     // The watermark follows this time.
+  std::atomic<bool> sees_all_{false};  // If it is set, advance() also needs the elements that are not the newest.
   EventNanos newest_ = kUntimed;
   EventNanos checked_until_ = kUntimed;
   std::atomic<EventNanos> watermark_{kUntimed};
   EventNanos before_end_ = kUntimed;
   Owned<PartitionTimes> own_partitions_;
-  std::atomic<PartitionTimes*> partitions_{nullptr};  // elements may pass while it is set
+  std::atomic<PartitionTimes*> partitions_{nullptr};  // Elements may pass while another thread sets it.
   bool has_warned_ = false;
   bool has_warned_of_partitions_ = false;
   bool has_warned_of_age_ = false;
 
-  // With idle_after:
-  bool is_live_ = false;     // the newest element was recent when it arrived
-  bool is_backlog_ = false;  // it was not, but the stream had been live before it was held up
+  // The following members serve idle_after.
+  bool is_live_ = false;     // The newest element was recent when it arrived.
+  bool is_backlog_ = false;  // The newest element was old, but only because a live stream was held up.
   bool is_probing_ = false;
-  bool is_held_up_ = false;  // a probe is in flight, or the last one has found a source behind
+  bool is_held_up_ = false;  // A probe is in flight, or the last one has found a source behind.
   bool is_watching_ = false;
   bool are_partitions_idle_ = false;
-  std::optional<std::weak_ptr<void>> waiting_;  // the last emit(), if it had to wait
-  std::optional<TimePoint> behind_since_;       // a source has had something to give at each look since then
-  std::vector<Shared<NodeLife>> leaders_;       // before its first element: the other event_time() nodes of its joins
+  std::optional<std::weak_ptr<void>> waiting_;  // It watches the last emit(), if that had to wait.
+  std::optional<TimePoint> behind_since_;       // A source has had something to give at each look since then.
+  // Before its first element, the node follows these other event_time() nodes of its joins.
+  std::vector<Shared<NodeLife>> leaders_;
   ShapeWatch led_shape_;
-  Duration held_up_for_{};  // since the last recent element
+  Duration held_up_for_{};  // It counts from the last recent element.
   TimePoint counted_until_;
   TimePoint last_arrival_;
   TimePoint silent_since_;
@@ -121,7 +127,7 @@ class WatermarkMaker : public NodeBase {
   TimePoint next_partition_check_;
   Loop::Timer timer_;
 
-  OutletBase* outlet_ = nullptr;  // this node, from its first watermark on
+  OutletBase* outlet_ = nullptr;  // It points to this node, from its first watermark on.
 };
 
 }  // namespace penstock::detail

@@ -19,7 +19,7 @@
 
 namespace penstock::detail {
 
-// The key function of windows without by().
+// The key function of windows without by(). It gives all elements the same key.
 struct Unkeyed {
   template <class T>
   bool operator()(const T& /*element*/) const {
@@ -41,8 +41,12 @@ struct Partial {
   std::uint64_t elements;
 };
 
-// F is a Fold. Derived has receive(), merge(partial, delivery) and close_until(watermark, delivery). For prefetching, its
-// likely_table() returns the table in which merge() will probably look for the next key, or null.
+// Does the work that tumbling, hopping and session windows and totals share: it folds elements into a window, makes its
+// result, saves it, and handles watermarks and late elements. F is a Fold. A window keeps the tokens of its elements
+// until it is dropped.
+//
+// Derived stores the windows. It has receive(), merge(partial, delivery) and close_until(watermark, delivery). For
+// prefetching, its likely_table() returns the table in which merge() will probably look for the next key, or null.
 template <class Derived, class T, class Key, class F, class Result = WindowResultOf<T, Key, F>>
 class EventWindowNode : public Operator<Derived, T, Result> {
  public:
@@ -62,7 +66,8 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     report_errors_of_parts(delivery);
     return watermark;
   }
-  // Saving merges the waiting parts. Their errors must not wait for a watermark, because no later run would repeat them.
+  // Saving merges the waiting parts. Their errors must not wait for a watermark, because no later run would repeat
+  // them.
   void mark_now(Mark mark, Delivery& delivery) override {
     Upstreams::mark_now(mark, delivery);
     if (mark.is_barrier()) report_errors_of_parts(delivery);
@@ -90,14 +95,15 @@ class EventWindowNode : public Operator<Derived, T, Result> {
 
   // The folded elements of a window or a slice.
   struct Content {
-    mutable State state;  // read it with state_of()
+    mutable State state;  // Read it with state_of(), which merges the pending parts.
     Token token;
     [[no_unique_address]] mutable std::conditional_t<DefersParts<F>, PendingParts<F>, Nothing> pending = {};
   };
+  // The window of one key. `results` counts how often it was emitted.
   struct Window : Content {
-    std::uint64_t number;  // in the order of creation
+    std::uint64_t number;  // It counts the windows in the order of their creation.
     std::uint64_t results : 63 = 0;
-    std::uint64_t is_reported : 1 = 0;  // it has not changed since its last early result
+    std::uint64_t is_reported : 1 = 0;  // The window has not changed since its last early result.
   };
 
   // Writes and reads the part of a row that follows its key.
@@ -237,7 +243,8 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     }
   }
 
-  // Returns false if the part must be merged at once. A retry or a dead letter needs the error while it has the element.
+  // Returns false if the part must be merged at once. A retry or a dead letter needs the error while it has the
+  // element.
   template <class MakePart>
   bool defer(Content& content, const MakePart& make_part) const {
     if constexpr (DefersParts<F>) {
@@ -250,13 +257,13 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     }
   }
 
-  // They wait for the next watermark or cut.
+  // These errors wait for the next watermark or barrier.
   mutable std::conditional_t<DefersParts<F>, std::vector<std::exception_ptr>, Nothing> errors_of_parts_;
   mutable bool has_thrown_ = false;
   std::uint64_t created_ = 0;
 };
 
-// Adds the node of a window to a local stream.
+// Adds the node of a window to a local stream. Distributed streams have another class with the same members.
 struct InThisProcess {
   template <class Out>
   using Results = Stream<Out>;

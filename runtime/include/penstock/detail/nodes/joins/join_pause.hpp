@@ -1,7 +1,9 @@
-// Pauses the sources of one input of a join, so that the join need not store their elements until the other input has caught up.
+// Pauses the sources of one input of a join, so that the join need not store their elements until the other input has
+// caught up.
 //
-// The other input may depend on the paused one in ways that the graph does not show, such as two pipes of one process. So a pause
-// ends when the other input has not moved for a second, and each such end doubles the number of elements before the next pause.
+// The other input may depend on the paused one in ways that the graph does not show, such as two pipes of one process.
+// So a pause ends when the other input has not moved for a second, and each such end doubles the number of elements
+// before the next pause.
 #pragma once
 
 #include <array>
@@ -18,7 +20,10 @@ namespace penstock::detail {
 
 class SourceThrottle;
 
-// Use it on the join's thread. Side 0 is the left input. It never pauses inputs that share a source.
+// A base class that pauses and resumes the sources, while a derived class decides which input must wait. At most one
+// input is paused at a time, and none if both share a source. The destructor resumes all sources.
+//
+// Use it on the join's thread. Side 0 is the left input.
 class JoinPause {
  public:
   JoinPause(NodeBase& join, Upstreams& left, Upstreams& right);
@@ -37,17 +42,19 @@ class JoinPause {
   }
 
  protected:
+  // A node at which the elements of an input begin.
   struct Source {
     Shared<NodeLife> life;
-    std::shared_ptr<SourceThrottle> throttle;  // null for a Stream that gets its elements from emit()
+    // A Stream that gets its elements from emit() has no throttle.
+    std::shared_ptr<SourceThrottle> throttle;
   };
 
-  // Valid until the next call.
+  // Returns the sources of an input. The result is valid until the next call.
   const std::vector<Source>& sources_of(std::size_t side);
   bool share_a_source();
   // From now on, on_sources_changed() is called on the loop after a source has started, stopped or caught up.
   void watch_sources();
-  // Null unless the caller runs on the join's loop.
+  // Returns the loop of the join if the caller runs on it, or else null.
   Loop* own_loop() const;
 
   NodeBase& join_;
@@ -66,16 +73,18 @@ class JoinPause {
   std::uint64_t progress_of(std::size_t side);
   void look_later();
 
-  std::array<std::uint64_t, 2> counts_{};  // since the last try to pause
+  // These count the elements of each input since the last attempt to pause it.
+  std::array<std::uint64_t, 2> counts_{};
   std::uint64_t lead_ = 4096;
   std::optional<std::size_t> paused_side_;
   std::vector<std::shared_ptr<SourceThrottle>> paused_;
   Loop::Timer timer_;
   std::shared_ptr<Watcher> watcher_;
 
-  ShapeWatch shape_;  // says when the members below are stale
+  ShapeWatch shape_;  // It says when the members below are stale.
   std::array<std::vector<Source>, 2> sources_;
-  std::vector<std::shared_ptr<SourceThrottle>> finite_sources_;  // of the whole graph
+  // These are the finite sources of the whole graph.
+  std::vector<std::shared_ptr<SourceThrottle>> finite_sources_;
   bool share_a_source_ = false;
 };
 

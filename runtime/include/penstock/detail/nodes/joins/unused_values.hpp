@@ -9,7 +9,8 @@
 
 namespace penstock::detail {
 
-// Any thread may call report().
+// Has one bit for each input of a join, which is set from the arrival of a value until the next tuple. Only the node's
+// thread changes the bits, and any thread may call report().
 class UnusedValues {
  public:
   // Call it when the input has a new value. The one before counts as dropped, unless a tuple has used it.
@@ -23,11 +24,11 @@ class UnusedValues {
 
   // Reports the unused values as waiting.
   void report(NodeReport& report) const;
-  // It must be the last part of the node's state, because it saves nothing if all values were used.
+  // Call it last in the node's saves(), because it saves nothing if all values were used.
   void saves(SavedState& saved);
 
  private:
-  std::atomic<std::uint64_t> inputs_{0};  // one bit for each
+  std::atomic<std::uint64_t> inputs_{0};
 };
 
 }  // namespace penstock::detail
