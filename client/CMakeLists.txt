@@ -19,14 +19,15 @@ penstock_public_library(penstock_client
   wait_for_workers.cpp
   wait_log.cpp
   wire.cpp
+  blocks/block_output.cpp
   blocks/block_results.cpp
   blocks/block_run.cpp
-  blocks/epochs.cpp
-  blocks/parcel.cpp
+  blocks/executor.cpp
   blocks/pipeline.cpp
-  blocks/route.cpp
+  blocks/planner.cpp
   blocks/slow_paths.cpp
   blocks/step_runner.cpp
+  blocks/watermark_intervals.cpp
   keyed/accumulate_tasks.cpp
   keyed/key_calls.cpp
   keyed/keyed_rounds.cpp
@@ -52,6 +53,10 @@ penstock_public_library(penstock_client
   streams/saved_elements.cpp
   streams/scatter.cpp
   streams/scatter_gate.cpp
+  streams/steps/function_step.cpp
+  streams/steps/queue_steps.cpp
+  streams/steps/table_step.cpp
+  streams/steps/window_steps.cpp
   streams/stream_reports.cpp
   streams/ticket.cpp
   streams/unneeded.cpp)

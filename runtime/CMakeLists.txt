@@ -104,6 +104,7 @@ penstock_public_library(penstock_runtime
   nodes/batch_tokens.cpp
   nodes/batcher.cpp
   nodes/barrier_confirmations.cpp
+  nodes/block_step.cpp
   nodes/encoding_sink.cpp
   nodes/exact_sum.cpp
   nodes/joins/join.cpp
@@ -207,6 +208,7 @@ penstock_public_library(penstock_runtime
   time/key_timers.cpp
   time/late_elements.cpp
   time/nanos.cpp
+  time/partial_aggregator.cpp
   time/partition_times.cpp
   time/silence.cpp
   time/source_clocks.cpp

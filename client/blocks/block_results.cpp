@@ -12,21 +12,21 @@ RemoteElement BlockResults::admitted(std::shared_ptr<SlotOwner> gate, std::size_
   return element(1, watermark, {});
 }
 
-RemoteElement BlockResults::queued(const Ticket& parcel, Deliver deliver) {
-  return std::make_shared<BlockResults>(std::move(deliver))->within(parcel, 1, {});
+RemoteElement BlockResults::queued(const Ticket& output, Deliver deliver) {
+  return std::make_shared<BlockResults>(std::move(deliver))->within(output, 1, {});
 }
 
-RemoteElement BlockResults::run_of(const Ticket& parcel, std::vector<std::string_view> values, Origins origins,
+RemoteElement BlockResults::run_of(const Ticket& output, std::vector<std::string_view> values, Origins origins,
                                    CellPtr owner, Duration each) {
   const std::size_t elements = values.size();
-  return std::make_shared<BlockResults>()->within(parcel, elements,
+  return std::make_shared<BlockResults>()->within(output, elements,
                                                   outcome_of(std::move(values), std::move(owner), each), origins);
 }
 
-RemoteElement BlockResults::within(const Ticket& parcel, std::size_t elements, Outcome outcome, Origins origins) {
-  gate_ = parcel.block_results()->gate_;
-  parcel_ = parcel;
-  return element(elements, parcel.origin().watermark, std::move(outcome), origins);
+RemoteElement BlockResults::within(const Ticket& output, std::size_t elements, Outcome outcome, Origins origins) {
+  gate_ = output.block_results()->gate_;
+  output_ = output;
+  return element(elements, output.origin().watermark, std::move(outcome), origins);
 }
 
 RemoteElement BlockResults::element(std::size_t elements, EventNanos watermark, Outcome outcome, Origins origins) {
@@ -37,8 +37,8 @@ RemoteElement BlockResults::element(std::size_t elements, EventNanos watermark, 
 }
 
 void BlockResults::leave() {
-  if (parcel_.block_results() != nullptr) {
-    parcel_ = {};
+  if (output_.block_results() != nullptr) {
+    output_ = {};
   } else {
     gate_->free_slots(slots_, bytes_);
     gate_->leave();

@@ -3,31 +3,34 @@
 
 #include <cstddef>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include <span>
 #include "absl/functional/any_invocable.h"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/remote_element.hpp"
 
 namespace penstock::detail {
 
+// Lets the results of a block travel as a RemoteElement. It either has slots of a gate, which it frees when its last
+// ticket is gone, or it keeps the ticket of the output that has these slots.
 class BlockResults final : public SlotOwner, public std::enable_shared_from_this<BlockResults> {
  public:
-  // A gate or a queue calls it when it is the turn of a parcel (parcel.hpp), instead of passing an element on.
+  // A gate or a queue calls this function when it is the turn of a BlockOutput, instead of passing an element on.
   using Deliver = absl::AnyInvocable<void(const Ticket&, Delivery&)>;
 
   using Origins = std::span<const OriginId>;
 
   explicit BlockResults(Deliver deliver = nullptr) : deliver_(std::move(deliver)) {}
 
-  // Call it once, when the gate has given the parcel its slots.
+  // Call it once, when the gate has given the output its slots.
   RemoteElement admitted(std::shared_ptr<SlotOwner> gate, std::size_t slots, std::size_t bytes, EventNanos watermark);
-  // These keep the slots of the parcel with this ticket. `owner` keeps the values alive, and each has taken this time.
-  static RemoteElement queued(const Ticket& parcel, Deliver deliver);
-  static RemoteElement run_of(const Ticket& parcel, std::vector<std::string_view> values, Origins origins,
+  // The elements of the next two functions keep the slots of the output with this ticket. `owner` keeps the values
+  // alive, and each value has taken the time `each`.
+  static RemoteElement queued(const Ticket& output, Deliver deliver);
+  static RemoteElement run_of(const Ticket& output, std::vector<std::string_view> values, Origins origins,
                               CellPtr owner, Duration each);
 
   void deliver(const Ticket& ticket, Delivery& delivery) { deliver_(ticket, delivery); }
@@ -39,12 +42,12 @@ class BlockResults final : public SlotOwner, public std::enable_shared_from_this
   bool has_plain_elements() const override { return true; }
 
  private:
-  RemoteElement within(const Ticket& parcel, std::size_t elements, Outcome outcome, Origins origins = {});
+  RemoteElement within(const Ticket& output, std::size_t elements, Outcome outcome, Origins origins = {});
   RemoteElement element(std::size_t elements, EventNanos watermark, Outcome outcome, Origins origins = {});
 
   Deliver deliver_;
   std::shared_ptr<SlotOwner> gate_;
-  Ticket parcel_;  // unless it has slots of its own
+  Ticket output_;  // This ticket is empty if the results have slots of their own.
   std::size_t slots_ = 0;
   std::size_t bytes_ = 0;
 };

@@ -33,16 +33,16 @@ struct BlockStage::Input {
 struct BlockStage::Output {
   BlockReport report;
   std::string results;
-  std::vector<StepRunner::Work> work;  // of each function
+  std::vector<StepRunner::Work> work;  // Each function has one entry.
   std::chrono::nanoseconds time{};
   std::size_t tallied = 1;
 };
 
 namespace {
 
-// The source reads the rest of a block that exceeds these.
+// The source reads the rest of a block that exceeds one of these limits.
 constexpr std::chrono::nanoseconds kLongestBlock = std::chrono::seconds{1};
-constexpr std::size_t kMostUnusedBytes = std::size_t{2} << 20;  // less than a parser looks ahead
+constexpr std::size_t kMostUnusedBytes = std::size_t{2} << 20;  // This is less than a parser looks ahead.
 constexpr std::uint64_t kRecordsBetweenClocks = 8;
 // With show_elements, the source reads the first records of a text itself, so that all nodes have recent samples.
 constexpr std::size_t kShownRecords = 2;
@@ -55,21 +55,24 @@ std::chrono::nanoseconds cpu_time_of_thread() {
   return std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec};
 }
 
-// Makes a file in memory of the first bytes, and removes them. Returns null if that fails.
+// Makes a file in memory of the first bytes, and removes them from `bytes`. Returns null if that fails.
 std::shared_ptr<FollowedFile> take_sent_file(const Split& split, std::string_view& bytes) {
   const std::string_view content = bytes.substr(0, split.version.size);
   bytes.remove_prefix(content.size());
-  const FollowedFile memory(split.path, ::memfd_create("penstock-piece", MFD_CLOEXEC));
+  const FollowedFile memory(split.path, ::memfd_create("penstock-split", MFD_CLOEXEC));
   if (std::cmp_not_equal(::write(memory.handle(), content.data(), content.size()), split.version.size)) return nullptr;
   return FollowedFile::open("/proc/self/fd/" + std::to_string(memory.handle()), true, split.path);
 }
 
+// The decoded constants of a plan, which all of its tasks on this worker share.
 struct BoundBlock {
   BlockPlan plan;
   std::vector<BoundPlan::Step> steps;
   mutable PausedReaders readers;
 };
 
+// Reads the splits of one task, and passes their records to a StepRunner. It divides them into parts that are done and
+// parts that the source must read. The parts have no gaps, and they may end before the splits do.
 class BlockRun {
  public:
   BlockRun(const BoundBlock& bound, RecordBatch& batch, BlockStage::Encode encode_record, BlockStage::Output& output)
@@ -85,8 +88,8 @@ class BlockRun {
 
   void run(const BlockStage::Input& input) {
     try {
-      input.head.notes ? read_block(input, *input.head.notes) : read_pieces(input);
-    } catch (const BlockFolder::Spoiled&) {
+      input.head.notes ? read_block(input, *input.head.notes) : read_splits(input);
+    } catch (const BlockAggregator::PartLost&) {
       output_.results.resize(results_before_);
     }
     output_.time = std::chrono::steady_clock::now() - begin_;
@@ -129,54 +132,54 @@ class BlockRun {
     end_part();
   }
 
-  void read_pieces(const BlockStage::Input& input) {
+  void read_splits(const BlockStage::Input& input) {
     deadline_ = LoopTurn::now() + block_sizes().longest_task;
     output_.report.is_unseen = true;
     std::string_view sent = input.bytes;
-    for (const Split& piece : input.head.splits) {
+    for (const Split& split : input.head.splits) {
       if (is_at_limit()) return;
-      const auto file = piece.is_sent ? take_sent_file(piece, sent) : piece.open(input.head.folder);
-      const bool ends_file = file && open(piece, file) && read_piece(piece);
+      const auto file = split.is_sent ? take_sent_file(split, sent) : split.open(input.head.folder);
+      const bool ends_file = file && open(split, file) && read_split(split);
       end_part();
-      output_.report.pieces.push_back({output_.report.parts.size(), ends_file});
+      output_.report.split_ends.push_back({output_.report.parts.size(), ends_file});
     }
   }
 
-  bool open(const Split& piece, const std::shared_ptr<FollowedFile>& file) {
+  bool open(const Split& split, const std::shared_ptr<FollowedFile>& file) {
     output_.report.is_unseen = false;
-    path_ = piece.path;
-    last_.lines = line_ = piece.first + 1;
+    path_ = split.path;
+    last_.lines = line_ = split.first + 1;
     warnings_ = 0;
     try {
       const QuietParsing quiet(warnings_);
-      reader_ = bound_.readers.take(piece);
+      reader_ = bound_.readers.take(split);
       if (!reader_) {
         reader_ = std::make_unique<PausedReaders::Reader>(
-            PausedReaders::Reader{{piece.path, piece.version}, setup_, open_reader(*setup_, file)});
+            PausedReaders::Reader{{split.path, split.version}, setup_, open_reader(*setup_, file)});
       }
-      if (piece.first > reader_->rest.first) reader_->rows->skip(piece.first - reader_->rest.first);
+      if (split.first > reader_->rest.first) reader_->rows->skip(split.first - reader_->rest.first);
     } catch (const Error&) {
       return false;
     }
-    if (piece.first > 0) warnings_ = 0;  // they belong to the start of the file
+    if (split.first > 0) warnings_ = 0;  // These warnings belong to the start of the file.
     return true;
   }
 
   // Returns true at the end of the file, unless the source must get there itself to log a warning.
-  bool read_piece(const Split& piece) {
+  bool read_split(const Split& split) {
     std::uint64_t done = 0;
-    while (done < piece.count && !is_at_limit()) {
-      const std::size_t peeked = std::min<std::uint64_t>(peek(*reader_->rows), piece.count - done);
+    while (done < split.count && !is_at_limit()) {
+      const std::size_t peeked = std::min<std::uint64_t>(peek(*reader_->rows), split.count - done);
       const Record record = peeked > 0 ? Record::kGood : parse();
       if (record == Record::kBusy) continue;
       if (record == Record::kNone || record == Record::kUnreadable) return record == Record::kNone && warnings_ == 0;
-      // Smaller pieces would not shorten the way to the first record.
-      if (done == 0 && piece.first > 0 && appended_ == 0) begin_ = std::chrono::steady_clock::now();
+      // Smaller splits would not shorten the way to the first record.
+      if (done == 0 && split.first > 0 && appended_ == 0) begin_ = std::chrono::steady_clock::now();
       if (peeked == 0) take_parsed(record);
       done += peeked > 0 ? take_peeked(*reader_->rows, peeked) : 1;
     }
-    reader_->rest.first = piece.first + done;
-    if (piece.count != Split::kAll && done > 0) bound_.readers.put(std::move(reader_));
+    reader_->rest.first = split.first + done;
+    if (split.count != Split::kAll && done > 0) bound_.readers.put(std::move(reader_));
     return false;
   }
 
@@ -262,7 +265,7 @@ class BlockRun {
   // Adds the bytes since the last record to a part.
   void count(bool is_done, std::size_t records) {
     const FileParser::Progress now = parser_ ? parser_->progress() : FileParser::Progress{0, line_, 0};
-    if (!parser_) appended_ += records;  // each counts as a byte
+    if (!parser_) appended_ += records;  // Without a parser, each record counts as a byte.
     if (is_done != part_.is_done && part_.bytes > 0) end_part();
     const std::uint64_t used = appended_ - now.unused_bytes;
     if (part_.records == 0) part_.first_line = last_.lines;
@@ -293,7 +296,7 @@ class BlockRun {
   std::shared_ptr<FileSetup> setup_;
   std::string path_;
   std::unique_ptr<FileParser> parser_;
-  std::unique_ptr<PausedReaders::Reader> reader_;  // for pieces, instead of the parser
+  std::unique_ptr<PausedReaders::Reader> reader_;  // Splits of records have a reader instead of a parser.
 
   std::uint64_t appended_ = 0;
   std::uint64_t used_ = 0;
@@ -302,7 +305,7 @@ class BlockRun {
   std::size_t warnings_ = 0;
   std::size_t records_ = 0;
   std::size_t shown_ = 0;
-  std::uint64_t line_ = 0;  // of the last record
+  std::uint64_t line_ = 0;  // This is the line of the last record.
 
   BlockReport::Part part_;
   std::size_t results_before_ = 0;

@@ -1,7 +1,7 @@
 // The readers of a worker that have stopped within a file.
 //
-// A large row group needs many tasks, and a new reader would pass over all of its earlier pages. So a task continues with the
-// reader of an earlier one.
+// A large row group needs many tasks, and a new reader would pass over all of its earlier pages. So a task continues
+// with the reader of an earlier one.
 #pragma once
 
 #include <list>
@@ -13,12 +13,13 @@
 
 namespace penstock::detail {
 
-// It has at most one reader for each task that has run at the same time. Thread-safe.
+// Keeps the paused readers of one plan. It has at most one reader for each task that has run at the same time, and it
+// is thread-safe.
 class PausedReaders {
  public:
   struct Reader {
-    Split rest;                              // the records that follow
-    std::shared_ptr<const FileSetup> setup;  // it must outlive `rows`
+    Split rest;                              // The reader continues with these records.
+    std::shared_ptr<const FileSetup> setup;  // The setup must outlive `rows`.
     std::unique_ptr<FileReader> rows;
   };
 

@@ -1,11 +1,11 @@
 #include "client/blocks/step_runner.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <span>
 #include <utility>
 
-#include <array>
 #include "penstock/detail/tasks/shared_values.hpp"
 #include "penstock/detail/tasks/task_context.hpp"
 #include "runtime/tasks/described.hpp"
@@ -13,7 +13,8 @@
 namespace penstock::detail {
 namespace {
 
-constexpr std::size_t kMostPartialsOfEpochs = 4096;  // in a part, because each may become a result at once
+// A part has at most so many partial results in its watermark intervals, because each may become a result at once.
+constexpr std::size_t kMostPartialsOfIntervals = 4096;
 constexpr std::size_t kMostPartialsOfFold = 131'072;
 constexpr std::size_t kOneTimedOf = 64;
 
@@ -27,34 +28,34 @@ StepRunner::StepRunner(const BlockPlan& plan, const std::vector<BoundPlan::Step>
   for (std::size_t i = 0; i < steps_.size(); ++i) {
     const SentStep& sent = plan.steps[i];
     if (sent.end <= i || sent.end > steps_.size()) throw Error("the steps of a block are invalid");
-    steps_[i].kind = sent.kind;
+    steps_[i].operation = sent.operation;
     steps_[i].moves_argument = sent.moves_argument;
     steps_[i].end = steps_.data() + sent.end;
-    if (has_stage(sent.kind)) steps_[i].stage = &stages.at(next_stage++);
+    if (sent.has_stage) steps_[i].stage = &stages.at(next_stage++);
   }
   link(steps_.at(0), nullptr, nullptr, plan);
 }
 
-void StepRunner::link(Step& step, const Step* maker, EpochMaker* epochs, const BlockPlan& plan) {
+void StepRunner::link(Step& step, const Step* maker, IntervalMaker* intervals, const BlockPlan& plan) {
   const SentStep& sent = plan.steps[static_cast<std::size_t>(&step - steps_.data())];
   step.maker = maker;
-  if (step.kind == StepKind::kItems || step.kind == StepKind::kTable) {
+  if (step.operation == StepOperation::kExpand) {
     step.function = made_from<BlockFunction>(sent.description);
-  } else if (step.kind == StepKind::kClock) {
-    step.epochs = std::make_unique<EpochMaker>(sent.description);
-    epochs = step.epochs.get();
-  } else if (step.kind == StepKind::kFold) {
-    step.folder = made_from<BlockFolder>(sent.description);
-    if (epochs != nullptr) step.window = epochs->add_window(EpochRules::from(sent.rules));
-  } else if (step.kind == StepKind::kSink) {
+  } else if (step.operation == StepOperation::kAssignTime) {
+    step.intervals = std::make_unique<IntervalMaker>(sent.description);
+    intervals = step.intervals.get();
+  } else if (step.operation == StepOperation::kAggregate) {
+    step.aggregator = made_from<BlockAggregator>(sent.description);
+    if (intervals != nullptr) step.window = intervals->add_window(IntervalRules::from(sent.rules));
+  } else if (step.operation == StepOperation::kEncodeRows) {
     step.sink = made_from<SinkEncoder>(sent.description);
   }
   if (step.function || step.stage != nullptr) maker = &step;
   for (Step* next = &step + 1; next < step.end; next = next->end) {
     step.branches = next != &step + 1;
-    link(*next, maker, epochs, plan);
+    link(*next, maker, intervals, plan);
   }
-  const bool passes = step.kind == StepKind::kPass || step.kind == StepKind::kGate || step.kind == StepKind::kQueue;
+  const bool passes = step.operation == StepOperation::kPass;
   step.entry = passes && !step.branches && &step + 1 < step.end ? (&step + 1)->entry : &step;
 }
 
@@ -68,7 +69,7 @@ bool StepRunner::add(Value& record, std::uint64_t line) {
   try {
     visit(steps_.front().entry, &record, false);
     fold_pending();
-  } catch (const BlockFolder::Spoiled&) {
+  } catch (const BlockAggregator::PartLost&) {
     throw;
   } catch (const MissingSharedValue&) {
     throw;
@@ -84,26 +85,25 @@ bool StepRunner::add(Value& record, std::uint64_t line) {
 }
 
 void StepRunner::visit(Step* step, Value* value, bool is_shared) {
-  for (; step->kind != StepKind::kFold; step = (step + 1)->entry) {
+  for (; step->operation != StepOperation::kAggregate; step = (step + 1)->entry) {
     if (std::exchange(step->record, records_) != records_) {
       step->elements_before = step->elements;
       step->filtered_before = step->filtered;
       step->bytes_before = step->bytes.size();
     }
     ++step->elements;
-    switch (step->kind) {
-      case StepKind::kFunction:
+    switch (step->operation) {
+      case StepOperation::kCall:
         value = call(*step, value, is_shared);
         if (value->has_value()) break;
         ++step->filtered;
         return;
-      case StepKind::kItems:
-      case StepKind::kTable:
+      case StepOperation::kExpand:
         return expand(*step, *value, is_shared);
-      case StepKind::kClock:
+      case StepOperation::kAssignTime:
         return take_time(*step, *value, is_shared);
-      case StepKind::kSink:
-      case StepKind::kValues:
+      case StepOperation::kEncodeRows:
+      case StepOperation::kEncodeValues:
         return append(*step, *value);
       default:
         break;
@@ -115,7 +115,7 @@ void StepRunner::visit(Step* step, Value* value, bool is_shared) {
 
 void StepRunner::visit_after(Step& step, Value& value, bool is_shared) {
   for (Step* next = &step + 1; next < step.end; next = next->end) {
-    if (next->entry->kind == StepKind::kFold) {
+    if (next->entry->operation == StepOperation::kAggregate) {
       pending_.push_back({next->entry, &value});
     } else {
       visit(next->entry, &value, is_shared || step.branches);
@@ -123,7 +123,7 @@ void StepRunner::visit_after(Step& step, Value& value, bool is_shared) {
   }
 }
 
-// Returns the result. A type need not be copyable, so its encoding makes the copy.
+// Returns the result of the function. A type need not be copyable, so a shared argument is copied through its encoding.
 Value* StepRunner::call(Step& step, Value* value, bool& is_shared) {
   using Clock = std::chrono::steady_clock;
   const void* const input = value->address();
@@ -156,7 +156,7 @@ void StepRunner::expand(Step& step, Value& value, bool is_shared) {
 void StepRunner::take_time(Step& step, Value& value, bool is_shared) {
   const std::size_t own = pending_.size();
   const std::size_t before = timed_.size();
-  const EventNanos time = step.epochs->take_time(value, line_, timed_);
+  const EventNanos time = step.intervals->take_time(value, line_, timed_);
   pending_.push_back({&step, nullptr, time, 0, timed_.size() - before});
   visit_after(step, value, is_shared);
   pending_[own].folds = pending_.size() - own - 1;
@@ -165,7 +165,7 @@ void StepRunner::take_time(Step& step, Value& value, bool is_shared) {
 void StepRunner::append(Step& step, const Value& value) {
   std::string& out = step.bytes;
   const std::size_t before = out.size();
-  if (step.kind == StepKind::kSink) {
+  if (step.operation == StepOperation::kEncodeRows) {
     step.sink.add(value.address(), out);
   } else {
     constexpr std::array<char, sizeof(SentLine) + sizeof(std::uint64_t)> kHead{};
@@ -185,12 +185,12 @@ void StepRunner::encode_input(const Step& step, const Value& value, std::string&
 }
 
 void StepRunner::take_back() {
-  if (has_folded_) throw BlockFolder::Spoiled();
+  if (has_folded_) throw BlockAggregator::PartLost();
   for (Step& step : steps_) {
     if (step.record != records_) continue;
     step.elements = step.elements_before;
     step.filtered = step.filtered_before;
-    if (!step.epochs) step.bytes.resize(step.bytes_before);
+    if (!step.intervals) step.bytes.resize(step.bytes_before);
   }
 }
 
@@ -200,39 +200,40 @@ void StepRunner::fold_pending() {
   std::string_view timed = timed_;
   for (std::span<const Pending> left = pending_; !left.empty(); left = left.subspan(1 + left.front().folds)) {
     const Pending& first = left.front();
-    if (!first.step->epochs) {
+    if (!first.step->intervals) {
       fold(first, kUntimed, {0, kUntimed, kEndOfTime});
       continue;
     }
-    EpochMaker& epochs = *first.step->epochs;
+    IntervalMaker& intervals = *first.step->intervals;
     const std::span<const Pending> folds = left.subspan(1, first.folds);
     EventNanos behind_from = kEndOfTime;
-    for (const Pending& each : folds) behind_from = std::min(behind_from, epochs.locate(each.step->window, first.time));
-    const bool is_alone = !folds.empty() && epochs.needs_own_epoch(behind_from);
-    if (is_alone) end_epoch(*first.step, /*before_record=*/true);
-    for (const Pending& each : folds) fold(each, first.time, epochs.place(each.step->window));
+    for (const Pending& each : folds)
+      behind_from = std::min(behind_from, intervals.locate(each.step->window, first.time));
+    const bool is_alone = !folds.empty() && intervals.needs_own_interval(behind_from);
+    if (is_alone) end_interval(*first.step, /*before_record=*/true);
+    for (const Pending& each : folds) fold(each, first.time, intervals.place(each.step->window));
     has_folded_ = true;
     bytes_ += first.bytes;
-    if (epochs.add(first.time, behind_from, timed.substr(0, first.bytes)) || is_alone) end_epoch(*first.step);
+    if (intervals.add(first.time, behind_from, timed.substr(0, first.bytes)) || is_alone) end_interval(*first.step);
     timed.remove_prefix(first.bytes);
   }
 }
 
-void StepRunner::fold(const Pending& element, EventNanos time, const BlockFolder::Place& place) {
+void StepRunner::fold(const Pending& element, EventNanos time, const BlockAggregator::Place& place) {
   Step& step = *element.step;
-  step.folder->add(*element.value, time, place);
+  step.aggregator->add(*element.value, time, place);
   has_folded_ = true;
-  if (++step.elements % 1024 == 0 && step.folder->size() >= kMostPartialsOfFold) are_folds_full_ = true;
+  if (++step.elements % 1024 == 0 && step.aggregator->size() >= kMostPartialsOfFold) are_folds_full_ = true;
 }
 
 // ---- sections -----------------------------------------------------------------------------------
 
-void StepRunner::end_epoch(Step& clock, bool before_record) try {
-  if (!clock.epochs->end_epoch(clock.bytes)) return;
+void StepRunner::end_interval(Step& clock, bool before_record) try {
+  if (!clock.intervals->end_interval(clock.bytes)) return;
   write_sections(&clock + 1, clock.end, clock.bytes, before_record);
-  if (partials_ >= kMostPartialsOfEpochs) are_folds_full_ = true;
+  if (partials_ >= kMostPartialsOfIntervals) are_folds_full_ = true;
 } catch (...) {
-  throw BlockFolder::Spoiled();
+  throw BlockAggregator::PartLost();
 }
 
 void StepRunner::end_part(std::string& out) try {
@@ -240,32 +241,32 @@ void StepRunner::end_part(std::string& out) try {
   values_ = partials_ = 0;
   are_folds_full_ = false;
 } catch (...) {
-  throw BlockFolder::Spoiled();
+  throw BlockAggregator::PartLost();
 }
 
 void StepRunner::write_sections(Step* first, const Step* end, std::string& out, bool before_record) {
   const auto is_ahead = [&](const Step& step) { return before_record && step.record == records_; };
-  for (Step* step = first; step < end; step = step->epochs ? step->end : step + 1) {
-    if (has_stage(step->kind)) {
+  for (Step* step = first; step < end; step = step->intervals ? step->end : step + 1) {
+    if (step->stage != nullptr) {
       const std::uint64_t filtered = is_ahead(*step) ? step->filtered_before : step->filtered;
       encode(filtered, out);
       step->filtered -= filtered;
       step->filtered_before = 0;
       continue;
     }
-    if (step->epochs) end_epoch(*step);
+    if (step->intervals) end_interval(*step);
     const std::uint64_t elements = is_ahead(*step->entry) ? step->entry->elements_before : step->entry->elements;
-    // An epoch may have counted a record that was then taken back.
+    // A watermark interval may have counted a record that was then taken back.
     SectionHead head{.elements = std::max(elements, step->written) - step->written};
     step->written += head.elements;
     const std::size_t begin = out.append(sizeof head, '\0').size();
-    if (step->folder) {
-      head.partials = step->folder->size();
+    if (step->aggregator) {
+      head.partials = step->aggregator->size();
       partials_ += std::max<std::size_t>(head.partials, 1);
       most_partials_ = std::max<std::size_t>(most_partials_, head.partials);
-      step->folder->move_to(out);
+      step->aggregator->move_to(out);
       bytes_ += out.size() - begin;
-    } else if (step->kind == StepKind::kSink && head.elements > 0) {
+    } else if (step->operation == StepOperation::kEncodeRows && head.elements > 0) {
       step->sink.pack(step->bytes, head.elements, out);
     } else {
       out += step->bytes;

@@ -25,7 +25,7 @@
 namespace penstock::detail {
 
 // Adds its stage to the element's plan.
-class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElement> {
+class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElement>, public Offload {
  public:
   RemoteMapNode(NodeContext context, const char* kind, NodeFacts facts, PortPtr port, Stage stage, TaskOptions options)
       : Operator(std::move(context), Stateless{kind}, keeping_runs(facts)),
@@ -40,6 +40,8 @@ class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElemen
   void receive(RemoteElement element, Delivery& delivery);
   void mark_now(Mark mark, Delivery& delivery) override;
   void report(NodeReport& report) const override;
+  std::unique_ptr<BlockStep> make_step(PlanContext& context) override;
+  std::string obstacle_of_function(const std::string& module) override;
   FilteredRows& filtered_in_blocks() { return filtered_in_blocks_; }
 
   std::pair<Stage, TaskOptions> stage_and_options() {
@@ -126,13 +128,14 @@ class RemoteSettledNode : public BeforeLocal, public RemoteOutlet {
 };
 
 // Makes one element for each value in the output of flatten_stage().
-class RemoteFlattenNode : public InOrder, public RemoteOutlet {
+class RemoteFlattenNode : public InOrder, public RemoteOutlet, public Offload {
  public:
   RemoteFlattenNode(NodeContext context, PortPtr port, std::shared_ptr<ScatterGate> gate, BlockFunction::Make make)
       : InOrder(std::move(context), "flatten", {.keeps_runs = true}, std::move(port)),
         room_(Room::create(std::move(gate))),
         items_(make) {}
   BlockFunction::Make items() const { return items_; }
+  std::unique_ptr<BlockStep> make_step(PlanContext& context) override;
   void report(NodeReport& report) const override;
   NodeBase& node() override { return *this; }
 

@@ -174,7 +174,7 @@ void RemoteStream::set_options(TaskOptions options) const {
   gate()->flush();
   map != nullptr ? map->set_options(std::move(options)) : batches->set_options(std::move(options));
   const MutexLock lock(shape_mutex());
-  note_new_shape();  // a route of blocks has the old options
+  note_new_shape();  // the executor of blocks has the old options
 }
 
 void RemoteStream::set_max_in_flight(Size n) const {

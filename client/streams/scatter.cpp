@@ -3,8 +3,7 @@
 #include <utility>
 
 #include "client/blocks/block_results.hpp"
-#include "client/blocks/route.hpp"
-#include "client/blocks/slow_paths.hpp"
+#include "client/blocks/planner.hpp"
 #include "client/core/run_length.hpp"
 #include "client/streams/remote_rows.hpp"
 #include "client/streams/scatter_gate.hpp"
@@ -52,7 +51,8 @@ Scatter::Scatter(const NodeContext& context, const Client& client, const Scatter
           },
           [this](Mark mark, Delivery& delivery) { pass_down(mark, delivery); },
           [this, known = ShapeCache<bool>()]() mutable { return known.get([this] { return is_in_cycle(*this); }); },
-          track_sequence(*this))) {
+          track_sequence(*this))),
+      planner_(new BlockPlanner(*this, port_)) {
   check_stream_options(client.options());
   cannot_be_destroyed();
   if (!client.options().worker.empty()) gate_->fit_one_worker();
@@ -130,18 +130,8 @@ void Scatter::enter(Mark mark, Delivery& delivery) {
   ends_run ? gate_->enter(mark, delivery) : gate_->enter_watermark(mark.time);
 }
 
-std::shared_ptr<BlockRoute> Scatter::block_route(NodeBase& source, const FileSetup& setup) {
-  std::string obstacle;
-  std::shared_ptr<BlockRoute> route = find_block_route(source, setup, *this, port_, route_.lock(), obstacle);
-  route_ = route;
-  const MutexLock lock(shape_mutex());
-  obstacle_ = std::move(obstacle);
-  return route;
-}
-
-void Scatter::set_lacks_workers(bool lacks) {
-  lacks_workers_ = lacks;
-  if (lacks) has_lacked_workers_ = true;
+std::shared_ptr<BlockExecutor> Scatter::block_executor(NodeBase& source, const FileSetup& setup) {
+  return planner_->executor_for(source, setup);
 }
 
 // Counts an element that travels outside of a block, and warns if a large input is read that way. The count may miss an
@@ -150,13 +140,7 @@ void Scatter::count_single() {
   const std::size_t singles = singles_.load(std::memory_order_relaxed) + 1;
   const bool is_large = singles >= block_sizes().large_input;
   singles_.store(is_large ? 0 : singles, std::memory_order_relaxed);
-  if (!is_large) return;
-  const bool has_lacked_workers = has_lacked_workers_.exchange(lacks_workers_);
-  if (records_of_blocks_.exchange(0) > singles || is_inner()) return;
-  UniqueLock lock(shape_mutex());
-  const std::string obstacle = obstacle_.empty() && has_lacked_workers ? kLackOfWorkers : obstacle_;
-  lock.unlock();
-  warn_if_without_blocks(*this, obstacle);
+  if (is_large) planner_->review_single_elements(singles);
 }
 
 void Scatter::enter(std::shared_ptr<BlockResults> results, std::size_t slots, std::size_t bytes, Delivery& delivery) {

@@ -16,12 +16,12 @@ PartialResults::PartialResults(NodeBase& window, LateElements& late)
 
 PartialResults::~PartialResults() = default;
 
-void PartialResults::count(const NodeBase& exchange, const Span& span) const {
+void PartialResults::count(const NodeBase& exchange, const PartialSpan& span) const {
   if (NodeMeter* const meter = exchange.meter()) meter->emitted(span.elements);
   if (NodeMeter* const meter = window_.meter()) meter->taken(span.elements);
 }
 
-bool PartialResults::drops_as_late(const Span& span, Duration lateness) const {
+bool PartialResults::drops_as_late(const PartialSpan& span, Duration lateness) const {
   const EventNanos watermark = window_.as_inlet()->input_watermark();
   if (time_plus(span.oldest, lateness.count()) >= watermark) return false;
   late_.count_input(span.elements);

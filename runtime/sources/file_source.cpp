@@ -74,10 +74,15 @@ FileSource::FileSource(const NodeContext& context, FileSetup&& setup)
   setup_.poll_interval.positive(std::string(setup_.kind) + "(): poll_interval");
   setup_.loop = {};  // the graph must not keep the loop alive
   declare_input(*this, setup_);
-  setup_.find_route = [this] { return find_route(); };
+  setup_.find_executor = [this] { return find_executor(); };
 }
 
 FileSource::~FileSource() = default;
+
+bool reads_finite_files(const NodeBase& node) {
+  const auto* const source = dynamic_cast<const FileSource*>(&node);
+  return source != nullptr && source->is_finite();
+}
 
 void FileSource::interrupt_reading() { interrupt(Flight(graph())); }
 
@@ -89,7 +94,7 @@ FileInput& FileSource::input() {
       input_ = std::make_shared<FolderInput>(*this, setup_);
     } else if (is_byte_stream(setup_)) {
       // Blocks of a pipe would be lost when the source stops, because nobody can read them again.
-      setup_.find_route = {};
+      setup_.find_executor = {};
       input_ = make_pipe_input(*this, setup_);
     } else {
       input_ = setup_.tail ? make_tail_input(*this, setup_) : make_whole_file_input(*this, setup_);
@@ -127,7 +132,7 @@ asio::awaitable<void> FileSource::emit_input() {
   } catch (...) {
     failure = std::current_exception();
   }
-  if (route_) route_->withdraw();
+  if (executor_) executor_->withdraw();
   if (failure) std::rethrow_exception(failure);
 }
 
@@ -140,14 +145,14 @@ void FileSource::note_lag() {
 }
 
 // After a crash, persist() counts each element to find the one that has caused it.
-std::shared_ptr<BlockRoute> FileSource::find_route() {
-  if (!route_shape_.take_change()) return route_;
+std::shared_ptr<BlockExecutor> FileSource::find_executor() {
+  if (!executor_shape_.take_change()) return executor_;
   const std::vector<NodePtr> next = downstreams_of(*this);
   const Downstreams& all = as_outlet()->downstreams();
   auto* const taker = all.count() == 1 && next.size() == 1 ? dynamic_cast<BlockTaker*>(next.front().get()) : nullptr;
   const bool may_ask =
       taker != nullptr && setup_.setup_from != nullptr && !all.is_recorded() && !loop()->has_virtual_time();
-  return route_ = may_ask ? taker->block_route(*this, setup_) : nullptr;
+  return executor_ = may_ask ? taker->block_executor(*this, setup_) : nullptr;
 }
 
 // The coroutine suspends only if the stream or a worker makes it wait, or its turn is over. A stop loses no element,

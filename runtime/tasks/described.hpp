@@ -9,13 +9,14 @@
 
 namespace penstock::detail {
 
-// Like decode_code(), for a pointer to a function.
+// Works like decode_code(), but returns a pointer to a function.
 template <class Pointer>
 Pointer decode_code_as(Decoder& in) {
   return reinterpret_cast<Pointer>(const_cast<void*>(decode_code(in)));
 }
 
-// A description begins with a Made::Make, which reads all the rest. Throws Error if it is invalid.
+// Makes an object from its description. The description begins with the address of a Made::Make, and that function
+// reads all the rest. Throws Error if the description is invalid.
 template <class Made>
 auto made_from(Decoder& in) {
   if (const auto make = decode_code_as<typename Made::Make>(in)) {

@@ -3,7 +3,7 @@
 #include <penstock/run.hpp>
 #include <penstock/totals.hpp>
 
-#include "client/blocks/parcel.hpp"
+#include "client/blocks/block_output.hpp"
 #include "tests/client/becomes_true.hpp"
 #include "tests/client/block_case.hpp"
 
@@ -346,49 +346,47 @@ TEST_F(RemovedFileSink, GetsNoMoreRowsIfItHasNoSuccessor) {
   }
 }
 
-TEST_F(RemovedFileSink, TakesTheRowsOfAWaitingParcelBeforeItCloses) {
+TEST_F(RemovedFileSink, TakesTheRowsOfAWaitingOutputBeforeItCloses) {
   const Stream<int> ids;
   const auto old = ids.sink_to_textfile(folder / "old");
   const auto pipeline = std::make_shared<detail::BlockPipeline>();
-  pipeline->steps.resize(2);
-  pipeline->steps[0].node = ids.pin()->life();
-  pipeline->steps[1].sink = detail::downstreams_of(*ids.pin()).front().get();
-  pipeline->steps[1].node = pipeline->steps[1].sink->life();
-  pipeline->steps[1].kind = detail::StepKind::kSink;
-  pipeline->steps[0].end = pipeline->steps[1].end = 2;
+  pipeline->steps.push_back(std::make_unique<detail::BlockStep>(*ids.pin()));
+  detail::PlanContext context{.node = detail::downstreams_of(*ids.pin()).front().get()};
+  pipeline->steps.push_back(detail::offload_of(*context.node)->make_step(context));
+  pipeline->steps[0]->sent.end = pipeline->steps[1]->sent.end = 2;
   std::string sections;
   detail::append_bytes(detail::SectionHead{}, sections);
   detail::append_bytes(detail::SectionHead{.bytes = 4}, sections);
   Decoder in(sections += "0\n1\n");
-  const auto parcel = std::make_shared<detail::Parcel>(detail::Parcel::Block{pipeline, nullptr}, 0, 2, in);
-  ASSERT_TRUE(parcel->claim_sinks());
+  const auto output = std::make_shared<detail::BlockOutput>(detail::BlockOutput::Block{pipeline, nullptr}, 0, 2, in);
+  ASSERT_TRUE(output->claim_sinks());
   ids.sink_to_textfile(folder / "new");
   old.destroy();
   expect_ids_before(2, {"old"});
   detail::Delivery delivery;
-  parcel->send(*ids.pin(), 0, delivery);
+  output->send(*ids.pin(), 0, delivery);
   expect_ids_before(2, {"old", "new"});
-  EXPECT_FALSE(parcel->claim_sinks());
+  EXPECT_FALSE(output->claim_sinks());
 }
 
-TEST_F(BlockShapes, ANodeThatMissesAParcelGetsOneWarning) {
+TEST_F(BlockShapes, ANodeThatMissesAnOutputGetsOneWarning) {
   expect_warning({"'added' misses elements"}, [](const auto& /*sales*/) {
     const Stream<Sale> results;
     const auto pipeline = std::make_shared<detail::BlockPipeline>();
     for (const Stream<Sale>& stream : {results, results.map(marked)}) {
-      pipeline->steps.emplace_back().node = stream.pin()->life();
-      pipeline->steps.back().end = 2;
+      pipeline->steps.push_back(std::make_unique<detail::BlockStep>(*stream.pin()));
+      pipeline->steps.back()->sent.end = 2;
     }
     std::string sections;
     detail::append_bytes(detail::SectionHead{}, sections);
     detail::append_bytes(detail::SectionHead{.bytes = 1}, sections);
     Decoder in(sections += 'x');
-    const auto parcel = std::make_shared<detail::Parcel>(detail::Parcel::Block{pipeline, nullptr}, 0, 2, in);
+    const auto output = std::make_shared<detail::BlockOutput>(detail::BlockOutput::Block{pipeline, nullptr}, 0, 2, in);
     detail::Delivery delivery;
-    parcel->send(*results.pin(), 0, delivery);
+    output->send(*results.pin(), 0, delivery);
     const auto added = results.map(marked).named("added");
-    parcel->send(*results.pin(), 0, delivery);
-    parcel->send(*results.pin(), 0, delivery);
+    output->send(*results.pin(), 0, delivery);
+    output->send(*results.pin(), 0, delivery);
   });
 }
 

@@ -100,7 +100,7 @@ auto DistributedStream<T>::exchange() const {
 template <class T>
 template <class F, class Door>
 DistributedStream<T> DistributedStream<T>::event_time(F time_of, const EventTimeOptions& options) const {
-  using Node = detail::FoldingClockNode<T, F>;
+  using Node = detail::TimestampAssignerNode<T, F>;
   return continued(detail::time_door<Door>().template event_time<F, Node>(in_client(), std::move(time_of), options));
 }
 

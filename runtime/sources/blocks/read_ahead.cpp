@@ -31,26 +31,26 @@ bool ReadAhead::Task::claim() {
   return work_ != nullptr;
 }
 
-std::shared_ptr<BlockRoute> ReadAhead::free_route() {
-  std::shared_ptr<BlockRoute> route = setup_.find_route ? setup_.find_route() : nullptr;
-  if (!route || !route->is_suitable()) return nullptr;
+std::shared_ptr<BlockExecutor> ReadAhead::free_executor() {
+  std::shared_ptr<BlockExecutor> executor = setup_.find_executor ? setup_.find_executor() : nullptr;
+  if (!executor || !executor->is_suitable()) return nullptr;
   std::erase_if(tasks_, [](const auto& task) { return task.expired(); });
-  if (tasks_.size() >= kBlocksPerThread * route->threads()) return nullptr;
+  if (tasks_.size() >= kBlocksPerThread * executor->threads()) return nullptr;
   double bytes = 0;
   for (const auto& task : tasks_) bytes += task.lock()->bytes_;
-  return bytes < kMostBytesAhead ? route : nullptr;
+  return bytes < kMostBytesAhead ? executor : nullptr;
 }
 
-void ReadAhead::submit(const std::shared_ptr<Task>& task, const std::shared_ptr<BlockRoute>& route,
+void ReadAhead::submit(const std::shared_ptr<Task>& task, const std::shared_ptr<BlockExecutor>& executor,
                        const BlockHead& head, const std::string& content, double result_bytes) {
   tasks_.push_back(task);
-  task->route_ = route;
+  task->executor_ = executor;
   task->bytes_ = static_cast<double>(content.size()) + result_bytes;
-  task->work_ = route->submit(head, content);
+  task->work_ = executor->submit(head, content);
 }
 
 std::optional<Found> ReadAhead::poll(Task& task, absl::FunctionRef<void()> review) {
-  if (task.route_ != setup_.find_route()) task.drop();
+  if (task.executor_ != setup_.find_executor()) task.drop();
   if (!task.work_) return std::nullopt;
   if (!task.work_->is_ready()) return Found{Found::Kind::kWait, task.work_.get()};
   if (task.report().is_unseen) workers_see_files_ = false;

@@ -1,6 +1,4 @@
-// The tasks in which workers read ahead of a source. It limits them, and hands out their parts in order.
-//
-// Its owner chooses the splits: TextBlocks cuts bytes, and FileQueue takes whole files and row groups.
+// The tasks in which workers read ahead of a source.
 #pragma once
 
 #include <chrono>
@@ -20,71 +18,73 @@ namespace penstock::detail {
 // The next thing that a file has for its source.
 struct Found {
   enum class Kind : std::uint8_t {
-    kNothing,  // more bytes are needed
+    kNothing,  // The source must read more bytes.
     kElement,
-    kResults,  // push the part of the task
-    kWait,     // until the task is ready
-    kBusy,     // search again, after other work of the loop
+    kResults,  // The source must push the part of the task.
+    kWait,     // The source must wait until the task is ready.
+    kBusy,     // The source must search again, after other work of the loop.
   };
   explicit operator bool() const { return kind != Kind::kNothing; }
 
   Kind kind = Kind::kNothing;
-  BlockTask* task = nullptr;  // valid until the next search
+  BlockTask* task = nullptr;  // The pointer is valid until the next search.
   std::size_t part = 0;
-  std::uint64_t line = 0;  // or the row, where the element or the part begins; 0 if it is not known
+  std::uint64_t line = 0;  // The element or the part begins in this line or row. 0 means unknown.
 };
 
-// Tests change them while no source runs.
+// The sizes that steer blocks in this process. Tests change them while no source runs.
 struct BlockSizes {
   std::size_t least = std::size_t{32} << 10;
-  std::size_t most = std::size_t{2} << 20;  // four times as much for results that gain from it
-  bool suit_all_streams = false;            // however slow they seem
-  // After this time, a worker leaves the rest of its pieces of files to the source.
+  std::size_t most = std::size_t{2} << 20;  // A block may be four times as large if its results gain from that.
+  bool suit_all_streams = false;            // Streams get blocks however slow they seem.
+  // After this time, a worker leaves the rest of its splits of files to the source.
   std::chrono::nanoseconds longest_task = std::chrono::seconds{1};
-  std::size_t large_input = 100'000;  // a slow path gets its warning after so many elements
+  std::size_t large_input = 100'000;  // A slow path gets its warning after so many elements.
 };
 BlockSizes& block_sizes();
 
-// Not thread-safe.
+// Limits the number and the bytes of the tasks of one source, and hands out their parts in order. Its owner chooses the
+// splits: TextBlocks cuts bytes, and FileQueue takes whole files and row groups. It is not thread-safe.
 class ReadAhead {
  public:
-  // Its destructor cancels it, and makes room for another one.
+  // One task with the position in its parts. The destructor cancels the task, and makes room for another one.
   class Task {
    public:
-    // From now on it has no parts, so the source reads its splits.
+    // Removes all parts of the task, so the source reads its splits.
     void drop() { work_.reset(); }
 
-    // These require that poll() has returned no value.
+    // The following functions require that poll() has returned no value.
     const BlockReport& report() const;
     // Returns the next of its first `end` parts, or null.
     const BlockReport::Part* take_part(std::uint64_t end = Split::kAll);
-    // These two are for the part that was taken last, which must be done. If BlockTask::claim() fails, it drops the task.
+    // The next two functions apply to the part that was taken last, which must be done. If BlockTask::claim() fails,
+    // claim() drops the task.
     bool claim();
     Found results(std::uint64_t line) const { return {Found::Kind::kResults, work_.get(), taken_ - 1, line}; }
 
    private:
     friend ReadAhead;
 
-    std::shared_ptr<BlockRoute> route_;
+    std::shared_ptr<BlockExecutor> executor_;
     std::unique_ptr<BlockTask> work_;
     double bytes_ = 0;
     std::size_t taken_ = 0;
     bool is_reviewed_ = false;
   };
 
-  // `setup` must outlive it.
+  // `setup` must outlive this object.
   explicit ReadAhead(const FileSetup& setup) : setup_(setup) {}
 
   // Returns null unless the stream suits blocks now, and has room for another task.
-  std::shared_ptr<BlockRoute> free_route();
-  // `result_bytes` is the expected size of its results. If this throws, the task has no parts.
-  void submit(const std::shared_ptr<Task>& task, const std::shared_ptr<BlockRoute>& route, const BlockHead& head,
+  std::shared_ptr<BlockExecutor> free_executor();
+  // Starts the task. `result_bytes` is the expected size of its results. If this throws, the task has no parts.
+  void submit(const std::shared_ptr<Task>& task, const std::shared_ptr<BlockExecutor>& executor, const BlockHead& head,
               const std::string& content, double result_bytes);
   // Returns kWait until the task is ready, and then calls `review` once. It drops the task if the graph has changed.
   std::optional<Found> poll(Task& task, absl::FunctionRef<void()> review);
 
   bool is_idle() const { return tasks_.empty(); }
-  // Otherwise tasks must bring their bytes along.
+  // Returns false if tasks must bring their bytes along.
   bool workers_see_files() const { return workers_see_files_; }
 
  private:

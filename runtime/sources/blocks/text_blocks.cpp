@@ -9,11 +9,13 @@ namespace {
 constexpr std::chrono::nanoseconds kBlockTime = std::chrono::milliseconds{30};
 constexpr std::chrono::nanoseconds kLongBlockTime = std::chrono::milliseconds{160};
 constexpr std::size_t kUsualResultBytes = std::size_t{512} << 10;
-constexpr std::uint64_t kBytesForFewResults = 64;             // of the file, for each byte of results
-constexpr std::size_t kSearchedBytes = std::size_t{8} << 10;  // for the end of a block that is not read
+// A block has few results if the file has so many bytes for each byte of them.
+constexpr std::uint64_t kBytesForFewResults = 64;
+// The source searches so many bytes for the end of a block that it does not read.
+constexpr std::size_t kSearchedBytes = std::size_t{8} << 10;
 // A part that the source must read costs about as much as so many records.
 constexpr std::uint64_t kRecordsPerPart = 16;
-constexpr std::uint64_t kMostPausedBlocks = 8192;  // of the least size
+constexpr std::uint64_t kMostPausedBlocks = 8192;  // This counts blocks of the least size.
 
 // Returns the size of the records at the start of the bytes, or 0.
 std::size_t size_of_records(std::string_view bytes, char end, std::optional<char> quote) {
@@ -34,7 +36,7 @@ void TextBlocks::append(std::string_view bytes) {
   if (is_open_) return static_cast<void>(open_.append(bytes));
   pause_bytes_ -= std::min<std::uint64_t>(pause_bytes_, bytes.size());
   const std::optional<char> end = parser_.record_end();
-  if (pause_bytes_ == 0 && bytes.size() >= block_sizes().least && end && ahead_.free_route()) {
+  if (pause_bytes_ == 0 && bytes.size() >= block_sizes().least && end && ahead_.free_executor()) {
     if (const std::size_t size = bytes.rfind(*end) + 1; size > 0) {
       is_open_ = true;
       open_.assign(bytes.substr(size));
@@ -54,10 +56,10 @@ bool TextBlocks::drain() { return is_draining_ = is_open_; }
 
 // Returns nothing unless another block may be submitted now.
 std::optional<TextBlocks::Chance> TextBlocks::chance() {
-  std::shared_ptr<BlockRoute> route = pause_bytes_ == 0 ? ahead_.free_route() : nullptr;
-  std::optional<FileParser::BlockStart> start = route ? parser_.block_start() : std::nullopt;
+  std::shared_ptr<BlockExecutor> executor = pause_bytes_ == 0 ? ahead_.free_executor() : nullptr;
+  std::optional<FileParser::BlockStart> start = executor ? parser_.block_start() : std::nullopt;
   if (!start) return std::nullopt;
-  return Chance{std::move(route), *std::move(start)};
+  return Chance{std::move(executor), *std::move(start)};
 }
 
 std::optional<Found> TextBlocks::next() {
@@ -109,7 +111,7 @@ void TextBlocks::submit(Block block, const Chance& chance, Split split) {
   block.notes = chance.start.notes;
   block.setbacks = setbacks_;
   const Block& added = blocks_.emplace_back(std::move(block));
-  ahead_.submit(added.task, chance.route, BlockHead::of({std::move(split)}, added.notes), added.bytes,
+  ahead_.submit(added.task, chance.executor, BlockHead::of({std::move(split)}, added.notes), added.bytes,
                 static_cast<double>(result_bytes_));
 }
 
@@ -166,7 +168,8 @@ void TextBlocks::review(Block& block) {
   result_bytes_ = std::min<std::uint64_t>(expected, kMostResultBytesOfBlock);
 }
 
-// The block has not paid. So the parser reads for a while, and twice as long if that happens again.
+// Pauses the blocks after one that has saved no work. The parser reads for a while, and twice as long if that happens
+// again.
 void TextBlocks::set_back(const Block& block) {
   if (block.setbacks != setbacks_) return;
   ++setbacks_;

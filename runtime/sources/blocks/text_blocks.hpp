@@ -1,8 +1,8 @@
 // Cuts the bytes of one file into blocks for the workers, before the parser has seen them.
 //
-// A worker reads a block as the parser would in its present state. Its results count only if the parser then reaches that byte
-// in exactly that state. Otherwise the parser gets the bytes, as it does those of all bad rows. So no result depends on
-// where a block was cut, and the source has no position within a block that it has not emitted.
+// A worker reads a block as the parser would in its present state. Its results count only if the parser then reaches
+// that byte in exactly that state. Otherwise the parser gets the bytes, as it does those of all bad rows. So no result
+// depends on where a block was cut, and the source has no position within a block that it has not emitted.
 #pragma once
 
 #include <algorithm>
@@ -19,10 +19,11 @@
 
 namespace penstock::detail {
 
-// Not thread-safe.
+// Stands between a file and its parser. Each byte either belongs to a part whose results the source uses, or reaches
+// the parser, and the order of the bytes stays. It is not thread-safe.
 class TextBlocks {
  public:
-  // Both must outlive it.
+  // Both arguments must outlive this object.
   TextBlocks(const FileSetup& setup, FileParser& parser) : setup_(setup), parser_(parser) {}
 
   // Stores the bytes, or gives them to the parser.
@@ -32,28 +33,30 @@ class TextBlocks {
 
   // Call it when the parser needs more bytes. Returns no value if the parser has got some. Throws UnreadableFile.
   std::optional<Found> next();
-  // From now on, next() needs no more bytes until it has used all of them. Returns false if it has none.
+  // Makes next() use all stored bytes before it asks for more. Returns false if no bytes are stored.
   bool drain();
 
-  // Whether the next bytes would wait for a block to fill.
+  // Returns whether the next bytes would wait for a block to fill.
   bool is_open() const { return is_open_; }
-  // The bytes that it stores.
+  // Returns the number of bytes that the parser has not reached yet.
   std::uint64_t bytes() const;
 
  private:
+  // A block whose task was submitted.
   struct Block {
     std::uint64_t size = 0;
-    std::string bytes;                   // unless it has a file
-    std::shared_ptr<FollowedFile> file;  // the block begins at `offset`
+    std::string bytes;                   // This is empty if the block has a file.
+    std::shared_ptr<FollowedFile> file;  // The block begins at `offset` of this file.
     std::uint64_t offset = 0;
     std::string notes;
     std::shared_ptr<ReadAhead::Task> task = std::make_shared<ReadAhead::Task>();
-    std::uint64_t setbacks = 0;   // before it was submitted
-    std::uint64_t used = 0;       // bytes
-    std::uint64_t own_until = 0;  // the parser gets the bytes before it
+    std::uint64_t setbacks = 0;   // This was the value of setbacks_ when the block was submitted.
+    std::uint64_t used = 0;       // The source has moved past so many bytes.
+    std::uint64_t own_until = 0;  // The parser gets the bytes before this position.
   };
+  // The things that the submission of another block needs.
   struct Chance {
-    std::shared_ptr<BlockRoute> route;
+    std::shared_ptr<BlockExecutor> executor;
     FileParser::BlockStart start;
   };
 
@@ -69,14 +72,14 @@ class TextBlocks {
   FileParser& parser_;
   ReadAhead ahead_{setup_};
   std::deque<Block> blocks_;
-  std::string open_;   // follows the blocks
-  std::string spare_;  // the memory of an earlier block
+  std::string open_;   // These bytes follow the blocks.
+  std::string spare_;  // This keeps the memory of an earlier block.
   bool is_open_ = false;
   bool is_draining_ = false;
   std::size_t block_bytes_ = std::min(4 * block_sizes().least, block_sizes().most);
-  std::size_t result_bytes_ = kMostResultBytesOfBlock;  // that a block of this size is expected to have
+  std::size_t result_bytes_ = kMostResultBytesOfBlock;  // The next block will probably have such results.
   std::uint64_t setbacks_ = 0;
-  std::uint64_t pause_bytes_ = 0;  // the parser gets so many bytes before the next block
+  std::uint64_t pause_bytes_ = 0;  // The parser gets so many bytes before the next block.
   std::uint64_t last_pause_ = 0;
 };
 

@@ -10,7 +10,7 @@ namespace {
 
 constexpr double kLoadOfBatch = 1.0 / 16;
 constexpr double kFadingOfLoad = 0.9;
-constexpr std::size_t kMostPiecesInBatch = 256;
+constexpr std::size_t kMostSplitsInBatch = 256;
 constexpr std::size_t kMostQueuedFiles = 65'536;
 constexpr double kBytesOfOpening = 2048;            // opening a file costs as much as reading this number of bytes
 constexpr double kMostUnmeasuredRecords = 131'072;  // a usual row group stays whole
@@ -30,14 +30,14 @@ bool FileQueue::add_file() {
 void FileQueue::set_version(const FileStamp& version) {
   File& file = files_.front();
   if (file.version == version) return;
-  drop_pieces();
+  drop_splits();
   bytes_ += version.size - file.version.size;
   file.version = version;
   file.ends.clear();
 }
 
 void FileQueue::pop() {
-  drop_pieces();
+  drop_splits();
   bytes_ -= files_.front().version.size;
   files_.pop_front();
   if (submitted_ > 0) --submitted_;
@@ -46,8 +46,8 @@ void FileQueue::pop() {
 }
 
 // The later results of a task may depend on the event times of the earlier ones.
-void FileQueue::drop_pieces() {
-  for (const Piece& piece : std::exchange(files_.front().pieces, {})) piece.batch->drop();
+void FileQueue::drop_splits() {
+  for (const SubmittedSplit& split : std::exchange(files_.front().splits, {})) split.batch->drop();
 }
 
 void FileQueue::set_groups(File& file, const FileReader& reader) {
@@ -57,74 +57,74 @@ void FileQueue::set_groups(File& file, const FileReader& reader) {
 
 void FileQueue::submit(std::uint64_t records, bool is_untouched) {
   for (bool has_more = true; has_more;) {
-    const std::shared_ptr<BlockRoute> route = ahead_.free_route();
-    if (!route) return;
+    const std::shared_ptr<BlockExecutor> executor = ahead_.free_executor();
+    if (!executor) return;
     files_.front().submitted = std::max(files_.front().submitted, records);
     const auto batch = std::make_shared<Batch>();
     Work work;
-    while (has_more && batch->load < kLoadOfBatch && work.splits.size() < kMostPiecesInBatch)
-      has_more = add_piece(batch, work, is_untouched);
+    while (has_more && batch->load < kLoadOfBatch && work.splits.size() < kMostSplitsInBatch)
+      has_more = add_split(batch, work, is_untouched);
     if (work.splits.empty()) return;
     const double share_of_limit = load_per_byte_ ? batch->load / 2 : 1;
-    ahead_.submit(batch, route, BlockHead::of(std::move(work.splits)), work.content,
+    ahead_.submit(batch, executor, BlockHead::of(std::move(work.splits)), work.content,
                   share_of_limit * kMostResultBytesOfBlock);
   }
 }
 
-// Adds the next piece to the task. Returns false at a file that must wait for its turn, or if no file is left.
-bool FileQueue::add_piece(const std::shared_ptr<Batch>& batch, Work& work, bool is_untouched) {
+// Adds the next split to the task. Returns false at a file that must wait for its turn, or if no file is left.
+bool FileQueue::add_split(const std::shared_ptr<Batch>& batch, Work& work, bool is_untouched) {
   if (submitted_ == files_.size() && !add_file()) return false;
   File& file = files_[submitted_];
   const bool is_first = submitted_ == 0;
   if (!is_first && positions_.find(file.name) != nullptr) return false;
-  std::optional<Split> piece;
+  std::optional<Split> split;
   try {
-    piece = next_piece(file, file.submitted == 0 && (is_untouched || !is_first), work.content);
-    if (!piece && !is_first) return false;
+    split = next_split(file, file.submitted == 0 && (is_untouched || !is_first), work.content);
+    if (!split && !is_first) return false;
   } catch (const Error&) {  // the source gets the error again at the file's turn
-    piece.reset();
+    split.reset();
   }
-  if (!piece || piece->count == Split::kAll) ++submitted_;
-  if (!piece) return true;
+  if (!split || split->count == Split::kAll) ++submitted_;
+  if (!split) return true;
   auto bytes = static_cast<double>(file.version.size);
   if (file.submitted > 0)
-    bytes *= static_cast<double>(file.submitted - piece->first) / static_cast<double>(file.ends.back());
+    bytes *= static_cast<double>(file.submitted - split->first) / static_cast<double>(file.ends.back());
   batch->load += load_of(batch->bytes.emplace_back(bytes + kBytesOfOpening));
-  file.pieces.push_back({batch, work.splits.size(), piece->first});
-  work.splits.push_back(*std::move(piece));
+  file.splits.push_back({batch, work.splits.size(), split->first});
+  work.splits.push_back(*std::move(split));
   return true;
 }
 
-// Returns a whole small file, or the next range of a file with groups. Returns nothing if workers get no further piece
+// Returns a whole small file, or the next range of a file with groups. Returns nothing if workers get no further split
 // of this file.
-std::optional<Split> FileQueue::next_piece(File& file, bool is_untouched, std::string& content) const {
-  Split piece{.path = pattern_.path_of(file.name), .version = file.version, .first = file.submitted};
-  const auto open = [&piece] {
-    auto opened = piece.open();
-    if (!opened) throw FileError("'" + piece.path + "' has changed");
+std::optional<Split> FileQueue::next_split(File& file, bool is_untouched, std::string& content) const {
+  Split split{.path = pattern_.path_of(file.name), .version = file.version, .first = file.submitted};
+  const auto open = [&split] {
+    auto opened = split.open();
+    if (!opened) throw FileError("'" + split.path + "' has changed");
     return opened;
   };
   const bool has_groups = setup_.make_reader && ahead_.workers_see_files();
   const double load = load_of(static_cast<double>(file.version.size));
   if (is_untouched && load <= (has_groups ? kLoadOfBatch : 1)) {
-    if (ahead_.workers_see_files()) return piece;
+    if (ahead_.workers_see_files()) return split;
     const std::string bytes = open()->bytes_at(0, file.version.size);
     if (bytes.size() != file.version.size) return std::nullopt;
     content += bytes;
-    piece.is_sent = true;
-    return piece;
+    split.is_sent = true;
+    return split;
   }
   if (!has_groups) return std::nullopt;
   if (file.ends.empty()) set_groups(file, *open_reader(setup_, open()));
-  const auto end = std::ranges::upper_bound(file.ends, piece.first);
+  const auto end = std::ranges::upper_bound(file.ends, split.first);
   if (end == file.ends.end()) return std::nullopt;
   double most = static_cast<double>(file.ends.back()) / load;
   if (!load_per_byte_) most = std::min(most, kMostUnmeasuredRecords);
-  const std::uint64_t left = *end - piece.first;
+  const std::uint64_t left = *end - split.first;
   file.submitted += left / std::clamp<std::uint64_t>(
                                static_cast<std::uint64_t>(std::ceil(static_cast<double>(left) / most)), 1, left);
-  if (file.submitted < file.ends.back()) piece.count = file.submitted - piece.first;
-  return piece;
+  if (file.submitted < file.ends.back()) split.count = file.submitted - split.first;
+  return split;
 }
 
 // Estimates the load of reading these bytes. A worker reads only some columns of a file with groups, so the size of
@@ -137,22 +137,22 @@ double FileQueue::load_of(double bytes) const {
 }
 
 std::optional<Found> FileQueue::next(std::uint64_t& records) {
-  std::list<Piece>& pieces = files_.front().pieces;
-  if (pieces.empty() || records < pieces.front().from) return std::nullopt;
-  Piece& piece = pieces.front();
-  Batch& batch = *piece.batch;
-  if (records > piece.from) batch.drop();
+  std::list<SubmittedSplit>& splits = files_.front().splits;
+  if (splits.empty() || records < splits.front().from) return std::nullopt;
+  SubmittedSplit& split = splits.front();
+  Batch& batch = *split.batch;
+  if (records > split.from) batch.drop();
   if (const auto wait = ahead_.poll(batch, [&] { review(batch); })) return wait;
-  const std::vector<BlockReport::Piece>& reached = batch.report().pieces;
-  const BlockReport::Piece done = piece.index < reached.size() ? reached[piece.index] : BlockReport::Piece();
+  const std::vector<BlockReport::SplitEnd>& reached = batch.report().split_ends;
+  const BlockReport::SplitEnd done = split.index < reached.size() ? reached[split.index] : BlockReport::SplitEnd();
   if (const BlockReport::Part* const part = batch.take_part(done.end_of_parts)) {
     if (part->is_done && !batch.claim()) return Found{Found::Kind::kBusy};
-    piece.from += part->records;
+    split.from += part->records;
     if (!part->is_done) return std::nullopt;
-    records = piece.from;
+    records = split.from;
     return batch.results(part->first_line);
   }
-  pieces.pop_front();
+  splits.pop_front();
   if (done.ends_file) return Found();
   submit(records, false);
   return Found{Found::Kind::kBusy};
@@ -161,14 +161,14 @@ std::optional<Found> FileQueue::next(std::uint64_t& records) {
 // Learns the load per byte from the time and the results of a finished task.
 void FileQueue::review(Batch& batch) {
   const BlockReport& report = batch.report();
-  const std::size_t pieces = std::min(report.pieces.size(), batch.bytes.size());
-  if (pieces == 0 || report.parts.empty()) return;
+  const std::size_t splits = std::min(report.split_ends.size(), batch.bytes.size());
+  if (splits == 0 || report.parts.empty()) return;
   const auto results = static_cast<double>(report.unpacked_bytes);
   const double of_limits =
       std::max(results / kMostResultBytesOfBlock, static_cast<double>(std::max<std::int64_t>(report.nanoseconds, 1)) /
                                                       static_cast<double>(block_sizes().longest_task.count()));
   load_per_byte_ = 2 * of_limits /
-                   std::accumulate(batch.bytes.begin(), batch.bytes.begin() + static_cast<std::ptrdiff_t>(pieces), 0.0);
+                   std::accumulate(batch.bytes.begin(), batch.bytes.begin() + static_cast<std::ptrdiff_t>(splits), 0.0);
 }
 
 }  // namespace penstock::detail

@@ -2,10 +2,10 @@
 // not idle at the end of each file.
 //
 // A task gets several small files, one medium file, or a range of the records of a file with groups, such as the row
-// groups of Parquet. The share of one file in a task is a piece. A large text file is left to its TextBlocks. The
+// groups of Parquet. The share of one file in a task is a split. A large text file is left to its TextBlocks. The
 // source itself reads each record that a worker has not done.
 //
-// A group is divided only if it is too much for one task. Its pieces are submitted in order, so each worker continues
+// A group is divided only if it is too much for one task. Its splits are submitted in order, so each worker continues
 // in it (client/blocks/paused_readers.hpp).
 #pragma once
 
@@ -32,7 +32,7 @@ class FileQueue {
 
   // Returns the first file, or null if no file is ready.
   const ArrivedFile* front();
-  // Notes the version with which the first file was opened. If it has changed, the pieces of that file are dropped.
+  // Notes the version with which the first file was opened. If it has changed, the splits of that file are dropped.
   void set_version(const FileStamp& version);
   void pop();
   std::uint64_t bytes() const { return bytes_; }
@@ -41,7 +41,7 @@ class FileQueue {
 
   // Gives the workers more tasks. `is_untouched` says that the source has not begun to read the first file.
   void submit(std::uint64_t records, bool is_untouched);
-  bool has_pieces() const { return !files_.front().pieces.empty(); }
+  bool has_splits() const { return !files_.front().splits.empty(); }
   // Returns the next results of a worker, or the reason to wait for them. Returns no value if the source must read the
   // next record, and kNothing at the end of the file.
   std::optional<Found> next(std::uint64_t& records);
@@ -50,9 +50,9 @@ class FileQueue {
   void set_groups(const FileReader& reader) { set_groups(files_.front(), reader); }
 
  private:
-  // One task with its pieces. A load of 1 is the most time or the most results that a task should have.
+  // One task with its splits. A load of 1 is the most time or the most results that a task should have.
   struct Batch : ReadAhead::Task {
-    std::vector<double> bytes;  // the estimated size of each piece
+    std::vector<double> bytes;  // the estimated size of each split
     double load = 0;
   };
   // The input of a task that is being put together.
@@ -60,23 +60,23 @@ class FileQueue {
     std::vector<Split> splits;
     std::string content;  // the bytes of the files that are sent, because the workers cannot see them
   };
-  // The share of one file in a task. `index` is its position among the pieces of that task.
-  struct Piece {
+  // The share of one file in a task. `index` is its position among the splits of that task.
+  struct SubmittedSplit {
     std::shared_ptr<Batch> batch;
     std::size_t index;
     std::uint64_t from;  // the source reads the records before this one
   };
   struct File : ArrivedFile {
     std::vector<std::uint64_t> ends = {};  // the number of records up to the end of each group
-    std::uint64_t submitted = 0;           // the records before this one need no further piece
-    std::list<Piece> pieces = {};
+    std::uint64_t submitted = 0;           // the records before this one need no further split
+    std::list<SubmittedSplit> splits = {};
   };
 
   bool add_file();
   static void set_groups(File& file, const FileReader& reader);
-  void drop_pieces();
-  bool add_piece(const std::shared_ptr<Batch>& batch, Work& work, bool is_untouched);
-  std::optional<Split> next_piece(File& file, bool is_untouched, std::string& content) const;
+  void drop_splits();
+  bool add_split(const std::shared_ptr<Batch>& batch, Work& work, bool is_untouched);
+  std::optional<Split> next_split(File& file, bool is_untouched, std::string& content) const;
   double load_of(double bytes) const;
   void review(Batch& batch);
 
@@ -85,7 +85,7 @@ class FileQueue {
   const FilePositions& positions_;
   FileDiscovery& discovery_;
   std::deque<File> files_;
-  std::size_t submitted_ = 0;  // the number of leading files that get no more pieces
+  std::size_t submitted_ = 0;  // the number of leading files that get no more splits
   std::uint64_t bytes_ = 0;
   ReadAhead ahead_{setup_};
   std::optional<double> load_per_byte_;

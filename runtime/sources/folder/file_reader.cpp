@@ -40,7 +40,7 @@ class TextFileReader final : public FileReader {
   std::uint64_t done_bytes() const override {
     return file_->position() - std::min(content_.unparsed_bytes(), file_->position());
   }
-  void allow_blocks() override { setup_.find_route = source_.find_route; }
+  void allow_blocks() override { setup_.find_executor = source_.find_executor; }
 
  private:
   using Notes = std::tuple<std::uint64_t, std::string>;

@@ -122,7 +122,7 @@ Found FolderInput::read(void* element) {
     return {Found::Kind::kBusy};
   }
   if (!now.reader || now.read < now.records) prepare_reader();
-  if (!now.has_blocks && (now.has_blocks = !queue_->has_pieces())) now.reader->allow_blocks();
+  if (!now.has_blocks && (now.has_blocks = !queue_->has_splits())) now.reader->allow_blocks();
   Found found;
   try {
     found = now.reader->next(element);
@@ -139,9 +139,9 @@ Found FolderInput::read(void* element) {
   return found;
 }
 
-// Only step() knows where the piece of a worker begins, so a file with pieces gets no batches.
+// Only step() knows where the split of a worker begins, so a file with splits gets no batches.
 std::size_t FolderInput::peek(RecordBatch& batch) {
-  if (!current_ || !current_->reader || queue_->has_pieces()) return 0;
+  if (!current_ || !current_->reader || queue_->has_splits()) return 0;
   const Current& now = *current_;
   return now.read == now.records && now.records < now.submits_at ? now.reader->peek(batch) : 0;
 }

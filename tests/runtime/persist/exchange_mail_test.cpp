@@ -89,6 +89,28 @@ TEST_F(ExchangeMail, PartialResultsFollowTheKeyOfTheExchange) {
   EXPECT_EQ(job.rows().size(), 2U);
 }
 
+TEST_F(ExchangeMail, APartialResultThatCannotBeMergedFailsOnceForEachOfItsElements) {
+  add(0, 0, 30, 3);
+  add(1, 0, 30, 3);
+  input.is_finite = false;
+  job.options.every = 1s;
+  use([](const Parcels& in) {
+    const auto totals = in.exchange().by(&Parcel::key, {.max_keys = 1}).sum(&Parcel::value).named("totals");
+    totals.on_error(ErrorPolicy::skip());
+    detail::watch(*in.pin()->graph());
+    return totals.map(parcel_of_total);
+  });
+  job.start_all();
+  job.advance(4s);
+  std::uint64_t failed = 0;
+  for (const auto& copy : job.copies) {
+    for (const detail::NodeReport& node : detail::report(*copy->sources.front().pin()->graph()).nodes) {
+      if (node.node.name == "totals") failed += node.figures.failed;
+    }
+  }
+  EXPECT_EQ(failed, 40U);
+}
+
 struct LastDigit {
   std::int64_t number = 0;
   bool operator<(const LastDigit& other) const { return number % 10 < other.number % 10; }

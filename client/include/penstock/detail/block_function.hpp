@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "penstock/codec.hpp"
+#include "penstock/detail/nodes/offload.hpp"
 #include "penstock/detail/owned.hpp"
 #include "penstock/detail/tasks/value.hpp"
 
@@ -37,7 +38,8 @@ class RecordValues {
   std::size_t size_ = 0;
 };
 
-// Runs on a worker. A value is shared if nothing may move from it.
+// Makes any number of elements from one element, on a worker. It has no state. A value is called shared if nothing may
+// move from it, because another branch or its owner still needs it.
 class BlockFunction {
  public:
   // Returns null if the bytes are invalid.
@@ -49,6 +51,7 @@ class BlockFunction {
   virtual void encode(const Value& result, std::string& out) const = 0;
 };
 
+// The BlockFunction of flatten() for ranges of type T. Its results refer to the items where that is possible.
 template <class T>
 class [[gnu::visibility("hidden")]] ItemsOf final : public BlockFunction {
   using Item = std::ranges::range_value_t<T>;
@@ -71,23 +74,25 @@ class [[gnu::visibility("hidden")]] ItemsOf final : public BlockFunction {
   void encode(const Value& result, std::string& out) const override { penstock::encode(result.get<Item>(), out); }
 };
 
-// The node of look_up() on a distributed stream. The thread of the file source uses it, which may not be the node's.
-class SentTable {
+// The node of look_up() on a distributed stream inherits from this class, which makes the node's step. It broadcasts
+// the rows of a finished table once, and keeps them on the workers for as long as the node or one of its steps exists.
+class SentTable : public Offload {
  public:
   static constexpr std::size_t kMostBytes = std::size_t{256} << 20;
 
-  // Whether no row can change any more, and no element waits.
+  std::unique_ptr<BlockStep> make_step(PlanContext& context) final;
+
+  // Returns whether no row can change any more, and no element waits.
   virtual bool is_finished() const = 0;
-  // Requires is_finished(). Appends a BlockFunction::Make and its bytes, or returns false. The first call broadcasts the rows.
-  bool describe(TaskPort& port, std::string& out);
-  // Keeps the rows on the workers.
-  const std::shared_ptr<const void>& broadcast() const { return broadcast_; }
 
  protected:
   ~SentTable() = default;
 
  private:
-  // The name of the broadcast rows will follow `function`. Returns false if either cannot be sent.
+  // Appends a BlockFunction::Make and its bytes, or returns false. The table must be finished.
+  bool describe(TaskPort& port, std::string& out);
+  // Encodes the function and the rows. The name of the broadcast rows will follow `function`. Returns false if either
+  // cannot be sent.
   virtual bool encode_table(std::string& function, std::string& rows) const = 0;
 
   bool is_tried_ = false;

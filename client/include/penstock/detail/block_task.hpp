@@ -11,7 +11,7 @@
 
 namespace penstock::detail {
 
-// The members of a TaskEntry. They are in client/blocks/block_run.cpp.
+// The functions of the TaskEntry of a block that do not depend on the type. client/blocks/block_run.cpp defines them.
 struct BlockStage {
   struct Input;
   struct Output;
@@ -22,7 +22,7 @@ struct BlockStage {
   static void decode(Decoder& input, Value& value);
   static void run(const void* bound, Value& value, RecordBatch& batch, Encode encode_record);
   static void encode(const Value& value, std::string& output);
-  // For the stage that stands for the next function. It tells the dashboard what that function has done.
+  // Runs as the stage that stands for the next function, and tells the dashboard what that function has done.
   static void tally(Value& value);
 };
 
@@ -31,6 +31,7 @@ template <class T>
   penstock::encode(value, out);
 }
 
+// The registered task for blocks with records of type T.
 template <class T>
 struct [[gnu::visibility("hidden")]] BlockTaskOf : Registered<BlockTaskOf<T>>, BlockStage {
   using Argument = BlockStage;
@@ -49,7 +50,7 @@ struct [[gnu::visibility("hidden")]] BlockTaskOf : Registered<BlockTaskOf<T>>, B
   }
 };
 
-// Null if no file has such records.
+// Returns null if T has no encoding, because then no file has such records.
 template <class T>
 const TaskEntry* block_entry() {
   if constexpr (is_storable<T>()) {

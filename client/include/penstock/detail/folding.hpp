@@ -1,4 +1,5 @@
-// The interfaces through which a block of a file reaches windows in event time: see client/blocks/epochs.hpp.
+// The interfaces through which the blocks of a file reach event_time(), windows and totals, whatever their element
+// type. client/blocks/watermark_intervals.hpp explains how that works.
 #pragma once
 
 #include <cstddef>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "penstock/detail/graph/delivery.hpp"
+#include "penstock/detail/nodes/offload.hpp"
 #include "penstock/detail/owned.hpp"
 #include "penstock/detail/tasks/value.hpp"
 #include "penstock/event_time/options.hpp"
@@ -16,7 +18,6 @@
 namespace penstock {
 class Decoder;
 }
-#include "penstock/detail/owned.hpp"
 
 namespace penstock::detail {
 
@@ -26,20 +27,22 @@ class LateElements;
 
 // ---- on a worker
 
-class BlockClock {
+// Calls the function of event_time() for the records of a block. It has no state.
+class TimestampAssigner {
  public:
   // Returns null if the bytes are invalid.
-  using Make = Owned<BlockClock> (*)(Decoder& in);
+  using Make = Owned<TimestampAssigner> (*)(Decoder& in);
 
-  virtual ~BlockClock() = default;
+  virtual ~TimestampAssigner() = default;
   virtual EventNanos time_of(const Value& element) const = 0;
   virtual void encode(const Value& element, std::string& out) const = 0;
 };
 
-// Folds the elements of each key into partial results.
-class BlockFolder {
+// The PartialAggregator of a worker, without its types. It keeps the partial results in the order of their first
+// elements, because the order of results may depend on that. It is not thread-safe.
+class BlockAggregator {
  public:
-  using Make = Owned<BlockFolder> (*)(Decoder& in);
+  using Make = Owned<BlockAggregator> (*)(Decoder& in);
 
   // An element joins the last partial result of its key and lane, if that covers its time. Otherwise it begins one. The
   // partial result then covers the times from its first `from` to before the latest `to`.
@@ -48,73 +51,86 @@ class BlockFolder {
     EventNanos from;
     EventNanos to;
   };
-  // The aggregate has thrown, and may have changed a partial result.
-  struct Spoiled {};
+  // This exception says that a partial result may be incomplete. So the source must read the open part of the block.
+  struct PartLost {};
 
-  BlockFolder();
-  virtual ~BlockFolder();
-  // Throws Spoiled, or else nothing has changed.
+  BlockAggregator();
+  virtual ~BlockAggregator();
+  // Nothing has changed if it throws another exception than PartLost.
   virtual void add(const Value& element, EventNanos time, const Place& place) = 0;
   std::size_t size() const { return order_.size(); }
   // Encodes the partial results in the order of their first elements, and forgets them.
   virtual void move_to(std::string& out) = 0;
 
  protected:
+  // A group takes the elements from the time `from` to before `to`. `position` is its index in order_ and listed_.
+  struct Extent {
+    std::size_t position;
+    EventNanos from;
+    EventNanos to;
+  };
+
   void add_entry(void* entry, bool is_exact);
   void append_listed(std::size_t position, std::string& out) const;
   void clear_entries();
 
-  std::vector<void*> order_;         // all entries, by their first elements
-  std::vector<std::string> listed_;  // unless it is exact: the encoded inputs after the first one
+  std::vector<void*> order_;         // This list has the addresses of all entries.
+  std::vector<std::string> listed_;  // An inexact aggregate lists the inputs after the first one here.
 };
 
 // ---- in the client
 
-// The node of event_time() on a distributed stream.
-class FoldingClock {
+// The node of event_time() on a distributed stream inherits from this class, which makes the node's step. The step
+// moves the watermark as the single elements would have done.
+class TimestampOffload : public Offload {
  public:
-  // Appends a BlockClock::Make and its bytes. Returns false if the function cannot be sent.
+  std::unique_ptr<BlockStep> make_step(PlanContext& context) final;
+
+  // Appends a TimestampAssigner::Make and its bytes. Returns false if the function cannot be sent.
   virtual bool describe(std::string& out) const = 0;
   virtual const EventTimeOptions& time_options() const = 0;
 
-  // Use these on the node's thread.
+  // Call the following functions on the node's thread.
   virtual EventNanos present_watermark() const = 0;
-  // Whether elements up to this time are within max_ahead and max_jump.
+  // Returns whether elements up to this time are within max_ahead and max_jump.
   virtual bool accepts(EventNanos newest) = 0;
-  // Call it after their partial results. `disorder` is how far one of them was behind an earlier one.
+  // Notes the times of elements whose partial results have passed. `disorder` is how far one was behind an earlier one.
   virtual void have_passed(EventNanos oldest, EventNanos newest, std::int64_t disorder, Delivery& delivery) = 0;
   // Takes one element as usual. Returns false if it cannot be decoded.
   virtual bool receive_from(Decoder& in, Delivery& delivery) = 0;
 
  protected:
-  ~FoldingClock() = default;
+  ~TimestampOffload() = default;
 };
 
-// The node of tumbling(), hopping(), session() or a total on a distributed stream.
-class FoldingWindows {
+// The node of tumbling(), hopping(), session() or a total on a distributed stream inherits from this class, which makes
+// the node's step. The step gives the node partial results instead of elements.
+class WindowOffload : public Offload {
  public:
   struct Terms {
-    const Grid* grid = nullptr;  // a total has neither of these
+    const Grid* grid = nullptr;  // A total has neither a grid nor a gap.
     const Gap* gap = nullptr;
     std::size_t max_windows = 0;
     bool commutes = false;
-    bool is_exact = false;  // no result depends on how the elements are divided into partial results
+    bool is_exact = false;  // No result depends on how the elements are divided into partial results.
   };
 
-  // The same with a BlockFolder::Make.
+  std::unique_ptr<BlockStep> make_step(PlanContext& context) final;
+
+  // Appends a BlockAggregator::Make and its bytes. Returns false if the key or the aggregate cannot be sent.
   virtual bool describe(std::string& out) const = 0;
   virtual Terms terms() const = 0;
   virtual LateElements& late_elements() = 0;
   virtual EventNanos present_watermark() const = 0;
   virtual std::size_t open_windows() const = 0;
-  // Takes the output of a BlockFolder, on the node's thread. Returns false if it cannot be decoded.
+  // Takes the output of a BlockAggregator, on the node's thread. Returns false if it cannot be decoded.
   virtual bool merge_from(Decoder& in, Delivery& delivery) = 0;
 
  protected:
-  ~FoldingWindows() = default;
+  ~WindowOffload() = default;
 };
 
-// Whether values with this signature may contain floating-point numbers.
+// Returns whether values with this signature may contain floating-point numbers.
 bool may_be_rounded(std::string_view signature);
 bool is_never_rounded(std::string (*signature)());
 

@@ -19,9 +19,9 @@
 #include "penstock/detail/folding.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/nodes/keyed.hpp"
-#include "penstock/detail/tables/numbered_list.hpp"
 #include "penstock/detail/tasks/function_codec.hpp"
 #include "penstock/detail/time/nanos.hpp"
+#include "penstock/detail/time/partial_aggregator.hpp"
 
 namespace penstock::detail {
 
@@ -31,7 +31,7 @@ template <class A, class P>
 struct Measure;
 struct Unkeyed;
 
-// A key, an aggregate or several of them, as one function that can be sent.
+// Encodes a key function, an aggregate or a tuple of aggregates for the workers, and decodes it there.
 template <class F>
 struct Sent {
   static constexpr bool can_travel() {
@@ -41,6 +41,7 @@ struct Sent {
   static bool decode(Decoder& in, Kept<F>& out) { return FunctionCodec<F>::decode(in, out); }
 };
 
+// Sends a Whole as the list of its members, because each member may travel in another way.
 template <class Whole, class... Part>
 struct SentParts {
   static constexpr bool can_travel() { return (Sent<Part>::can_travel() && ...); }
@@ -79,13 +80,14 @@ struct Sent<aggregates::Top<P>> : SentParts<aggregates::Top<P>, std::size_t, P> 
 
 // ---- event_time()
 
+// The TimestampAssigner for elements of type T and the function F of event_time().
 template <class T, class F>
-class [[gnu::visibility("hidden")]] ClockOf final : public BlockClock {
+class [[gnu::visibility("hidden")]] TimestampAssignerOf final : public TimestampAssigner {
  public:
-  [[gnu::cold]] static Owned<BlockClock> make(Decoder& in) {
-    auto* const made = new ClockOf();
-    Owned<BlockClock> owner(made);
-    return Sent<F>::decode(in, made->function_) ? std::move(owner) : Owned<BlockClock>();
+  [[gnu::cold]] static Owned<TimestampAssigner> make(Decoder& in) {
+    auto* const made = new TimestampAssignerOf();
+    Owned<TimestampAssigner> owner(made);
+    return Sent<F>::decode(in, made->function_) ? std::move(owner) : Owned<TimestampAssigner>();
   }
 
   EventNanos time_of(const Value& element) const override {
@@ -99,14 +101,15 @@ class [[gnu::visibility("hidden")]] ClockOf final : public BlockClock {
   Kept<F> function_;
 };
 
+// The node of event_time() on a distributed stream. It is the local node, so it has the same state and results.
 template <class T, class F>
-class FoldingClockNode final : public EventTimeNode<T, F>, public FoldingClock {
+class TimestampAssignerNode final : public EventTimeNode<T, F>, public TimestampOffload {
  public:
   using EventTimeNode<T, F>::EventTimeNode;
 
   [[gnu::cold]] bool describe(std::string& out) const override {
     if constexpr (Sent<F>::can_travel()) {
-      encode_code(reinterpret_cast<const void*>(&ClockOf<T, F>::make), out);
+      encode_code(reinterpret_cast<const void*>(&TimestampAssignerOf<T, F>::make), out);
       Sent<F>::encode(this->time_of_, out);
     }
     return Sent<F>::can_travel();
@@ -137,36 +140,33 @@ class FoldingClockNode final : public EventTimeNode<T, F>, public FoldingClock {
 
 // ---- windows
 
-// A worker sends this after the key of each group. Totals have many groups and mostly no times, so these are optional.
-struct GroupHead {
-  void write(std::string& out) const;
-  bool read(Decoder& in) {
-    if (!in.read(elements) || (elements % 2 != 0 && !(in.read(oldest) && in.read(newest)))) return false;
-    elements /= 2;
-    return true;
-  }
+// A worker sends the span after the key of each group. Totals have many groups and mostly no times, so the lowest bit
+// of the count says whether times follow.
+void write_span(const PartialSpan& span, std::string& out);
+inline bool read_span(Decoder& in, PartialSpan& span) {
+  if (!in.read(span.elements)) return false;
+  if (span.elements % 2 != 0 && !(in.read(span.oldest) && in.read(span.newest))) return false;
+  span.elements /= 2;
+  return true;
+}
 
-  EventNanos oldest = kUntimed;
-  EventNanos newest = kUntimed;
-  std::uint64_t elements = 0;
-};
-
-// The last digits of a variance, or of a custom aggregate with floating-point numbers, depend on how the elements are grouped.
-// So the worker then only lists the inputs of each key, and the client combines them.
+// The last digits of a variance, or of a custom aggregate with floating-point numbers, depend on how the elements are
+// grouped. So the worker then only lists the inputs of each key, and the client combines them.
 template <class F>
 bool folds_exactly() {
   static const bool is_exact = is_never_rounded(&signature_of<typename F::Calculated>);
   return is_exact;
 }
 
+// The BlockAggregator for elements of type T. M is the aggregate with its projection, and F is the Fold of M.
 template <class T, class Key, class M, class F>
-class [[gnu::visibility("hidden")]] FolderOf final : public BlockFolder {
+class [[gnu::visibility("hidden")]] BlockAggregatorOf final : public BlockAggregator {
   using K = KeyOf<Key, T>;
 
  public:
-  [[gnu::cold]] static Owned<BlockFolder> make(Decoder& in) {
-    auto* const made = new FolderOf();
-    Owned<BlockFolder> owner(made);
+  [[gnu::cold]] static Owned<BlockAggregator> make(Decoder& in) {
+    auto* const made = new BlockAggregatorOf();
+    Owned<BlockAggregator> owner(made);
     Kept<M> measure;
     if (!Sent<Key>::decode(in, made->key_) || !Sent<M>::decode(in, measure)) return {};
     made->fold_.emplace(F{measure.get()});
@@ -180,69 +180,57 @@ class [[gnu::visibility("hidden")]] FolderOf final : public BlockFolder {
     const auto input = fold_.get().input(element, time);
     try {
       if (lane_ == nullptr || lane_->number != place.lane) [[unlikely]]
-        lane_ = &lanes_[place.lane];
-      const auto found = lane_->last_groups.find(key);
-      Group* const group = found != lane_->last_groups.end() ? &found->second : nullptr;
-      if (group == nullptr || time < group->from || time >= group->to) [[unlikely]]
-        return begin(key, found, {order_.size(), place.from, place.to, {time, time, 1}, fold_.get().first(input)});
-      group->to = std::max(group->to, place.to);
-      group->head = {std::min(group->head.oldest, time), std::max(group->head.newest, time), group->head.elements + 1};
+        lane_ = &groups_.lane(place.lane);
+      const auto found = lane_->open.find(key);
+      Group* const group = found != lane_->open.end() ? &found->second : nullptr;
+      if (group == nullptr || time < group->extra.from || time >= group->extra.to) [[unlikely]]
+        return begin(key, found, {{order_.size(), place.from, place.to}, {time, time, 1}, fold_.get().first(input)});
+      group->extra.to = std::max(group->extra.to, place.to);
+      Groups::extend(group->span, time);
       if (is_exact_) [[likely]]
         return fold_.get().add(group->state, input);
-      penstock::encode(fold_.get().first(input), listed_[group->position]);
+      penstock::encode(fold_.get().first(input), listed_[group->extra.position]);
     } catch (...) {
-      throw Spoiled();
+      throw PartLost();
     }
   }
 
   void move_to(std::string& out) override {
     for (const void* const address : order_) {
-      const auto& [key, group] = *static_cast<const Entry*>(address);
+      const auto& [key, group] = *static_cast<const typename Groups::Entry*>(address);
       penstock::encode(key, out);
-      group.head.write(out);
+      write_span(group.span, out);
       penstock::encode(group.state, out);
-      if (!is_exact_) append_listed(group.position, out);
+      if (!is_exact_) append_listed(group.extra.position, out);
     }
     clear_entries();
-    replaced_ = {};
-    lanes_.clear();
+    groups_.clear();
     lane_ = nullptr;
   }
 
  private:
-  struct Group {
-    std::size_t position;  // in order_ and listed_
-    EventNanos from;
-    EventNanos to;
-    GroupHead head;
-    typename F::State state;
-  };
-  using Entry = std::pair<const K, Group>;
-  struct Lane : NumberedValue {
-    KeyMap<K, Group> last_groups;
-  };
+  using Groups = PartialAggregator<K, F, Extent>;
+  using Group = typename Groups::Group;
 
   [[gnu::noinline]] void begin(const K& key, auto last, Group&& group) {
-    auto& groups = lane_->last_groups;
-    if (last != groups.end()) {
-      const std::size_t position = last->second.position;
-      order_[position] = &replaced_[replaced_.emplace(std::move(*last))];
-      groups.erase(last);
+    if (last != lane_->open.end()) {
+      auto& closed = groups_.close(*lane_, last);
+      order_[closed.second.extra.position] = &closed;
     }
-    add_entry(&*groups.try_emplace(key, std::move(group)).first, is_exact_);
+    add_entry(&Groups::begin(*lane_, key, std::move(group)), is_exact_);
   }
 
   const bool is_exact_ = folds_exactly<F>();
   Kept<Key> key_;
   Kept<F> fold_;
-  NumberedList<Lane> lanes_;
-  Lane* lane_ = nullptr;
-  Slabs<Entry> replaced_;
+  Groups groups_;
+  typename Groups::Lane* lane_ = nullptr;
 };
 
+// The node of a window or a total on a distributed stream. It is the local node, so it has the same state and results.
 // Node is a GridNode, a SessionNode or a TotalNode.
 template <class Node, class T, class Bounds, class Key, class M>
-class FoldingWindowNode final : public Node, public FoldingWindows {
+class FoldingWindowNode final : public Node, public WindowOffload {
   using F = typename Node::Fold;
   using K = KeyOf<Key, T>;
 
@@ -256,7 +244,7 @@ class FoldingWindowNode final : public Node, public FoldingWindows {
 
   [[gnu::cold]] bool describe(std::string& out) const override {
     if constexpr (can_fold()) {
-      encode_code(reinterpret_cast<const void*>(&FolderOf<T, Key, M, F>::make), out);
+      encode_code(reinterpret_cast<const void*>(&BlockAggregatorOf<T, Key, M, F>::make), out);
       Sent<Key>::encode(this->key_, out);
       Sent<M>::encode(measure_, out);
     }
@@ -270,7 +258,7 @@ class FoldingWindowNode final : public Node, public FoldingWindows {
       all.grid = &bounds_;
     } else if constexpr (std::is_same_v<Bounds, Gap>) {
       all.gap = &bounds_;
-      all.commutes = F::kCommutes && Ordered<K>;  // other keys are in the order of their sessions
+      all.commutes = F::kCommutes && Ordered<K>;  // Other keys are in the order of their sessions.
     }
     return all;
   }
@@ -287,15 +275,15 @@ class FoldingWindowNode final : public Node, public FoldingWindows {
         std::size_t size = 0;
         while (in.left() > 0 && size < most) {
           Arrived& next = batch[size++];
-          if (!in.read(next.key) || !next.head.read(in) || !in.read(next.state)) return false;
+          if (!in.read(next.key) || !read_span(in, next.span) || !in.read(next.state)) return false;
         }
         prefetch_windows(batch, size);
         for (std::size_t i = 0; samples != nullptr && i < size; ++i)
-          detail::count_key<K>(*samples, batch[i].key, batch[i].head.elements);
+          detail::count_key<K>(*samples, batch[i].key, batch[i].span.elements);
         for (std::size_t i = 0; i < size; ++i) {
           const Arrived& group = batch[i];
-          merge_state(group, group.state, is_exact ? group.head.elements : 1, delivery);
-          for (std::uint64_t listed = 1; !is_exact && listed < group.head.elements; ++listed) {
+          merge_state(group, group.state, is_exact ? group.span.elements : 1, delivery);
+          for (std::uint64_t listed = 1; !is_exact && listed < group.span.elements; ++listed) {
             typename F::State state{};
             if (!in.read(state)) return false;
             merge_state(group, state, 1, delivery);
@@ -309,10 +297,10 @@ class FoldingWindowNode final : public Node, public FoldingWindows {
  private:
   struct Arrived {
     K key{};
-    GroupHead head;
+    PartialSpan span;
     typename F::State state{};
   };
-  static constexpr std::size_t kBatch = sizeof(Arrived) <= 1024 ? 16 : 1;  // they are on the stack
+  static constexpr std::size_t kBatch = sizeof(Arrived) <= 1024 ? 16 : 1;  // A batch is on the stack.
 
   // Each key comes only once in a part, so its window is rarely in a cache.
   void prefetch_windows([[maybe_unused]] const Arrived* batch, [[maybe_unused]] std::size_t size) const {
@@ -328,9 +316,9 @@ class FoldingWindowNode final : public Node, public FoldingWindows {
   [[gnu::noinline]] void merge_state(const Arrived& group, const typename F::State& state, std::uint64_t elements,
                                      Delivery& delivery) {
     try {
-      this->merge({group.key, state, group.head.oldest, group.head.newest, elements}, delivery);
+      this->merge({group.key, state, group.span.oldest, group.span.newest, elements}, delivery);
     } catch (...) {
-      for (; elements > 0; --elements) this->handle_error(std::current_exception(), delivery);
+      fail_partial_result(*this, elements, delivery);
     }
   }
 

@@ -12,6 +12,7 @@
 #include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/inner_watermarks.hpp"
+#include "penstock/detail/nodes/offload.hpp"
 #include "penstock/detail/remote_element.hpp"
 #include "penstock/scatter_options.hpp"
 
@@ -65,7 +66,7 @@ class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement>, public
 extern template class Receiver<InOrder, RemoteElement>;
 
 // The part of gather() that does not depend on the element type.
-class Gather : public InOrder {
+class Gather : public InOrder, public Offload {
  public:
   Gather(NodeContext context, PortPtr port, Order order);
   // Logs a warning if elements are still in flight.
@@ -78,6 +79,7 @@ class Gather : public InOrder {
   bool is_inner() const { return is_inner_; }
   void set_inner() { is_inner_ = true; }
   void wants_elements() override;
+  std::unique_ptr<BlockStep> make_step(PlanContext& context) override;
   void report(NodeReport& report) const override;
   // Call it after connecting a node whose results may overtake each other.
   void keep_runs_short();

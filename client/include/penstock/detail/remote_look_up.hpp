@@ -1,4 +1,5 @@
-// look_up() of a distributed stream. It is the local node, which can also give its finished table to the tasks of blocks.
+// look_up() of a distributed stream. It is the local node, which can also give its finished table to the tasks of
+// blocks.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +15,7 @@
 namespace penstock {
 namespace detail {
 
+// The BlockFunction of look_up(). It finds the row of each element in the broadcast table, which never changes.
 template <class T, class Row, class Key, class K>
 class [[gnu::visibility("hidden")]] RowFinder final : public BlockFunction {
   using Out = std::pair<T, std::optional<Row>>;
@@ -60,6 +62,7 @@ class [[gnu::visibility("hidden")]] RowFinder final : public BlockFunction {
   DecodedValue rows_;
 };
 
+// The local node of look_up(), with the members that encode its table for the workers.
 template <class T, class Row, class Key, class RowKey, class Tombstone>
 class RemoteLookUpNode final : public LookUpNode<T, Row, Key, RowKey, Tombstone>, public SentTable {
   using K = KeyOf<RowKey, Row>;

@@ -22,6 +22,7 @@
 namespace penstock::detail {
 
 class BeforeLocal;
+class BlockPlanner;
 class BlockResults;
 class RemoteAssemble;
 struct ElementForm;
@@ -33,7 +34,7 @@ StageSpec with_saved_type(StageSpec stage) {
 }
 
 // The part of scatter() that does not depend on the element type.
-class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker {
+class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker, public Offload {
  public:
   static NodeContext context_for(const Client& client, const Shared<Graph>& graph);
   Scatter(const NodeContext& context, const Client& client, const ScatterOptions& options);
@@ -50,13 +51,12 @@ class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker {
   bool is_inner() const { return is_inner_; }
   void set_inner() { is_inner_ = true; }
 
-  std::shared_ptr<BlockRoute> block_route(NodeBase& source, const FileSetup& setup) override;
+  std::shared_ptr<BlockExecutor> block_executor(NodeBase& source, const FileSetup& setup) override;
+  std::unique_ptr<BlockStep> make_step(PlanContext& context) override;
   // Null unless blocks may stand for its elements.
   virtual const TaskEntry* entry_for_blocks() const = 0;
   // Passes the results of a block on, after the elements that have entered. They count as so many slots and bytes.
   void enter(std::shared_ptr<BlockResults> results, std::size_t slots, std::size_t bytes, Delivery& delivery);
-  void count_records_of_block(std::size_t records) { records_of_blocks_ += records; }
-  void set_lacks_workers(bool lacks);
 
  protected:
   // For an Origin.
@@ -75,12 +75,8 @@ class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker {
   const PortPtr port_;
   const ScatterOptions first_options_;
   std::shared_ptr<ScatterGate> gate_;
-  std::weak_ptr<BlockRoute> route_;
-  std::string obstacle_ PENSTOCK_GUARDED_BY(shape_mutex());  // why it has no route
-  std::atomic<std::size_t> singles_{0};                      // these two count from the last look for a slow path
-  std::atomic<std::size_t> records_of_blocks_{0};
-  std::atomic<bool> lacks_workers_{false};
-  std::atomic<bool> has_lacked_workers_{false};  // since that look
+  const Owned<BlockPlanner> planner_;
+  std::atomic<std::size_t> singles_{0};  // since the last look for a slow path
   std::atomic<bool> is_inner_{false};
   std::atomic<bool> keeps_elements_{false};
   std::atomic<bool> keeps_pace_{false};

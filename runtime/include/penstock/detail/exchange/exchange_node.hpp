@@ -14,6 +14,7 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/nodes/keyed.hpp"
 #include "penstock/detail/state/stable_hash.hpp"
+#include "penstock/detail/time/partial_aggregator.hpp"
 #include "penstock/detail/time/window_node.hpp"
 
 namespace penstock::detail {
@@ -44,17 +45,10 @@ class PartialResults {
   virtual bool merge_next(Decoder& in, Delivery& delivery) = 0;
 
  protected:
-  // Describes the elements of a partial result. In a letter, it follows the key.
-  struct Span {
-    EventNanos oldest = kUntimed;
-    EventNanos newest = kUntimed;
-    std::uint64_t elements = 0;
-  };
-
   // Counts the elements for the dashboard.
-  void count(const NodeBase& exchange, const Span& span) const;
+  void count(const NodeBase& exchange, const PartialSpan& span) const;
   // Drops the partial result of a session if the watermark has passed its start by more than `lateness`.
-  bool drops_as_late(const Span& span, Duration lateness) const;
+  bool drops_as_late(const PartialSpan& span, Duration lateness) const;
 
   NodeBase& window_;
 

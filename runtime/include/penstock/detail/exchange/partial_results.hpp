@@ -1,28 +1,33 @@
-// The partial results that shards send instead of elements. They use the Fold and the merge() that serve workers too.
+// The partial results that shards send instead of elements.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <tuple>
 #include <type_traits>
 #include <utility>
-#include <vector>
 
 #include "penstock/detail/exchange/exchange_node.hpp"
 #include "penstock/detail/state/shown_keys.hpp"
-#include "penstock/detail/tables/numbered_list.hpp"
 #include "penstock/detail/time/grid.hpp"
+#include "penstock/detail/time/partial_aggregator.hpp"
 
 namespace penstock::detail {
 
-// Node is a GridNode, a SessionNode or a TotalNode.
+// Connects a PartialAggregator with an exchange and the window after it. Node is a GridNode, a SessionNode or a
+// TotalNode.
+//
+// All elements of a group belong to one shard. In the mail, a partial result consists of its key, the bytes of its
+// PartialSpan and its state. PostgreSQL stores the mail, so this form must stay.
 template <class Node, class T, class Route, class Bounds, class Key>
 class PartialResultsOf final : public PartialResults {
   using F = typename Node::Fold;
   using K = KeyOf<Key, T>;
   using State = typename F::State;
+  using Groups = PartialAggregator<K, F, std::size_t>;  // The extra data of a group is its shard.
+  using Group = typename Groups::Group;
+  using Lane = typename Groups::Lane;
 
  public:
   PartialResultsOf(RoutingNode<T, Route>& exchange, Node& window, const Bounds& bounds, Key key, F fold)
@@ -40,46 +45,42 @@ class PartialResultsOf final : public PartialResults {
     try {
       const K& key = detail::key_of(key_, element);
       const auto input = fold_.input(element, time);
-      auto& groups = lane_at(time).groups;
-      if (const auto found = groups.find(checked_key(key)); found == groups.end()) {
-        groups.try_emplace(key, Group{exchange_.shard_of(element), {time, time, 1}, fold_.first(input)});
-        ++groups_;
-      } else if (Group& group = found->second; !has_one_route_ && exchange_.shard_of(element) != group.shard) {
+      Lane& lane = lane_at(time);
+      if (const auto found = lane.open.find(checked_key(key)); found == lane.open.end()) {
+        Groups::begin(lane, key, Group{exchange_.shard_of(element), {time, time, 1}, fold_.first(input)});
+        ++size_;
+      } else if (Group& group = found->second; !has_one_route_ && exchange_.shard_of(element) != group.extra) {
         return false;
-      } else if (is_after_gap(group.span, time)) {
-        Group next{group.shard, {time, time, 1}, fold_.first(input)};
-        closed_.emplace_back(key, std::move(group));
-        group = std::move(next);
-        ++groups_;
-      } else {
+      } else if (!is_after_gap(group.span, time)) {
         has_changed = true;
         fold_.add(group.state, input);
-        group.span = {std::min(group.span.oldest, time), std::max(group.span.newest, time), group.span.elements + 1};
+        Groups::extend(group.span, time);
+      } else if constexpr (kIsSession) {
+        Group next{group.extra, {time, time, 1}, fold_.first(input)};
+        groups_.close(lane, found);
+        Groups::begin(lane, key, std::move(next));
+        ++size_;
       }
     } catch (...) {
-      if (!has_changed) return false;  // it fails again, in the node whose function has thrown
+      if (!has_changed) return false;  // The element fails again, in the node whose function has thrown.
       count(exchange_, {time, time, 1});
       window_.handle_error(std::current_exception(), delivery);
     }
-    if (groups_ >= kMostGroups || (!std::is_trivially_copyable_v<State> && ++elements_ >= kMostElements)) [[unlikely]]
+    if (size_ >= kMostGroups || (!std::is_trivially_copyable_v<State> && ++elements_ >= kMostElements)) [[unlikely]]
       exchange_.send_partials();
     return true;
   }
 
   void send() override {
-    for (const auto& [key, group] : closed_) send_group(key, group);
-    for (Lane* lane = lanes_.first(); lane != nullptr; lane = lanes_.after(lane)) {
-      for (const auto& [key, group] : lane->groups) send_group(key, group);
-    }
-    closed_.clear();
-    lanes_.clear();
-    lane_ = earlier_lane_ = nullptr;
-    groups_ = elements_ = 0;
+    groups_.for_each([this](const typename Groups::Entry& entry) { send_group(entry.first, entry.second); });
+    groups_.clear();
+    recent_ = earlier_ = {};
+    size_ = elements_ = 0;
   }
 
   bool merge_next(Decoder& in, Delivery& delivery) override {
     K key = K();
-    Span span;
+    PartialSpan span;
     State state = State();
     if (!in.read(key) || !in.bytes(&span, sizeof span) || !in.read(state)) return false;
     count(exchange_, span);
@@ -92,7 +93,7 @@ class PartialResultsOf final : public PartialResults {
       }
       static_cast<Node&>(window_).merge({key, state, span.oldest, span.newest, span.elements}, delivery);
     } catch (...) {
-      window_.handle_error(std::current_exception(), delivery);
+      fail_partial_result(window_, span.elements, delivery);
     }
     return true;
   }
@@ -101,35 +102,32 @@ class PartialResultsOf final : public PartialResults {
   static constexpr bool kIsGrid = std::is_same_v<Bounds, Grid>;
   static constexpr bool kIsSession = std::is_same_v<Bounds, Gap>;
   static constexpr std::size_t kMostGroups = 500'000;
-  static constexpr std::size_t kMostElements = 2'000'000;  // for states that may grow
+  static constexpr std::size_t kMostElements = 2'000'000;  // This limit applies to states that may grow.
 
-  struct Group {
-    std::size_t shard;
-    Span span;
-    State state;
-  };
-  // The groups whose times are in the same windows of a grid.
-  struct Lane : NumberedValue {
-    Grid::Slice slice;
-    KeyMap<K, Group> groups;
+  // Remembers the lane for the times from `from` to before `to`, which are in the same windows of a grid.
+  struct RecentLane {
+    bool contains(EventNanos time) const { return time >= from && time < to; }
+
+    EventNanos from = 0;
+    EventNanos to = 0;
+    Lane* lane = nullptr;
   };
 
   Lane& lane_at([[maybe_unused]] EventNanos time) {
     if constexpr (kIsGrid) {
-      if (lane_ != nullptr && lane_->slice.contains(time)) [[likely]]
-        return *lane_;
-      std::swap(lane_, earlier_lane_);  // elements near a bound alternate between two slices
-      if (lane_ != nullptr && lane_->slice.contains(time)) return *lane_;
+      if (recent_.contains(time)) [[likely]]
+        return *recent_.lane;
+      std::swap(recent_, earlier_);  // Elements near a bound alternate between two slices.
+      if (recent_.contains(time)) return *recent_.lane;
       const Grid::Slice slice = bounds_.slice_at(time);
-      lane_ = &lanes_[slice.from];
-      lane_->slice = slice;
-    } else if (lane_ == nullptr) {
-      lane_ = &lanes_[0];
+      recent_ = {slice.from, slice.to, &groups_.lane(slice.from)};
+    } else if (recent_.lane == nullptr) {
+      recent_.lane = &groups_.lane(0);
     }
-    return *lane_;
+    return *recent_.lane;
   }
 
-  bool is_after_gap([[maybe_unused]] const Span& span, [[maybe_unused]] EventNanos time) const {
+  bool is_after_gap([[maybe_unused]] const PartialSpan& span, [[maybe_unused]] EventNanos time) const {
     if constexpr (kIsSession) {
       return time >= time_plus(span.newest, bounds_.length) || time_plus(time, bounds_.length) <= span.oldest;
     } else {
@@ -137,7 +135,8 @@ class PartialResultsOf final : public PartialResults {
     }
   }
 
-  // Whether all elements with one key of the window are sure to have the same shard, so that only the first needs a hash.
+  // Returns whether all elements with one key of the window are sure to have the same shard, so that only the first
+  // needs a hash.
   bool has_one_route() const {
     if constexpr (std::is_same_v<Key, Route> && std::is_scalar_v<Key>) {
       return key_ == exchange_.route();
@@ -147,7 +146,7 @@ class PartialResultsOf final : public PartialResults {
   }
 
   void send_group(const K& key, const Group& group) {
-    exchange_.post(group.shard, [&](std::string& out) {
+    exchange_.post(group.extra, [&](std::string& out) {
       penstock::encode(key, out);
       out.append(reinterpret_cast<const char*>(&group.span), sizeof group.span);
       penstock::encode(group.state, out);
@@ -159,11 +158,10 @@ class PartialResultsOf final : public PartialResults {
   const Key key_;
   const F fold_;
   const bool has_one_route_ = has_one_route();
-  NumberedList<Lane> lanes_;
-  Lane* lane_ = nullptr;
-  Lane* earlier_lane_ = nullptr;
-  std::vector<std::pair<K, Group>> closed_;  // by a gap
-  std::size_t groups_ = 0;
+  Groups groups_;
+  RecentLane recent_;
+  RecentLane earlier_;
+  std::size_t size_ = 0;
   std::size_t elements_ = 0;
 };
 
@@ -172,7 +170,8 @@ inline constexpr bool kCollects = std::is_same_v<M, CollectAll>;
 template <class... M>
 inline constexpr bool kCollects<std::tuple<M...>> = (kCollects<M> || ...);
 
-// Adds the node of a window after an exchange. Where is InThisProcess or WithWorkers.
+// Adds the node of a window after an exchange, and offers the exchange its partial results. Where is InThisProcess or
+// WithWorkers.
 template <class Route, class Where>
 struct AfterExchange {
   template <class Out>

@@ -35,6 +35,7 @@ struct NodeFacts {
   bool is_transparent : 1 = false;     // it is a scatter() or a gather(), which the local graph does not have
   bool keeps_no_views : 1 = false;     // neither its state nor its results can refer to its elements
   bool uses_event_time : 1 = false;    // it makes watermarks, or waits for them
+  bool merges_partials : 1 = false;    // it is a window in event time or a total, which can take partial results
   bool assigns_times : 1 = false;      // it is an event_time(), and derives from WatermarkMaker
   bool is_scatter : 1 = false;         // it derives from Scatter
   bool keeps_runs : 1 = false;         // it passes the runs of a distributed stream on whole, in their order
@@ -60,6 +61,11 @@ inline constexpr NodeFacts kSerialRemoteNode{.elements = ElementUse::kConsumes, 
 // Returns the same facts for a node that works in event time.
 constexpr NodeFacts in_event_time(NodeFacts facts) {
   facts.uses_event_time = true;
+  return facts;
+}
+// Returns the same facts for a node that can merge partial results.
+constexpr NodeFacts merging_partials(NodeFacts facts) {
+  facts.merges_partials = true;
   return facts;
 }
 // Returns the same facts for a node of a distributed stream that keeps runs whole.

@@ -3,8 +3,11 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
+
+#include "penstock/detail/nodes/offload.hpp"
 
 namespace penstock {
 class Decoder;
@@ -13,18 +16,18 @@ class Decoder;
 namespace penstock::detail {
 
 class Delivery;
-class NodeBase;
 
-// The half of a sink that runs on a worker. It keeps no rows between its calls. Not thread-safe.
+// The half of a sink that runs on a worker. It keeps no rows between its calls, and it is not thread-safe.
 struct SinkEncoder {
-  // A description for made_from() begins with one of these, which reads the rest. Its result is empty if that fails.
+  // A description for made_from() begins with such a function, which reads the rest. Its result is empty if that fails.
   using Make = SinkEncoder (*)(Decoder& in);
   static void describe(Make make, std::string& out);
   explicit operator bool() const { return add != nullptr; }
 
   // Appends one element. If it throws, the caller removes the new bytes, and leaves the element to the client.
   std::function<void(const void* element, std::string& rows)> add;
-  // Appends the input of write_encoded() to `out`. `rows` has the results of `count` calls of add(), and is not a part of `out`.
+  // Appends the input of write_encoded() to `out`. `rows` has the results of `count` calls of add(), and is not a part
+  // of `out`.
   std::function<void(std::string_view rows, std::size_t count, std::string& out)> pack;
 };
 
@@ -33,12 +36,16 @@ using AppendText = void (*)(const void* element, std::string& out);
 void describe_lines(AppendText append, const std::string& end_of_line, std::string& out);
 SinkEncoder encoder_of_lines(std::function<void(const void*, std::string&)> append, std::string end_of_line);
 
-// A sink's node inherits from it. write_encoded() runs on the node's loop. One other thread may call the others meanwhile.
-class EncodingSink {
+// The node of a file sink inherits from this class, which makes the sink's step from three functions. write_encoded()
+// runs on the node's loop. One other thread may call the other functions meanwhile.
+class EncodingSink : public Offload {
  public:
-  // Returns false if the sink needs the elements themselves. Throws std::runtime_error for code in a module without a build-id.
+  std::unique_ptr<BlockStep> make_step(PlanContext& context) final;
+
+  // Appends the description of a SinkEncoder. Returns false if the sink needs the elements themselves. Throws
+  // std::runtime_error for code in a module without a build-id.
   virtual bool describe_encoder(std::string& out) = 0;
-  // Whether each pack() should get as many rows as possible, because it makes a row group of them.
+  // Returns whether each pack() should get as many rows as possible, because it makes a row group of them.
   virtual bool wants_large_blocks() const { return false; }
   // Takes the result of one pack() instead of its elements. It may throw and hold the delivery, like receive().
   virtual void write_encoded(std::string_view bytes, Delivery& delivery) = 0;

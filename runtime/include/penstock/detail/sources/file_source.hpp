@@ -21,7 +21,7 @@
 
 namespace penstock::detail {
 
-class BlockRoute;
+class BlockExecutor;
 class FileInput;
 class FileParser;
 class FileReader;
@@ -47,7 +47,7 @@ struct FileSetup {
   // returns nothing.
   std::function<void(std::string& out)> describe = {};
   std::optional<FileSetup> (*setup_from)(Decoder& in) = nullptr;
-  std::function<std::shared_ptr<BlockRoute>()> find_route = {};  // the source sets it: see BlockTaker
+  std::function<std::shared_ptr<BlockExecutor>()> find_executor = {};  // the source sets it: see BlockTaker
 
   // The following members are for a folder or a pattern. A format with random access has make_reader instead of
   // parsers, also for one file.
@@ -119,7 +119,7 @@ class FileSource : public CoroutineNode {
   bool must_settle(const Turn& turn, Delivery& delivery);
   void advance_input();
   void note_lag();
-  std::shared_ptr<BlockRoute> find_route();
+  std::shared_ptr<BlockExecutor> find_executor();
 
   FileSetup setup_;
   std::once_flag chosen_;
@@ -131,11 +131,14 @@ class FileSource : public CoroutineNode {
   OriginId origin_ = 0;     // the origin of the first record of the batch, or of a worker's results
   TimePoint next_lag_;
   bool shows_progress_ = false;
-  ShapeWatch route_shape_;  // says when route_ is stale
-  std::shared_ptr<BlockRoute> route_;
+  ShapeWatch executor_shape_;  // says when executor_ is stale
+  std::shared_ptr<BlockExecutor> executor_;
 };
 
 // Adds the type of the records to FileSource: it owns the batch, and pushes its records downstream.
+// Returns whether the node is a source that reads files to their end, without waiting for more.
+bool reads_finite_files(const NodeBase& node);
+
 template <class T>
 class FileNode final : public FileSource, public Outlet<T> {
  public:

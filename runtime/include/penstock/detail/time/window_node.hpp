@@ -55,7 +55,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
 
   EventWindowNode(const NodeContext& context, const char* kind, Duration lateness, std::size_t max_windows, Key key,
                   F fold, NodeFacts facts = window_facts<typename F::State, T>())
-      : Operator<Derived, T, Out>(context, kind, in_event_time(facts)),
+      : Operator<Derived, T, Out>(context, kind, in_event_time(merging_partials(facts))),
         key_(std::move(key)),
         fold_(std::move(fold)),
         lateness_(lateness.count()),

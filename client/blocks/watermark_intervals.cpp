@@ -1,18 +1,17 @@
-#include "client/blocks/epochs.hpp"
+#include "client/blocks/watermark_intervals.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <tuple>
 #include <utility>
 
-#include "penstock/detail/folding_nodes.hpp"
 #include "penstock/detail/tasks/function_codec.hpp"
 #include "penstock/detail/time/watermark_maker.hpp"
 
 namespace penstock::detail {
 namespace {
 
-// A duration, and whether it is in months.
+// This pair has a duration, and says whether the duration is in months.
 using SentInterval = std::pair<std::int64_t, bool>;
 
 SentInterval sent_interval(Interval interval) { return {interval.count(), interval.is_in_months()}; }
@@ -22,6 +21,7 @@ Interval interval_from(SentInterval sent) {
   return sent.second ? Interval(std::chrono::round<std::chrono::months>(duration)) : Interval(duration);
 }
 
+// The members of IntervalRules that a worker needs, in types that have an encoding.
 struct SentRules {
   Duration max_delay, resolution;
   SentInterval size, step, offset;
@@ -33,35 +33,7 @@ struct SentRules {
 
 }  // namespace
 
-BlockFolder::BlockFolder() = default;
-BlockFolder::~BlockFolder() = default;
-
-void BlockFolder::add_entry(void* entry, bool is_exact) {
-  order_.push_back(entry);
-  if (!is_exact) listed_.emplace_back();
-}
-
-void BlockFolder::append_listed(std::size_t position, std::string& out) const { out += listed_[position]; }
-
-void BlockFolder::clear_entries() {
-  order_.clear();
-  listed_.clear();
-}
-
-void GroupHead::write(std::string& out) const {
-  const std::uint64_t words[] = {elements * 2 + (newest != kUntimed ? 1 : 0), static_cast<std::uint64_t>(oldest),
-                                 static_cast<std::uint64_t>(newest)};
-  out.append(reinterpret_cast<const char*>(words), newest != kUntimed ? sizeof words : sizeof words[0]);
-}
-
-bool is_never_rounded(std::string (*signature)()) { return !may_be_rounded(signature()); }
-
-bool may_be_rounded(std::string_view signature) {
-  const auto has = [signature](std::string_view part) { return signature.find(part) != std::string_view::npos; };
-  return has("f4") || has("f8") || has("f16") || has("c:") || has("m:");
-}
-
-std::string EpochRules::bytes() const {
+std::string IntervalRules::bytes() const {
   std::string out;
   encode(
       SentRules{time.max_delay, time.resolution, sent_interval(size), sent_interval(step), sent_interval(grid.offset),
@@ -70,7 +42,7 @@ std::string EpochRules::bytes() const {
   return out;
 }
 
-EpochRules EpochRules::from(std::string_view bytes) {
+IntervalRules IntervalRules::from(std::string_view bytes) {
   SentRules sent{};
   if (!decode_error(bytes, sent).empty() || sent.resolution <= Duration::zero())
     throw Error("the windows of a block are invalid");
@@ -88,7 +60,7 @@ EpochRules EpochRules::from(std::string_view bytes) {
           .has_watermarks = sent.has_watermarks};
 }
 
-std::size_t EpochMaker::add_window(const EpochRules& rules) {
+std::size_t IntervalMaker::add_window(const IntervalRules& rules) {
   windows_.push_back({rules});
   if (rules.size.count() != 0)
     windows_.back().grid = std::make_unique<Grid>("block", rules.size, rules.step, rules.grid);
@@ -97,16 +69,16 @@ std::size_t EpochMaker::add_window(const EpochRules& rules) {
   return windows_.size() - 1;
 }
 
-EventNanos EpochMaker::take_time(const Value& element, SentLine line, std::string& encoded) const {
+EventNanos IntervalMaker::take_time(const Value& element, SentLine line, std::string& encoded) const {
   if (has_elements_) {
     encode(line, encoded);
-    clock_->encode(element, encoded);
+    assigner_->encode(element, encoded);
   }
-  return clock_->time_of(element);
+  return assigner_->time_of(element);
 }
 
 // If the order matters, a partial result must not skip an element of its key that goes to one of its windows.
-EventNanos EpochMaker::locate(std::size_t window, EventNanos time) {
+EventNanos IntervalMaker::locate(std::size_t window, EventNanos time) {
   auto& [rules, grid, slice, place, behind_from] = windows_[window];
   if (grid && !slice.contains(time)) {
     slice = grid->slice_at(time);
@@ -119,7 +91,7 @@ EventNanos EpochMaker::locate(std::size_t window, EventNanos time) {
   return behind_from;
 }
 
-bool EpochMaker::add(EventNanos time, EventNanos behind_from, std::string_view encoded) {
+bool IntervalMaker::add(EventNanos time, EventNanos behind_from, std::string_view encoded) {
   ++head_.elements;
   head_.behind_from = std::min(head_.behind_from, behind_from);
   if (time < head_.newest) head_.disorder = std::max(head_.disorder, time_plus(head_.newest, -time));
@@ -136,7 +108,7 @@ bool EpochMaker::add(EventNanos time, EventNanos behind_from, std::string_view e
   return true;
 }
 
-bool EpochMaker::end_epoch(std::string& out) {
+bool IntervalMaker::end_interval(std::string& out) {
   if (head_.elements == 0) return false;
   encode(std::exchange(head_, {}), out);
   encode(elements_, out);

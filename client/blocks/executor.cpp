@@ -1,4 +1,4 @@
-#include "client/blocks/route.hpp"
+#include "client/blocks/executor.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -7,27 +7,27 @@
 #include <utility>
 #include <vector>
 
-#include "client/blocks/parcel.hpp"
+#include "client/blocks/block_output.hpp"
+#include "client/blocks/planner.hpp"
 #include "client/log.hpp"
-#include "client/streams/remote_nodes.hpp"
 #include "client/streams/remote_outcome.hpp"
 #include "penstock/detail/sources/file_source.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/task_error.hpp"
 #include "runtime/monitor/element_samples.hpp"
-#include "runtime/sources/blocks/read_ahead.hpp"
 
 namespace penstock::detail {
 namespace {
 
 constexpr std::chrono::seconds kBetweenFailedInvitations{10};
 
-// The plan has a stage for each function, so that the dashboard shows their figures. The first one does all the work.
+// The plan has a stage for each function, so that the dashboard shows their figures. The first stage does all the work.
 std::vector<Stage> stages_of_block(const Stage& block, const BlockPipeline& pipeline, std::string constants) {
-  std::vector<Stage> stages(std::max<std::size_t>(pipeline.stages.size(), 1), block);
+  const std::vector<Stage> functions = pipeline.stages();
+  std::vector<Stage> stages(std::max<std::size_t>(functions.size(), 1), block);
   stages.front().constants = std::move(constants);
-  for (std::size_t i = 0; i < pipeline.stages.size(); ++i) {
-    const Stage& own = pipeline.stages[i];
+  for (std::size_t i = 0; i < functions.size(); ++i) {
+    const Stage& own = functions[i];
     stages[i].function = own.function;
     stages[i].name = own.name;
     stages[i].node = own.node;
@@ -36,32 +36,38 @@ std::vector<Stage> stages_of_block(const Stage& block, const BlockPipeline& pipe
   return stages;
 }
 
-// Its constructor and is_current() throw like BlockPipeline::after().
-class Route final : public BlockRoute, public std::enable_shared_from_this<Route> {
+// Runs the blocks of one source as tasks of the cluster, for one shape of the graph. Its pipeline can grow meanwhile,
+// and each task keeps the pipeline with which it was submitted. Only the thread of the source uses it. The constructor
+// and is_current() throw like BlockPipeline::after().
+class ClusterExecutor final : public BlockExecutor, public std::enable_shared_from_this<ClusterExecutor> {
  public:
-  Route(PortPtr port, NodeBase& source, const FileSetup& setup, Scatter& scatter, Stage block)
-      : port_(std::move(port)),
-        source_(source),
-        setup_(setup),
-        scatter_(scatter),
+  ClusterExecutor(const ExecutorParts& parts, Stage block)
+      : port_(parts.port),
+        source_(parts.source),
+        setup_(parts.setup),
+        scatter_(parts.scatter),
+        planner_(parts.planner),
         block_(std::move(block)),
         work_(find_work()) {}
-  ~Route() override { withdraw(); }
-  Route(const Route&) = delete;
-  Route& operator=(const Route&) = delete;
+  ~ClusterExecutor() override { withdraw(); }
+  ClusterExecutor(const ClusterExecutor&) = delete;
+  ClusterExecutor& operator=(const ClusterExecutor&) = delete;
 
   const BlockPipeline& pipeline() const { return *work_.pipeline; }
-  // Whether the nodes still need the same work.
+  void log_plan() const {
+    client::log().debug("the blocks of '{}' have these steps: {}", source_.name(), pipeline().text());
+  }
+  // Returns whether the nodes still need the same work.
   bool is_current(const NodeBase& source) {
     shape_.take_change();
     return &source == &source_ && find_work().identity == work_.identity;
   }
 
   bool is_suitable() override {
-    if (!block_sizes().suit_all_streams && !scatter_.gate()->suits_blocks()) return false;
+    if (!planner_.gate_suits_blocks()) return false;
     lacks_workers_ = is_optional() && (lacks_workers_ || port_->threads() == 0);
     if (lacks_workers_) invite();
-    scatter_.set_lacks_workers(lacks_workers_);
+    planner_.set_lacks_workers(lacks_workers_);
     return !lacks_workers_;
   }
   void withdraw() override {
@@ -80,6 +86,8 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
   }
 
  private:
+  // A pipeline together with its encoding. Two of them do the same work for the same nodes if their identities are
+  // equal.
   struct Work {
     std::shared_ptr<const BlockPipeline> pipeline;
     std::string constants = {};
@@ -87,11 +95,13 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
     PlanPtr plan = {};
   };
 
+  // The task of one block. It decodes the report once, and makes a BlockOutput of each part that the source claims.
   class Task final : public BlockTask {
    public:
-    Task(std::shared_ptr<Route> route, CellPtr cell) : route_(std::move(route)), cell_(std::move(cell)) {}
+    Task(std::shared_ptr<ClusterExecutor> executor, CellPtr cell)
+        : executor_(std::move(executor)), cell_(std::move(cell)) {}
     ~Task() override {
-      if (!cell_->settled()) cancel_all(route_->port_, {cell_});
+      if (!cell_->settled()) cancel_all(executor_->port_, {cell_});
     }
     Task(const Task&) = delete;
     Task& operator=(const Task&) = delete;
@@ -101,9 +111,9 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
 
     const BlockReport& report() override {
       if (report_) return *report_;
-      if (cell_->outcome().error && route_->is_optional()) {
-        route_->lacks_workers_ = true;
-        route_->scatter_.set_lacks_workers(true);
+      if (cell_->outcome().error && executor_->is_optional()) {
+        executor_->lacks_workers_ = true;
+        executor_->planner_.set_lacks_workers(true);
       }
       Decoder in(cell_->outcome().bytes());
       if (cell_->outcome().error || !in.read(report_.emplace()) || !in.view(results_)) return report_.emplace();
@@ -124,33 +134,34 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
       results_.remove_prefix(results.size());
       Decoder in(results);
       try {
-        claimed_ = std::make_shared<Parcel>(Parcel::Block{pipeline_, cell_, each_, part.first_line, part.lines}, 0,
-                                            pipeline_->steps.size(), in);
-      } catch (const Unavailable&) {  // like a report that cannot be decoded
+        claimed_ = std::make_shared<BlockOutput>(
+            BlockOutput::Block{pipeline_, cell_, each_, part.first_line, part.lines}, 0, pipeline_->steps.size(), in);
+      } catch (const Unavailable&) {  // The source reads the part, as after a report that cannot be decoded.
         return false;
       }
       return claimed_->claim_sinks();
     }
 
     void push(std::size_t index, OriginId origin, Delivery& delivery) override {
-      route_->scatter_.count_records_of_block(report().parts.at(index).records);
-      std::exchange(claimed_, nullptr)->send(route_->source_, origin, delivery);
+      executor_->planner_.count_records_of_block(report().parts.at(index).records);
+      std::exchange(claimed_, nullptr)->send(executor_->source_, origin, delivery);
     }
 
    private:
-    const std::shared_ptr<Route> route_;
-    const std::shared_ptr<const BlockPipeline> pipeline_ = route_->work_.pipeline;
+    const std::shared_ptr<ClusterExecutor> executor_;
+    const std::shared_ptr<const BlockPipeline> pipeline_ = executor_->work_.pipeline;
     const CellPtr cell_;
     std::optional<BlockReport> report_;
-    std::string_view results_;  // of the parts that were not claimed
-    std::shared_ptr<Parcel> claimed_;
+    std::string_view results_;  // These bytes belong to the parts that were not claimed yet.
+    std::shared_ptr<BlockOutput> claimed_;
     Duration each_{};
   };
 
   // A stream without a function also works without workers.
-  bool is_optional() const { return pipeline().stages.empty(); }
+  bool is_optional() const { return !pipeline().has_stages; }
 
-  // Uploads and launchers begin only when a task waits. So an empty block waits, and its result shows that workers are ready.
+  // Uploads and launchers begin only when a task waits. So an empty block waits, and its result shows that workers are
+  // ready.
   void invite() {
     if (invitation_ && !invitation_->settled()) return;
     const TimePoint now = std::chrono::steady_clock::now();
@@ -161,7 +172,7 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
     }
     if (now < next_invitation_) return;
     std::vector<Stage> stages = stages_of_block(block_, pipeline(), work_.constants);
-    stages.front().node = 0;  // the stream does not wait for it
+    stages.front().node = 0;  // The stream does not wait for this task.
     invitation_ =
         port_->submit(port_->make_plan(std::move(stages)), encoded_payload(BlockHead(), std::string()), Want::kHere);
     port_->make_optional(invitation_, true);
@@ -187,22 +198,25 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
     setup_.describe(plan.parser);
     plan.shows_elements = samples_of(scatter_) != nullptr;
     plan.file_name = setup_.file_name.offset;
-    for (const Stage& stage : work.pipeline->stages)
+    for (const Stage& stage : work.pipeline->stages())
       plan.stages.push_back({stage.module, stage.offset, stage.function, stage.signature, stage.constants});
-    for (const BlockPipeline::Step& step : work.pipeline->steps) {
-      plan.steps.push_back(step);
-      encode(step.node->id(), work.identity);
+    for (const auto& step : work.pipeline->steps) {
+      plan.steps.push_back(step->sent);
+      encode(step->life->id(), work.identity);
     }
     encode(plan, work.constants);
     work.identity += work.constants;
     return work;
   }
 
-  // The earlier tasks stay valid, unless the graph has changed too. Then the source asks for another route.
+  // The earlier tasks stay valid, unless the graph has changed too. Then the source asks for another executor.
   void grow() {
     try {
-      if (Work more = find_work(); !shape_.has_changed() && !more.pipeline->steps.empty()) work_ = std::move(more);
-    } catch (const std::runtime_error&) {  // the client keeps looking the rows up
+      Work more = find_work();
+      if (shape_.has_changed() || more.pipeline->steps.empty()) return;
+      work_ = std::move(more);
+      log_plan();
+    } catch (const std::runtime_error&) {  // The client keeps doing the work of the further steps.
       return;
     }
   }
@@ -211,34 +225,31 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
   NodeBase& source_;
   const FileSetup& setup_;
   Scatter& scatter_;
+  BlockPlanner& planner_;
   const Stage block_;
   ShapeWatch shape_ = ShapeWatch::from_now();
   Work work_;
-  bool lacks_workers_ = false;  // until an invitation succeeds
+  bool lacks_workers_ = false;  // This stays true until an invitation succeeds.
   CellPtr invitation_;
   TimePoint next_invitation_;
-  std::string refusal_;  // the last one in the log
+  std::string refusal_;  // This is the last refusal that was logged.
 };
 
 }  // namespace
 
-std::shared_ptr<BlockRoute> find_block_route(NodeBase& source, const FileSetup& setup, Scatter& scatter,
-                                             const PortPtr& port, std::shared_ptr<BlockRoute> before,
-                                             std::string& obstacle) {
-  const TaskEntry* const entry = scatter.entry_for_blocks();
-  if (entry == nullptr || !feeds_only(source, scatter)) return nullptr;
-  absl::StatusOr<Stage> block = make_stage(*entry, "");
-  if (!block.ok()) return nullptr;
-  block->node = scatter.life()->id();
+absl::StatusOr<std::shared_ptr<BlockExecutor>> make_block_executor(const ExecutorParts& parts,
+                                                                   std::shared_ptr<BlockExecutor> before) {
+  absl::StatusOr<Stage> block = make_stage(*parts.scatter.entry_for_blocks(), "");
+  if (!block.ok()) return absl::FailedPreconditionError("");  // Workers cannot run the block, and no remedy is known.
+  block->node = parts.scatter.life()->id();
   try {
-    if (before && static_cast<Route&>(*before).is_current(source)) return before;
-    auto route = std::make_shared<Route>(port, source, setup, scatter, *std::move(block));
-    if (!route->pipeline().steps.empty()) return route;
-    obstacle = route->pipeline().obstacle;
-    return nullptr;
-  } catch (const std::runtime_error& error) {  // some code is in a module without a build-id
-    obstacle = error.what();
-    return nullptr;
+    if (before && static_cast<ClusterExecutor&>(*before).is_current(parts.source)) return before;
+    auto executor = std::make_shared<ClusterExecutor>(parts, *std::move(block));
+    if (executor->pipeline().steps.empty()) return absl::FailedPreconditionError(executor->pipeline().obstacle);
+    executor->log_plan();
+    return executor;
+  } catch (const std::runtime_error& error) {  // Some code is in a module without a build-id.
+    return absl::FailedPreconditionError(error.what());
   }
 }
 

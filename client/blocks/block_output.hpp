@@ -1,0 +1,96 @@
+// The results of a part of a block, or of a watermark interval, in the client.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "client/blocks/block_results.hpp"
+#include "client/blocks/pipeline.hpp"
+#include "runtime/graph/errors/origins.hpp"
+#include "runtime/graph/rows_in_flight.hpp"
+
+namespace penstock::detail {
+
+// Has a section for each step, and carries these sections through the tree of steps.
+//
+// An output takes the way of its elements, and waits in each gate and queue there. So it keeps its position among the
+// marks, and among the elements that the source has read itself. Each step gets its section at most once, on the thread
+// on which its node would get the elements. The functions throw Unavailable if the results cannot be decoded.
+class BlockOutput final : public RowsInFlight, public std::enable_shared_from_this<BlockOutput> {
+ public:
+  // Describes the part of the block from which the results come.
+  struct Block {
+    std::shared_ptr<const BlockPipeline> pipeline;
+    CellPtr owner;    // This cell owns the bytes of the sections.
+    Duration each{};  // The worker has needed this time for each record.
+    // These two members are those of the BlockReport::Part.
+    std::uint64_t first_line = 0;
+    std::uint64_t lines = 0;
+    OriginId origin = 0;  // This is the origin of the first line.
+  };
+
+  // Reads the sections of the steps from `first` to before `end`.
+  BlockOutput(Block block, std::size_t first, std::size_t end, Decoder& in);
+
+  // The executor calls the next two functions for the output of a part, in this order and on the thread of the source.
+  // claim_sinks() returns false if one of the sinks was destroyed. Then the output must not be sent.
+  bool claim_sinks() const;
+  void send(NodeBase& source, OriginId origin, Delivery& delivery);
+
+  void before_dismantle(const NodeBase& sink) const override;
+
+  // ---- for the steps
+  const Block& block() const { return block_; }
+  // Reads the SentLine of an element, and returns the element's origin.
+  OriginId read_origin(Decoder& in) const {
+    SentLine line = 0;
+    if (!in.bytes(&line, sizeof line)) refuse_block_results(in);
+    line -= static_cast<SentLine>(block_.first_line);
+    return block_.origin != kUnknownOrigin && line <= block_.lines ? block_.origin + line : kUnknownOrigin;
+  }
+  // Reads the sections of one watermark interval, which belong to the steps after the one with this index.
+  std::shared_ptr<const BlockOutput> read_interval(std::size_t index, Decoder& in) const;
+  // Returns whether all steps of a watermark interval accept their sections.
+  bool suits_all_steps(IntervalCheck check) const;
+  // Counts the elements of the steps with a slow path, and warns when a step has got many.
+  void note_slow_paths() const;
+  // Passes the output to the branches of a step whose node exists. `ticket` has the slots of the last gate.
+  void enter_branches(std::size_t index, const Ticket& ticket, Delivery& delivery) const;
+
+ private:
+  friend OutputCursor;
+  struct OwnSection : Section {
+    mutable bool is_over = false;  // The rows for a sink were written or dropped. Only the sink's loop uses this flag.
+  };
+
+  const BlockStep& step(std::size_t index) const { return *block_.pipeline->steps[index]; }
+  std::size_t end_of(std::size_t index) const { return step(index).sent.end; }
+  const OwnSection& section(std::size_t index) const { return sections_[index - first_]; }
+
+  bool has_branch(std::size_t index, const NodeBase& branch) const;
+  void write_rows(std::size_t index, Delivery& delivery) const;
+  void warn_of_new_branches(std::size_t index) const;
+  void enter(std::size_t index, NodeBase& from, const Ticket& ticket, Delivery& delivery) const;
+  void leave(std::size_t index, const Ticket& ticket, Delivery& delivery) const;
+
+  Block block_;
+  const std::size_t first_;
+  std::vector<OwnSection> sections_;
+};
+
+// Tells a step where an output is. It is valid only during BlockStep::deliver().
+struct OutputCursor {
+  // Returns the function that lets the output leave the step, for a node in which the output waits for its turn.
+  BlockResults::Deliver continuation() const;
+
+  const BlockOutput& output;
+  std::size_t index;     // This is the index of the step.
+  const Ticket& ticket;  // It has the slots of the last gate.
+  // The results of the step and of its branches count as so many slots and bytes.
+  std::size_t slots = 0;
+  std::size_t bytes = 0;
+};
+
+}  // namespace penstock::detail

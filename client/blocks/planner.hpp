@@ -1,0 +1,48 @@
+// Decides whether the workers get the blocks of a file or its single elements, and says why.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <string>
+
+#include "penstock/detail/remote_stream.hpp"
+#include "runtime/sources/blocks/block.hpp"
+
+namespace penstock::detail {
+
+// Each scatter() owns one planner. Blocks need four things: a suitable input, nodes that supply steps (pipeline.hpp),
+// workers that are ready, and a gate that suits them. Each check returns its obstacle, which is a cause with a remedy.
+// The warning about a slow path shows the obstacles that have made the decision, so the two cannot disagree.
+class BlockPlanner {
+ public:
+  BlockPlanner(Scatter& scatter, PortPtr port);
+
+  // Implements BlockTaker::block_executor(), and logs each new plan at the debug level.
+  std::shared_ptr<BlockExecutor> executor_for(NodeBase& source, const FileSetup& setup);
+
+  // The executor calls the next three functions, on the thread of the source.
+  bool gate_suits_blocks() const;
+  void set_lacks_workers(bool lacks);
+  void count_records_of_block(std::size_t records) { records_of_blocks_ += records; }
+
+  // Call it after so many single elements. It warns if they are quick and come from a finite file, and if blocks have
+  // brought fewer records meanwhile. It is thread-safe.
+  void review_single_elements(std::size_t elements);
+
+ private:
+  std::string obstacle_of_input(NodeBase& source) const;
+  const char* obstacle_of_gate() const;
+  std::string first_obstacle(NodeBase& source, bool has_lacked_workers) const;
+
+  Scatter& scatter_;
+  const PortPtr port_;
+  std::weak_ptr<BlockExecutor> executor_;
+  std::string obstacle_ PENSTOCK_GUARDED_BY(shape_mutex());  // This is why the source has got no executor.
+  std::atomic<bool> lacks_workers_{false};
+  // Each review resets these two members.
+  std::atomic<std::size_t> records_of_blocks_{0};
+  std::atomic<bool> has_lacked_workers_{false};
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,101 @@
+// Lets a worker aggregate records for windows in event time, although it does not know the watermark before the block.
+//
+// The worker follows the watermark that the block itself shows. The true watermark is the greater of that one and the
+// one before the block. A watermark interval ends whenever the worker's watermark makes results due. So nothing that a
+// window cares about happens within an interval, and each partial result is late as a whole or not at all.
+//
+// That suffices unless single elements matter, as they do for late(), revisions, sessions, dead letters, max_ahead and
+// max_jump. Then the interval also has its elements, and the client uses them instead if one of them may be behind the
+// watermark. An element that the worker knows to be behind has an interval of its own.
+//
+// A total needs no watermark, and with any_order no block of a complete file moves one. Then each part is one interval.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/blocks/block_plan.hpp"
+#include "penstock/detail/folding.hpp"
+#include "penstock/detail/time/grid.hpp"
+#include "runtime/tasks/described.hpp"
+
+namespace penstock::detail {
+
+// The settings of one window and of the event_time() before it that decide where watermark intervals end.
+struct IntervalRules {
+  EventTimeOptions time;
+  // The next three members describe a grid. The size is 0 for other windows.
+  Interval size;
+  Interval step;
+  EventWindowOptions grid;
+  std::int64_t gap = 0;  // The gap is 0 except for sessions.
+  bool commutes = false;
+  bool is_exact = false;
+  bool has_elements = false;
+  bool has_watermarks = false;
+
+  // Returns an encoding without padding, so that equal rules have equal bytes.
+  std::string bytes() const;
+  // Throws Error for invalid bytes.
+  static IntervalRules from(std::string_view bytes);
+};
+
+// Begins a watermark interval in the output of a worker. The elements follow as a string, and then the sections of the
+// steps after event_time().
+struct IntervalHead {
+  EventNanos oldest = kEndOfTime;
+  EventNanos newest = kUntimed;
+  std::int64_t disorder = 0;            // An element was so far behind an earlier one of this interval.
+  EventNanos behind_from = kEndOfTime;  // This watermark makes an element late, or lets it revise a window.
+  std::uint64_t elements = 0;           // So many elements have come to event_time().
+};
+
+// Decides on a worker where the watermark intervals of one event_time() end. Its watermark never exceeds the true one.
+// It is not thread-safe.
+class IntervalMaker {
+ public:
+  // Throws Error if the description of the TimestampAssigner is invalid.
+  explicit IntervalMaker(std::string_view assigner) : assigner_(made_from<TimestampAssigner>(assigner)) {}
+  // Returns the number of the window.
+  std::size_t add_window(const IntervalRules& rules);
+
+  // Returns the event time. It also appends the element to `encoded`, if intervals have their elements.
+  EventNanos take_time(const Value& element, SentLine line, std::string& encoded) const;
+  // Sets place(window) for an element. Returns the watermark from which the element is behind.
+  EventNanos locate(std::size_t window, EventNanos time);
+  const BlockAggregator::Place& place(std::size_t window) const { return windows_[window].place; }
+  bool needs_own_interval(EventNanos behind_from) const { return has_elements_ && behind_from <= watermark_; }
+  // Call it after the aggregators have got the element. Returns true if the interval must end.
+  bool add(EventNanos time, EventNanos behind_from, std::string_view encoded);
+
+  // Appends the head and the elements. Returns false if the interval is empty.
+  bool end_interval(std::string& out);
+
+ private:
+  // The rules of one window, and its position for the latest element.
+  struct Window {
+    IntervalRules rules;
+    std::unique_ptr<Grid> grid = {};
+    Grid::Slice slice = {};
+    BlockAggregator::Place place{0, kUntimed, kEndOfTime};
+    EventNanos behind_from = kEndOfTime;
+  };
+
+  Owned<TimestampAssigner> assigner_;
+  std::vector<Window> windows_;
+  bool has_elements_ = false;
+  bool has_watermarks_ = false;
+
+  IntervalHead head_;
+  std::string elements_;
+  EventNanos newest_ = kUntimed;
+  EventNanos watermark_ = kUntimed;
+  EventNanos due_ = kUntimed;  // The true watermark may pass anything at the first element.
+};
+
+}  // namespace penstock::detail
