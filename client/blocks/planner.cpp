@@ -54,8 +54,8 @@ std::string BlockPlanner::obstacle_of_input(NodeBase& source) const {
   return scatter_.entry_for_blocks() == nullptr ? "scatter_by() needs each key. Use scatter()" : "";
 }
 
-// Returns null if the gate suits blocks. The text is empty if the program can do nothing about the obstacle, for
-// example because its functions are slow.
+// Names the condition of ScatterGate::suits_blocks() that does not hold, or returns null. The text is empty if the
+// program can do nothing about the obstacle, for example because its functions are slow.
 const char* BlockPlanner::obstacle_of_gate() const {
   if (scatter_.gate()->suits_blocks()) return nullptr;
   const client::InFlight limit = scatter_.gate()->limit();
@@ -65,7 +65,9 @@ const char* BlockPlanner::obstacle_of_gate() const {
   return "its in-flight limit is fixed or small. Remove buffer(), max_in_flight and max_in_flight_bytes";
 }
 
-bool BlockPlanner::gate_suits_blocks() const { return block_sizes().suit_all_streams || obstacle_of_gate() == nullptr; }
+bool BlockPlanner::gate_suits_blocks() const {
+  return block_sizes().suit_all_streams || scatter_.gate()->suits_blocks();
+}
 
 void BlockPlanner::set_lacks_workers(bool lacks) {
   lacks_workers_ = lacks;

@@ -63,13 +63,6 @@ class BlockAggregator {
   virtual void move_to(std::string& out) = 0;
 
  protected:
-  // A group takes the elements from the time `from` to before `to`. `position` is its index in order_ and listed_.
-  struct Extent {
-    std::size_t position;
-    EventNanos from;
-    EventNanos to;
-  };
-
   void add_entry(void* entry, bool is_exact);
   void append_listed(std::size_t position, std::string& out) const;
   void clear_entries();

@@ -209,6 +209,12 @@ class [[gnu::visibility("hidden")]] BlockAggregatorOf final : public BlockAggreg
   }
 
  private:
+  // A group takes the elements from the time `from` to before `to`. `position` is its index in order_ and listed_.
+  struct Extent {
+    std::size_t position;
+    EventNanos from;
+    EventNanos to;
+  };
   using Groups = PartialAggregator<K, F, Extent>;
   using Group = typename Groups::Group;
 
