@@ -8,8 +8,8 @@ penstock_library(penstock_scheduler
   access/authority.cpp
   access/dashboard_login.cpp
   access/folder.cpp
-  access/https_front.cpp
-  access/keeper.cpp
+  access/folder_watcher.cpp
+  access/https_proxy.cpp
   access/tickets.cpp
   driver.cpp
   driver_actions.cpp

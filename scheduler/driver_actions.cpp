@@ -1,4 +1,5 @@
-// The part of the driver that carries out the actions of the core. Most of them add something to the next message of a peer.
+// This part of the driver carries out the actions of the core. Most of them add something to the next message of a
+// peer.
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -11,7 +12,7 @@
 namespace penstock::scheduler {
 namespace {
 
-// Smaller results are not worth a look at the backlog of their client.
+// The driver checks the backlog of a client only for results of at least this size.
 constexpr std::size_t kLargeResult = 4096;
 
 grpc::Status status_of(CloseKind kind, const std::string& reason) {

@@ -1,4 +1,4 @@
-// The driver's services for the dashboard: snapshots, and the orders and parts of profiles.
+// This part of the driver serves the dashboard. It takes snapshots, orders profiles and collects their parts.
 #include <algorithm>
 #include <chrono>
 #include <type_traits>

@@ -13,8 +13,8 @@
 #include "proto/own_addresses.hpp"
 #include "proto/random.hpp"
 #include "scheduler/access/dashboard_login.hpp"
-#include "scheduler/access/https_front.hpp"
-#include "scheduler/access/keeper.hpp"
+#include "scheduler/access/folder_watcher.hpp"
+#include "scheduler/access/https_proxy.hpp"
 #include "scheduler/dashboard/server.hpp"
 #include "scheduler/driver.hpp"
 #include "scheduler/log.hpp"
@@ -54,7 +54,7 @@ void warn_of_plain_text(const ServerOptions& options) {
   }
 }
 
-absl::StatusOr<std::unique_ptr<AccessKeeper>> open_access(const ServerOptions& options, std::uint16_t port) {
+absl::StatusOr<std::unique_ptr<AccessFolderWatcher>> open_access(const ServerOptions& options, std::uint16_t port) {
   AccessFolder folder(options.access);
   const auto before = proto_access::read_access(folder.file_of("scheduler"));
   const std::string known = before.ok() ? before->address : "";
@@ -72,7 +72,7 @@ absl::StatusOr<std::unique_ptr<AccessKeeper>> open_access(const ServerOptions& o
   const auto is_new = folder.prepare(*address, std::move(hosts));
   if (!is_new.ok()) return is_new.status();
   if (*is_new) log().info("created an authority, and client.json, worker.json and admin.json in {}", options.access);
-  return AccessKeeper::open(std::move(folder), options.token);
+  return AccessFolderWatcher::open(std::move(folder), options.token);
 }
 
 }  // namespace
@@ -82,7 +82,7 @@ struct Server::Parts {
 
   ~Parts() {
     driver.expect_end();
-    if (keeper) keeper->stop();
+    if (watcher) watcher->stop();
     if (in_process) in_process->close();
     if (server) server->listener().stop();
     driver.shut_down();
@@ -96,19 +96,19 @@ struct Server::Parts {
                           .port = options.dashboard_port,
                           .allowed_hosts = options.dashboard_allowed_hosts,
                           .allowed_hosts_option = options.dashboard_allowed_hosts_option};
-    const bool has_login = keeper && options.token.empty() && !is_loopback(options.dashboard_address);
+    const bool has_login = watcher && options.token.empty() && !is_loopback(options.dashboard_address);
     if (has_login) {
       with.address = "127.0.0.1";
       with.port = 0;
       std::erase(with.allowed_hosts, "");
       if (with.allowed_hosts.empty()) with.allowed_hosts = {"*"};
-      with.login = logins.emplace(*keeper).for_dashboard();
+      with.login = logins.emplace(*watcher).for_dashboard();
     }
     with.profiles = &driver.profiles();
     with.dismiss = [this](const std::optional<StreamKey>& stream) { driver.dismiss(stream); };
     auto started = Dashboard::start(std::move(with), [this] {
       Snapshot snapshot = driver.snapshot();
-      if (keeper) snapshot.certificates = keeper->certificates();
+      if (watcher) snapshot.certificates = watcher->certificates();
       return snapshot;
     });
     if (!started.ok()) return started.status();
@@ -118,11 +118,11 @@ struct Server::Parts {
   }
 
   absl::Status start_https(const ServerOptions& options) {
-    auto front = HttpsFront::start(
-        {options.dashboard_address, options.dashboard_port, dashboard->port(), keeper->credentials()});
+    auto front = HttpsProxy::start(
+        {options.dashboard_address, options.dashboard_port, dashboard->port(), watcher->credentials()});
     if (!front.ok()) return front.status();
     https = *std::move(front);
-    const std::string advertised = keeper->credentials().access()->address;
+    const std::string advertised = watcher->credentials().access()->address;
     const bool is_everywhere = options.dashboard_address == "0.0.0.0" || options.dashboard_address == "::";
     const auto address = address_for_files(is_everywhere ? advertised.substr(0, advertised.rfind(':')) : "",
                                            options.dashboard_address, https->port());
@@ -139,9 +139,9 @@ struct Server::Parts {
 
   Driver driver;
   std::uint16_t port = 0;
-  std::unique_ptr<AccessKeeper> keeper;  // null without TLS
+  std::unique_ptr<AccessFolderWatcher> watcher;  // null without TLS
   std::optional<DashboardLogin> logins;
-  std::unique_ptr<HttpsFront> https;  // null without a login
+  std::unique_ptr<HttpsProxy> https;  // null without a login
   std::unique_ptr<proto_service::GuardedServer> server;
   std::shared_ptr<proto_channel::InProcessChannel> in_process;
   std::unique_ptr<Dashboard> dashboard;
@@ -163,23 +163,23 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(ServerOptions options) {
   Driver& driver = parts->driver;
   parts->port = (*listener)->port();
   if (!options.access.empty()) {
-    auto keeper = open_access(options, parts->port);
-    if (!keeper.ok()) return keeper.status();
-    parts->keeper = *std::move(keeper);
-    driver.set_revoked(parts->keeper->revoked());
+    auto watcher = open_access(options, parts->port);
+    if (!watcher.ok()) return watcher.status();
+    parts->watcher = *std::move(watcher);
+    driver.set_revoked(parts->watcher->revoked());
   }
-  if (parts->keeper && !parts->keeper->credentials().access()->address.empty()) {
+  if (parts->watcher && !parts->watcher->credentials().access()->address.empty()) {
     log().info("the access files have the address {}. --advertise changes it",
-               parts->keeper->credentials().access()->address);
+               parts->watcher->credentials().access()->address);
   }
   if (options.dashboard) {
     if (auto status = parts->start_dashboard(options); !status.ok()) return status;
     driver.set_dashboard(parts->dashboard_url);
   }
-  AccessKeeper* const keeper = parts->keeper.get();
+  AccessFolderWatcher* const watcher = parts->watcher.get();
   proto_access::Credentials credentials(options.token);
   if (options.own_credentials.uses_tls()) credentials = options.own_credentials;
-  if (keeper != nullptr) credentials = keeper->credentials();
+  if (watcher != nullptr) credentials = watcher->credentials();
   auto server = proto_service::GuardedServer::start(
       *std::move(listener),
       {.credentials = credentials,
@@ -191,9 +191,9 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(ServerOptions options) {
   parts->server = *std::move(server);
   proto_service::GuardedServer& guarded = *parts->server;
   parts->in_process = std::make_shared<proto_channel::InProcessChannel>(guarded.server(), guarded.poller());
-  if (keeper != nullptr) {
-    keeper->start({.revoked = [&driver](const proto_access::Revoked& names) { driver.set_revoked(names); },
-                   .connected = [&guarded] { return guarded.holders(); }});
+  if (watcher != nullptr) {
+    watcher->start({.revoked = [&driver](const proto_access::Revoked& names) { driver.set_revoked(names); },
+                    .connected = [&guarded] { return guarded.holders(); }});
   }
   warn_of_plain_text(options);
   return std::unique_ptr<Server>(new Server(std::move(parts)));

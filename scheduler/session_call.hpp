@@ -11,17 +11,20 @@
 
 namespace penstock::scheduler {
 
-// Thread-safe. It exists until gRPC has finished with it and nothing else refers to it.
+// Carries the messages of one gRPC call for a Session. At most one read and one write are pending. The object keeps
+// itself alive from start() until gRPC has finished with it. It is thread-safe.
 class SessionCall final : public proto_service::Call, public std::enable_shared_from_this<SessionCall> {
  public:
-  // Called on the threads of the poller, without a lock.
+  // Receives the events of a call. Its functions are called on the threads of the poller, without a lock.
   class Session {
    public:
     virtual ~Session() = default;
-    virtual void was_read(SessionCall& call, const grpc::ByteBuffer& message) = 0;  // one call at a time
+    // A SessionCall delivers one message at a time.
+    virtual void was_read(SessionCall& call, const grpc::ByteBuffer& message) = 0;
     virtual void was_written(SessionCall& call) = 0;
-    virtual void was_closed(SessionCall& call) = 0;  // nothing more can be read; call end() or drop()
-    virtual void has_ended(SessionCall& call) = 0;   // the last call
+    // Nothing more can be read, so the session must call end() or drop().
+    virtual void was_closed(SessionCall& call) = 0;
+    virtual void has_ended(SessionCall& call) = 0;  // No further function is called for this call.
   };
 
   explicit SessionCall(proto_service::AcceptedPtr call) : Call(std::move(call)) {}
@@ -31,10 +34,12 @@ class SessionCall final : public proto_service::Call, public std::enable_shared_
     session_ = std::move(session);
     read(read_);
   }
-  // Call it only while the first message is being handled, and before the first send().
+  // Gives the call to another session. That is allowed only while the first message is being handled, and before the
+  // first send().
   void hand_to(std::shared_ptr<Session> session) { session_ = std::move(session); }
 
-  // Takes the bytes. Wait for was_written() before the next call. Does nothing after end() or drop().
+  // Takes the bytes and writes them. Wait for was_written() before the next send(). It does nothing after end() or
+  // drop().
   void send(grpc::ByteBuffer& message) {
     const detail::MutexLock lock(mutex_);
     if (is_closed_) return;
@@ -57,7 +62,8 @@ class SessionCall final : public proto_service::Call, public std::enable_shared_
   }
 
   void on_read(bool ok) override {
-    const std::shared_ptr<Session> session = session_;  // it may hand this call over
+    // The copy keeps the session alive if it hands this call over.
+    const std::shared_ptr<Session> session = session_;
     if (!ok) return session->was_closed(*this);
     session->was_read(*this, read_);
     read_.Clear();
@@ -81,8 +87,8 @@ class SessionCall final : public proto_service::Call, public std::enable_shared_
 
   std::shared_ptr<SessionCall> self_;
   std::shared_ptr<Session> session_;
-  grpc::ByteBuffer read_;     // used by the pending read
-  grpc::ByteBuffer written_;  // used by the pending write
+  grpc::ByteBuffer read_;     // The pending read uses this buffer.
+  grpc::ByteBuffer written_;  // The pending write uses this buffer.
   detail::Mutex mutex_;
   bool is_writing_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool is_closed_ PENSTOCK_GUARDED_BY(mutex_) = false;

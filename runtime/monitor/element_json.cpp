@@ -50,12 +50,13 @@ bool write_if_one_of(const ElementView& element, std::string& out) {
   return (write(viewed_as<T>(element)) || ...);
 }
 
-// Follows a signature (detail/codec/signature.hpp) through the bytes.
+// Writes an encoded value as JSON, by following its signature (detail/codec/signature.hpp) through the bytes. It
+// consumes both from the front, and stops where the bytes end.
 class EncodedJson {
  public:
   EncodedJson(std::string_view signature, std::string_view bytes) : type_(signature), bytes_(bytes) {}
 
-  // Returns false for an unknown type, and at the end of the bytes.
+  // Writes the next value. Returns false for an unknown type, and at the end of the bytes.
   bool write(std::string& out) {
     skip("e");
     if (skip("s") || skip("p")) return write_text(out);
@@ -88,13 +89,13 @@ class EncodedJson {
     type_ = {std::from_chars(type_.begin(), type_.end(), number).ptr, type_.end()};
     return number;
   }
-  // In nanoseconds.
+  // Reads the unit of a duration from the signature, and returns it in nanoseconds.
   long double take_tick() {
     const auto seconds = static_cast<long double>(take_number());
     const auto parts = static_cast<long double>(skip("/") ? take_number() : 0);
     return parts > 0 && skip(")") ? seconds * std::nano::den / parts : 0;
   }
-  // Moves past a type that has no value here.
+  // Moves past a type in the signature for which the bytes have no value.
   bool skip_type() {
     std::string ignored;
     const bool before = std::exchange(is_skipping_, true);

@@ -12,7 +12,8 @@
 namespace penstock::detail {
 namespace {
 
-// The element that a node of this thread is handling. Only some policies keep the element themselves.
+// The element that a node is handling on this thread. failed() needs it, because only some error policies keep the
+// element themselves. It is valid only during ElementSamples::push().
 struct HandledElement {
   bool belongs_to(const NodeBase& other, const Delivery& now) const {
     return node == &other && delivery == &now && origin == now.origin() && time == now.event_time();
@@ -30,20 +31,21 @@ constinit thread_local HandledElement* handled_element = nullptr;
 // Between scatter() and gather(), elements are handles of the library, or containers of those.
 bool is_handle_type(const std::type_info& type) { return std::strstr(type.name(), "N8penstock6detail") != nullptr; }
 
-// Sinks and scatter() show their input instead.
+// Returns false for sinks and scatter(), which show their input instead.
 bool shows_its_output(NodeBase& node) {
   const auto* const outlet = node.as_outlet();
   return outlet != nullptr && outlet->downstreams().watched();
 }
 
-// The node reports the error of its key function itself.
+// Ignores an exception of the key function, because the node calls that function again and reports the error itself.
 void count_key_of(Upstreams& inlet, const void* element, ElementSamples& samples) try {
   inlet.node().show_key(inlet, element, samples);
 } catch (...) {
   return;
 }
 
-// Gives each node its samples. The observer of watch() comes before it in each graph.
+// Gives each node of a graph its ElementSamples. It has no state, so all graphs share one object. The observer of
+// watch() comes before it in each graph.
 class SampleInstaller final : public GraphObserver {
   void observe(NodeBase& node) const override PENSTOCK_REQUIRES(shape_mutex()) {
     if (samples_of(node) != nullptr) return;
@@ -164,7 +166,8 @@ void ElementSamples::count_key(const void* key, const StoredType& type, std::uin
   return;
 }
 
-// The node gets a const element, so that it is still whole if it fails. A type that can only be moved has no description.
+// The node gets a const element, so that it is still whole if it fails. A type that can only be moved has no
+// description.
 void ElementSamples::push(Upstreams& inlet, void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) {
   if (is_handle_type(*calls.type)) return calls.push(inlet, value, may_move, delivery);
   NodeBase& node = inlet.node();

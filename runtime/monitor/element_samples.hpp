@@ -18,14 +18,16 @@
 
 namespace penstock::detail {
 
-// Thread-safe. Looking at an element never makes it fail: it is left out instead.
+// Keeps the last good, failed and late elements of one node as JSON, and counts its keys. The node's meter owns it.
+// Sampling never makes an element fail: after an exception, the sample is left out. Its memory is limited, and it is
+// thread-safe.
 class ElementSamples final : public ElementObserver {
  public:
   enum class Category : std::uint8_t { kGood, kFailed, kLate };
 
-  static constexpr std::size_t kMostElements = 5;  // of each fate
+  static constexpr std::size_t kMostElements = 5;  // It keeps this many elements of each category.
   static constexpr std::size_t kMostKeys = 10;
-  // It writes so many elements of each fate between two reports, and then one of kSampled.
+  // Between two reports, it converts kMostWritten elements of each category to JSON, and then one of kSampled.
   static constexpr std::uint64_t kMostWritten = 2000;
   static constexpr std::uint64_t kSampled = 251;
   // Keys are counted in this period and the one before it, so a key that has become frequent soon shows.
@@ -52,7 +54,7 @@ class ElementSamples final : public ElementObserver {
  private:
   void add(Category category, const ElementView& element, OriginId origin,
            const std::exception_ptr& error = nullptr) noexcept;
-  // These are the two halves of add(). The first returns nothing if the element is left out.
+  // add() calls write() and then keep(). write() returns nothing if the element is left out.
   std::optional<Sample> write(Category category, const ElementView& element, OriginId origin,
                               const std::exception_ptr& error = nullptr) noexcept;
   void keep(Category category, std::optional<Sample> sample) noexcept;
@@ -62,16 +64,17 @@ class ElementSamples final : public ElementObserver {
 
   std::array<std::atomic<std::uint64_t>, 3> since_report_{};
   Mutex mutex_;
-  std::array<std::deque<Sample>, 3> samples_ PENSTOCK_GUARDED_BY(mutex_);  // newest first
+  // Each category has its newest sample first.
+  std::array<std::deque<Sample>, 3> samples_ PENSTOCK_GUARDED_BY(mutex_);
   std::string signature_ PENSTOCK_GUARDED_BY(mutex_);
   FrequentKeys keys_ PENSTOCK_GUARDED_BY(mutex_);
   FrequentKeys earlier_keys_ PENSTOCK_GUARDED_BY(mutex_);
   std::chrono::steady_clock::time_point period_began_ PENSTOCK_GUARDED_BY(mutex_) = std::chrono::steady_clock::now();
 };
 
-// Watches the graph, and keeps samples in its present and future nodes. Thread-safe.
+// Watches the graph, and keeps samples in its present and future nodes. It is thread-safe.
 void show_elements(Graph& graph);
-// Whether show_elements() was called for the graph, or for one that was joined to it. Thread-safe.
+// Returns whether show_elements() was called for the graph, or for one that was joined to it. It is thread-safe.
 bool shows_elements(Graph& graph);
 // Returns the report of the node's samples, or an empty text if it has none.
 std::string report_elements(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());

@@ -10,16 +10,17 @@
 
 namespace penstock::detail {
 
-// The counts are exact up to kMostCounted different keys. Beyond that, a count may lack up to 2 / kMostCounted of all elements.
-// Not thread-safe.
+// Counts the elements of each key. The counts are exact up to kMostCounted different keys. Beyond that, it drops the
+// rarer half of the keys, so a count may lack up to 2 / kMostCounted of all elements. Keys with the same hash count as
+// one. It is not thread-safe.
 class FrequentKeys {
  public:
   static constexpr std::size_t kMostCounted = 1024;
 
   struct Key {
-    std::string start;  // of its bytes
+    std::string start;  // These are the first bytes of the key.
     std::uint64_t count = 0;
-    std::uint64_t credit = 0;  // the key is dropped when this is used up
+    std::uint64_t credit = 0;  // The key is dropped when its credit is used up.
   };
 
   void add(std::string_view key, std::uint64_t elements);

@@ -1,4 +1,5 @@
-// Decides which node shows each node that the program has not asked for.
+// Decides which node stands for each inner node in the dashboard. An inner node is one that the library has added to
+// the program's nodes.
 #pragma once
 
 #include <vector>

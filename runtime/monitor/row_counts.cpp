@@ -22,8 +22,9 @@ namespace {
 void move_counts_to_filters(const std::vector<NodeBase*>& nodes, GraphReport& report) {
   struct Step {
     NodeReport* node = nullptr;
-    bool follows_filter = false;            // it runs on workers, and it or an earlier function there is a filter
-    std::optional<std::int64_t> rows = {};  // that may move further
+    // The node runs on workers, and it or an earlier function there is a filter.
+    bool follows_filter = false;
+    std::optional<std::int64_t> rows = {};  // These filtered rows may move further upstream.
     std::vector<Step*> next = {};
   };
   std::unordered_map<std::uint64_t, Step> steps;
@@ -62,7 +63,7 @@ RowCounts rows_of_run(NodeBase& node, const NodeReport& report, bool is_aside) {
     (is_aside ? rows.set_aside : rows.written) = accepted;
     return rows;
   }
-  if (is_aside) return rows;  // its rows have counted as late or failed
+  if (is_aside) return rows;  // The rows of such a node have already counted as late or failed.
   const auto dropped = static_cast<std::int64_t>(report.figures.dropped);
   rows.filtered = report.rows.filtered + dropped;
   if (is_source(node)) {
@@ -70,7 +71,7 @@ RowCounts rows_of_run(NodeBase& node, const NodeReport& report, bool is_aside) {
   } else if (facts.role == Role::kWindow) {
     rows.aggregated = accepted - dropped;
   } else if (facts.has_table) {
-    rows.aggregated = accepted - emitted;  // each element of the first input gives one result
+    rows.aggregated = accepted - emitted;  // Each element of the first input gives one result.
   } else if (facts.filters) {
     rows.filtered += accepted - emitted;
   } else if (facts.queues) {

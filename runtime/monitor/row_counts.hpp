@@ -9,7 +9,8 @@
 
 namespace penstock::detail {
 
-// The counts of this run, as a snapshot saves them. They are linear in the figures, so those of several runs can be added.
+// Returns the counts of this run, as a snapshot saves them. They are linear in the figures, so those of several runs
+// can be added. `is_aside` says that the node handles dead letters or late elements.
 RowCounts rows_of_run(NodeBase& node, const NodeReport& report, bool is_aside) PENSTOCK_REQUIRES(shape_mutex());
 
 // Completes the counts in the report of these nodes.

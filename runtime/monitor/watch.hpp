@@ -12,7 +12,8 @@
 
 namespace penstock::detail {
 
-// While it exists, the reports of the graph say that it waits for its state. Thread-safe.
+// Marks a graph as a standby. While the object exists, the reports of the graph say that it waits for its state. A
+// graph has at most one mark, which does not keep it alive. The class is thread-safe.
 class StandbyMark {
  public:
   explicit StandbyMark(Graph& graph);
@@ -26,23 +27,25 @@ class StandbyMark {
   const std::uint64_t graph_;
 };
 
-// Measures the nodes of the graph from now on. Thread-safe.
+// Measures the nodes of the graph from this call on. It is thread-safe.
 void watch(Graph& graph);
 
-// The last reports of graphs that were destroyed. They lack the figures of NodeReport::rest.
+// Receives the last reports of graphs that were destroyed, until a client sends them. They lack the figures of
+// NodeReport::rest.
 struct LastReports {
-  static constexpr std::size_t kMost = 200;  // further ones are dropped; with errors, beyond twice as many
+  // Further reports are dropped. Those with errors are dropped only beyond twice this number.
+  static constexpr std::size_t kMost = 200;
   std::vector<GraphReport> reports PENSTOCK_GUARDED_BY(shape_mutex());
 };
 
-// Watches the graph, and adds its last report to `heir`, if that still exists then. Thread-safe.
+// Watches the graph, and adds its last report to `heir` if `heir` still exists then. It is thread-safe.
 void watch(Graph& graph, const std::shared_ptr<LastReports>& heir);
 
 // Watches all nodes, and returns their figures since they are watched. The result is empty if the graph was destroyed.
-// Does not keep the graph or its nodes alive. Thread-safe.
+// The function does not keep the graph or its nodes alive, and is thread-safe.
 GraphReport report(Graph& graph);
 
-// Returns the id of the first node, which identifies the graph; 0 if the graph was destroyed. Thread-safe.
+// Returns the id of the first node, which identifies the graph, or 0 if the graph was destroyed. It is thread-safe.
 std::uint64_t id_of(Graph& graph);
 
 }  // namespace penstock::detail

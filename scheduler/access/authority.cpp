@@ -23,7 +23,7 @@ using proto_access::KeyPtr;
 using proto_access::WallTime;
 
 constexpr std::chrono::seconds kAuthorityLifetime = std::chrono::days(3653);
-// Certificates begin earlier than they are issued, so that a clock may be this slow.
+// A certificate begins this long before it is issued, so that a machine with a slow clock accepts it.
 constexpr std::chrono::seconds kClockTolerance = std::chrono::hours(1);
 
 absl::Status openssl_failure() {
@@ -58,15 +58,17 @@ std::string pem_of(EVP_PKEY* key) {
 
 using Fields = std::vector<std::pair<int, std::string>>;
 
-struct Draft {
+// The contents of a certificate that is not signed yet.
+struct CertificateTemplate {
   Fields subject;
   Fields extensions;
   WallTime begins;
   WallTime expires;
 };
 
-// `issuer` is null for a certificate that signs itself. Returns an empty string after a failure.
-std::string sign(const Draft& draft, EVP_PKEY* key, X509* issuer, EVP_PKEY* issuer_key) {
+// Returns the signed certificate, or an empty string after a failure. `issuer` is null for a certificate that signs
+// itself.
+std::string sign(const CertificateTemplate& draft, EVP_PKEY* key, X509* issuer, EVP_PKEY* issuer_key) {
   const CertificatePtr owner(X509_new());
   X509* const made = owner.get();
   if (made == nullptr) return "";
@@ -116,12 +118,12 @@ absl::StatusOr<Authority> Authority::create(std::string key) {
   const KeyPtr secret = key.empty() ? new_key() : proto_access::read_key(key);
   if (!secret) return key.empty() ? openssl_failure() : absl::InvalidArgumentError("the authority's key is damaged");
   const WallTime now = proto_access::wall_now();
-  const Draft draft{.subject = {{NID_commonName, authority_name(secret.get())}},
-                    .extensions = {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
-                                   {NID_key_usage, "critical,keyCertSign,cRLSign"},
-                                   {NID_subject_key_identifier, "hash"}},
-                    .begins = now - kClockTolerance,
-                    .expires = now + kAuthorityLifetime};
+  const CertificateTemplate draft{.subject = {{NID_commonName, authority_name(secret.get())}},
+                                  .extensions = {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
+                                                 {NID_key_usage, "critical,keyCertSign,cRLSign"},
+                                                 {NID_subject_key_identifier, "hash"}},
+                                  .begins = now - kClockTolerance,
+                                  .expires = now + kAuthorityLifetime};
   Authority made{sign(draft, secret.get(), nullptr, secret.get()), key.empty() ? pem_of(secret.get()) : std::move(key)};
   if (made.certificate.empty() || made.key.empty()) return openssl_failure();
   return made;
@@ -137,22 +139,23 @@ bool Authority::is_own() const {
          authority_name(secret.get()) == name.data();
 }
 
-absl::StatusOr<proto_access::Access> Authority::issue(const CertificateOrder& order) const {
+absl::StatusOr<proto_access::Access> Authority::issue(const CertificateRequest& request) const {
   if (const absl::Status status = proto_access::check_key(certificate, key); !status.ok()) {
     return absl::InvalidArgumentError(absl::StrCat("the authority cannot be used: ", status.message()));
   }
-  const bool is_client = order.role == proto_access::Role::kClient;
-  Draft draft{.subject = {{NID_organizationalUnitName, std::string(proto_access::kRolePrefix) + name_of(order.role)},
-                          {NID_commonName, order.name}},
-              .extensions = {{NID_basic_constraints, "critical,CA:FALSE"},
-                             {NID_key_usage, "critical,digitalSignature"},
-                             {NID_ext_key_usage, is_client ? "clientAuth" : "clientAuth,serverAuth"},
-                             {NID_subject_key_identifier, "hash"},
-                             {NID_authority_key_identifier, "keyid,issuer"}},
-              .begins = order.now - std::min(kClockTolerance, order.lifetime / 10),
-              .expires = order.now + order.lifetime};
-  if (order.generation > 0) draft.subject.emplace_back(NID_generationQualifier, std::to_string(order.generation));
-  if (!order.hosts.empty()) draft.extensions.emplace_back(NID_subject_alt_name, alternative_names(order.hosts));
+  const bool is_client = request.role == proto_access::Role::kClient;
+  CertificateTemplate draft{
+      .subject = {{NID_organizationalUnitName, std::string(proto_access::kRolePrefix) + name_of(request.role)},
+                  {NID_commonName, request.name}},
+      .extensions = {{NID_basic_constraints, "critical,CA:FALSE"},
+                     {NID_key_usage, "critical,digitalSignature"},
+                     {NID_ext_key_usage, is_client ? "clientAuth" : "clientAuth,serverAuth"},
+                     {NID_subject_key_identifier, "hash"},
+                     {NID_authority_key_identifier, "keyid,issuer"}},
+      .begins = request.now - std::min(kClockTolerance, request.lifetime / 10),
+      .expires = request.now + request.lifetime};
+  if (request.generation > 0) draft.subject.emplace_back(NID_generationQualifier, std::to_string(request.generation));
+  if (!request.hosts.empty()) draft.extensions.emplace_back(NID_subject_alt_name, alternative_names(request.hosts));
   const KeyPtr secret = new_key();
   if (!secret) return openssl_failure();
   proto_access::Access access{
@@ -168,7 +171,7 @@ absl::StatusOr<proto_access::Access> Authority::issue(const CertificateOrder& or
   return access;
 }
 
-std::chrono::seconds ordered_lifetime(const proto_access::Holder& holder) {
+std::chrono::seconds requested_lifetime(const proto_access::Holder& holder) {
   return holder.lifetime - std::min(kClockTolerance, holder.lifetime / 11);
 }
 

@@ -11,31 +11,35 @@
 
 namespace penstock::scheduler {
 
-struct CertificateOrder {
+// Describes a certificate that an Authority should issue.
+struct CertificateRequest {
   std::string name;
   proto_access::Role role = proto_access::Role::kClient;
   std::uint32_t generation = 0;
-  std::set<std::string> hosts = {};  // names and IP addresses, for clients of the dashboard
+  std::set<std::string> hosts = {};  // Clients of the dashboard check these host names and IP addresses.
   std::chrono::seconds lifetime = std::chrono::days(365);
   proto_access::WallTime now = proto_access::wall_now();
 };
 
-// Both members are PEM.
+// A certificate authority, which signs the certificates of one cluster. Both members are in the PEM format, and the key
+// must belong to the certificate.
 struct Authority {
   std::string certificate;
   std::string key;
 
-  // Makes a certificate for ten years. With the same key, it replaces the earlier one, and accepts what that has issued.
+  // Makes an authority that is valid for ten years. With the key of an earlier authority, it replaces that one and
+  // accepts its certificates.
   static absl::StatusOr<Authority> create(std::string key = "");
-  // Returns whether create() has made it.
+  // Returns whether create() has made this authority.
   bool is_own() const;
 
   // Makes a key and its certificate. The result has no address.
-  absl::StatusOr<proto_access::Access> issue(const CertificateOrder& order) const;
+  absl::StatusOr<proto_access::Access> issue(const CertificateRequest& request) const;
 };
 
-// Returns the lifetime in the order for this certificate, which began a little before it was issued.
-std::chrono::seconds ordered_lifetime(const proto_access::Holder& holder);
+// Returns the lifetime that was requested for this certificate. The certificate itself begins a little before it was
+// issued.
+std::chrono::seconds requested_lifetime(const proto_access::Holder& holder);
 
 // Returns the names and addresses in a certificate.
 std::set<std::string> hosts_in(const std::string& certificate);

@@ -7,16 +7,16 @@
 
 namespace penstock::scheduler {
 
-// So a new key or another authority ends all logins.
+// The secret depends on the scheduler's key and on the authority, so a change of either ends all logins.
 std::string DashboardLogin::cookie_secret() const {
-  const auto own = keeper_.credentials().access();
+  const auto own = watcher_.credentials().access();
   return own->key + own->authority;
 }
 
 std::optional<proto_access::Holder> DashboardLogin::owner_of(TicketKind kind, std::string_view ticket,
                                                              const std::string& secret) const {
   auto holder = read_ticket(kind, ticket, secret, proto_access::wall_now());
-  if (holder && keeper_.credentials().has_revoked(*holder)) return std::nullopt;
+  if (holder && watcher_.credentials().has_revoked(*holder)) return std::nullopt;
   return holder;
 }
 
@@ -52,7 +52,7 @@ Login DashboardLogin::for_dashboard() {
     return owner_of(TicketKind::kCookie, value, cookie_secret()).has_value();
   };
   login.accepts_bearer = [this](std::string_view token, std::string_view path) {
-    if (path == "/metrics" && !token.empty() && proto_token::equal(token, keeper_.metrics_token())) return true;
+    if (path == "/metrics" && !token.empty() && proto_token::equal(token, watcher_.metrics_token())) return true;
     return owner_of_link(token, false).has_value();
   };
   return login;

@@ -8,24 +8,25 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/random.hpp"
-#include "scheduler/access/keeper.hpp"
+#include "scheduler/access/folder_watcher.hpp"
 #include "scheduler/access/tickets.hpp"
 #include "scheduler/dashboard/login.hpp"
 
 namespace penstock::scheduler {
 
-// Thread-safe.
+// Issues the tickets of login links, and exchanges each of them once for a cookie. It stores only the links that were
+// used, because each ticket carries its own signature. It is thread-safe.
 class DashboardLogin {
  public:
-  // After this many logins, it forgets them and ends all links that are still unused.
+  // After this many logins, the object forgets the used links, and invalidates all links that are still unused.
   static constexpr std::size_t kMaxUsedLinks = 10'000;
 
-  // The keeper must outlive this object.
-  explicit DashboardLogin(const AccessKeeper& keeper) : keeper_(keeper) {}
+  // The watcher must outlive this object.
+  explicit DashboardLogin(const AccessFolderWatcher& watcher) : watcher_(watcher) {}
 
   // Returns the ticket for a login link, which works once. Until then it is a bearer token as well.
   std::string link_ticket(const proto_access::Holder& holder) const;
-  // This object must outlive the result.
+  // Returns the functions with which the dashboard checks logins. This object must outlive them.
   Login for_dashboard();
 
  private:
@@ -34,11 +35,12 @@ class DashboardLogin {
                                                const std::string& secret) const;
   std::optional<proto_access::Holder> owner_of_link(std::string_view ticket, bool uses_it_up);
 
-  const AccessKeeper& keeper_;
+  const AccessFolderWatcher& watcher_;
   mutable detail::Mutex mutex_;
   // Only this process knows which links are used. So no link survives a restart, although cookies do.
   std::string link_secret_ PENSTOCK_GUARDED_BY(mutex_) = proto_random::token();
-  std::set<std::string> used_links_ PENSTOCK_GUARDED_BY(mutex_);  // their signatures
+  // It has the signature of each link that was used.
+  std::set<std::string> used_links_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::scheduler

@@ -35,9 +35,9 @@ constexpr const char* kAuthorityFile = "/authority.pem";
 constexpr const char* kAuthorityKeyFile = "/authority.key";
 constexpr const char* kRevokedFile = "/revoked.txt";
 constexpr const char* kMetricsTokenFile = "/metrics.token";
-constexpr std::size_t kMaxNameBytes = 64;  // of a common name, by RFC 5280
+constexpr std::size_t kMaxNameBytes = 64;  // RFC 5280 sets this limit for a common name.
 constexpr std::size_t kMaxRevokedNameBytes = 200;
-constexpr std::size_t kMaxRevocations = 5000;  // with the longest names, the file has 1 MiB
+constexpr std::size_t kMaxRevocations = 5000;  // With the longest names, revoked.txt then has 1 MiB.
 
 absl::Status cannot(const std::string& action, const std::string& path) {
   return absl::UnavailableError(
@@ -46,11 +46,14 @@ absl::Status cannot(const std::string& action, const std::string& path) {
 
 bool is_there(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
 
+// Locks the access folder while it exists, so that two processes do not change the folder at the same time. `status`
+// says whether the folder could be opened.
 class FolderLock {
  public:
   explicit FolderLock(const std::string& path) : folder_(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {
     if (folder_ < 0) status = cannot("open the access folder", path);
-    if (folder_ >= 0) flock(folder_, LOCK_EX);  // some network file systems have no locks
+    // A failure is ignored, because some network file systems have no locks.
+    if (folder_ >= 0) flock(folder_, LOCK_EX);
   }
   ~FolderLock() {
     if (folder_ < 0) return;
@@ -76,14 +79,14 @@ fs::path behind_link(const fs::path& path) {
 absl::Status write_private(const std::string& path, const std::string& text) {
   const fs::path target = behind_link(path);
   std::string draft = target.parent_path() / ".new-XXXXXX";
-  const int file = mkostemp(draft.data(), O_CLOEXEC);  // has the mode 0600
+  const int file = mkostemp(draft.data(), O_CLOEXEC);  // The new file has the mode 0600.
   if (file < 0) return cannot("write", path);
   // After `sudo penstock access`, the scheduler's user must still be able to read the file.
   struct stat folder {};
   if (geteuid() == 0 && stat(target.parent_path().c_str(), &folder) == 0) {
     [[maybe_unused]] const int changed = fchown(file, folder.st_uid, folder.st_gid);
   }
-  errno = ENOSPC;  // for a short write
+  errno = ENOSPC;  // A short write does not set errno.
   const bool ok = write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size()) && fsync(file) == 0 &&
                   std::rename(draft.c_str(), target.c_str()) == 0;
   absl::Status status = ok ? absl::OkStatus() : cannot("write", path);
@@ -92,7 +95,7 @@ absl::Status write_private(const std::string& path, const std::string& text) {
   return status;
 }
 
-// Returns an empty string if there is no such file. Leaves out what editors add.
+// Returns the text of a file without the characters that editors add, or an empty string if there is no such file.
 absl::StatusOr<std::string> read_if_there(const std::string& path) {
   const auto text = proto_access::read_small_file(path);
   if (absl::IsNotFound(text.status())) return "";
@@ -115,7 +118,8 @@ std::string text_of(const proto_access::Revoked& names) {
   return text;
 }
 
-// A container has other ones after each start, so they are never a reason for a new certificate.
+// Adds the names and addresses of this machine. A container has other ones after each start, so they are never a reason
+// for a new certificate.
 std::set<std::string> with_own_hosts(std::set<std::string> hosts) {
   std::array<char, 256> name{};
   gethostname(name.data(), name.size() - 1);
@@ -146,7 +150,8 @@ absl::StatusOr<bool> AccessFolder::prepare(const std::string& address, std::set<
   return is_new;
 }
 
-// Continues after an earlier attempt that was interrupted, and uses an authority that the user has put there.
+// Creates the missing files. So it continues an attempt that was interrupted, and uses an authority that the user has
+// put into the folder.
 absl::Status AccessFolder::create(const std::string& address, std::set<std::string> hosts) const {
   if (!is_there(path_ + kAuthorityFile)) {
     const auto key = read_if_there(path_ + kAuthorityKeyFile);
@@ -161,10 +166,10 @@ absl::Status AccessFolder::create(const std::string& address, std::set<std::stri
   if (status.ok() && metrics_token().empty()) status = write_private(path_ + kMetricsTokenFile, proto_random::token());
   if (status.ok()) status = write_private(path_ + kRevokedFile, text_of(*ended));
   for (const Role role : {Role::kClient, Role::kWorker, Role::kAdmin, Role::kScheduler}) {
-    CertificateOrder order{.name = name_of(role), .role = role};
-    if (!status.ok() || is_there(file_of(order.name)) || ended->contains(order.name)) continue;
-    if (role == Role::kScheduler) order.hosts = with_own_hosts(std::exchange(hosts, {}));
-    status = issue(*issuer, order, address, file_of(order.name)).status();
+    CertificateRequest request{.name = name_of(role), .role = role};
+    if (!status.ok() || is_there(file_of(request.name)) || ended->contains(request.name)) continue;
+    if (role == Role::kScheduler) request.hosts = with_own_hosts(std::exchange(hosts, {}));
+    status = issue(*issuer, request, address, file_of(request.name)).status();
   }
   return status;
 }
@@ -188,9 +193,9 @@ absl::Status AccessFolder::update(const std::string& address, std::set<std::stri
   hosts.merge(known);
   const auto issuer = authority();
   if (!issuer.ok()) return issuer.status();
-  const CertificateOrder order{
+  const CertificateRequest request{
       .name = kSchedulerName, .role = Role::kScheduler, .hosts = with_own_hosts(std::move(hosts))};
-  return issue(*issuer, order, address, file_of(kSchedulerName)).status();
+  return issue(*issuer, request, address, file_of(kSchedulerName)).status();
 }
 
 absl::StatusOr<Authority> AccessFolder::authority() const {
@@ -204,20 +209,20 @@ absl::StatusOr<Authority> AccessFolder::authority() const {
                    "folder that the scheduler has created, or ask the authority of your company"));
 }
 
-absl::StatusOr<Holder> AccessFolder::issue(const Authority& authority, const CertificateOrder& order,
+absl::StatusOr<Holder> AccessFolder::issue(const Authority& authority, const CertificateRequest& request,
                                            const std::string& address, const std::string& file) const {
-  auto access = authority.issue(order);
+  auto access = authority.issue(request);
   if (!access.ok()) return access.status();
   access->address = address;
   if (absl::Status status = write_private(file, text_of(*access)); !status.ok()) return status;
   return access->holder;
 }
 
-absl::StatusOr<Holder> AccessFolder::add(CertificateOrder order) const {
-  if (!consists_of(order.name, ".-_@") || !consists_of(order.name.substr(0, 1), "") ||
-      order.name.size() > kMaxNameBytes || order.name == kSchedulerName || order.name.ends_with(".json")) {
+absl::StatusOr<Holder> AccessFolder::add(CertificateRequest request) const {
+  if (!consists_of(request.name, ".-_@") || !consists_of(request.name.substr(0, 1), "") ||
+      request.name.size() > kMaxNameBytes || request.name == kSchedulerName || request.name.ends_with(".json")) {
     return absl::InvalidArgumentError(
-        absl::StrCat("\"", order.name,
+        absl::StrCat("\"", request.name,
                      "\" cannot be a name. Use up to 64 ASCII letters, digits and the signs .-_@, and begin with a "
                      "letter or digit. Leave out .json, and do not use \"scheduler\""));
   }
@@ -226,12 +231,12 @@ absl::StatusOr<Holder> AccessFolder::add(CertificateOrder order) const {
   const auto own = issuer.ok() ? proto_access::read_access(file_of(kSchedulerName)) : issuer.status();
   const auto ended = own.ok() ? revoked() : own.status();
   if (!ended.ok()) return ended.status();
-  if (is_there(file_of(order.name))) {
+  if (is_there(file_of(request.name))) {
     return absl::AlreadyExistsError(
-        absl::StrCat(file_of(order.name), " exists already. Choose another name, or renew or revoke this one"));
+        absl::StrCat(file_of(request.name), " exists already. Choose another name, or renew or revoke this one"));
   }
-  order.generation = static_cast<std::uint32_t>(ended->count(order.name));
-  return issue(*issuer, order, own->address, file_of(order.name));
+  request.generation = static_cast<std::uint32_t>(ended->count(request.name));
+  return issue(*issuer, request, own->address, file_of(request.name));
 }
 
 absl::Status AccessFolder::revoke(const std::string& name, bool even_if_unknown) const {
@@ -253,7 +258,8 @@ absl::Status AccessFolder::revoke(const std::string& name, bool even_if_unknown)
   for (const auto& [path, file] : files()) {
     if (file.ok() && file->holder.is_named(name)) {
       paths.push_back(path);
-      count = std::max(count, std::size_t{file->holder.generation} + 1);  // the list may be older than the file
+      // The list of revocations may be older than the access file.
+      count = std::max(count, std::size_t{file->holder.generation} + 1);
     } else if (file.ok() && path == file_of(name) && !even_if_unknown) {
       return absl::NotFoundError(absl::StrCat("nothing was revoked, because ", path, " has ", file->holder.in_words(),
                                               ". Revoke that name, or add --force"));
@@ -324,7 +330,7 @@ absl::StatusOr<std::vector<Holder>> AccessFolder::renew(const std::string& name,
     const Holder& old = file->holder;
     auto holder = issue(
         *issuer,
-        {old.name, old.role, old.generation, hosts_in(file->certificate), lifetime.value_or(ordered_lifetime(old))},
+        {old.name, old.role, old.generation, hosts_in(file->certificate), lifetime.value_or(requested_lifetime(old))},
         file->address, path);
     if (!holder.ok()) return holder.status();
     renewed.push_back(*std::move(holder));

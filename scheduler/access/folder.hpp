@@ -23,6 +23,8 @@
 
 namespace penstock::scheduler {
 
+// Reads and changes the files of an access folder. It stores only the path, so each call sees the present files, and
+// several processes can use the same folder.
 class AccessFolder {
  public:
   explicit AccessFolder(std::string path) : path_(std::move(path)) {}
@@ -34,8 +36,9 @@ class AccessFolder {
   // the hosts in the scheduler's certificate, if it has the authority's key. Returns whether it has created them.
   absl::StatusOr<bool> prepare(const std::string& address, std::set<std::string> hosts) const;
 
-  absl::StatusOr<proto_access::Holder> add(CertificateOrder order) const;
-  // Deletes the file with this name, if add() can make a new one. A name without a file is probably misspelt.
+  absl::StatusOr<proto_access::Holder> add(CertificateRequest request) const;
+  // Revokes the certificates of a name, and deletes its file if add() can make a new one. A name without a file is
+  // probably misspelt, so that fails without `even_if_unknown`.
   absl::Status revoke(const std::string& name, bool even_if_unknown = false) const;
   // Gives new keys and certificates to one name, or to all if it is empty. The old ones stay valid until they expire.
   // Without a lifetime, each keeps its own.
@@ -51,14 +54,14 @@ class AccessFolder {
   absl::StatusOr<proto_access::Revoked> revoked() const;
   // Returns whether revoked.txt is missing, although this folder was created with it.
   bool has_lost_revocations() const;
-  // Returns an empty string if there is none.
+  // Returns the token for Prometheus, or an empty string if there is none.
   std::string metrics_token() const;
 
  private:
   absl::Status create(const std::string& address, std::set<std::string> hosts) const;
   absl::Status update(const std::string& address, std::set<std::string> hosts) const;
   absl::StatusOr<Authority> authority() const;
-  absl::StatusOr<proto_access::Holder> issue(const Authority& authority, const CertificateOrder& order,
+  absl::StatusOr<proto_access::Holder> issue(const Authority& authority, const CertificateRequest& request,
                                              const std::string& address, const std::string& file) const;
 
   std::string path_;

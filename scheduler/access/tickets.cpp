@@ -17,7 +17,7 @@
 namespace penstock::scheduler {
 namespace {
 
-constexpr std::size_t kFixedParts = 5;  // of a ticket, before the other names
+constexpr std::size_t kFixedParts = 5;  // A ticket has this many parts before the holder's further names.
 
 std::string signature_of(TicketKind kind, const std::string& claims, const std::string& secret) {
   std::vector<unsigned char> text(claims.begin(), claims.end());
@@ -26,7 +26,7 @@ std::string signature_of(TicketKind kind, const std::string& claims, const std::
   unsigned size = 0;
   if (HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()), text.data(), text.size(), sum.data(), &size) ==
       nullptr) {
-    std::abort();  // there is no memory
+    std::abort();  // The signature fails only if there is no memory.
   }
   return absl::WebSafeBase64Escape(std::string(sum.begin(), sum.begin() + size));
 }

@@ -16,11 +16,12 @@ enum class TicketKind : char { kLink = 'l', kCookie = 'c' };
 inline constexpr std::chrono::seconds kLinkLifetime = std::chrono::minutes(5);
 inline constexpr std::chrono::seconds kCookieLifetime = std::chrono::hours(12);
 
-// Each ticket differs from all others. It expires no later than the holder. It needs no escapes in a URL or a cookie.
+// Returns a ticket that differs from all others, and expires no later than the holder's certificate. It needs no
+// escapes in a URL or a cookie.
 std::string make_ticket(TicketKind kind, const proto_access::Holder& holder, const std::string& secret,
                         proto_access::WallTime now);
 
-// Returns the names, the generation and the end of the holder, or nothing if the ticket is not valid.
+// Returns the names, the generation and the expiry of the holder, or nothing if the ticket is not valid.
 std::optional<proto_access::Holder> read_ticket(TicketKind kind, std::string_view ticket, const std::string& secret,
                                                 proto_access::WallTime now);
 

@@ -132,7 +132,7 @@ std::string AccessCommands::run(const std::string& access) const {
     const Holder holder =
         value_of(folder.add({.name = name_,
                              .role = role_for(name_, role_),
-                             .lifetime = lifetime_.value_or(scheduler::CertificateOrder().lifetime)}));
+                             .lifetime = lifetime_.value_or(scheduler::CertificateRequest().lifetime)}));
     return fmt::format("wrote {} with the role {}. It expires at {}\n", folder.file_of(name_), name_of(holder.role),
                        proto_access::in_words(holder.expires));
   }

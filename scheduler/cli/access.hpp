@@ -9,6 +9,8 @@
 
 namespace penstock::cli {
 
+// Adds the subcommands of `penstock access` to a command line, and runs the chosen one. The command line writes its
+// values into this object, so the object must stay at its address.
 class AccessCommands {
  public:
   explicit AccessCommands(proto_command_line::CommandLine& line);
@@ -16,7 +18,8 @@ class AccessCommands {
   AccessCommands& operator=(const AccessCommands&) = delete;
 
   bool is_chosen() const { return all_.is_chosen(); }
-  // `access` is the folder or a file in it. Returns the text to print. Throws std::runtime_error with a text for the user.
+  // Runs the chosen command, and returns the text to print. `access` is the folder or a file in it. Throws
+  // std::runtime_error with a text for the user.
   std::string run(const std::string& access) const;
 
  private:

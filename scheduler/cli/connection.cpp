@@ -29,6 +29,7 @@ bool is_scheduler(SSL* session, const std::string& authority) {
 
 }  // namespace
 
+// Keeps Asio out of the header. Its operations are asynchronous only so that they can have a deadline.
 struct Connection::State {
   // Calls start(handler), and waits for the handler.
   template <class Start>

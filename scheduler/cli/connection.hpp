@@ -6,20 +6,21 @@
 
 namespace penstock::cli {
 
-// After an error, the calls do nothing.
+// Connects to a dashboard for one request. It remembers its first error, and all later calls do nothing. So a caller
+// can ask error() once, at the end.
 class Connection {
  public:
   Connection(std::string host, const std::string& port);
   ~Connection();
 
-  // Accepts a scheduler's certificate from `authority`, which may be empty. Also accepts a certificate for the host from
-  // an authority of the system, as a proxy has it.
+  // Starts TLS. It accepts a scheduler's certificate from `authority`, which may be empty. It also accepts a
+  // certificate for the host from an authority of the system, as a proxy has it.
   bool start_tls(const std::string& authority);
   void write(const std::string& bytes);
-  // Returns an empty string at the end and after an error.
+  // Returns the next bytes, or an empty string at the end and after an error.
   std::string read();
 
-  // Returns an empty string if there was none. The end counts as an error.
+  // Returns the error, or an empty string if there was none. The end of the connection counts as an error.
   std::string error() const;
   bool has_ended() const;
 

@@ -29,7 +29,7 @@ bool is_on_loopback(const std::string& url) {
   return proto_address::is_loopback(scheduler::host_of(url.substr(url.find("//") + 2)));
 }
 
-// If so, a connection has the same address at both ends.
+// A connection to this machine has the same address at both ends.
 bool is_this_machine(const std::string& address) {
   const std::string own = scheduler::host_of(proto_address::local_address_towards(address).value_or("") + ":");
   asio::io_context context;
@@ -51,7 +51,7 @@ Dashboard::Dashboard(Options options)
   auto credentials = proto_access::Credentials::from_file(options_.access, is_admin ? Role::kAdmin : Role::kClient);
   check(credentials.status());
   credentials_ = *std::move(credentials);
-  // An address can also be that of a dashboard outside of this cluster.
+  // An explicit address may belong to a dashboard outside of this cluster, so the login then waits until it is needed.
   if (options_.address.empty()) log_in();
 }
 
@@ -78,7 +78,8 @@ void Dashboard::log_in() {
                              " listens only on its own machine. Start the scheduler with --dashboard-address 0.0.0.0");
   }
   if (ticket_.empty()) return;
-  if (options_.address.empty() && !options_.scheduler.empty()) {  // the scheduler has another name here
+  // The user reaches the scheduler under another name than the one that it tells.
+  if (options_.address.empty() && !options_.scheduler.empty()) {
     address_ = "https://" + scheduler->substr(0, scheduler->rfind(':')) + address_.substr(address_.rfind(':'));
   }
   if (!absl::StrContains(address_, "://")) address_ = page_of(address_).replace(0, 4, "https");
@@ -95,7 +96,7 @@ nlohmann::json Dashboard::ask(const std::string& path, const std::string& method
   if (!ticket_.empty() && std::chrono::steady_clock::now() - logged_in_ > scheduler::kLinkLifetime / 2) log_in();
   try {
     return with_ticket();
-  } catch (const LoginNeeded&) {  // it has not logged in yet, or the scheduler's certificate was renewed
+  } catch (const LoginNeeded&) {  // There was no login yet, or the scheduler's certificate was renewed.
     log_in();
     return with_ticket();
   }
@@ -104,7 +105,7 @@ nlohmann::json Dashboard::ask(const std::string& path, const std::string& method
 std::string Dashboard::link() {
   if (credentials_.uses_tls() && !options_.address.empty()) log_in();
   if (!ticket_.empty()) return page_of(address_) + "login?ticket=" + ticket_;
-  if (!credentials_.uses_tls()) ask("/api/v2/overview");  // says if the link would not work
+  if (!credentials_.uses_tls()) ask("/api/v2/overview");  // This request throws if the link would not work.
   return page_of(address_);
 }
 

@@ -9,13 +9,15 @@
 
 namespace penstock::cli {
 
-// All functions throw std::runtime_error with a text for the user.
+// A client for the HTTP API of a dashboard. If the cluster uses TLS, it gets a ticket from the scheduler, and renews
+// the ticket before it expires. All functions throw std::runtime_error with a text for the user.
 class Dashboard {
  public:
   struct Options {
-    std::string address;    // as for ask(); empty: the one that the scheduler tells, or else 127.0.0.1:8787
-    std::string access;     // an access file or folder; empty: no login
-    std::string scheduler;  // empty: the address in the access file
+    // If the address is empty, the scheduler tells it. Without a login, the default is 127.0.0.1:8787.
+    std::string address;
+    std::string access;     // This is an access file or folder. If it is empty, there is no login.
+    std::string scheduler;  // If it is empty, the address in the access file is used.
   };
 
   explicit Dashboard(Options options);

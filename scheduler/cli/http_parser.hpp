@@ -25,7 +25,8 @@ inline void expect_response(Parser& parser, const Callbacks& callbacks) {
   llhttp_init(&parser, HTTP_RESPONSE, &callbacks);
 }
 
-// Returns false if the bytes are not HTTP, or if a callback stopped the parser. No bytes mean the end of the input.
+// Returns false if the bytes are not HTTP, or if a callback stopped the parser. Empty `bytes` mean the end of the
+// input.
 inline bool parse(Parser& parser, const Callbacks&, std::string_view bytes) {
   return (bytes.empty() ? llhttp_finish(&parser) : llhttp_execute(&parser, bytes.data(), bytes.size())) == HPE_OK;
 }

@@ -1,4 +1,4 @@
-// penstock peek: the last elements and the frequent keys of a node.
+// The command `penstock peek` prints the last elements and the frequent keys of a node.
 #pragma once
 
 #include <string>
@@ -7,7 +7,8 @@
 
 namespace penstock::cli {
 
-// Takes names or ids, and returns the output. Throws std::runtime_error with a text for the user.
+// Returns the output of the command. `stream` and `node` are names or ids. Throws std::runtime_error with a text for
+// the user.
 std::string peek(Dashboard& dashboard, const std::string& stream, const std::string& node, bool as_json);
 
 }  // namespace penstock::cli

@@ -1,4 +1,4 @@
-// `penstock profile`
+// The command `penstock profile` records where the threads of a stream spend their time.
 #pragma once
 
 #include <nlohmann/json.hpp>

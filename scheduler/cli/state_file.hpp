@@ -24,12 +24,14 @@ struct ReshardOptions {
   std::chrono::nanoseconds timeout = std::chrono::minutes{2};
 };
 
-// All of these throw if a state cannot be read, or if penstock::persist was not built.
+// The following functions throw if a state cannot be read, or if penstock::persist was not built.
+//
 // Returns an array that describes the snapshot and the nodes of each state.
 nlohmann::json read_states(const std::string& location, const StateOptions& options);
-// Returns the number of the snapshot.
+// Copies a state, and returns the number of its snapshot.
 std::uint64_t copy_state(const std::string& from, const std::string& to, const StateOptions& options);
-// Returns the number of shards that the state has now, and whether the change is still pending. `tell` gets the reasons of a delay.
+// Changes the number of shards. Returns the present number, and whether the change is still pending. `tell` gets the
+// reasons of a delay.
 nlohmann::json reshard_state(const std::string& address, const std::string& name, const ReshardOptions& options,
                              const std::function<void(const std::string&)>& tell);
 

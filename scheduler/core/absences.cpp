@@ -1,8 +1,9 @@
 // Handles clients and workers whose connection has broken. They may still resume their session.
 //
-// Nothing tells a broken connection from a killed process. So a peer is first only away: no task starts for it or on it, and
-// everything else stays. If it does not return at once, it is presumed dead. The dashboard then shows the streams of a client as
-// lost, and the tasks of a worker run elsewhere (strays.cpp). Until the session times out, a return undoes that.
+// Nothing tells a broken connection from a killed process. So a peer is first only away: no task starts for it or on
+// it, and everything else stays. If it does not return at once, it is presumed dead. The dashboard then shows the
+// streams of a client as lost, and the tasks of a worker run elsewhere (strays.cpp). Until the session times out, a
+// return undoes that.
 #include <utility>
 
 #include "scheduler/core/state.hpp"
@@ -11,7 +12,8 @@
 namespace penstock::scheduler {
 namespace {
 
-// Nobody reports the death of a worker without a supervisor, so its tasks wait only for this share of the time.
+// Nothing reports the death of a worker without a supervisor. So the time that its tasks wait for a report is divided
+// by this number.
 constexpr int kUnsupervisedShare = 4;
 
 std::string cause_of(const Absence& absence) { return absence.was_silent ? "silent for too long" : "connection ended"; }
@@ -80,12 +82,12 @@ void Core::State::on(WorkerInterrupted& event) {
   if (is_done || has_fresh_report(*worker)) give_up(*worker);
 }
 
-// The worker must have been withdrawn.
+// The caller must have withdrawn the worker from its pool.
 void Core::State::begin_absence(Worker& worker, bool was_silent) {
   Duration patience = was_silent ? Duration{0} : std::min(options.exit_report_timeout, options.session_timeout);
   if (!worker.supervised) patience /= kUnsupervisedShare;
   worker.absence = Absence{now, was_silent, {}, deadlines.add(now + patience, WorkerOverdue{&worker})};
-  needs_dispatch = true;  // workers with other libraries may have to take over
+  needs_dispatch = true;  // Workers with other libraries may have to take over.
 }
 
 void Core::State::on_due(WorkerOverdue due) {

@@ -1,4 +1,4 @@
-// Workers that have a client's program, but other versions of its libraries.
+// Handles workers that have a client's program, but other versions of its libraries.
 #include <algorithm>
 
 #include "scheduler/core/state.hpp"
@@ -42,7 +42,8 @@ void Core::State::on(BuildChanged& event) {
   dispatch_all();
 }
 
-// Workers can differ in a library that the client has not loaded, so that nothing says which version is right.
+// Warns if the workers of a lane differ in a library. If the client has not loaded that library, nothing says which
+// version is right.
 void Core::State::compare_pools(Lane& lane) {
   if (std::exchange(lane.compared_pools, pools.changes()) == pools.changes()) return;
   Client& client = *lane.client;

@@ -1,5 +1,4 @@
-// The record of the failures on the worker of one name. It outlives the worker's process, because a broken
-// worker may also crash. quarantine.cpp has the rules.
+// Records the failures of tasks on each worker. quarantine.cpp has the rules.
 #pragma once
 
 #include <algorithm>
@@ -13,22 +12,24 @@
 
 namespace penstock::scheduler {
 
-// So many failures in a row cause a quarantine. So many tasks that then succeed elsewhere prove that the worker is broken.
+// This number of failures in a row causes a quarantine. If as many of these tasks then succeed elsewhere, the worker is
+// proven to be broken.
 inline constexpr std::uint32_t kSuspiciousFailures = 3;
 inline constexpr Duration kFirstTrialPause = std::chrono::seconds(1);
 
 // A worker that is only suspected must not stay idle because its trial is late or takes long.
 inline constexpr Duration kLongestSuspicion = std::chrono::seconds(10);
 
-// The failures of one function since it last succeeded on the worker.
+// Counts the failures of one function since it last succeeded on the worker.
 struct FailureStreak {
   std::uint64_t failures = 0;
-  std::uint64_t proofs = 0;  // failed tasks that have succeeded on another worker
+  std::uint64_t proofs = 0;  // It counts the failed tasks that have succeeded on another worker.
   Duration trial_pause = kFirstTrialPause;
-  std::string error = {};  // the last one
+  std::string error = {};  // This is the text of the last failure.
   bool is_reported = false;
 
-  // These outlast the streak. The tolerance doubles with each false alarm, but only as long as the same job keeps failing.
+  // The following members outlast the streak. The tolerance doubles with each false alarm, but only as long as the same
+  // job keeps failing.
   std::uint64_t tolerance = kSuspiciousFailures;
   ClientId account{};
   TimePoint last_failure = {};
@@ -38,27 +39,32 @@ struct FailureStreak {
   bool is_proven() const { return failures >= kSuspiciousFailures && proofs >= kSuspiciousFailures; }
 };
 
-// The worker gets only trials, and tasks that no other worker can run.
+// A worker in quarantine gets only trials, and tasks that no other worker can run.
 struct Quarantine {
   std::string function;
-  ClientId account;  // whose tasks have failed
+  ClientId account;  // The tasks of this client have failed.
   TimePoint next_trial;
-  bool is_proven = false;  // as in FailureStreak
+  bool is_proven = false;  // FailureStreak::is_proven() was true when the quarantine began.
   bool is_trial_due = false;
-  bool succeeds_elsewhere = false;  // a task of the function has, since the quarantine began
-  bool spares_others = false;       // a trial of another account has succeeded, so only `account` avoids the worker
-  bool fails_others = false;        // a task of another account has failed too
+  // The function has succeeded on another worker since the quarantine began.
+  bool succeeds_elsewhere = false;
+  // A trial of another account has succeeded, so only `account` avoids the worker.
+  bool spares_others = false;
+  bool fails_others = false;  // A task of another account has failed too.
 
   // Other clients need not wait for the pause, because only the function of one may be affected.
   bool wants_trial_of(ClientId client) const { return is_trial_due || (client != account && !fails_others); }
   bool applies_to(ClientId client) const { return !spares_others || client == account; }
 };
 
-struct Health {
-  std::map<std::string, FailureStreak> streaks;  // by the label of the plan; only functions that have ever failed here
+// The record of the failures on the worker of one name. It outlives the worker's process, because a broken worker may
+// also crash. Core::State::quarantined has the name exactly while `quarantine` is set.
+struct WorkerHealth {
+  // The key is the label of a plan. Only functions that have failed on this worker have an entry.
+  std::map<std::string, FailureStreak> streaks;
   std::optional<Quarantine> quarantine;
-  ClientId failed_for{};  // the account of its last task, if that has failed
-  TimePoint seen;         // when the worker was last connected
+  ClientId failed_for{};  // If the worker's last task has failed, this is the account of that task.
+  TimePoint seen;         // The worker was last connected at this time.
 
   // Returns null unless the function is known to fail only here.
   const FailureStreak* proven_streak(const std::string& function) const {

@@ -16,7 +16,7 @@ inline constexpr std::size_t kMostHeldBytes = std::size_t{4} << 10;
 // With fewer tasks on the workers, another result rarely arrives in time.
 inline constexpr std::uint64_t kLeastAssignedToHold = 64;
 
-// `assigned` and `waiting` count the tasks of the result's client.
+// Returns whether the result may wait. `assigned` and `waiting` count the tasks of the result's client.
 //
 // Workers already collect the results of shorter tasks. Of the longer ones, each thread finishes at most one during the
 // hold. So if a task waits for each assigned one, no thread becomes idle because the client learns of a result later.

@@ -7,10 +7,10 @@
 namespace penstock::scheduler {
 namespace {
 
-// For one client, from all workers together, between two heartbeats.
+// One client gets at most this much output between two heartbeats, from all workers together.
 constexpr std::size_t kMostOutputBytes = std::size_t{1} << 20;
 
-// The approximate size of a message without its lines.
+// A message has about this size without its lines.
 constexpr std::size_t kOutputOverheadBytes = 64;
 
 }  // namespace

@@ -15,20 +15,23 @@
 namespace penstock::scheduler {
 namespace {
 
-// The time from the first overtaking to the first reservation. It doubles before each further one.
+// A task makes its first reservation this long after it was first overtaken. The time doubles before each further
+// reservation.
 constexpr Duration kPatienceWhenOvertaken = std::chrono::seconds(1);
 
-// The other workers may stay busy for hours. So after this time, a worker on which a task has failed gets it as a trial.
+// The other workers may stay busy for hours. So after this time, a worker on which a task has failed gets it as a
+// trial.
 constexpr Duration kWaitForOtherWorker = std::chrono::seconds(10);
 
-// If its client has more lanes, a task avoids only the very last of its workers.
+// If a client has this many lanes, its tasks avoid only the last worker on which they have failed.
 constexpr std::size_t kManyLanes = 1000;
 
-// If more workers have just failed, the function is the likelier cause, and looking at all of them would take long.
+// If more workers than this have just failed, the function is the likelier cause, and looking at all of them would take
+// long.
 constexpr std::size_t kMostFailing = 256;
 
 Standing standing_of(const Worker& worker, const Preferences& wanted) {
-  const Health& health = *worker.health;
+  const WorkerHealth& health = *worker.health;
   const bool is_in_quarantine = health.quarantine && health.quarantine->applies_to(wanted.account);
   if (is_in_quarantine && health.quarantine->is_proven) return Standing::kBroken;
   if (wanted.placement.avoids(worker.name)) return Standing::kAvoided;
@@ -76,7 +79,8 @@ bool is_held_back(const Lane& lane, const Worker& worker) {
 
 // ---- workers on which tasks fail ----------------------------------------------------------------
 
-// Returns the best standing of any worker that can run the tasks. Only few workers have a bad one, so it looks only at these.
+// Returns the best standing of any worker that can run the tasks. It looks only at the few workers that have a bad
+// standing.
 Standing Core::State::best_standing(const Requirement& requirement, const Preferences& wanted) const {
   std::size_t others = requirement.workers();
   Standing best = Standing::kBroken;
@@ -102,7 +106,8 @@ bool Core::State::has_other_sound_worker(const Lane& lane, const std::string& wo
   return best_standing(*lane.requirement, {Placement{{worker}}, lane.account.client}) == Standing::kSound;
 }
 
-// Several workers may be broken. They are the idle ones, so they would get each other's retries before their quarantine.
+// A retry avoids all workers that have just failed. Broken workers are the idle ones, so they would otherwise get each
+// other's retries before their quarantine begins.
 Suitability Core::State::suitability(const Lane& lane, const Worker& worker) const {
   const Preferences wanted{lane.placement, lane.account.client,
                            !lane.placement.avoided.empty() && failing.size() <= kMostFailing};
@@ -136,7 +141,7 @@ bool Core::State::may_take(const Lane& lane, const Worker& worker) const {
          suitability(lane, worker) != Suitability::kUnsuitable;
 }
 
-// Call it before a task of `chosen` goes to the worker.
+// Call this function before a task of `chosen` goes to the worker.
 void Core::State::note_overtaking(const Lane& chosen, Worker& worker) {
   for (const Requirement* requirement : worker.pool->requirements) {
     for (Lane* lane = requirement->lanes.front(); lane != nullptr; lane = LaneList::next(*lane)) {
@@ -149,7 +154,7 @@ void Core::State::note_overtaking(const Lane& chosen, Worker& worker) {
   }
 }
 
-// Reserves at most half of the workers, because their running tasks may take hours.
+// A lane reserves at most half of the workers, because their running tasks may take hours.
 void Core::State::overtake(Lane& lane, Worker& worker) {
   if (!lane.reserve_at) lane.reserve_at = now + (lane.placement.alone ? Duration{0} : kPatienceWhenOvertaken);
   const std::size_t most = std::max<std::size_t>(lane.requirement->workers() / 2, 1);

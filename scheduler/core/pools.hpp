@@ -31,7 +31,7 @@ struct Pool {
   WorkerList temporary;
   WorkerList spare;                        // workers with Credit::kSpare
   std::vector<Requirement*> requirements;  // that this pool meets
-  Shares shares;
+  FairShares shares;
 
   // Returns a worker with room, preferably an idle one, or null.
   Worker* first() const { return idle.empty() ? after_idle() : idle.front(); }

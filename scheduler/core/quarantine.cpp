@@ -2,8 +2,8 @@
 //
 // A worker that fails at once is always idle, so it would take all tasks before any other worker has finished one. That
 // is why a few failures in a row suffice for a quarantine. It is only a suspicion, and it ends without a message if the
-// function fails everywhere, or if a trial succeeds. A trial is a task that runs again elsewhere if it fails, without using
-// up a retry. The worker is reported as broken when tasks that it has failed have succeeded on others.
+// function fails everywhere, or if a trial succeeds. A trial is a task that runs again elsewhere if it fails, without
+// using up a retry. The worker is reported as broken when tasks that it has failed have succeeded on others.
 #include <algorithm>
 #include <chrono>
 #include <string>
@@ -17,7 +17,8 @@ namespace {
 
 constexpr Duration kLongestTrialPause = std::chrono::seconds(30);
 
-// A trial that hangs until its timeout holds up a stream. So the pause is also so many times as long as the failed run.
+// A trial that hangs until its timeout holds up a stream. So the pause before a trial is at least this multiple of the
+// time of the failed run.
 constexpr int kPauseForRunTime = 10;
 
 // After this time without a failure, earlier false alarms no longer count.
@@ -26,10 +27,10 @@ constexpr Duration kToleranceMemory = std::chrono::seconds(5);
 // After this time, the failures of a worker that has not come back are forgotten.
 constexpr Duration kHealthMemory = std::chrono::minutes(10);
 
-constexpr std::size_t kMostStreaks = 100;  // of one worker
+constexpr std::size_t kMostStreaks = 100;  // The record of one worker has at most this many streaks.
 constexpr std::size_t kLongestStreakError = 200;
 
-FailureStreak& streak_of(Health& health, const std::string& function) {
+FailureStreak& streak_of(WorkerHealth& health, const std::string& function) {
   if (health.streaks.size() >= kMostStreaks && !health.streaks.contains(function)) {
     health.streaks.erase(
         std::ranges::min_element(health.streaks, {}, [](const auto& one) { return one.second.failures; }));
@@ -42,7 +43,7 @@ FailureStreak& streak_of(Health& health, const std::string& function) {
 void Core::State::note_failure_on(const std::string& worker, const Task& task, std::string_view error) {
   if (task.is_pinned() || (health.size() >= 2 * options.max_workers && !health.contains(worker))) return;
   const std::string& function = *task.plan->label;
-  Health& record = health[worker];
+  WorkerHealth& record = health[worker];
   record.seen = now;
   FailureStreak& streak = streak_of(record, function);
   const ClientId account = task.lane->account.client;
@@ -58,7 +59,8 @@ void Core::State::note_failure_on(const std::string& worker, const Task& task, s
   streak.error = shortened(error, kLongestStreakError);
   if (record.quarantine && record.quarantine->applies_to(account)) {
     if (account != record.quarantine->account) record.quarantine->fails_others = true;
-    if (!std::exchange(record.quarantine->is_trial_due, false)) return;  // the task was sent before the quarantine
+    // If no trial was due, the task was sent before the quarantine began.
+    if (!std::exchange(record.quarantine->is_trial_due, false)) return;
     streak.trial_pause = std::max(streak.trial_pause, std::min(2 * streak.trial_pause, kLongestTrialPause));
     record.quarantine->next_trial = now + streak.pause_before_trial();
   } else if (streak.failures < streak.tolerance && !streak.is_proven()) {
@@ -73,7 +75,7 @@ void Core::State::note_failure_on(const std::string& worker, const Task& task, s
 void Core::State::note_success_on(Worker& worker, const Task& task) {
   if (task.is_pinned()) return;
   const std::string& function = *task.plan->label;
-  Health& record = *worker.health;
+  WorkerHealth& record = *worker.health;
   const auto own = record.streaks.find(function);
   const bool fails_here_too = own != record.streaks.end();
   const bool has_just_recovered = fails_here_too && own->second.failures > 0;
@@ -99,14 +101,15 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
     // The first trial need not wait, so that a false alarm costs little.
     if (!other.is_proven) other.is_trial_due = needs_dispatch = true;
   }
-  // A retry proves nothing if the function fails now and then on all workers, and neither does a trial during an outage.
+  // A retry proves nothing if the function fails now and then on all workers, and neither does a trial during an
+  // outage.
   if (has_just_recovered || (fails_here_too && !task.has_failed_trial)) return;
   for (const std::string& name : task.lane->placement.avoided) {
     if (name != worker.name) add_proof(name, task);
   }
 }
 
-// The task has failed on this worker, and succeeded on another one.
+// Notes that the task has failed on `worker`, and has then succeeded on another one.
 void Core::State::add_proof(const std::string& worker, const Task& task) {
   const std::string& function = *task.plan->label;
   const auto record = health.find(worker);
@@ -124,15 +127,15 @@ void Core::State::add_proof(const std::string& worker, const Task& task) {
 }
 
 void Core::State::begin_quarantine(const std::string& worker, const std::string& function) {
-  Health& record = health.at(worker);
+  WorkerHealth& record = health.at(worker);
   const FailureStreak& streak = record.streaks.at(function);
   record.quarantine = Quarantine{function, streak.account, now + streak.pause_before_trial(), streak.is_proven()};
   quarantined.insert(worker);
-  needs_dispatch = true;  // tasks that avoid all other workers can go to them now
+  needs_dispatch = true;  // Tasks that avoid all other workers may have become free to go to those.
 }
 
 void Core::State::end_quarantine(const std::string& worker) {
-  Health& record = health.at(worker);
+  WorkerHealth& record = health.at(worker);
   if (!record.quarantine->is_proven) {
     FailureStreak& streak = streak_of(record, record.quarantine->function);
     streak.end();
@@ -143,10 +146,10 @@ void Core::State::end_quarantine(const std::string& worker) {
   needs_dispatch = true;
 }
 
-// The function fails on all workers, so none of them is at fault, unless that was proven.
+// Ends the unproven quarantines for a function that fails on all workers, because none of them is at fault.
 void Core::State::end_suspicions(const std::string& function) {
   for (const std::string& name : std::vector(quarantined.begin(), quarantined.end())) {
-    const Health& record = health.at(name);
+    const WorkerHealth& record = health.at(name);
     if (record.quarantine->function == function && !record.quarantine->is_proven) end_quarantine(name);
   }
 }
@@ -164,7 +167,7 @@ bool Core::State::runs_elsewhere(const std::string& function, const std::string&
 
 void Core::State::review_quarantines() {
   for (const std::string& name : std::vector(quarantined.begin(), quarantined.end())) {
-    Health& record = health.at(name);
+    WorkerHealth& record = health.at(name);
     Quarantine& quarantine = *record.quarantine;
     if (now < quarantine.next_trial) continue;
     if (quarantine.is_trial_due) {

@@ -1,4 +1,4 @@
-// The rules of roles that depend on the state of the cluster. The server checks the others when a call begins.
+// Checks those rules of roles that depend on the state of the cluster. The server checks the others when a call begins.
 #include <chrono>
 #include <string>
 #include <string_view>
@@ -12,7 +12,7 @@ std::string Core::State::refusal_outside_task(Client& client) {
   const Rights& rights = client.rights;
   if (const auto found = workers_by_name.find(rights.worker); found != workers_by_name.end()) {
     const Worker& worker = *found->second;
-    // The outcome of a task travels on another connection, so it can overtake what the task has submitted.
+    // The result of a task travels on another connection, so it can overtake the tasks that this task has submitted.
     const bool has_task = !worker.assigned.empty() || !worker.strays.empty() ||
                           (worker.task_ended && now - *worker.task_ended <= options.silence);
     if (has_task && worker.task_key == rights.task_key) return "";

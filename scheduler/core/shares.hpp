@@ -14,22 +14,24 @@
 
 namespace penstock::scheduler {
 
-// The client that pays for a task. For a task of a task, that is the client that has submitted the first one.
+// Identifies the client that pays for a task. If a task has submitted the task, the client of the first one pays.
 struct Account {
   ClientId client{};
   std::uint32_t weight = 1;
-  bool shows_output = false;  // the client wants the lines that its tasks print
-  bool ends_tasks = false;    // the tasks are those of another client, but are cancelled when this one leaves
+  bool shows_output = false;  // The client wants the lines that its tasks print.
+  bool ends_tasks = false;    // The tasks belong to another client, but are cancelled when this one leaves.
 
   friend auto operator<=>(const Account&, const Account&) = default;
 };
 
-class Shares {
+// Keeps the virtual times of the accounts in one pool, and ranks the accounts. A task pays its expected run time in
+// begin(), and correct() settles the difference later. The clock of the pool never goes back.
+class FairShares {
  public:
   // A task pays at most this when it starts, and the rest while it runs.
   static constexpr Duration kLargestAdvance = std::chrono::seconds(1);
 
-  // Accounts with lower ranks go first. Of two with the same time, that is the one that has waited longer.
+  // Accounts with lower ranks go first. If two have the same time, the one that has waited longer goes first.
   using Rank = std::pair<double, std::uint64_t>;
   Rank rank_of(const Account& account) const {
     const auto found = shares_.find(account.client);
@@ -37,7 +39,8 @@ class Shares {
     return {std::max(found->second.time, clock_), found->second.served};
   }
 
-  // A task starts. `expected` is its run time, or negative if that is unknown. Returns the time that was paid.
+  // Charges the account for a task that starts, and returns the time that it has paid. `expected` is the run time of
+  // the task, or negative if that is unknown.
   Duration begin(const Account& account, Duration expected) {
     Share& share = shares_[account.client];
     clock_ = share.time = std::max(share.time, clock_);
@@ -47,7 +50,7 @@ class Shares {
     return advance;
   }
 
-  // A task that has paid for the time `paid` has really run for the time `run`.
+  // Settles the account of a task that has paid for the time `paid`, but has run for the time `run`.
   void correct(const Account& account, Duration paid, Duration run) {
     Share& share = shares_[account.client];
     share.time += virtual_time(account, run - paid);
@@ -61,8 +64,8 @@ class Shares {
 
  private:
   struct Share {
-    double time = 0;           // virtual seconds
-    std::uint64_t served = 0;  // the number of its last start
+    double time = 0;           // The unit is virtual seconds.
+    std::uint64_t served = 0;  // This was the value of `starts_` when its last task started.
     Duration last_run = kLargestAdvance;
   };
 
@@ -71,7 +74,7 @@ class Shares {
   }
 
   std::unordered_map<ClientId, Share> shares_;
-  double clock_ = 0;  // the virtual time at which the last task has started
+  double clock_ = 0;  // The last task has started at this virtual time.
   std::uint64_t starts_ = 0;
 };
 

@@ -339,9 +339,9 @@ struct Core::State {
   std::map<std::pair<std::string, std::uint64_t>, LostWorker> lost_workers;  // name, number
   std::map<std::string, TimePoint> retired;  // workers that may come back, by name: when they were lost
   std::uint64_t losses = 0;
-  std::map<std::string, Health> health;                      // by the name of the worker
+  std::map<std::string, WorkerHealth> health;                // by the name of the worker
   std::set<std::string> quarantined;                         // the names whose record has a quarantine
-  std::set<std::string> failing;                             // the same, with Health::failed_for
+  std::set<std::string> failing;                             // the same, with WorkerHealth::failed_for
   std::map<std::string, Published> published;                // by name
   std::vector<Asked> asked;                                  // in the order in which they came
   std::map<std::string, std::unique_ptr<Program>> programs;  // by SHA-256

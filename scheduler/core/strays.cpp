@@ -1,7 +1,7 @@
 // Follows the runs of a worker that was presumed dead: see StrayRun.
 //
-// Its tasks go back into their queues, as after a death. When the worker returns, it keeps those that still wait. The others
-// run twice, and the first result counts. The run that loses is cancelled only when its task has ended.
+// Its tasks go back into their queues, as after a death. When the worker returns, it keeps those that still wait. The
+// others run twice, and the first result counts. The run that loses is cancelled only when its task has ended.
 #include <algorithm>
 #include <utility>
 
@@ -17,14 +17,16 @@ auto find_stray(Worker& worker, TaskId task, std::uint32_t attempt) {
   return found != end ? found : worker.strays.end();
 }
 
-// After a division, the task has only one of the inputs of the run.
+// Returns whether the result of the run is valid for the task. After a batch was divided, the task has only one of the
+// inputs of the run.
 bool can_stand_for(const StrayRun& run, const Task& task) {
   return run.is_usable && !run.assigned.is_void && run.was_divisible == task.divisible;
 }
 
 }  // namespace
 
-// A task that would fail stays with the worker, because the death is not certain.
+// Requeues the tasks of a worker that is presumed dead. A task that would fail stays with the worker, because the death
+// is not certain.
 void Core::State::release_tasks(Worker& worker) {
   PresumedRunning was_running(worker);
   const bool with_others = worker.runs_several();
@@ -43,7 +45,7 @@ void Core::State::release_tasks(Worker& worker) {
       excuse(task, run, worker);
       continue;
     }
-    std::get<Assigned>(task.state).resources = nullptr;  // the run keeps them
+    std::get<Assigned>(task.state).resources = nullptr;  // The stray run keeps the resources.
     worker.strays.emplace(task.id(), std::move(run));
     ++statistics.counters.redispatched;
     requeue(task, std::move(placement));
@@ -103,7 +105,8 @@ bool Core::State::stray_returned(Worker& worker, TaskId task) {
   return true;
 }
 
-// A failure may be the worker's fault, and could send the task back into its queue. So only a success ends the other run.
+// A failure of a stray run may be the worker's fault, and could send the task back into its queue. So only a success
+// ends the other run of the task.
 void Core::State::stray_finished(Worker& worker, const TaskFinished& event) {
   const auto stray = find_stray(worker, event.task, event.attempt);
   if (stray == worker.strays.end()) return;

@@ -1,4 +1,4 @@
-// Adds to a client's report what only the scheduler knows: where the tasks of its streams are, and why they wait.
+// Tells the monitor where the tasks of a client's streams are, and why they wait. Only the core knows that.
 #include <algorithm>
 #include <map>
 #include <unordered_map>
@@ -9,14 +9,14 @@
 namespace penstock::scheduler {
 namespace {
 
-// The tasks of one plan on workers.
+// Sums up the tasks of one plan on all workers.
 struct PlanWork {
   const Plan* plan = nullptr;
   const Lane* lane = nullptr;
   std::uint64_t running = 0;
-  Duration unmeasured{};  // as in NodeTasks
-  Duration longest{};     // of the running tasks that workers have listed
-  std::string pinned_to;  // the worker of running tasks that may run only there
+  Duration unmeasured{};  // The figures of the workers do not contain this run time yet.
+  Duration longest{};     // This is the longest run time among the tasks that workers have listed.
+  std::string pinned_to;  // Running tasks are pinned to this worker, unless it is empty.
 };
 using WorkOfPlans = std::map<PlanId, PlanWork>;
 
@@ -71,7 +71,7 @@ double share_of_stage(const Plan& plan, std::size_t stage) {
   return stage < plan.stages.size() ? static_cast<double>(plan.stages[stage].figures.time) / all : 0;
 }
 
-// Why tasks wait for some of the workers, although others have idle threads.
+// Returns why tasks wait for some of the workers, although others have idle threads.
 Obstacle why_not_on_idle_threads(const PlanWork& work, std::size_t all_workers) {
   const Plan& plan = *work.plan;
   if (plan.waiting + plan.assigned <= work.running) return {};
@@ -139,7 +139,7 @@ void Core::State::on(StreamsReported& event) {
     if (!plan.requirement->pools.empty()) {
       return idle_threads > 0 ? why_not_on_idle_threads(one, pools.workers()) : Obstacle{};
     }
-    // Such tasks fail after a while, and those of the next elements will wait in vain too.
+    // Tasks that no worker can run fail after a while, and those of the next elements will wait in vain too.
     if (plan.waiting == 0 && plan.failed == 0) return {};
     if (is_uploading(*one.lane)) return {Obstacle::Kind::kUpload, ""};
     if (pools.workers() == 0 && !has_hosts(*one.lane)) return {};

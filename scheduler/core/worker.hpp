@@ -82,7 +82,7 @@ struct Worker {
   std::string build;  // for people
   Versions own_libraries;
   std::optional<TimePoint> task_ended;  // the last time
-  Health* health = nullptr;             // never null
+  WorkerHealth* health = nullptr;       // never null
   bool has_just_failed = false;         // its last task
 
   bool lists_abandoned = false;  // as in WorkerJoined

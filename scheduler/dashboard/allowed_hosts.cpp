@@ -60,7 +60,8 @@ bool AllowedHosts::allows(std::string_view field) {
   // Nobody can register a name below localhost (RFC 6761).
   if (names_.contains(host) || host.ends_with(".localhost") || is_numeric_address(host)) return true;
   if (std::exchange(has_aliases_, true)) return false;
-  // Not in the constructor, because a name server that does not answer would delay the start of each program.
+  // The constructor does not look up the aliases, because a name server that does not answer would delay the start of
+  // each program.
   add_aliases_of(name_of_machine());
   add_aliases_of("localhost");
   return names_.contains(host);

@@ -11,7 +11,8 @@
 
 namespace penstock::scheduler {
 
-// Not thread-safe.
+// The set of host names that a dashboard accepts. It looks up the aliases of this machine at most once, when it first
+// meets an unknown name. It is not thread-safe.
 class AllowedHosts {
  public:
   // Allows every name.
@@ -20,11 +21,12 @@ class AllowedHosts {
   // `option` says where a user can add a name.
   AllowedHosts(const std::vector<std::string>& names, std::string option);
 
-  // Whether the text is "*", or a host with an optional port.
+  // Returns whether the text is "*", or a host with an optional port.
   static bool is_valid(std::string_view name);
 
-  // Ignores the port and the case. Allows an empty field, because browsers never send one. The first unknown name may
-  // block while the system looks up the names of this machine.
+  // Returns whether a request may have this field Host. It ignores the port and the case. It allows an empty field,
+  // because browsers never send one. The first unknown name may block while the system looks up the names of this
+  // machine.
   bool allows(std::string_view field);
 
   const std::string& option() const { return option_; }

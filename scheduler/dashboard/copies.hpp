@@ -1,4 +1,4 @@
-// Streams that have their state in PostgreSQL, each with all of its shards and standbys.
+// Groups the streams that share a state in PostgreSQL, and shows each group with all of its shards and standbys.
 #pragma once
 
 #include <cstddef>
@@ -9,22 +9,30 @@
 
 namespace penstock::scheduler {
 
-// It points into a Snapshot.
+// All copies that share one state. It points into a Snapshot, which must outlive it. `view` is the most recent report
+// about the shards, and is never null.
 struct CopyGroup {
   std::size_t vacant_shards() const;
 
   const CopiesReport* view = nullptr;
-  std::vector<const StreamSnapshot*> streams;  // for each shard; null unless its copy reports to this dashboard
+  // There is an entry for each shard. It is null unless the copy of that shard reports to this dashboard.
+  std::vector<const StreamSnapshot*> streams;
 };
 
-// Sorted by name.
+// Returns the groups, sorted by the name of their state.
 std::vector<CopyGroup> copy_groups(const Snapshot& snapshot);
 
-// [{"name": "billing", "standbys": ["host:pid"], "problem": ..,      problem: names the shards that no copy runs, or null
-//   "split_keys": ..,                                                a warning about keys in two shards, or null
-//   "shards": [{"holder": "host:pid", "previous": .., "takeover": ..,             each may be null
-//               "mail": {"incoming": .., "outgoing": .., "awaited": ..},          only with an exchange; bytes, and a shard or null
+// Returns the groups in this form:
+//
+// [{"name": "billing", "standbys": ["host:pid"], "problem": ..,
+//   "split_keys": ..,
+//   "shards": [{"holder": "host:pid", "previous": .., "takeover": ..,
+//               "mail": {"incoming": .., "outgoing": .., "awaited": ..},
 //               "stream": {"row": .., "in": .., "words": .., "is_held_up": ..}}]}]
+//
+// "problem" names the shards that no copy runs, and "split_keys" warns of keys in two shards. Both may be null, and so
+// may "holder", "previous" and "takeover". Only a stream with an exchange has "mail". It counts bytes, and "awaited" is
+// a shard or null.
 nlohmann::json copies_json(const Snapshot& snapshot);
 
 }  // namespace penstock::scheduler

@@ -11,7 +11,7 @@ namespace {
 
 using nlohmann::json;
 
-// A client sends less than these.
+// These limits only guard against invalid reports. A client of this version stays below them.
 constexpr std::size_t kMostShownEntries = 20;
 constexpr std::size_t kLongestShownText = 2000;
 
@@ -49,12 +49,13 @@ void set_keys(const json& sent, json& out) {
   }
 }
 
+// The gather() after a function on workers. It is adjacent if no other function is between them.
 struct NextGather {
   const StreamNode* node = nullptr;
   bool is_adjacent = false;
 };
 
-// The results and the failures of a function on workers reach the program only there.
+// Finds the gather() after a function on workers, because its results and failures reach the program only there.
 NextGather gather_after(const StreamSnapshot& stream, const StreamNode& function) {
   const StreamNode* node = &function;
   for (std::size_t hops = 0; node->on_workers && hops < stream.nodes.size(); ++hops) {

@@ -11,7 +11,8 @@ namespace penstock::scheduler {
 
 inline constexpr std::string_view kCookiePrefix = "penstock-";
 
-// The functions are called on the dashboard's thread.
+// Tells the router how to check logins, so that the dashboard need not know certificates. The functions are called on
+// the dashboard's thread.
 struct Login {
   // Browsers send a cookie to all ports of a host, so each scheduler has its own name. It begins with kCookiePrefix.
   // Cookies with other such names are tried too, because they may be from before a restart.

@@ -94,7 +94,7 @@ std::string Profiles::json_of(const std::string& id, TimePoint now) {
       profiles_, [&](const auto& each) { return has_id(each.second.row) || has_id(each.second.request.stream); });
   if (found == profiles_.end()) return kNone;
   const Profile profile = found->second;
-  lock.unlock();  // the scheduler must not wait for the encoding
+  lock.unlock();  // The scheduler must not wait for the encoding.
   Json out{{"state", profile.is_done(now) ? "done" : "recording"},
            {"number", profile.request.number},
            {"seconds", profile.duration.count()},

@@ -22,6 +22,7 @@
 
 namespace penstock::scheduler {
 
+// Asks the processes of a stream to sample its nodes until the time `end`.
 struct ProfileRequest {
   std::uint64_t number = 0;
   StreamKey stream;
@@ -29,26 +30,30 @@ struct ProfileRequest {
   TimePoint end;
 };
 
-// Thread-safe. A `peer` is the id of a client or a worker.
+// Merges the parts that a client and its workers record into one profile for each stream. A `peer` is the id of a
+// client or a worker. Each expected peer contributes at most one part. A profile is done when its recording has ended,
+// and all peers have answered or kAnswerTimeout has passed. The class is thread-safe.
 class Profiles {
  public:
   static constexpr std::size_t kMostProfiles = 8;
-  static constexpr std::size_t kMostBytes = std::size_t{8} << 20;  // of the stacks of one profile
-  static constexpr std::chrono::seconds kAnswerTimeout{30};        // after the end of the recording
+  // Beyond this size, the further stacks of a profile are merged into one.
+  static constexpr std::size_t kMostBytes = std::size_t{8} << 20;
+  // A peer has this time for its answer, from the end of the recording.
+  static constexpr std::chrono::seconds kAnswerTimeout{30};
   static constexpr const char* kNone = R"({"state":"none"})";
 
-  // `ask` orders the parts, and calls expect() for each of them.
+  // `ask` must order the parts, and call expect() for each of them. It is called without a lock.
   explicit Profiles(std::function<void(const ProfileRequest&)> ask) : ask_(std::move(ask)) {}
 
-  // Returns false if too many profiles are being recorded.
+  // Starts a profile, unless the stream has one in progress. Returns false if too many profiles are being recorded.
   bool start(const StreamSnapshot& stream, std::chrono::seconds duration, TimePoint now);
   void expect(std::uint64_t number, std::uint64_t peer, const std::string& name, bool is_worker);
-  // Drops a part that is not expected.
+  // Adds the part of a peer, or drops it if it is not expected.
   void add(std::uint64_t number, std::uint64_t peer, const proto_profile::Part& part);
   void lost(std::uint64_t peer);
 
   std::vector<ProfileRequest> recording(TimePoint now);
-  // `id` is that of a stream or of its row.
+  // Returns the last profile of a stream. `id` is the id of the stream or of its row.
   std::string json_of(const std::string& id, TimePoint now);
 
  private:
@@ -64,7 +69,8 @@ class Profiles {
     StreamKey row;
     std::chrono::seconds duration{};
     std::map<std::uint64_t, Process> processes;
-    std::map<std::pair<std::string, std::string>, std::uint64_t> stacks;  // samples by frames and line
+    // It counts the samples for each pair of frames and line.
+    std::map<std::pair<std::string, std::string>, std::uint64_t> stacks;
     std::size_t bytes = 0;
 
     bool is_done(TimePoint now) const;

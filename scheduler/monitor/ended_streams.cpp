@@ -28,14 +28,14 @@ std::string_view program_in(std::string_view client_name) {
   return end != std::string_view::npos && end + 1 < rest.size() && rest[end] == '-' ? rest.substr(0, end) : client_name;
 }
 
-// Other streams are named after the kind of their source or after a function, which many programs share.
+// A stream without its own name is named after the kind of its source or after a function, which many programs share.
 bool has_own_name(const StreamSnapshot& stream) {
   return std::ranges::none_of(stream.nodes, [&](const StreamNode& node) {
     return node.name == stream.name && (node.name == node.kind || node.on_workers);
   });
 }
 
-// How well the stream fits as the next run of an ended one. 0 means not at all.
+// Returns how well the stream fits as the next run of an ended one. The result 0 means that it does not fit.
 int fit_as_next_run(const StreamSnapshot& stream, const EndedStream& ended, TimePoint now) {
   const StreamSnapshot& last = *ended.last;
   if (is_same_run(stream, last)) return stream.copies && !last.copies ? 14 : 16;
@@ -49,14 +49,16 @@ int fit_as_next_run(const StreamSnapshot& stream, const EndedStream& ended, Time
   return 1 + (is_awaited ? 8 : 0) + (is_same_program ? 2 : 0) + (last.client_name == stream.client_name ? 1 : 0);
 }
 
-// Until then, the program may only have lost its connection.
+// A loss is certain when another stream has taken over, or after kLongestReconnect. Until then, the program may only
+// have lost its connection.
 bool is_certain_loss(const EndedStream& ended, TimePoint now) {
   return ended.how == How::kLost && (ended.back || now - ended.at >= kLongestReconnect);
 }
 
-// The rates are 0 between the runs.
+// Puts the history of the last run before that of the stream. The rates are 0 between the runs.
 void continue_history(StreamSnapshot& stream, const StreamSnapshot& last) {
-  std::erase_if(stream.history, [&](const auto& second) { return second.at <= stream.joined; });  // of another row
+  // Entries from before the stream has joined belong to another row.
+  std::erase_if(stream.history, [&](const auto& second) { return second.at <= stream.joined; });
   std::vector<StreamSnapshot::Second> all;
   for (const StreamSnapshot::Second& second : last.history) {
     if (second.at < stream.joined && stream.joined - second.at < kContinuedHistory) all.push_back(second);
@@ -87,12 +89,14 @@ std::optional<TimePoint> EndedStreams::continue_row(StreamSnapshot& stream, Time
   const auto fit = [&](const EndedStream& ended) {
     return ended.at < ended_since ? 0 : fit_as_next_run(stream, ended, now);
   };
-  const auto best = std::ranges::max_element(entries_, {}, fit);  // the newest of equal ones
+  // If several entries fit equally well, this finds the newest one.
+  const auto best = std::ranges::max_element(entries_, {}, fit);
   if (best == entries_.end() || fit(*best) == 0) return std::nullopt;
   const StreamSnapshot& last = *best->last;
   const bool has_reconnected = is_same_run(stream, last);
   const TimePoint ended = has_reconnected || best->needs_attention(now) ? TimePoint::max() : best->at;
-  stream.first_run = best->back ? stream.key() : last.row();  // another program may have taken the row meanwhile
+  // Another program may have taken the row meanwhile.
+  stream.first_run = best->back ? stream.key() : last.row();
   stream.restarts = last.restarts + (has_reconnected ? 0 : 1);
   continue_history(stream, last);
   if (has_reconnected) {

@@ -1,4 +1,4 @@
-// The history of streams that have ended, and which of them a new stream continues.
+// Keeps the history of streams that have ended, and decides which of them a new stream continues.
 #pragma once
 
 #include <array>
@@ -14,22 +14,27 @@
 
 namespace penstock::scheduler {
 
-// Each kind has its own limit, so that many short streams cannot evict one that has died. The oldest entry goes first.
+// The last figures of the streams that have ended. Lost streams, other streams that have gone wrong, and the rest each
+// have their own limit, so that many short streams cannot evict one that has died. The oldest entry of a kind is
+// evicted first. Each end counts once in the totals. A loss counts only when it is certain, because the program may
+// reconnect.
 class EndedStreams {
  public:
-  static constexpr std::size_t kMostLost = 1000;  // that need attention
-  static constexpr std::size_t kMostDied = 100;   // other streams that have failed, were lost or are incomplete
+  static constexpr std::size_t kMostLost = 1000;  // This limit is for lost streams that need attention.
+  // This limit is for the other streams that have failed, were lost or are incomplete.
+  static constexpr std::size_t kMostDied = 100;
   static constexpr std::size_t kMostOthers = 100;
 
   void add(EndedStream stream);
-  // Lets a new stream take over the row and the charts of one stream of its name, if there is one. If that is the same
-  // stream on an earlier connection, it has not ended, and leaves the history. Returns when the other run has
-  // ended, or TimePoint::max() if it needed attention or is the same run.
+  // Lets a new stream take over the dashboard's row and the charts of an ended stream with its name. If that is the
+  // same stream on an earlier connection, it has not ended, and leaves the history. Returns nothing if no stream fits.
+  // Otherwise it returns when the other run has ended, or TimePoint::max() if that needed attention or is the same run.
   std::optional<TimePoint> continue_row(StreamSnapshot& stream, TimePoint now,
                                         TimePoint ended_since = TimePoint::min());
-  // The program has reconnected and has reported all its streams. So those that are still lost have ended meanwhile.
+  // Call this when a program has reconnected and has reported all its streams. Its streams that are still lost must
+  // have ended meanwhile.
   void program_is_back(const std::string& program, TimePoint now);
-  // Returns the names of the streams that needed attention. No key means all streams.
+  // Marks a stream as seen, or all streams if there is no key. Returns the names of those that needed attention.
   std::vector<std::string> dismiss(const std::optional<StreamKey>& stream, TimePoint now);
 
   void fill(Snapshot& snapshot) const;
@@ -37,8 +42,8 @@ class EndedStreams {
  private:
   void count(EndedStream::How how) { ++total_.at(static_cast<std::size_t>(how)); }
 
-  std::deque<EndedStream> entries_;       // newest first
-  std::array<std::uint64_t, 4> total_{};  // without the lost streams in `entries_`
+  std::deque<EndedStream> entries_;       // The newest entry comes first.
+  std::array<std::uint64_t, 4> total_{};  // The totals do not include the lost streams in `entries_`.
 };
 
 }  // namespace penstock::scheduler

@@ -8,7 +8,7 @@
 namespace penstock::scheduler {
 namespace {
 
-constexpr std::chrono::seconds kErrorStep{10};  // errors within this time share one Step
+constexpr std::chrono::seconds kErrorStep{10};  // Errors within this time share one Step.
 constexpr std::size_t kLongestNodeErrorText = 500;
 
 std::string short_text(const std::string& text) { return shortened(text, kLongestNodeErrorText); }

@@ -7,9 +7,9 @@
 namespace penstock::scheduler {
 namespace {
 
-constexpr std::size_t kReportedBuckets = 40;  // the last one has no upper bound
-constexpr double kCellsForEachDoubling = 16;
-constexpr double kLongestRunNs = 1e18;  // fits into a Duration
+constexpr std::size_t kReportedBuckets = 40;  // The last bucket has no upper bound.
+constexpr double kBinsForEachDoubling = 16;
+constexpr double kLongestRunNs = 1e18;  // This time fits into a Duration.
 
 double bucket_begin_ns(std::size_t bucket) { return std::ldexp(0.5, static_cast<int>(bucket)); }
 
@@ -23,25 +23,25 @@ void RunTimeEstimate::add(const std::vector<std::uint64_t>& run_times, double to
   if (range.longest <= Duration{0} || range.shortest > range.longest) range = {Duration{0}, Duration::max()};
   shortest_ = std::min(shortest_, range.shortest);
   longest_ = std::max(longest_, range.longest);
-  // Assumes that all runs exceed the lower bounds of their buckets by the same factor.
+  // The estimate assumes that all runs exceed the lower bounds of their buckets by the same factor.
   double factor = std::max(total_ns / least_ns, 1.0);
   if (buckets < kReportedBuckets || run_times[buckets - 1] == 0) factor = std::min(factor, 2.0);
   for (std::size_t i = 0; i < buckets; ++i) {
     if (run_times[i] == 0) continue;
     const auto runs = static_cast<double>(run_times[i]);
     const double ns = std::min(bucket_begin_ns(i) * factor, kLongestRunNs);
-    Cell& cell = cells_[static_cast<int>(std::log2(ns) * kCellsForEachDoubling)];
-    cell.runs += runs;
-    cell.ns += runs * ns;
+    Bin& bin = bins_[static_cast<int>(std::log2(ns) * kBinsForEachDoubling)];
+    bin.runs += runs;
+    bin.ns += runs * ns;
     runs_ += runs;
   }
 }
 
 Duration RunTimeEstimate::percentile(double share) const {
   double below = 0;
-  for (const auto& [key, cell] : cells_) {
-    below += cell.runs;
-    if (below >= share * runs_) return std::clamp(Duration{std::llround(cell.ns / cell.runs)}, shortest_, longest_);
+  for (const auto& [key, bin] : bins_) {
+    below += bin.runs;
+    if (below >= share * runs_) return std::clamp(Duration{std::llround(bin.ns / bin.runs)}, shortest_, longest_);
   }
   return {};
 }

@@ -1,4 +1,4 @@
-// How far the sources of a stream are behind their input, and whether that grows.
+// Follows how far the sources of a stream are behind their input, and whether that lag grows.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace penstock::scheduler {
 
-// Returns the lags in the report, each with its history from `before` and its trend. Takes at most 64 sources.
+// Returns the lags of at most 64 sources in the report, each with its history from `before` and its trend.
 std::vector<SourceLag> next_lags(std::vector<SourceLag> before, const GraphReport& report, TimePoint now);
 
 // Returns "1200 messages" or "3 MiB".

@@ -11,10 +11,10 @@ namespace penstock::scheduler {
 
 // The calls of one stage and their run time. Workers time only a sample of the short calls.
 struct StageFigures {
-  std::uint64_t calls = 0;     // elements that the stage processed
-  std::uint64_t failures = 0;  // of these calls
-  std::uint64_t timed = 0;     // calls that `time` covers
-  std::uint64_t time = 0;      // nanoseconds
+  std::uint64_t calls = 0;     // It counts the elements that the stage has processed.
+  std::uint64_t failures = 0;  // It counts the calls that have failed.
+  std::uint64_t timed = 0;     // It counts the calls that `time` covers.
+  std::uint64_t time = 0;      // The unit is nanoseconds.
 
   void add(const StageFigures& other) {
     calls += other.calls;
@@ -31,9 +31,10 @@ using RunTimes = std::vector<std::uint64_t>;
 struct PlanMeasured {
   WorkerId worker;
   PlanId plan;
+  // Each of these vectors has one entry for each stage. The last two may be shorter, if the worker is old.
   std::vector<StageFigures> stages;
-  std::vector<RunTimes> run_times = {};  // of each stage
-  std::vector<RunRange> ranges = {};     // of each stage
+  std::vector<RunTimes> run_times = {};
+  std::vector<RunRange> ranges = {};
 };
 
 }  // namespace penstock::scheduler

@@ -25,7 +25,7 @@ std::set<std::uint64_t> reached(std::vector<std::uint64_t> next, const Links& li
   return found;
 }
 
-// These nodes emit each element that they take, unless it fails.
+// A queue emits each element that it takes, unless the element fails.
 bool is_queue(const std::string& kind) {
   return kind == "buffer" || kind == "delay" || kind == "rate_limit" || kind == "map_async";
 }

@@ -8,18 +8,18 @@ namespace penstock::scheduler {
 namespace {
 
 constexpr double kLargeShare = 0.2;
-constexpr std::uint64_t kLeastLost = 3;  // elements of a node
-// The recent elements are those of this period, but at least so many, so that a slow stream has a share too.
+constexpr std::uint64_t kLeastLost = 3;  // A node that has lost fewer elements has no share.
+// The recent elements are those of kLossPeriod, but at least kLeastRecent, so that a slow stream has a share too.
 constexpr std::chrono::seconds kLossPeriod{60};
 constexpr std::uint64_t kLeastRecent = 50;
 constexpr std::chrono::seconds kLossStep{10};
 constexpr std::size_t kMostLossSteps = 64;
 
-// The path from the sources to a node.
+// The losses on the worst path from the sources to a node.
 struct LossPath {
-  std::uint64_t emitted = 0;  // by its last nodes in the client
-  double share = 0;           // that all of its nodes lose together
-  StreamLoss worst = {};      // of one node
+  std::uint64_t emitted = 0;  // The last nodes of the path in the client have emitted this many elements.
+  double share = 0;           // All nodes of the path together lose this share.
+  StreamLoss worst = {};      // This is the loss of the node with the largest share.
 
   void add(const StreamLoss& loss) {
     share += (1 - share) * loss.share;
@@ -35,19 +35,20 @@ struct LossPath {
 
 }  // namespace
 
-StreamLoss StreamLosses::Counts::since(const Counts& before) const {
+StreamLoss LossDetector::Counts::since(const Counts& before) const {
   // The counts come from another process, so they may fall or be too large for a sum.
   const auto rise = [&](std::uint64_t Counts::*count) {
     return std::min(this->*count - std::min(this->*count, before.*count), UINT64_MAX / 4);
   };
   StreamLoss loss{.failed = rise(&Counts::failed), .dropped = rise(&Counts::dropped)};
   const std::uint64_t lost = loss.failed + loss.dropped;
-  loss.elements = std::max(rise(&Counts::in), rise(&Counts::out) + lost);  // a source has no input
+  // A source has no input, so its output and its losses count instead.
+  loss.elements = std::max(rise(&Counts::in), rise(&Counts::out) + lost);
   if (lost >= kLeastLost) loss.share = static_cast<double>(lost) / static_cast<double>(loss.elements);
   return loss;
 }
 
-void StreamLosses::advance(std::vector<Counts>& history, const Counts& last) {
+void LossDetector::advance(std::vector<Counts>& history, const Counts& last) {
   if (history.empty()) history = {Counts{}, last};
   if (last.at - history.back().at >= kLossStep && last.since(history.back()).elements > 0) history.push_back(last);
   const auto is_old = [&](const Counts& counts) {
@@ -57,7 +58,7 @@ void StreamLosses::advance(std::vector<Counts>& history, const Counts& last) {
   while (history.size() > kMostLossSteps || (history.size() > 1 && is_old(history[1]))) history.erase(history.begin());
 }
 
-std::optional<StreamLoss> StreamLosses::judge(const GraphReport& report, TimePoint now) {
+std::optional<StreamLoss> LossDetector::judge(const GraphReport& report, TimePoint now) {
   std::unordered_multimap<std::uint64_t, std::uint64_t> upstreams;
   for (const EdgeReport& edge : report.edges) {
     if (!edge.errors) upstreams.emplace(edge.to, edge.from);
@@ -75,7 +76,8 @@ std::optional<StreamLoss> StreamLosses::judge(const GraphReport& report, TimePoi
     if (!node.on_workers) {
       const Counts counts{.at = now,
                           .in = node.kind == "gather" ? path.emitted : node.figures.taken,
-                          .out = node.time ? 0 : node.figures.emitted,  // an element can be in many windows
+                          // The output of a window does not count, because an element can be in many windows.
+                          .out = node.time ? 0 : node.figures.emitted,
                           .failed = node.figures.failed,
                           .dropped = node.time ? node.time->dropped : 0};
       std::vector<Counts>& history = nodes_[node.id];
@@ -83,8 +85,8 @@ std::optional<StreamLoss> StreamLosses::judge(const GraphReport& report, TimePoi
       StreamLoss loss = counts.since(report.has_ended ? Counts{} : history.front());
       loss.node = node.id;
       path.add(loss);
-      path.emitted =
-          node.kind == "scatter" ? node.figures.taken : node.figures.emitted;  // a scatter() counts only its input
+      // A scatter() counts only its input.
+      path.emitted = node.kind == "scatter" ? node.figures.taken : node.figures.emitted;
     }
     all.merge(path);
     paths.emplace(node.id, path);

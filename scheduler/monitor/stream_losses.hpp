@@ -11,14 +11,16 @@
 
 namespace penstock::scheduler {
 
-// Compares the losses of each node with the elements of that node, because filters and windows change their number.
-class StreamLosses {
+// Detects large losses in the reports of one stream. It compares the losses of each node with the elements of that
+// node, because filters and windows change their number. The shares of the nodes on one path combine, but those of
+// parallel branches do not. It keeps a limited history for each node of the last report.
+class LossDetector {
  public:
-  // Returns nothing unless the share is large. It judges the recent elements, or the whole run if the stream has ended.
+  // Returns the loss if its share is large. It judges the recent elements, or the whole run if the stream has ended.
   std::optional<StreamLoss> judge(const GraphReport& report, TimePoint now);
 
  private:
-  struct Counts {  // totals of a node
+  struct Counts {  // These are the totals of a node at one time.
     TimePoint at = {};
     std::uint64_t in = 0;
     std::uint64_t out = 0;
@@ -29,7 +31,8 @@ class StreamLosses {
   };
   static void advance(std::vector<Counts>& history, const Counts& last);
 
-  std::unordered_map<std::uint64_t, std::vector<Counts>> nodes_;  // the recent elements came after the first entry
+  // Each node has a history of its totals. Its recent elements are those after the first entry.
+  std::unordered_map<std::uint64_t, std::vector<Counts>> nodes_;
 };
 
 }  // namespace penstock::scheduler

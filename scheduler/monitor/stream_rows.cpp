@@ -8,7 +8,7 @@
 namespace penstock::scheduler {
 namespace {
 
-// Whether the node can emit rows that no source of this stream has read.
+// Returns whether the node can emit rows that no source of this stream has read.
 bool adds_rows(const NodeReport* node) {
   return node->kind == "flatten" || node->kind == "keyed_process" || node->kind == "interval_join" ||
          node->kind == "exchange";

@@ -8,10 +8,10 @@
 
 namespace penstock::scheduler {
 
-// The counts for the result must have the order of these nodes.
+// Returns the calculator of totals for this graph. The counts that it gets must have the order of `nodes`.
 detail::RowTotals totals_of(const std::vector<const NodeReport*>& nodes, const std::vector<EdgeReport>& edges);
 
-// Sets `rows.all` from these nodes and the former ones.
+// Sets `rows.all` to the totals of these nodes, and of the removed and destroyed ones in `rows`.
 void add_up(const std::vector<const NodeReport*>& nodes, const std::vector<EdgeReport>& edges, StreamRows& rows);
 
 }  // namespace penstock::scheduler

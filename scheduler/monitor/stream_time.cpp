@@ -17,6 +17,8 @@ constexpr double kFarAheadSeconds = 24 * 3600;
 
 bool makes_watermarks(const StreamNode& node) { return node.time && node.kind == "event_time"; }
 
+// Searches the reported graph upstream. It points into the stream, which must outlive it. The graph comes from another
+// process, so it may have cycles and edges to unknown nodes.
 class Ancestors {
  public:
   explicit Ancestors(const StreamSnapshot& stream) {
@@ -24,7 +26,7 @@ class Ancestors {
     for (const EdgeReport& edge : stream.edges) upstreams_.emplace(edge.to, edge.from);
   }
 
-  // Returns the nearest nodes before this one that fit.
+  // Returns the nearest nodes before `last` for which `fits` is true.
   template <class Fits>
   std::vector<const StreamNode*> nearest(const StreamNode& last, Fits fits) const {
     std::vector<const StreamNode*> found;
@@ -35,7 +37,11 @@ class Ancestors {
       for (auto edge = begin; edge != end; ++edge) {
         const auto node = nodes_.find(edge->second);
         if (node == nodes_.end() || !seen.insert(node->first).second) continue;
-        fits(*node->second) ? found.push_back(node->second) : next.push_back(node->first);
+        if (fits(*node->second)) {
+          found.push_back(node->second);
+        } else {
+          next.push_back(node->first);
+        }
       }
     }
     return found;
@@ -70,7 +76,8 @@ std::optional<TimeReport> event_time_of(const StreamSnapshot& stream) {
   for (const auto count : {&TimeReport::late, &TimeReport::dropped}) {
     std::ranges::transform(nodes, counts.begin(),
                            [count](const NodeReport* node) { return node->time ? *node->time.*count : 0; });
-    // Their metrics are counters, so they must not fall when another branch becomes the largest.
+    // The metrics of late and dropped elements are counters, so they must not fall when another branch becomes the
+    // largest.
     *all.*count = std::max(totals.with_results(counts), stream.event_time ? *stream.event_time.*count : 0);
   }
   return all;

@@ -1,4 +1,4 @@
-// The event time of a stream, from the figures of its nodes.
+// Derives the event time of a stream from the figures of its nodes.
 #pragma once
 
 #include <optional>
@@ -8,15 +8,18 @@
 
 namespace penstock::scheduler {
 
-// Has the smallest watermark and the sums. Returns nothing for a stream without event time.
+// Returns the smallest watermark of the nodes and the totals of their counts, or nothing for a stream without event
+// time.
 std::optional<TimeReport> event_time_of(const StreamSnapshot& stream);
 
 // An input that keeps the windows or joins after it waiting, although other elements come.
 struct SlowInput {
-  const StreamNode* node;  // its event_time()
-  std::string name;        // of that node, or else of its source
-  double seconds_behind;   // the fastest input; 0 if it has no watermark yet
+  const StreamNode* node;  // This is the event_time() of the input.
+  std::string name;        // This is the name of that node, or of its source if the node has none.
+  // The input is this far behind the fastest one. It is 0 if the input has no watermark yet.
+  double seconds_behind;
 };
+// Returns the first input that is far behind the others, if there is one.
 std::optional<SlowInput> slow_input_of(const StreamSnapshot& stream);
 
 // Returns an event_time() whose watermark is far ahead of the client's clock, or null.

@@ -94,7 +94,7 @@ class Streams {
     bool told = false;           // that it is held up
     bool told_unhealthy = false;
     std::optional<TimePoint> replaced;  // the result of EndedStreams::continue_row()
-    StreamLosses losses;
+    LossDetector losses;
   };
   struct OnWorkers {
     StageFigures all;

@@ -7,7 +7,7 @@
 
 namespace penstock::scheduler {
 
-inline constexpr std::size_t kLongestName = 256;  // bytes
+inline constexpr std::size_t kLongestName = 256;  // in_quotes() shortens a name to this many bytes.
 
 // Returns at most `limit` bytes of the text, with an ellipsis if it was longer. Never cuts a UTF-8 character apart.
 std::string shortened(std::string_view text, std::size_t limit);

@@ -1,6 +1,6 @@
-// The graph that the user wrote. The client says which node each inner node is a part of.
+// Restores the graph that the user wrote, by merging each inner node into the node that the client names for it.
 //
-// Only the pages and their JSON use it. The diagnosis and the metrics need the real nodes.
+// Only the pages and their JSON use this graph. The diagnosis and the metrics need the real nodes.
 #pragma once
 
 #include <cstdint>

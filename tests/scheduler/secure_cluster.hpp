@@ -82,7 +82,7 @@ class SecureCluster : public ::testing::Test {
   }
 
   // Trusts this cluster, although the certificate may be from another authority.
-  proto_access::Credentials issued_by(const Authority& authority, const CertificateOrder& order) const {
+  proto_access::Credentials issued_by(const Authority& authority, const CertificateRequest& order) const {
     proto_access::Access access = authority.issue(order).value();
     access.authority += own_authority().certificate;
     return proto_access::Credentials::from_text(text_of(access)).value();

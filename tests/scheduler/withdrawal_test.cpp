@@ -81,7 +81,7 @@ class Withdrawal : public SecureCluster {
     start(options);
   }
 
-  proto_access::Access issued(const CertificateOrder& order) const { return own_authority().issue(order).value(); }
+  proto_access::Access issued(const CertificateRequest& order) const { return own_authority().issue(order).value(); }
 
   // Returns the certificate after a change, signed by the cluster's authority.
   std::string changed(const std::string& certificate, const std::function<void(X509*)>& change) const {
@@ -311,12 +311,12 @@ class LoginLinks : public Withdrawal {
  protected:
   void SetUp() override {
     Withdrawal::SetUp();
-    keeper_ = AccessKeeper::open(folder_, "").value();
+    watcher_ = AccessFolderWatcher::open(folder_, "").value();
     restart();
   }
   void restart() {
     router_.emplace([] { return Snapshot(); }, [] { return HttpCounters(); }, 0s, AllowedHosts(),
-                    logins_.emplace(*keeper_).for_dashboard());
+                    logins_.emplace(*watcher_).for_dashboard());
   }
   std::string new_ticket() const { return logins_->link_ticket(credentials_of("client").access()->holder); }
   HttpResponse open(const std::string& ticket, const char* method = "GET", const std::string& cookie = "") {
@@ -332,7 +332,7 @@ class LoginLinks : public Withdrawal {
     return "";
   }
 
-  std::unique_ptr<AccessKeeper> keeper_;
+  std::unique_ptr<AccessFolderWatcher> watcher_;
   std::optional<DashboardLogin> logins_;
   std::optional<Router> router_;
 };

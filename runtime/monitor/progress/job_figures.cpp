@@ -103,7 +103,8 @@ JobCounts JobMeter::count() {
   }
   for (const auto& [id, last] : earlier) {
     for (const auto member : kJobCounts) destroyed_.*member += last.*member;
-    for (const auto member : kJobCounts) at_start_[id].*member += last.*member;  // it may be connected again
+    // The node may be connected again, and must not count twice then.
+    for (const auto member : kJobCounts) at_start_[id].*member += last.*member;
   }
   return total_of_job(nodes, counts, destroyed_);
 }

@@ -11,19 +11,24 @@
 
 namespace penstock::detail {
 
+// The totals of rows in the summary of a job.
 struct JobCounts {
   std::uint64_t read = 0;
-  std::uint64_t written = 0;  // without dead letters and late elements
+  std::uint64_t written = 0;  // Dead letters and late elements do not count as written.
   std::uint64_t failed = 0;
   std::uint64_t late = 0;
 };
 
+// The progress of a job at one moment.
 struct JobFigures {
   JobCounts counts;
-  std::optional<SourceProgress::Figures> input = {};  // its total is not 0, and not below `done`
+  // If the size of the input is known, its `total` is neither 0 nor below `done`.
+  std::optional<SourceProgress::Figures> input = {};
 };
 
-// Counts from its construction on. Any one thread may use it.
+// Measures one call of run(), over all nodes after its sources. It counts from its construction on, so earlier runs of
+// the same graph do not count. The counts of a node stay when the node leaves the graph. Only one thread at a time may
+// use it.
 class JobMeter {
  public:
   explicit JobMeter(std::vector<NodePtr> sources);
@@ -35,9 +40,11 @@ class JobMeter {
   std::optional<SourceProgress::Figures> input() const;
 
   const std::vector<NodePtr> sources_;
-  std::map<std::uint64_t, JobCounts> at_start_;  // by the ids of the nodes
-  std::map<std::uint64_t, JobCounts> of_nodes_;  // since then, at the last look
-  JobCounts destroyed_;                          // of the nodes that have left the graph
+  // These counts are subtracted from those of the meters. The key is the id of a node.
+  std::map<std::uint64_t, JobCounts> at_start_;
+  // Each node had these counts for this job at the last call of count().
+  std::map<std::uint64_t, JobCounts> of_nodes_;
+  JobCounts destroyed_;  // This is the sum of the nodes that have left the graph.
 };
 
 }  // namespace penstock::detail

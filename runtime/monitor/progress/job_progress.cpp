@@ -29,12 +29,12 @@ std::size_t terminal_columns() {
 
 void replace_status_line(const std::string& text) { std::fputs((kEraseStatusLine + text).c_str(), stderr); }
 
-// The program has asked for these lines, so the default level does not hide them.
+// The program has asked for the lines of progress, so the default log level does not hide them.
 void log_progress(const std::string& text) {
   if (least_logged() <= LogLevel::kWarning) write_log(LogLevel::kInfo, "run", text);
 }
 
-// A job that runs out of memory must end with its own error.
+// Ignores a failed allocation while printing, because a job that runs out of memory must end with its own error.
 void unless_memory_is_short(absl::FunctionRef<void()> print) try { print(); } catch (const std::bad_alloc&) {
   return;
 }

@@ -1,4 +1,4 @@
-// Shows the progress of run() while it exists, and a summary when it is destroyed.
+// Prints the progress of run({.progress = true}).
 #pragma once
 
 #include <chrono>
@@ -12,7 +12,8 @@
 
 namespace penstock::detail {
 
-// It has its own thread, because the stream may block its loop and the thread of run().
+// Shows the progress of run() while it exists, and a summary when it is destroyed. It has its own thread, because the
+// stream may block its loop and the thread of run().
 class JobProgress {
  public:
   explicit JobProgress(std::vector<NodePtr> sources);

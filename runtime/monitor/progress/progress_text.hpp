@@ -9,6 +9,8 @@
 
 namespace penstock::detail {
 
+// Formats the line of progress of one job. It remembers recent figures, from which it estimates the rate and the
+// remaining time. It always has at least one sample.
 class ProgressText {
  public:
   // Returns a line such as "34 %, 3.4 GB of 10.0 GB, 41.2 MB/s, 2 min 40 s left". `seconds` count from the start, and
@@ -19,14 +21,15 @@ class ProgressText {
   struct Sample {
     double seconds = 0;
     double read = 0;
-    double done = 0;  // in this run
+    double done = 0;  // It does not include the input that earlier runs have read.
   };
 
   std::deque<Sample> samples_{Sample()};
   ProgressUnit unit_ = ProgressUnit::kElements;
 };
 
-// Puts a bar before the line if there is room. The result has fewer characters than `columns`, so that it does not wrap.
+// Puts a bar before the line if there is room. The result has fewer characters than `columns`, so that it does not
+// wrap.
 std::string with_progress_bar(const std::string& line, const JobFigures& figures, std::size_t columns);
 
 // Returns a line such as "10 read, 8 written, 1 failed, 1 late in 2.0 s".

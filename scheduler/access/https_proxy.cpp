@@ -1,4 +1,4 @@
-#include "scheduler/access/https_front.hpp"
+#include "scheduler/access/https_proxy.hpp"
 
 #include <fcntl.h>
 
@@ -31,10 +31,11 @@ constexpr std::string_view kRestOfHealthCheck = "HTTP/1.1\r\nHost: localhost\r\n
 
 using Buffer = std::array<char, 16 << 10>;
 
-// One connection from outside, and its counterpart to the dashboard. Its pending operations own it.
+// Relays the bytes between one connection from outside and its own connection to the dashboard. Its pending operations
+// own it, so it is destroyed when the last of them has ended.
 class Relay : public std::enable_shared_from_this<Relay> {
  public:
-  Relay(tcp::socket socket, std::shared_ptr<asio::ssl::context> tls, const HttpsFront::Options& options,
+  Relay(tcp::socket socket, std::shared_ptr<asio::ssl::context> tls, const HttpsProxy::Options& options,
         proto_service::Warnings& warnings)
       : tls_(std::move(tls)),
         outer_(std::move(socket), *tls_),
@@ -77,7 +78,8 @@ class Relay : public std::enable_shared_from_this<Relay> {
     });
   }
 
-  // Forwards a request of its own instead, so that nothing else can follow without TLS.
+  // Handles a request without TLS. It forwards a request of its own instead, so that nothing else can follow without
+  // TLS.
   void read_plain_request() {
     socket().async_read_some(
         asio::buffer(up_), then([this](std::size_t size) {
@@ -91,7 +93,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
         }));
   }
 
-  // `size` bytes of the request have been read already.
+  // Connects to the dashboard. `size` bytes of the request have been read already.
   void connect(std::size_t size) {
     is_relaying_ = true;
     inner_.async_connect({asio::ip::address_v4::loopback(), options_.dashboard_port},
@@ -140,7 +142,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
   asio::ssl::stream<tcp::socket> outer_;
   tcp::socket inner_;
   asio::steady_timer timer_;
-  const HttpsFront::Options& options_;
+  const HttpsProxy::Options& options_;
   proto_service::Warnings& warnings_;
   Buffer up_{};
   Buffer down_{};
@@ -150,8 +152,9 @@ class Relay : public std::enable_shared_from_this<Relay> {
 
 }  // namespace
 
-// Used on its thread, except for construction, open() and destruction.
-class HttpsFront::Server {
+// Accepts connections, and starts a Relay for each. Only its own thread uses it, except for construction, open() and
+// destruction.
+class HttpsProxy::Server {
  public:
   explicit Server(Options options) : options_(std::move(options)) {}
   ~Server() {
@@ -242,21 +245,21 @@ class HttpsFront::Server {
   asio::io_context context_{1};
   tcp::acceptor acceptor_{context_};
   asio::steady_timer pause_{context_};
-  std::shared_ptr<const proto_access::Access> access_;  // of `tls_`
+  std::shared_ptr<const proto_access::Access> access_;  // `tls_` was made from this certificate and key.
   std::shared_ptr<asio::ssl::context> tls_;
-  std::list<std::weak_ptr<Relay>> relays_;  // the oldest first
+  std::list<std::weak_ptr<Relay>> relays_;  // The oldest relay comes first.
   std::thread thread_;
 };
 
-absl::StatusOr<std::unique_ptr<HttpsFront>> HttpsFront::start(Options options) {
+absl::StatusOr<std::unique_ptr<HttpsProxy>> HttpsProxy::start(Options options) {
   auto server = std::make_unique<Server>(std::move(options));
   if (absl::Status status = server->open(); !status.ok()) return status;
-  return std::unique_ptr<HttpsFront>(new HttpsFront(std::move(server)));
+  return std::unique_ptr<HttpsProxy>(new HttpsProxy(std::move(server)));
 }
 
-HttpsFront::HttpsFront(std::unique_ptr<Server> server) : server_(std::move(server)) {}
-HttpsFront::~HttpsFront() = default;
+HttpsProxy::HttpsProxy(std::unique_ptr<Server> server) : server_(std::move(server)) {}
+HttpsProxy::~HttpsProxy() = default;
 
-std::uint16_t HttpsFront::port() const { return server_->port; }
+std::uint16_t HttpsProxy::port() const { return server_->port; }
 
 }  // namespace penstock::scheduler

@@ -20,21 +20,26 @@
 
 namespace penstock::scheduler {
 
-// Thread-safe.
-class AccessKeeper {
+// Polls the access folder, and keeps the scheduler's credentials, the revocations and the token for metrics up to date.
+// If scheduler.json cannot be used, the last certificate stays in use. A revocation stays in force until the authority
+// is replaced. The class is thread-safe.
+class AccessFolderWatcher {
  public:
   struct Options {
-    std::function<void(const proto_access::Revoked&)> revoked;     // called after each change
-    std::function<std::vector<proto_access::Holder>()> connected;  // returns the certificates of open calls
+    // It is called after each change of the revocations.
+    std::function<void(const proto_access::Revoked&)> revoked;
+    // It returns the certificates of the open calls.
+    std::function<std::vector<proto_access::Holder>()> connected;
   };
 
   // Fails if the scheduler's certificate or the list of revoked names cannot be used.
-  static absl::StatusOr<std::unique_ptr<AccessKeeper>> open(AccessFolder folder, std::string token);
-  ~AccessKeeper() { stop(); }
-  AccessKeeper(const AccessKeeper&) = delete;
-  AccessKeeper& operator=(const AccessKeeper&) = delete;
+  static absl::StatusOr<std::unique_ptr<AccessFolderWatcher>> open(AccessFolder folder, std::string token);
+  ~AccessFolderWatcher() { stop(); }
+  AccessFolderWatcher(const AccessFolderWatcher&) = delete;
+  AccessFolderWatcher& operator=(const AccessFolderWatcher&) = delete;
 
-  // Looks at the folder once a second, on a thread that calls the functions until stop() returns.
+  // Starts a thread that looks at the folder once a second. That thread calls the functions in `options` until stop()
+  // returns.
   void start(Options options);
   void stop();
 
@@ -46,7 +51,7 @@ class AccessKeeper {
  private:
   using Clock = std::chrono::steady_clock;
 
-  AccessKeeper(AccessFolder folder, proto_access::Credentials credentials)
+  AccessFolderWatcher(AccessFolder folder, proto_access::Credentials credentials)
       : folder_(std::move(folder)), credentials_(std::move(credentials)) {}
   void look();
   void read_revoked();
@@ -58,12 +63,13 @@ class AccessKeeper {
   const AccessFolder folder_;
   const proto_access::Credentials credentials_;
 
-  // Of the thread:
+  // After start(), only the watcher's thread uses the following members.
   Options options_;
   std::vector<proto_access::Holder> in_folder_;
   std::filesystem::file_time_type folder_changed_;
   Clock::time_point read_again_at_;
-  bool awaits_own_file_ = false;  // scheduler.json could not be used, so it is read each second
+  // It is set while scheduler.json cannot be used, so that this file is read each second.
+  bool awaits_own_file_ = false;
   std::map<std::string, Clock::time_point> warned_;
 
   mutable detail::Mutex mutex_;

@@ -1,4 +1,4 @@
-#include "scheduler/access/keeper.hpp"
+#include "scheduler/access/folder_watcher.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -16,7 +16,7 @@ constexpr std::size_t kMaxWarningsPerHour = 1000;
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<AccessKeeper>> AccessKeeper::open(AccessFolder folder, std::string token) {
+absl::StatusOr<std::unique_ptr<AccessFolderWatcher>> AccessFolderWatcher::open(AccessFolder folder, std::string token) {
   auto credentials =
       proto_access::Credentials::from_file(folder.path(), proto_access::Role::kScheduler, std::move(token));
   if (!credentials.ok()) return credentials.status();
@@ -33,14 +33,14 @@ absl::StatusOr<std::unique_ptr<AccessKeeper>> AccessKeeper::open(AccessFolder fo
                folder.path());
   }
   if (!revoked->empty()) log().info("revocations in revoked.txt: {}", revoked->size());
-  std::unique_ptr<AccessKeeper> keeper(new AccessKeeper(std::move(folder), *std::move(credentials)));
-  const detail::MutexLock lock(keeper->mutex_);
-  keeper->revoked_ = *revoked;
-  keeper->credentials_.set_revoked(*std::move(revoked));
-  return keeper;
+  std::unique_ptr<AccessFolderWatcher> watcher(new AccessFolderWatcher(std::move(folder), *std::move(credentials)));
+  const detail::MutexLock lock(watcher->mutex_);
+  watcher->revoked_ = *revoked;
+  watcher->credentials_.set_revoked(*std::move(revoked));
+  return watcher;
 }
 
-void AccessKeeper::start(Options options) {
+void AccessFolderWatcher::start(Options options) {
   options_ = std::move(options);
   look();
   thread_ = std::thread([this] {
@@ -54,7 +54,7 @@ void AccessKeeper::start(Options options) {
   });
 }
 
-void AccessKeeper::stop() {
+void AccessFolderWatcher::stop() {
   {
     const detail::MutexLock lock(mutex_);
     stopping_ = true;
@@ -63,19 +63,19 @@ void AccessKeeper::stop() {
   if (thread_.joinable()) thread_.join();
 }
 
-void AccessKeeper::look() {
+void AccessFolderWatcher::look() {
   read_revoked();
   std::error_code error;
   const auto changed = std::filesystem::last_write_time(folder_.path(), error);
   const bool has_changed = std::exchange(folder_changed_, changed) != changed;
   if (has_changed || Clock::now() >= read_again_at_) {
     read_certificates();
-    // A second change can have the same time as the first.
+    // A second change can have the same modification time as the first, so the next look reads the folder again.
     read_again_at_ = has_changed ? Clock::now() : Clock::now() + kCertificatePeriod;
   } else if (awaits_own_file_) {
     read_own_file();
   }
-  // After the own file, because a new authority begins a new list.
+  // The revocations are read after the scheduler's own file, because a new authority begins a new list.
   if (const auto names = folder_.revoked(); names.ok() && revoked().size() > names->size()) {
     warn_hourly(
         "revoked.txt has lost lines. After a restart, their certificates would be accepted again. Restore the file");
@@ -83,7 +83,7 @@ void AccessKeeper::look() {
   check_expiry();
 }
 
-void AccessKeeper::read_revoked() {
+void AccessFolderWatcher::read_revoked() {
   std::string token = folder_.metrics_token();
   auto names = folder_.revoked();
   if (!names.ok()) warn_hourly(absl::StrCat(names.status().message(), ". The names that were in it stay revoked"));
@@ -92,7 +92,7 @@ void AccessKeeper::read_revoked() {
     const detail::MutexLock lock(mutex_);
     metrics_token_ = std::move(token);
     if (!names.ok()) return;
-    // Nothing is taken back, because the file may be missing for a moment while somebody replaces it.
+    // No revocation is taken back, because the file may be missing for a moment while it is replaced.
     std::ranges::set_difference(*names, revoked_, std::back_inserter(added));
     revoked_.insert(added.begin(), added.end());
   }
@@ -102,7 +102,7 @@ void AccessKeeper::read_revoked() {
   for (const std::string& name : added) log().info("the certificates of \"{}\" are revoked", name);
 }
 
-void AccessKeeper::read_own_file() {
+void AccessFolderWatcher::read_own_file() {
   const std::shared_ptr<const proto_access::Access> before = credentials_.access();
   const absl::Status status = credentials_.refresh();
   const std::shared_ptr<const proto_access::Access> own = credentials_.access();
@@ -127,11 +127,12 @@ void AccessKeeper::read_own_file() {
   options_.revoked(*names);
 }
 
-void AccessKeeper::read_certificates() {
+void AccessFolderWatcher::read_certificates() {
   read_own_file();
   const std::shared_ptr<const proto_access::Access> own = credentials_.access();
   for (const std::string& warning : folder_.exposed_keys()) {
-    if (warning != own->warning) warn_hourly(warning);  // the credentials have logged that one
+    // The credentials have already logged their own warning.
+    if (warning != own->warning) warn_hourly(warning);
   }
   in_folder_ = {own->holder};
   for (const auto& [path, file] : folder_.files()) {
@@ -139,7 +140,7 @@ void AccessKeeper::read_certificates() {
   }
 }
 
-void AccessKeeper::check_expiry() {
+void AccessFolderWatcher::check_expiry() {
   std::map<std::pair<std::string, proto_access::Role>, proto_access::Holder> first_to_expire;
   const proto_access::Revoked ended = revoked();
   const auto has_file = [&](const proto_access::Holder& holder) {
@@ -180,23 +181,23 @@ void AccessKeeper::check_expiry() {
   certificates_ = std::move(shown);
 }
 
-void AccessKeeper::warn_hourly(const std::string& text) {
+void AccessFolderWatcher::warn_hourly(const std::string& text) {
   const Clock::time_point now = Clock::now();
   std::erase_if(warned_, [&](const auto& each) { return now - each.second >= std::chrono::hours(1); });
   if (warned_.size() < kMaxWarningsPerHour && warned_.emplace(text, now).second) log().warn("{}", text);
 }
 
-proto_access::Revoked AccessKeeper::revoked() const {
+proto_access::Revoked AccessFolderWatcher::revoked() const {
   const detail::MutexLock lock(mutex_);
   return revoked_;
 }
 
-std::string AccessKeeper::metrics_token() const {
+std::string AccessFolderWatcher::metrics_token() const {
   const detail::MutexLock lock(mutex_);
   return metrics_token_;
 }
 
-std::vector<CertificateSnapshot> AccessKeeper::certificates() const {
+std::vector<CertificateSnapshot> AccessFolderWatcher::certificates() const {
   const detail::MutexLock lock(mutex_);
   return certificates_;
 }
