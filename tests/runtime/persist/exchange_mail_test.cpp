@@ -105,7 +105,7 @@ TEST_F(ExchangeMail, APartialResultThatCannotBeMergedFailsOnceForEachOfItsElemen
   std::uint64_t failed = 0;
   for (const auto& copy : job.copies) {
     for (const detail::NodeReport& node : detail::report(*copy->sources.front().pin()->graph()).nodes) {
-      if (node.node.name == "totals") failed += node.figures.failed;
+      if (node.name == "totals") failed += node.figures.failed;
     }
   }
   EXPECT_EQ(failed, 40U);
