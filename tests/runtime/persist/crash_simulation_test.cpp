@@ -18,7 +18,7 @@ class Stopwatch : public Operator<Stopwatch, Event, Nothing> {
   void receive(const Event& /*event*/, Delivery& /*delivery*/) {}
   void saves(SavedState& /*saved*/) override {}
   void mark_now(detail::Mark mark, Delivery& delivery) override {
-    if (mark.is_cut()) *last_barrier_ = loop()->wall_time().time_since_epoch();
+    if (mark.is_barrier()) *last_barrier_ = loop()->wall_time().time_since_epoch();
     Operator::mark_now(mark, delivery);
   }
 
