@@ -51,6 +51,8 @@ std::string BlockPlanner::obstacle_of_input(NodeBase& source) const {
   if (!before.empty() && before.front().get() != &source)
     return shown_name(*before.front()) + " stands before scatter(). Call scatter() directly on the source";
   if (!feeds_only(source, scatter_)) return "it has a branch beside scatter(). Branch after one scatter() instead";
+  if (source.as_outlet()->downstreams().is_recorded())
+    return "persist() looks at each element, to find the one at which the last runs have crashed";
   return scatter_.entry_for_blocks() == nullptr ? "scatter_by() needs each key. Use scatter()" : "";
 }
 

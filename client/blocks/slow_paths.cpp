@@ -28,9 +28,10 @@ NodePtr first_window_after(NodeBase& node) {
   const auto stores = [](NodeBase& each) {
     return each.facts().elements == ElementUse::kStores || each.has_final_flush();
   };
-  const Without skipped{.dead_letters = true, .side_inputs = true, .joins = true};
-  for (NodePtr& each : stores(node) ? std::vector{node.life()->pin()} : nodes_after(node, skipped, stores)) {
-    if (each && each->facts().merges_partials) return std::move(each);
+  if (node.facts().merges_partials) return node.life()->pin();
+  if (stores(node)) return nullptr;
+  for (NodePtr& each : nodes_after(node, {.dead_letters = true, .side_inputs = true, .joins = true}, stores)) {
+    if (each->facts().merges_partials) return std::move(each);
   }
   return nullptr;
 }

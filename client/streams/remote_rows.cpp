@@ -1,30 +1,38 @@
 #include "client/streams/remote_rows.hpp"
 
 #include <algorithm>
+#include <unordered_map>
+#include <vector>
 
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
-#include "runtime/graph/topology/edges.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
 namespace {
 
-std::optional<std::int64_t> rows_after(const NodeBase& node, std::int64_t entered) PENSTOCK_REQUIRES(shape_mutex()) {
-  std::optional<std::int64_t> most;
-  for (Upstreams* const inlet : inlets_after(node)) {
-    std::optional<std::int64_t> own;
-    if (auto* const map = dynamic_cast<RemoteMapNode*>(&inlet->node())) {
-      own = rows_after(*map, entered - map->filtered_in_blocks().count());
-    } else if (auto* const gather = dynamic_cast<Gather*>(&inlet->node());
-               gather != nullptr && gather->meter() != nullptr) {
-      const NodeFigures left = gather->meter()->figures();
-      own = gather->is_unneeded() ? 0
-                                  : entered - gather->filtered_rows() - gather->repeated_errors() -
-                                        static_cast<std::int64_t>(left.emitted + left.failed);
+// Returns the largest number of rows that have yet to leave one of the gathers after the scatter. Returns nothing unless
+// each branch consists of maps and a watched gather.
+std::optional<std::int64_t> rows_after(const NodeBase& scatter, std::int64_t entered) PENSTOCK_REQUIRES(shape_mutex()) {
+  const auto as_map = [](NodeBase& node) { return dynamic_cast<RemoteMapNode*>(&node); };
+  const auto ends_branch = [&](NodeBase& node) { return as_map(node) == nullptr; };
+  std::unordered_map<const NodeBase*, std::int64_t> rows_into;
+  std::int64_t most = 0;
+  for (NodeBase* const node : borrow_nodes_after({const_cast<NodeBase*>(&scatter)}, kOnlyStreams, ends_branch)) {
+    if (RemoteMapNode* const map = as_map(*node); map != nullptr || node == &scatter) {
+      const std::int64_t passed = map != nullptr ? rows_into[node] - map->filtered_in_blocks().count() : entered;
+      const std::vector<Upstreams*> branches = inlets_after(*node);
+      if (branches.empty()) return std::nullopt;
+      for (Upstreams* const branch : branches) rows_into[&branch->node()] = passed;
+      continue;
     }
-    if (!own) return std::nullopt;
-    most = std::max(most.value_or(0), *own);
+    auto* const gather = dynamic_cast<Gather*>(node);
+    if (gather == nullptr || gather->meter() == nullptr) return std::nullopt;
+    if (gather->is_unneeded()) continue;
+    const NodeFigures left = gather->meter()->figures();
+    most = std::max(most, rows_into[node] - gather->filtered_rows() - gather->repeated_errors() -
+                              static_cast<std::int64_t>(left.emitted + left.failed));
   }
   return most;
 }

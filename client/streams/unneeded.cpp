@@ -6,6 +6,7 @@
 
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/detail/fork.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -60,10 +61,10 @@ void queue_if_needed(Cancellable& node, const PortPtr& port, OrderedQueue& queue
 
 // After a hop, a slice() may have passed unfinished elements on.
 bool are_results_unneeded(NodeBase& node) {
-  const std::vector<NodePtr> next = downstreams_of(node);
-  return !next.empty() && std::ranges::all_of(next, [](const NodePtr& each) {
-    if (dynamic_cast<RemoteMapNode*>(each.get()) != nullptr) return are_results_unneeded(*each);
-    const auto* const waits = each->as_cancellable();
+  const auto is_no_map = [](NodeBase& each) { return dynamic_cast<RemoteMapNode*>(&each) == nullptr; };
+  return std::ranges::all_of(nodes_after(node, kOnlyStreams, is_no_map), [&](const NodePtr& each) {
+    if (each.get() == &node || !is_no_map(*each)) return !downstreams_of(*each).empty();
+    const Cancellable* const waits = each->as_cancellable();
     return waits != nullptr && waits->is_unneeded() && dynamic_cast<RemoteHopNode*>(each.get()) == nullptr;
   });
 }

@@ -19,8 +19,8 @@ namespace penstock::connectors {
 
 // Returns a probe that throws Unavailable unless an address of the host accepts a connection. `subject` begins its
 // errors.
-inline std::shared_ptr<detail::HealthProbe> tcp_reach(const std::string& subject, const std::string& host,
-                                                      const std::string& port) {
+inline std::shared_ptr<detail::HealthProbe> tcp_health_probe(const std::string& subject, const std::string& host,
+                                                             const std::string& port) {
   return std::make_shared<detail::HealthProbe>([=] {
     const std::string start = subject + ": no connection to " + host + ":" + port + ": ";
     addrinfo wanted{};

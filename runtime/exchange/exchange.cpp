@@ -62,10 +62,10 @@ void Exchange::find_neighbours() {
     if (Exchange* const other = exchange_of(*each)) all_.push_back(other);
   }
   for (const NodePtr& each : nodes_before(node_, {.tables = true})) {
-    if (upstreams_of(*each).empty()) roots_.push_back(each.get());
+    if (upstreams_of(*each).empty()) heads_.push_back(each.get());
     if (auto throttle = throttle_of_root(*each)) throttles_.push_back(std::move(throttle));
   }
-  std::ranges::sort(roots_, {}, [](const NodeBase* root) { return root->life()->id(); });
+  std::ranges::sort(heads_, {}, [](const NodeBase* root) { return root->life()->id(); });
   for (const NodePtr& each : nodes_before(node_, {.tables = true}, is_exchange)) {
     if (auto throttle = throttle_of_root(*each)) own_throttles_.push_back(std::move(throttle));
     if (Exchange* const other = exchange_of(*each); other != nullptr && other != this)
@@ -203,7 +203,7 @@ void Exchange::end_if_complete() {
   if (!is_complete()) return;
   std::vector<Exchange*> ending = all_;
   std::erase_if(ending, [this](const Exchange* other) {
-    return other != this && (other->has_ended_ || feeds_exchange_ || other->feeds_exchange_ || other->roots_ != roots_);
+    return other != this && (other->has_ended_ || feeds_exchange_ || other->feeds_exchange_ || other->heads_ != heads_);
   });
   if (!std::ranges::all_of(ending, &Exchange::is_complete)) return;
   for (Exchange* const each : ending) each->has_ended_ = each->has_left_ = true;

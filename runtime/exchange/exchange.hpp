@@ -131,7 +131,7 @@ class Exchange {
 
   std::vector<Exchange*> all_;      // all exchanges of the graph, including this one
   std::vector<Exchange*> feeders_;  // the nearest exchanges before this one
-  std::vector<NodeBase*> roots_;    // the nodes without an input that feed this one, sorted by id
+  std::vector<NodeBase*> heads_;    // where the streams to this node begin, dead-letter streams too; sorted by id
   std::vector<std::shared_ptr<SourceThrottle>> throttles_;  // the throttles of all sources before the node
   // The throttles of the sources that reach the node without passing another exchange.
   std::vector<std::shared_ptr<SourceThrottle>> own_throttles_;

@@ -16,9 +16,9 @@
 
 namespace penstock::detail {
 
-void warn_of_incomplete_output(const std::string& sink, const char* why, const std::string& incomplete_path) {
+void warn_of_incomplete_output(const std::string& sink, InputEnd end, const std::string& incomplete_path) {
   log(LogLevel::kWarning, "stream",
-      sink + " replaces no file, because " + why + ". Its output so far is in '" + incomplete_path + "'");
+      sink + " replaces no file, because " + text_of_end(end) + ". Its output so far is in '" + incomplete_path + "'");
 }
 
 std::shared_ptr<Truncation> Truncation::of(const DiskFile& file, bool is_wanted) {
@@ -31,7 +31,7 @@ std::shared_ptr<Truncation> Truncation::of(const DiskFile& file, bool is_wanted)
   auto& known = all[{status.st_dev, status.st_ino}];
   if (auto waiting = known.lock()) {
     const MutexLock own(waiting->mutex_);
-    if (!waiting->is_over_ && waiting->why_incomplete_ == nullptr) return waiting;
+    if (!waiting->is_over_ && waiting->worst_end_ == InputEnd::kComplete) return waiting;
   }
   auto made = is_wanted ? std::make_shared<Truncation>() : nullptr;
   known = made;
@@ -84,11 +84,11 @@ std::shared_ptr<DiskFile> Truncation::open_draft(const DiskFile& file, const std
   return nullptr;
 }
 
-void Truncation::close_draft(const DiskFile& file, const char* why_incomplete, const std::string& sink) {
+void Truncation::close_draft(const DiskFile& file, InputEnd end, const std::string& sink) {
   const MutexLock lock(mutex_);
-  if (why_incomplete_ == nullptr) why_incomplete_ = why_incomplete;
+  worst_end_ = std::max(worst_end_, end);
   if (--writers_ > 0 || draft_.empty()) return;
-  why_incomplete_ == nullptr ? publish_draft(file) : warn_of_incomplete_output(sink, why_incomplete_, draft_);
+  worst_end_ == InputEnd::kComplete ? publish_draft(file) : warn_of_incomplete_output(sink, worst_end_, draft_);
 }
 
 // A rename is atomic. But it would lose the file's links, its owner and its access list, and it fails for a mounted

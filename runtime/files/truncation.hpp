@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "penstock/detail/files/end_of_input.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "runtime/files/disk_file.hpp"
 
@@ -17,7 +18,7 @@ namespace penstock::detail {
 // Output that may not replace a file gets this ending after the file's name. Sources of folders skip it.
 inline constexpr const char* kIncompleteEnding = ".incomplete.part";
 // Logs that the sink has left its output in a file with kIncompleteEnding, and why.
-void warn_of_incomplete_output(const std::string& sink, const char* why, const std::string& incomplete_path);
+void warn_of_incomplete_output(const std::string& sink, InputEnd end, const std::string& incomplete_path);
 
 // The pending removal of the old content of one file. It happens at most once. The sinks of one file share this object,
 // so that none of them removes the lines of another. Thread-safe. The functions throw DiskError.
@@ -38,9 +39,8 @@ class Truncation {
 
   // Returns null if the file has no old content to protect, or the draft cannot be created.
   std::shared_ptr<DiskFile> open_draft(const DiskFile& file, const std::string& draft);
-  // Call it for each opened draft. `why_incomplete` is null if the input of the sink was complete.
-  // The last call replaces the content if all inputs were complete, and logs a warning otherwise.
-  void close_draft(const DiskFile& file, const char* why_incomplete, const std::string& sink);
+  // Call it for each opened draft. The last call replaces the content if all inputs were complete, and logs a warning otherwise.
+  void close_draft(const DiskFile& file, InputEnd end, const std::string& sink);
 
  private:
   bool has_writers();
@@ -51,7 +51,7 @@ class Truncation {
   bool is_over_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::string draft_ PENSTOCK_GUARDED_BY(mutex_);
   std::size_t writers_ PENSTOCK_GUARDED_BY(mutex_) = 0;
-  const char* why_incomplete_ PENSTOCK_GUARDED_BY(mutex_) = nullptr;  // of the first sink whose input was incomplete
+  InputEnd worst_end_ PENSTOCK_GUARDED_BY(mutex_) = InputEnd::kComplete;
 };
 
 }  // namespace penstock::detail

@@ -166,7 +166,7 @@ void Downstreams::watch() {
   only_.store(nullptr);
 }
 
-void Downstreams::show_to_saving() {
+void Downstreams::show_to_snapshots() {
   is_recorded_ = true;
   show_to_sequencer();
 }

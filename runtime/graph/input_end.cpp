@@ -25,11 +25,6 @@ InputEnd input_end_of(NodeBase& node) {
   return end;
 }
 
-const char* text_of_end(InputEnd end) {
-  if (end == InputEnd::kComplete) return nullptr;
-  return end == InputEnd::kFailed ? "its input is incomplete after an error" : "the input was not read to its end";
-}
-
 bool has_finite_input(NodeBase& node) { return input_of(node).is_finite; }
 
 bool gets_results_at_end(NodeBase& node) {

@@ -93,8 +93,7 @@ TextFile::~TextFile() {
     log(LogLevel::kError, "stream", cannot("write the last lines to", write_problem_));
     for (const Token& token : tokens_) token.mark_not_done();
   }
-  if (wants_draft_)
-    truncation_->close_draft(*file_, text_of_end(InputEnd::kInterrupted), std::string(kind_) + "('" + path_ + "')");
+  if (wants_draft_) truncation_->close_draft(*file_, InputEnd::kInterrupted, std::string(kind_) + "('" + path_ + "')");
 }
 
 void TextFile::start_with(std::function<std::string(const std::string&)> text) {
@@ -118,7 +117,7 @@ void TextFile::close_draft(InputEnd end) try {
   }
   if (end == InputEnd::kComplete && file_->is_deleted_or_replaced(checked_path_))
     file_ = std::make_shared<DiskFile>(checked_path_, kAppending | O_NONBLOCK);
-  truncation_->close_draft(*file_, text_of_end(end), std::string(kind_) + "('" + path_ + "')");
+  truncation_->close_draft(*file_, end, std::string(kind_) + "('" + path_ + "')");
 } catch (const DiskError& error) {
   throw Unavailable(cannot("replace", error.reason()) + ". The new lines are in '" + checked_path_ + kIncompleteEnding +
                     "'");

@@ -113,7 +113,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     }
     if (StateSpec* const spec = spec_of(saved)) {
       spec->checks_lease = true;
-      spec->health_probe = sender_.reach();
+      spec->health_probe = sender_.health_probe();
     }
     if (saved.is_saving() && snapshot_of(saved).is_first()) sender_.join(context_of(saved), markers_.id());
     has_saved_flush_ = saved.flag(has_saved_flush_);

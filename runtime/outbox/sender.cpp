@@ -97,7 +97,7 @@ void Sender::call(Loop::Callback work, Then then) {
         work();
       },
       [this, flight = Flight(node_.graph()), then = std::move(then)](const std::exception_ptr& error) {
-        if (to_->reach_) to_->reach_->set_in_outage(error && is_outage(error));
+        if (to_->health_probe_) to_->health_probe_->set_in_outage(error && is_outage(error));
         then(error);
       });
 }

@@ -28,7 +28,7 @@ class Sender {
 
   // Tells the destination about the other copies of the program. Call it before the first call.
   void join(const StateContext& context, const std::string& id);
-  const std::shared_ptr<HealthProbe>& reach() const { return to_->reach_; }
+  const std::shared_ptr<HealthProbe>& health_probe() const { return to_->health_probe_; }
   // Whether no call runs and no pause lasts. After a signal, it cancels a call that takes long.
   bool is_ready();
   // Whether commit() may be called without recover().

@@ -131,7 +131,7 @@ void NodeSnapshotterImpl::count_elements(std::uint64_t& counter) {
   if (downstreams.count() == 0) return;
   counter_ = &counter;
   counted_inlet_ = downstreams.inlets().front();
-  downstreams.show_to_saving();
+  downstreams.show_to_snapshots();
 }
 
 bool NodeSnapshotterImpl::element_enters(Upstreams& inlet, const NodeBase& from, void* element, Delivery& delivery) {

@@ -99,7 +99,7 @@ std::shared_ptr<SnapshotCoordinatorImpl> SnapshotCoordinatorImpl::start(
     for (const NodePlan& plan : plans) {
       for (const Upstreams* const inlet :
            plan.has_several_inputs() || plan.is_fenced() ? plan.inlets : std::vector<Upstreams*>()) {
-        for (OutletBase* const from : inlet->from()) from->downstreams().show_to_saving();
+        for (OutletBase* const from : inlet->from()) from->downstreams().show_to_snapshots();
       }
     }
   }

@@ -237,7 +237,7 @@ class Runner {
       wait_until([&source] { return !source.control->may_emit(); });
     }
     for (const auto& [graph, source] : graphs) {
-      attempt([snapshotter = graph] { snapshotter->save_before_exit(); });
+      attempt([coordinator = graph] { coordinator->save_before_exit(); });
       attempt([start = source] { tell_nodes_of_exit(*start); });
     }
     for (const Start& source : sources_) {

@@ -3,11 +3,16 @@
 #include <exception>
 
 #include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
 
 namespace penstock::detail {
 
 void fail_partial_result(NodeBase& window, std::uint64_t elements, Delivery& delivery) {
-  for (; elements > 0; --elements) window.handle_error(std::current_exception(), delivery);
+  if (elements == 0) return;
+  // A partial result may stand for millions of elements, and the other policies treat one error like many.
+  const std::uint64_t handled = window.life()->error_kind() == ErrorPolicy::Kind::kDeadLetter ? elements : 1;
+  for (std::uint64_t i = 0; i < handled; ++i) window.handle_error(std::current_exception(), delivery);
+  if (NodeMeter* const meter = window.meter()) meter->add_failed(elements - handled);
 }
 
 }  // namespace penstock::detail

@@ -11,7 +11,7 @@ namespace {
 
 bool has_partition_with_backlog(NodeLife& life) {
   const NodePtr node = life.pin();
-  const auto* const source = node->as_source();
+  const SourceControl* const source = node ? node->as_source() : nullptr;
   const auto partitions = source != nullptr ? source->partitions() : nullptr;
   return partitions && source->is_running() && partitions->has_backlog();
 }

@@ -27,7 +27,7 @@ rd_kafka_resp_err_t Brokers::on_response(rd_kafka_t*, int, const char*, int32_t,
   auto* self = static_cast<Brokers*>(opaque);
   if (error != RD_KAFKA_RESP_ERR_NO_ERROR || is_before_login(request)) return RD_KAFKA_RESP_ERR_NO_ERROR;
   self->refuses_login_ = false;
-  self->reach_->set_in_outage(false);
+  self->health_probe_->set_in_outage(false);
   if (!self->away_) return RD_KAFKA_RESP_ERR_NO_ERROR;
   if (!self->answered_.exchange(true)) self->wake_->notify();
   return RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -44,10 +44,10 @@ bool Brokers::take(rd_kafka_resp_err_t error, const char* text) {
     case RD_KAFKA_RESP_ERR__AUTHENTICATION:
       reason_ = text;
       refuses_login_ = true;
-      reach_->set_in_outage(true);
+      health_probe_->set_in_outage(true);
       return false;
     case RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN:
-      reach_->set_in_outage(true);
+      health_probe_->set_in_outage(true);
       if (away_) return true;
       answered_ = false;
       away_ = true;

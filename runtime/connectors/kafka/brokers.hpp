@@ -22,12 +22,12 @@ class Brokers {
 
   // `wake`: notified when a broker answers again.
   Brokers(std::string call, std::string addresses, ReconnectOptions options, std::shared_ptr<EventFd> wake,
-          std::shared_ptr<detail::HealthProbe> reach)
+          std::shared_ptr<detail::HealthProbe> health_probe)
       : call_(std::move(call)),
         addresses_(std::move(addresses)),
         options_(std::move(options)),
         wake_(std::move(wake)),
-        reach_(std::move(reach)) {}
+        health_probe_(std::move(health_probe)) {}
 
   // Makes the client that is created from `conf` report answers of brokers.
   void watch(rd_kafka_conf_t* conf);
@@ -53,7 +53,7 @@ class Brokers {
   const std::string addresses_;
   const ReconnectOptions options_;
   const std::shared_ptr<EventFd> wake_;
-  const std::shared_ptr<detail::HealthProbe> reach_;
+  const std::shared_ptr<detail::HealthProbe> health_probe_;
   TimePoint last_failure_ = TimePoint::min();
   std::string reason_;                 // why the last connection failed
   std::atomic<bool> away_{false};      // set on the loop's thread, read on librdkafka's

@@ -72,7 +72,7 @@ Consumer::Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext c
     : setup_(std::move(setup)),
       context_(std::move(context)),
       brokers_(std::make_shared<Brokers>(setup_->call, setup_->options.brokers, setup_->options.reconnect,
-                                         events_ready_, context_.reach)),
+                                         events_ready_, context_.health_probe)),
       read_ahead_(context_.table.exists() ? std::vector<std::shared_ptr<detail::Partitions>>()
                                           : detail::sources_in_step_with(*context_.node),
                   most_bytes_ahead(*setup_), *context_.loop,

@@ -63,7 +63,7 @@ struct ConsumerContext {
   std::shared_ptr<Share> share;
   bool holds_whole_input = false;  // a node after the source does
   detail::CoroutineNode* node = nullptr;
-  std::shared_ptr<detail::HealthProbe> reach;
+  std::shared_ptr<detail::HealthProbe> health_probe;
   TableUse table;
   std::shared_ptr<TableState> table_state;
 };

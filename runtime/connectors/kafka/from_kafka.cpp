@@ -24,7 +24,7 @@ using SetupPtr = std::shared_ptr<const ConsumerSetup>;
 struct Memory {
   std::shared_ptr<Positions> positions;
   std::shared_ptr<Share> share;
-  std::shared_ptr<detail::HealthProbe> reach;
+  std::shared_ptr<detail::HealthProbe> health_probe;
   std::shared_ptr<TrackedOffsets> offsets = std::make_shared<TrackedOffsets>();
   std::shared_ptr<Fingerprints> fingerprints = std::make_shared<Fingerprints>();
   std::shared_ptr<TableState> table = std::make_shared<TableState>();
@@ -34,7 +34,7 @@ struct Memory {
     positions->saves(saved);
     fingerprints->saves(saved);
     if (detail::StateSpec* const spec = detail::spec_of(saved)) {
-      spec->health_probe = reach;
+      spec->health_probe = health_probe;
     } else if (saved.is_loading() ? saved.has_more() : !share->is_whole() || table->current_at != 0) {
       share->saves(saved);
       saved.watermark(table->current_at);
@@ -81,7 +81,7 @@ std::shared_ptr<Consumer> join(const Emitter<T>& out, SetupPtr setup, const Memo
   out.node().set_lag([lag](detail::NodeReport& to) { lag->add_to(to); });
   return Consumer::join(std::move(setup), {out.loop(), out.executor(), report, out.node().partitions(),
                                            std::move(positions), offsets, memory.fingerprints, lag, memory.share,
-                                           holds_whole_input, &out.node(), memory.reach, table, memory.table});
+                                           holds_whole_input, &out.node(), memory.health_probe, table, memory.table});
 }
 
 // Call it before each emit(). If emit() threw before it sent the element, the token would mark an unprocessed message
@@ -181,7 +181,7 @@ Source<T> source_of(const char* kind, SetupPtr setup) {
   const LoopRef loop = setup->options.loop;
   const Memory memory{
       std::make_shared<Positions>(setup), std::make_shared<Share>(setup->options.shard),
-      make_reach(setup->call, setup->options.brokers, setup->options.config, setup->options.oauth_token)};
+      make_health_probe(setup->call, setup->options.brokers, setup->options.config, setup->options.oauth_token)};
   return detail::make_coroutine_source<T>(kind,
                                           [setup = std::move(setup), memory](Emitter<T> out) {
                                             return consume(out, setup, memory, begin_table(out.node(), *setup, memory));

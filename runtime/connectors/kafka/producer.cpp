@@ -31,7 +31,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
       : setup_(std::move(setup)),
         loop_(std::move(loop)),
         graph_(std::move(graph)),
-        brokers_("to_kafka()", setup_->options.brokers, setup_->options.reconnect, ready_, setup_->reach),
+        brokers_("to_kafka()", setup_->options.brokers, setup_->options.reconnect, ready_, setup_->health_probe),
         wait_(ready_->descriptor(loop_->executor())) {
     connect();
   }
@@ -134,7 +134,9 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
 
   // Otherwise close() would never return for a wrong password.
   bool gives_up() const { return (ended_ && brokers_.refuses_login()) || is_abandoned(); }
-  bool is_abandoned() const { return setup_->reach->is_abandoned() && (brokers_.away() || brokers_.refuses_login()); }
+  bool is_abandoned() const {
+    return setup_->health_probe->is_abandoned() && (brokers_.away() || brokers_.refuses_login());
+  }
 
   void purge() { rd_kafka_purge(client_, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_NON_BLOCKING); }
 

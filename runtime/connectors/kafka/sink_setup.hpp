@@ -13,8 +13,8 @@ namespace penstock::detail {
 struct KafkaSinkSetup {
   std::string topic;
   KafkaSinkOptions options;
-  std::shared_ptr<HealthProbe> reach =
-      kafka::make_reach("to_kafka()", options.brokers, options.config, options.oauth_token);
+  std::shared_ptr<HealthProbe> health_probe =
+      kafka::make_health_probe("to_kafka()", options.brokers, options.config, options.oauth_token);
 
   void check() const;  // throws Error
   kafka::Conf configure() const;

@@ -55,7 +55,7 @@ kafka::Conf KafkaSinkSetup::configure_transactions(const std::string& name) cons
 }
 
 void declare_brokers(const KafkaSinkSetup& setup, SavedState& saved) {
-  if (StateSpec* const spec = spec_of(saved)) spec->health_probe = setup.reach;
+  if (StateSpec* const spec = spec_of(saved)) spec->health_probe = setup.health_probe;
 }
 
 }  // namespace detail

@@ -55,7 +55,7 @@ class Subscriber final : public Events {
  public:
   Subscriber(std::vector<std::string> filters, const FromMqttOptions& options)
       : subscription_(std::move(filters), options),
-        reach_(connectors::tcp_reach(kFromMqtt, options.host, std::to_string(options.port))),
+        health_probe_(connectors::tcp_health_probe(kFromMqtt, options.host, std::to_string(options.port))),
         qos_(options.qos),
         has_session_(has_session(options)),
         reconnect_(options.reconnect),
@@ -77,7 +77,7 @@ class Subscriber final : public Events {
   }
 
   void describe(detail::StateSpec& spec) {
-    spec.health_probe = reach_;
+    spec.health_probe = health_probe_;
     spec.when_continued = [this] { subscription_.expect_session(); };
   }
   void begin() {
@@ -175,7 +175,8 @@ class Subscriber final : public Events {
   bool is_full() const { return waiting_.size() >= limit_.messages() || bytes_ >= max_bytes_; }
   void note_backlog() const {
     if (set_is_behind_) set_is_behind_(!connection_->connected() || !subscription_.is_confirmed() || !waiting_.empty());
-    reach_->set_in_outage(!stopped_ && !connection_->connected() && waiting_.empty());  // a handover would lose these
+    health_probe_->set_in_outage(!stopped_ && !connection_->connected() &&
+                                 waiting_.empty());  // a handover would lose these
   }
   void changed() {
     note_backlog();
@@ -183,7 +184,7 @@ class Subscriber final : public Events {
   }
 
   Subscription subscription_;
-  const std::shared_ptr<detail::HealthProbe> reach_;
+  const std::shared_ptr<detail::HealthProbe> health_probe_;
   const int qos_;
   const bool has_session_;  // whether the broker keeps messages while the source is disconnected
   const ReconnectOptions reconnect_;

@@ -102,7 +102,7 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
     connection_->close();
     if (query_) query_->close();
   }
-  const std::shared_ptr<detail::HealthProbe>& reach() const { return reach_; }
+  const std::shared_ptr<detail::HealthProbe>& health_probe() const { return health_probe_; }
 
  private:
   // Not reentrant, so that an element which is sent because another one has failed stays behind those that wait.
@@ -114,7 +114,7 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
       publish(std::move(next));
     }
     publishing_ = false;
-    reach_->set_in_outage(!waiting_.empty());
+    health_probe_->set_in_outage(!waiting_.empty());
     close_if_done();
   }
 
@@ -145,7 +145,7 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
 
   // In a session, libmosquitto resends messages of QoS 1 and 2. It drops those of QoS 0 that were not written.
   void lost() override {
-    reach_->set_in_outage(true);
+    health_probe_->set_in_outage(true);
     stalls_.note_progress();
     if (has_session()) {
       take_back(std::stable_partition(published_.begin(), published_.end(),
@@ -209,7 +209,7 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
 
   // Posted, because an attempt can fail within send().
   void pauses() override {
-    if (!reach_->is_abandoned()) return;
+    if (!health_probe_->is_abandoned()) return;
     loop_->post([self = shared_from_this()] {
       self->close();
       self->refused(std::string(kToMqtt) + ": " + detail::HealthProbe::kAbandoned);
@@ -236,8 +236,8 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
   bool ending_ = false;
   const std::shared_ptr<Connection> connection_;
   std::shared_ptr<LimitsQuery> query_;
-  const std::shared_ptr<detail::HealthProbe> reach_ =
-      connectors::tcp_reach(kToMqtt, settings_.host, std::to_string(settings_.port));
+  const std::shared_ptr<detail::HealthProbe> health_probe_ =
+      connectors::tcp_health_probe(kToMqtt, settings_.host, std::to_string(settings_.port));
   connectors::StallWatch stalls_;
 };
 
@@ -253,7 +253,7 @@ class MqttSink : public detail::SendingSink<MqttSink<T>, T> {
 
   void start() override { this->need_loop(options_->loop); }
   void saves(SavedState& saved) override {
-    if (detail::StateSpec* const spec = detail::spec_of(saved)) spec->health_probe = publisher_->reach();
+    if (detail::StateSpec* const spec = detail::spec_of(saved)) spec->health_probe = publisher_->health_probe();
   }
 
   void send(const T& value, typename Base::Sent sent) {

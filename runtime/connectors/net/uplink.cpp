@@ -36,7 +36,7 @@ awaitable<void> wait(boost::asio::steady_timer& timer) {
 std::shared_ptr<detail::HealthProbe> reach_of(const Destination& to,
                                               const std::shared_ptr<std::atomic<bool>>& is_connected) {
   return std::make_shared<detail::HealthProbe>(
-      [is_connected, tcp = connectors::tcp_reach(to.subject, to.host, to.port)] {
+      [is_connected, tcp = connectors::tcp_health_probe(to.subject, to.host, to.port)] {
         if (!*is_connected) std::this_thread::sleep_for(std::chrono::milliseconds{500});
         if (!*is_connected) tcp->probe();
       });
@@ -52,7 +52,7 @@ Uplink::Uplink(const boost::asio::any_io_executor& executor, Destination destina
       resolver_(executor),
       wake_(executor, kNever),
       timer_(executor),
-      reach_(reach_of(destination_, is_connected_)) {}
+      health_probe_(reach_of(destination_, is_connected_)) {}
 
 void Uplink::start() {
   boost::asio::post(executor_, [self = shared_from_this()] { self->run_if_needed(); });
@@ -101,7 +101,7 @@ void Uplink::blame(std::exception_ptr refusal) {
 }
 
 void Uplink::fail_if_replaced() {
-  while (reach_->is_abandoned() && !abandoned_ && !outgoing_.empty()) {
+  while (health_probe_->is_abandoned() && !abandoned_ && !outgoing_.empty()) {
     ++written_;
     finish_first(std::make_exception_ptr(Unavailable(destination_.subject + ": " + detail::HealthProbe::kAbandoned)));
   }
@@ -158,7 +158,7 @@ awaitable<void> Uplink::run(std::shared_ptr<Uplink> self) {
   }
   self->running_ = false;
   self->ticker_.cancel();
-  self->reach_->set_in_outage(false);
+  self->health_probe_->set_in_outage(false);
   if (self->abandoned_) std::exchange(self->outgoing_, {}).clear();
 }
 
@@ -179,7 +179,7 @@ awaitable<void> Uplink::connect_in_time() {
   if (error) std::rethrow_exception(error);
   lost_ = nullptr;
   *is_connected_ = true;
-  reach_->set_in_outage(false);
+  health_probe_->set_in_outage(false);
   if (std::exchange(outage_, false)) detail::notice(reconnect_, destination_.subject, "connected again");
 }
 
@@ -254,7 +254,7 @@ awaitable<void> Uplink::pause() {
 
 // An outage gets one notice, and another one if the peer then refuses the connection.
 void Uplink::lost(const std::string& why, bool declined) {
-  reach_->set_in_outage(true);
+  health_probe_->set_in_outage(true);
   if (std::exchange(outage_, true) && (!declined || why == told_)) return;
   told_ = why;
   detail::notice(reconnect_, destination_.subject, "no connection (" + why + "); connecting again");

@@ -49,7 +49,7 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   void finish();
   // Closes the connection now and drops the elements that were not sent. Any thread.
   void abandon();
-  const std::shared_ptr<detail::HealthProbe>& reach() const { return reach_; }
+  const std::shared_ptr<detail::HealthProbe>& health_probe() const { return health_probe_; }
 
  protected:
   using Batch = std::vector<const std::string*>;
@@ -130,7 +130,7 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   bool finished_ = false;
   bool abandoned_ = false;
   const std::shared_ptr<std::atomic<bool>> is_connected_ = std::make_shared<std::atomic<bool>>(false);
-  const std::shared_ptr<detail::HealthProbe> reach_;
+  const std::shared_ptr<detail::HealthProbe> health_probe_;
   connectors::StallWatch stalls_;
   boost::asio::steady_timer ticker_{executor_};  // while it is running
 };

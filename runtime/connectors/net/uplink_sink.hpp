@@ -37,7 +37,7 @@ class UplinkSink : public detail::SendingSink<UplinkSink, std::string> {
     uplink_->send(text, [sent = std::move(sent)](std::exception_ptr error) mutable { sent(std::move(error)); });
   }
   void saves(SavedState& saved) override {
-    if (detail::StateSpec* const spec = detail::spec_of(saved)) spec->health_probe = uplink_->reach();
+    if (detail::StateSpec* const spec = detail::spec_of(saved)) spec->health_probe = uplink_->health_probe();
   }
   void end_now(detail::Delivery& delivery) override {
     SendingSink::end_now(delivery);

@@ -26,13 +26,13 @@ namespace penstock::detail {
 // Holds the data of one from_postgres() that outlives stop(): its query, its HealthProbe and its progress.
 struct PostgresSource {
   explicit PostgresSource(postgres::Query its_query)
-      : query(std::move(its_query)), reach(std::make_shared<HealthProbe>([address = query.address] {
+      : query(std::move(its_query)), health_probe(std::make_shared<HealthProbe>([address = query.address] {
           const auto end = std::chrono::steady_clock::now() + HealthProbe::kLongestProbe;
           postgres::Connection(address, [end] { return std::chrono::steady_clock::now() > end; }).open();
         })) {}
 
   const postgres::Query query;
-  const std::shared_ptr<HealthProbe> reach;
+  const std::shared_ptr<HealthProbe> health_probe;
   postgres::Progress progress;
   bool may_read_again = false;  // the progress is from an earlier run, and the source only fills tables of look_up()
 };
@@ -83,7 +83,7 @@ class QueryReader final : public detail::PostgresReader {
         node_(node),
         loop_(node.context().domain->shared_loop()),
         warn_(node.name()),
-        outages_(node.name(), query_, *source_->reach),
+        outages_(node.name(), query_, *source_->health_probe),
         cursor_(query_, row, [this] { return is_cancelled_.load(); }) {
     if (!only_refreshes()) adopt_progress();
   }
@@ -311,7 +311,7 @@ std::shared_ptr<PostgresSource> postgres_source(const std::string& connection, c
 
 CoroutineOptions postgres_node_options(const std::shared_ptr<PostgresSource>& source) {
   const auto saves = [source](SavedState& saved) {
-    if (StateSpec* const spec = spec_of(saved)) spec->health_probe = source->reach;
+    if (StateSpec* const spec = spec_of(saved)) spec->health_probe = source->health_probe;
     if (saved.is_loading()) source->may_read_again = context_of(saved).may_read_again;
     source->progress.saves(saved);
   };

@@ -86,7 +86,7 @@ class TableWriter final : public detail::PostgresWriter {
     if (shipment.is_accepted() && !shipment.marker.empty()) marker_ = shipment.marker;
   }
 
-  std::shared_ptr<detail::HealthProbe> make_reach() const override {
+  std::shared_ptr<detail::HealthProbe> make_health_probe() const override {
     return std::make_shared<detail::HealthProbe>([address = target_->address] {
       const auto end = std::chrono::steady_clock::now() + detail::HealthProbe::kLongestProbe;
       Connection(address, [end] { return std::chrono::steady_clock::now() > end; }).open();

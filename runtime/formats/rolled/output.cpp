@@ -173,7 +173,7 @@ class Output final : public RolledOutput, CommittingSink {
   // the next run continues.
   void keep_old_file(InputEnd input) {
     if (!files_.target().is_whole_file || is_persisted_ || files_.open() == 0) return;
-    warn_of_incomplete_output(title(), text_of_end(input), files_.publish_as_incomplete());
+    warn_of_incomplete_output(title(), input, files_.publish_as_incomplete());
   }
 
   // ---- for the driver ----

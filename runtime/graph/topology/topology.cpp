@@ -123,9 +123,9 @@ std::vector<NodePtr> nodes_before(const std::vector<NodePtr>& nodes, Without ski
   return pin_all(reached_from(borrowed(nodes), Direction::kUp, skipped));
 }
 
-std::vector<NodePtr> nodes_before(Upstreams& inlet, Without skipped) {
+std::vector<NodePtr> nodes_before(Upstreams& inlet, Without skipped, IsBorder is_border) {
   const MutexLock lock(shape_mutex());
-  return pin_all(reached_from(feeders_of(inlet, skipped), Direction::kUp, skipped));
+  return pin_all(reached_from(feeders_of(inlet, skipped), Direction::kUp, skipped, is_border));
 }
 
 std::vector<NodePtr> nodes_after(NodeBase& node, Without skipped, IsBorder is_border) {
@@ -136,6 +136,10 @@ std::vector<NodePtr> nodes_after(NodeBase& node, Without skipped, IsBorder is_bo
 std::vector<NodePtr> nodes_after(const std::vector<NodePtr>& nodes, Without skipped) {
   const MutexLock lock(shape_mutex());
   return pin_all(reached_from(borrowed(nodes), Direction::kDown, skipped));
+}
+
+std::vector<NodeBase*> borrow_nodes_after(const std::vector<NodeBase*>& nodes, Without skipped, IsBorder is_border) {
+  return reached_from(nodes, Direction::kDown, skipped, is_border);
 }
 
 std::vector<NodePtr> connected_nodes(NodeBase& node) {

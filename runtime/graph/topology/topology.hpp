@@ -57,9 +57,13 @@ using IsBorder = absl::FunctionRef<bool(NodeBase&)>;
 inline bool no_border(NodeBase& /*node*/) { return false; }
 std::vector<NodePtr> nodes_before(NodeBase& node, Without skipped, IsBorder is_border = no_border);
 std::vector<NodePtr> nodes_before(const std::vector<NodePtr>& nodes, Without skipped);
-std::vector<NodePtr> nodes_before(Upstreams& inlet, Without skipped);
+std::vector<NodePtr> nodes_before(Upstreams& inlet, Without skipped, IsBorder is_border = no_border);
 std::vector<NodePtr> nodes_after(NodeBase& node, Without skipped, IsBorder is_border = no_border);
 std::vector<NodePtr> nodes_after(const std::vector<NodePtr>& nodes, Without skipped);
+// Does what nodes_after() does, but owns no node. The nodes exist until the lock is released. A thread that only watches
+// a graph must use this function, so that it never runs the destructor of a node.
+std::vector<NodeBase*> borrow_nodes_after(const std::vector<NodeBase*>& nodes, Without skipped,
+                                          IsBorder is_border = no_border) PENSTOCK_REQUIRES(shape_mutex());
 // Returns the nodes that streams connect with this one, in any direction.
 std::vector<NodePtr> connected_nodes(NodeBase& node);
 // Returns the nodes whose elements meet those of this node later, and that come neither before nor after it.

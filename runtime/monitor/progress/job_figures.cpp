@@ -58,12 +58,12 @@ JobCounts total_of_job(const std::vector<NodeBase*>& nodes, const std::vector<Jo
 
 // A source may have emitted all of its elements long before their tasks end.
 long double share_that_has_returned(NodeBase& source) {
-  const std::vector<NodePtr> after = nodes_after(source, {});
-  const auto scatter = std::ranges::find_if(after, [](const NodePtr& node) { return node->facts().is_scatter; });
-  if (scatter == after.end()) return 1;
   NodeReport report{};
   {
     const MutexLock lock(shape_mutex());
+    const std::vector<NodeBase*> after = borrow_nodes_after({&source}, {});
+    const auto scatter = std::ranges::find_if(after, [](const NodeBase* node) { return node->facts().is_scatter; });
+    if (scatter == after.end()) return 1;
     (*scatter)->report(report);
   }
   report.rest(report);
@@ -85,10 +85,11 @@ JobFigures JobMeter::figures() {
 }
 
 JobCounts JobMeter::count() {
-  const std::vector<NodePtr> pinned = nodes_after(sources_, {});
-  std::vector<NodeBase*> nodes;
-  for (const NodePtr& node : pinned) nodes.push_back(node.get());
+  std::vector<NodeBase*> roots;
+  roots.reserve(sources_.size());
+  for (const NodePtr& source : sources_) roots.push_back(source.get());
   const MutexLock lock(shape_mutex());
+  const std::vector<NodeBase*> nodes = borrow_nodes_after(roots, {});
   const auto aside = nodes_aside(nodes);
   auto earlier = std::exchange(of_nodes_, {});
   std::vector<JobCounts> counts;

@@ -24,7 +24,7 @@ std::shared_ptr<SourceThrottle> throttle_of(NodeBase& node) {
 // paused source.
 bool awaits_backlog_of_partitions(NodeLife& life) {
   const NodePtr node = life.pin();
-  const auto* const source = node->as_source();
+  const SourceControl* const source = node ? node->as_source() : nullptr;
   return source != nullptr && source->is_running() && !source->is_finite() && source->throttle() &&
          !source->throttle()->has_caught_up() && !source->throttle()->is_paused() && source->partitions() &&
          !source->partitions()->have_read_backlog();

@@ -45,8 +45,13 @@ class SourceRoles {
   // Returns the nodes before `last`, or before its table if `input` is 1. Other tables and dead letters do not count.
   static Nodes feeders_of(NodeBase& last, std::size_t input) {
     constexpr Without kSkipped{.dead_letters = true, .side_inputs = true};
+    const auto handles_failures = [](NodeBase& node) {
+      return std::ranges::any_of(node.inlets(), [](Upstreams* inlet) { return takes_failures(*inlet); });
+    };
     Nodes found;
-    for (const NodePtr& node : input == 0 ? nodes_before(last, kSkipped) : nodes_before(*last.inlets()[1], kSkipped)) {
+    if (input == 0 && last.inlets().size() == 1 && handles_failures(last)) return found;
+    for (const NodePtr& node : input == 0 ? nodes_before(last, kSkipped, handles_failures)
+                                          : nodes_before(*last.inlets()[1], kSkipped, handles_failures)) {
       if (node.get() != &last) found.insert(node.get());
     }
     return found;

@@ -382,10 +382,10 @@ TEST_F(KafkaBacklog, ATopicThatIsUnknownForAMomentIsNoError) {
 
 TEST_F(KafkaBacklog, TheProbeOfAStandbyFailsWithoutABroker) {
   NEEDS_MOCK_KAFKA();
-  const auto reach = kafka::make_reach("test", kafka.addresses(), {}, {});
-  EXPECT_NO_THROW(reach->probe());
+  const auto health_probe = kafka::make_health_probe("test", kafka.addresses(), {}, {});
+  EXPECT_NO_THROW(health_probe->probe());
   kafka.down();
-  EXPECT_THROW(reach->probe(), Unavailable);
+  EXPECT_THROW(health_probe->probe(), Unavailable);
 }
 
 using KafkaOutput = KafkaBacklog;

@@ -73,8 +73,8 @@ Settings ask_for_settings(rd_kafka_t* client, const std::string& topic, Duration
   return settings;
 }
 
-std::shared_ptr<detail::HealthProbe> make_reach(const char* call, const std::string& brokers, const Settings& users,
-                                                const KafkaTokenSource& oauth_token) {
+std::shared_ptr<detail::HealthProbe> make_health_probe(const char* call, const std::string& brokers,
+                                                       const Settings& users, const KafkaTokenSource& oauth_token) {
   return std::make_shared<detail::HealthProbe>([call, brokers, users, oauth_token] {
     Conf conf = Connection{call, brokers, {}, oauth_token}.configure({}, {}, users);
     rd_kafka_conf_set_log_cb(conf.get(), nullptr);

@@ -42,8 +42,8 @@ Settings ask_for_settings(rd_kafka_t* client, const std::string& topic, Duration
 
 // Returns a HealthProbe that logs in with a new client and asks for metadata. This function does not block, but the
 // probe does.
-std::shared_ptr<detail::HealthProbe> make_reach(const char* call, const std::string& brokers, const Settings& users,
-                                                const KafkaTokenSource& oauth_token);
+std::shared_ptr<detail::HealthProbe> make_health_probe(const char* call, const std::string& brokers,
+                                                       const Settings& users, const KafkaTokenSource& oauth_token);
 
 // Returns the first offsets of the partitions if `which` is RD_KAFKA_OFFSET_BEGINNING, or their ends if it is
 // RD_KAFKA_OFFSET_END. The result lacks the partitions that got no answer.

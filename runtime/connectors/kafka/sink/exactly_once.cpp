@@ -59,8 +59,8 @@ Sink attach_outbox(const Stream<T>& stream, const std::shared_ptr<const KafkaSin
   const KafkaSinkOptions& options = setup->options;
   const auto claim = std::make_shared<IdClaim>(IdClaim{setup, {}});
   auto transactions = kafka::make_transactions({claim, setup.get()});  // they keep the claim alive
-  auto to =
-      std::make_shared<kafka::ExactlyOnceSink<T>>(std::move(transactions), options.transactional_id, setup->reach);
+  auto to = std::make_shared<kafka::ExactlyOnceSink<T>>(std::move(transactions), options.transactional_id,
+                                                        setup->health_probe);
   Sink sink = stream.pipe(transactional(std::move(to), {.max_rows = options.max_in_flight,
                                                         .needs_persist = true,
                                                         .reconnect = options.reconnect,

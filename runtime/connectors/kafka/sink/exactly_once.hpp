@@ -24,9 +24,9 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
 
   // `name` is the transactional id. If it is empty, the sink derives one from the id in its state file.
   ExactlyOnceSink(std::unique_ptr<Transactions> kafka, std::string name,
-                  std::shared_ptr<detail::HealthProbe> reach = {})
+                  std::shared_ptr<detail::HealthProbe> health_probe = {})
       : TransactionalSink<T>("to_kafka"), kafka_(std::move(kafka)), given_name_(std::move(name)) {
-    this->set_reach(std::move(reach));
+    this->set_health_probe(std::move(health_probe));
   }
 
   std::string recover(const std::string& id) override {

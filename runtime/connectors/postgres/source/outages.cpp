@@ -40,7 +40,7 @@ Duration SourceOutages::failed(const Error& error, TimePoint now) {
     last_notice_ = now;
     detail::notice(options_, "from_postgres", subject_ + text);
   }
-  reach_.set_in_outage(true);
+  health_probe_.set_in_outage(true);
   return backoff_.next();
 }
 
@@ -48,7 +48,7 @@ void SourceOutages::succeeded() {
   has_succeeded_ = true;
   missing_since_.reset();
   backoff_.connected();
-  reach_.set_in_outage(false);
+  health_probe_.set_in_outage(false);
   if (std::exchange(last_notice_, std::nullopt)) detail::notice(options_, "from_postgres", subject_ + "reads again");
 }
 

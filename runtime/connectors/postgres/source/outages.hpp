@@ -15,9 +15,12 @@ namespace penstock::postgres {
 // thread.
 class SourceOutages {
  public:
-  SourceOutages(const std::string& name, const Query& query, detail::HealthProbe& reach)
-      : subject_("'" + name + "' "), options_(query.options.reconnect), reach_(reach), backoff_(options_) {}
-  ~SourceOutages() { reach_.set_in_outage(false); }
+  SourceOutages(const std::string& name, const Query& query, detail::HealthProbe& health_probe)
+      : subject_("'" + name + "' "),
+        options_(query.options.reconnect),
+        health_probe_(health_probe),
+        backoff_(options_) {}
+  ~SourceOutages() { health_probe_.set_in_outage(false); }
   SourceOutages(const SourceOutages&) = delete;
   SourceOutages& operator=(const SourceOutages&) = delete;
 
@@ -29,7 +32,7 @@ class SourceOutages {
  private:
   const std::string subject_;
   const ReconnectOptions& options_;
-  detail::HealthProbe& reach_;
+  detail::HealthProbe& health_probe_;
   detail::Backoff backoff_;
   bool has_succeeded_ = false;
   std::optional<TimePoint> last_notice_;

@@ -100,7 +100,7 @@ class PostgresSink final : public TransactionalSink<T> {
   explicit PostgresSink(std::shared_ptr<const PostgresTarget> target)
       : TransactionalSink<T>("to_postgres"),
         writer_(PostgresWriter::make(std::move(target), shape_of<T, ShapeUse::kWriteNames>(), typeid(T), *this)) {
-    this->set_reach(writer_->make_reach());
+    this->set_health_probe(writer_->make_health_probe());
   }
 
   std::string recover(const std::string& id) override { return writer_->recover(id); }

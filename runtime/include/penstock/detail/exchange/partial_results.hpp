@@ -56,9 +56,7 @@ class PartialResultsOf final : public PartialResults {
         fold_.add(group.state, input);
         Groups::extend(group.span, time);
       } else if constexpr (kIsSession) {
-        Group next{group.extra, {time, time, 1}, fold_.first(input)};
-        groups_.close(lane, found);
-        Groups::begin(lane, key, std::move(next));
+        groups_.replace(*found, Group{group.extra, {time, time, 1}, fold_.first(input)});
         ++size_;
       }
     } catch (...) {

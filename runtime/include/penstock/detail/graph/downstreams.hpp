@@ -52,7 +52,7 @@ class Downstreams {
   void watch() PENSTOCK_REQUIRES(shape_mutex());
 
   // The same for a stream whose elements a snapshot may have to record.
-  void show_to_saving() PENSTOCK_REQUIRES(shape_mutex());
+  void show_to_snapshots() PENSTOCK_REQUIRES(shape_mutex());
   bool is_recorded() const { return is_recorded_.load(std::memory_order_acquire); }
   // The same for show_elements, after watch().
   void show_to_samples() { is_inspected_ = true; }

@@ -4,22 +4,13 @@
 // such an end completes no window, and no file that would replace another one.
 #pragma once
 
-#include <cstdint>
-#include <string>
+#include "penstock/detail/files/end_of_input.hpp"
 
 namespace penstock::detail {
 
 class NodeBase;
 
-enum class InputEnd : std::uint8_t {
-  kComplete,     // also after the program's own stop() or close(), and after a signal to a live source
-  kInterrupted,  // a signal has stopped a finite source
-  kFailed,       // an error has stopped a source, or a finite job has lost elements in an outage or at a limit
-};
-
 InputEnd input_end_of(NodeBase& node);
-// Returns the reason why the input is not complete, for a message. Returns null if it is complete.
-const char* text_of_end(InputEnd end);
 
 // Whether all elements of this node come from finite sources.
 bool has_finite_input(NodeBase& node);

@@ -43,6 +43,8 @@ class NodeMeter {
   void did_in_block(std::uint64_t elements) { add(in_blocks_, elements); }
   void set_unwritten(std::uint64_t elements) { unwritten_.store(elements, std::memory_order_relaxed); }
   void failed(const std::exception_ptr& error, std::string origin = {});
+  // Counts further elements that have failed with the last error.
+  void add_failed(std::uint64_t elements) { add(failed_, elements); }
   bool has_failed() const { return failed_ > 0; }
   void add_rowless() { add(rowless_, 1); }
   void add_dropped(std::uint64_t elements) { dropped_.fetch_add(elements, std::memory_order_relaxed); }

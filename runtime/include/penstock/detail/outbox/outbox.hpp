@@ -43,7 +43,7 @@ class Destination {
   // Returns the id of the node in its state, also without markers. It is empty unless another copy can take over.
   const std::string& id_among_copies() const { return id_among_copies_; }
   // Lets a standby take over if only this copy cannot reach the server. Call it in the constructor.
-  void set_reach(std::shared_ptr<HealthProbe> reach) { reach_ = std::move(reach); }
+  void set_health_probe(std::shared_ptr<HealthProbe> health_probe) { health_probe_ = std::move(health_probe); }
 
  private:
   friend class Sender;
@@ -51,7 +51,7 @@ class Destination {
   std::atomic<bool> is_cancelled_{false};
   std::atomic<bool> is_attached_{false};
   std::shared_ptr<Lease> lease_;
-  std::shared_ptr<HealthProbe> reach_;
+  std::shared_ptr<HealthProbe> health_probe_;
   Shard shard_;
   std::string id_among_copies_;
 };

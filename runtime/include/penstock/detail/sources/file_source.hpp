@@ -135,10 +135,10 @@ class FileSource : public CoroutineNode {
   std::shared_ptr<BlockExecutor> executor_;
 };
 
-// Adds the type of the records to FileSource: it owns the batch, and pushes its records downstream.
 // Returns whether the node is a source that reads files to their end, without waiting for more.
 bool reads_finite_files(const NodeBase& node);
 
+// Adds the type of the records to FileSource: it owns the batch, and pushes its records downstream.
 template <class T>
 class FileNode final : public FileSource, public Outlet<T> {
  public:

@@ -26,7 +26,7 @@ struct PartialSpan {
 // two slices of a grid. F is a Fold, and the owner keeps its own data about each group in an Extra.
 //
 // A key has at most one open group in each lane. The owner decides whether an element may join that group. Otherwise it
-// begins another one, which closes the earlier group. An entry moves only when it is closed. It is not thread-safe.
+// must close that group before it begins another one. An entry moves only when it is closed. It is not thread-safe.
 template <class K, class F, class Extra>
 class PartialAggregator {
  public:
@@ -54,6 +54,11 @@ class PartialAggregator {
     lane.open.erase(position);
     return closed;
   }
+  // Closes the group of this entry, and opens the next one of its key in its place. That needs no search.
+  void replace(Entry& open, Group&& next) {
+    closed_.emplace(open.first, std::move(open.second));
+    open.second = std::move(next);
+  }
   // Opens a group. The key must have no open group in the lane.
   [[gnu::always_inline]] static Entry& begin(Lane& lane, const K& key, Group&& group) {
     return *lane.open.try_emplace(key, std::move(group)).first;
@@ -78,8 +83,8 @@ class PartialAggregator {
   Slabs<Entry> closed_;
 };
 
-// Call it in a catch block if a window could not merge a partial result. All elements of that result are lost, so the
-// window's error policy applies once for each. Then each row that the window has taken counts as used or as failed.
+// Call it in a catch block if a window could not merge a partial result. All elements of that result are lost, so each
+// counts as failed, and gets a dead letter if the window's policy makes these.
 void fail_partial_result(NodeBase& window, std::uint64_t elements, Delivery& delivery);
 
 }  // namespace penstock::detail

@@ -57,7 +57,7 @@ class PostgresWriter {
 
   virtual std::string recover(const std::string& id) = 0;
   virtual void commit(const void* rows, std::size_t count, Shipment& shipment) = 0;
-  virtual std::shared_ptr<HealthProbe> make_reach() const = 0;
+  virtual std::shared_ptr<HealthProbe> make_health_probe() const = 0;
 };
 
 // Reads the rows of one from_postgres() from start() to stop(). The source's coroutine calls next(), then take() for

@@ -1,0 +1,20 @@
+// Says whether a stream has ended with all of its input. Only then may its output replace a file.
+#pragma once
+
+#include <cstdint>
+
+namespace penstock::detail {
+
+// The values are ordered from the best end to the worst. graph/input_end.hpp finds the value for a node.
+enum class InputEnd : std::uint8_t {
+  kComplete,     // also after the program's own stop() or close(), and after a signal to a live source
+  kInterrupted,  // a signal has stopped a finite source
+  kFailed,       // an error has stopped a source, or a finite job has lost elements in an outage or at a limit
+};
+
+// Returns the reason why the input is not complete, for a message.
+inline const char* text_of_end(InputEnd end) {
+  return end == InputEnd::kFailed ? "its input is incomplete after an error" : "the input was not read to its end";
+}
+
+}  // namespace penstock::detail
