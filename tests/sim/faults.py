@@ -81,7 +81,7 @@ FAULTS = [
     ("a failed task counts as a message", "sending.cpp", "out.end(), is_sent);", "out.end(), [](auto&) { return true; });"),
     ("a deadline does not wake the client", "core.cpp", "  if (!deadlines_.empty() && (!next", "  if (false && (!next"),
     ("a dropped element of a lost run gets a task", "../run_task.cpp",
-     "    if (input.empty()) return all.add(std::string_view());  // dropped before\n", ""),
+     "    if (input.empty()) return all.add(std::string_view());  // a filter has dropped the element before\n", ""),
     ("a lost run is not split", "tasks.cpp",
      "  const bool is_run = task.is_run;", "  const bool is_run = false;"),
     ("values overtake a failed element of their run", "../run_cells.cpp",

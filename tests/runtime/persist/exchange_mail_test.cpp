@@ -95,7 +95,8 @@ TEST_F(ExchangeMail, APartialResultThatCannotBeMergedFailsOnceForEachOfItsElemen
   input.is_finite = false;
   job.options.every = 1s;
   use([](const Parcels& in) {
-    const auto totals = in.exchange().by(&Parcel::key, {.max_keys = 1}).sum(&Parcel::value).named("totals");
+    const auto totals =
+        in.exchange().named("mail").by(&Parcel::key, {.max_keys = 1}).sum(&Parcel::value).named("totals");
     totals.on_error(ErrorPolicy::skip());
     detail::watch(*in.pin()->graph());
     return totals.map(parcel_of_total);
