@@ -1,4 +1,6 @@
-// The unfinished tasks that the client can do without. See TaskPort::make_optional().
+// Lists tasks that the client can do without, so that the Driver can cancel them instead of waiting for workers. For
+// example, if a stream has no function for workers to run, the client can parse the blocks of its file itself. So it
+// cancels the tasks of these blocks when workers are missing. TaskPort::make_optional() marks a task as optional.
 #pragma once
 
 #include <memory>

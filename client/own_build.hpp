@@ -1,4 +1,6 @@
-// Tells the scheduler which versions of this program's own libraries its tasks need.
+// A worker may run the same program as the client, but with another version of one of the program's own shared
+// libraries. Its results could then differ. So the client's Driver adds the versions of these libraries to each plan,
+// and the scheduler prefers workers that have the same ones.
 #pragma once
 
 #include <algorithm>
@@ -18,9 +20,11 @@ namespace penstock::client {
 // unloaded. Thread-safe.
 class OwnBuild {
  public:
+  // `is_exact` is ClientOptions::exact_build. With it, tasks never run on workers that have other versions.
   explicit OwnBuild(bool is_exact) : is_exact_(is_exact) {}
 
-  // Adds the libraries to the plan. Named tasks are not this program's code, so its libraries do not count for them.
+  // Adds the libraries to the plan, unless it has only tasks that workers know by name. Those are not this program's
+  // code, so its libraries do not count for them.
   void add_to(v1::PlanDefinition& plan) {
     const auto is_named = [](const std::string& module) { return module.starts_with(detail::kNamedTask); };
     if (std::all_of(plan.modules().begin(), plan.modules().end(), is_named)) return;
@@ -38,6 +42,7 @@ class OwnBuild {
  private:
   const bool is_exact_;
   detail::Mutex mutex_;
+  // This is the value of library_generation() when libraries_ was listed.
   std::uint64_t generation_ PENSTOCK_GUARDED_BY(mutex_) = detail::library_generation();
   std::vector<detail::Library> libraries_ PENSTOCK_GUARDED_BY(mutex_) = detail::own_libraries();
 };

@@ -1,5 +1,6 @@
-// The timers of a client: functions that the thread of its link to the scheduler calls at a given time. See
-// TaskPort::remind().
+// The timers of a client. A *reminder* is a function that must run at a given time, for example to send a run that has
+// not filled up. User functions can block an event loop, so the thread of the link to the scheduler calls the reminders
+// instead. The Driver owns this queue, and TaskPort::remind() adds to it.
 #pragma once
 
 #include <map>
@@ -18,6 +19,7 @@ class Reminders {
  public:
   using Reminder = absl::AnyInvocable<void(TimePoint)>;
 
+  // A caller that may want to remove the reminder passes a `key`, and later gives remove() the same time and key.
   void add(TimePoint at, Reminder reminder, const void* key = nullptr) {
     const detail::MutexLock lock(mutex_);
     waiting_.emplace(std::pair(at, key), std::move(reminder));

@@ -1,6 +1,9 @@
-// Makes the cells of runs, and takes them apart. A *run* is a group of consecutive elements that travel as one task,
-// and a *cell* receives the outcome of a task. A run's cell has either the values of all its elements, or *parts*,
-// which are further cells.
+// A *run* is a group of consecutive elements that travel as one task, and one *cell* receives its outcome. But each
+// element needs its own result or error, and some may finish later than the others. So a run's cell has either the
+// values of all its elements, or *parts*, which are further cells. For example, if the third of five elements must run
+// again, there are three parts, with two, one and two elements.
+//
+// These functions build such cells, and take them apart. run_task.cpp and the nodes of distributed streams use them.
 #pragma once
 
 #include <cstddef>
@@ -22,6 +25,7 @@ Outcome outcome_of(std::vector<std::string_view> values, std::shared_ptr<const v
 // Collects the outcomes of consecutive elements into one cell. Neighbouring values share a part. It is not thread-safe.
 class RunBuilder {
  public:
+  // `owner` keeps the memory of the values, and `each` is the run time of one. It reserves room for `expected` values.
   RunBuilder(std::shared_ptr<const void> owner, Duration each, std::size_t expected);
 
   void add(std::string_view value) { values_.push_back(value); }

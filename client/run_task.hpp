@@ -1,5 +1,6 @@
-// Runs a plan on a run of elements as one task, and gives each element its own outcome. A *run* is a group of
-// consecutive elements of a stream, and a plan lists the functions of a task.
+// Sends a *run*, a group of consecutive elements of a stream, to the workers as one task, because a task for each quick
+// element would cost more than its functions. Each element still gets its own result, error and retries. The client's
+// Driver calls submit_run().
 //
 // The core treats the run like any other task, so it survives lost workers and connections. An element that fails in it
 // becomes a task of its own, and the core decides whether it runs again. If the whole run fails, for example because it
@@ -37,9 +38,14 @@ class RunPort {
 
   virtual ~RunPort() = default;
 
+  // Returns how many elements a run of this plan should have at most.
   virtual std::size_t longest_run(const PlanPtr& plan, detail::Want want) = 0;
+  // Submits a run whose inputs are encoded in `batch`. `position` is its position in the client's queue, and 0 means
+  // the end.
   virtual Submitted submit_whole(const PlanPtr& plan, detail::Payload batch, TaskId position) = 0;
+  // Submits one element as a task. `before` has the position of its run, and its failure there if it had one.
   virtual detail::CellPtr submit_one(const PlanPtr& plan, std::string input, detail::Want want, InRun before) = 0;
+  // Reports the total run time and result size of so many elements, from which the length of later runs follows.
   virtual void measured(const PlanPtr& plan, Duration run, std::size_t elements, std::size_t bytes) = 0;
   virtual void cancel_part(const detail::CellPtr& cell) = 0;
   // Reads the failure of an item of a TaskBatchResult.

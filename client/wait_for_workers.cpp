@@ -1,4 +1,6 @@
-// Implements Client::wait_for_workers(), which also starts the workers of an uploaded program.
+// Implements Client::wait_for_workers(), which blocks until the cluster has a given number of workers. If the client
+// uploads its program, waiting alone would never end: the machines of the cluster start an uploaded program only when a
+// task needs it. So the function first submits a trivial task in that case.
 #include <algorithm>
 #include <chrono>
 #include <string>

@@ -1,5 +1,7 @@
-// Amounts of resources and of their named units, in the form that client, scheduler and worker share. A *unit* is one
-// item of a resource, such as a particular GPU. This header does not depend on protobuf.
+// A task can require resources of its worker, such as half a GPU. The scheduler decides what the task gets, and tells
+// the worker. This file has the types in which both count resources, and converts them to and from messages. A *unit*
+// is one named item of a resource, such as a particular GPU. For example, half of the GPU "0" is the amount {"GPU":
+// 500} with the units {"GPU": {"0": 500}}. This header does not depend on protobuf.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,12 @@
-// The form of an uploaded file: the program, and then each of its own libraries with a label after it.
+// A client can upload its program to machines that do not have it, the *hosts*. The program may need shared libraries
+// that were built with it, so the client appends them to the same file. This header defines that format.
+// client/own_program.cpp writes it, and worker/supervisor/uploaded_libraries.cpp reads it.
 //
-// The kernel ignores bytes at the end of a program. So a host that knows no labels runs the file with its own
-// libraries, and the scheduler need not know them. The SHA-256 of the file changes with each library.
+//   program | library 1 | label 1 | library 2 | label 2
+//
+// The kernel ignores bytes at the end of a program. So a host that knows nothing of labels can still run the file, with
+// the libraries that are installed there, and the scheduler need not know the format. The SHA-256 of the file changes
+// with each library.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,10 @@
-// Writes and reads the messages TaskBatch and TaskBatchResult of cluster.proto. Protobuf would allocate an object and a
-// string for each item, which costs more than a short task.
+// Short tasks travel in batches: a TaskBatch has the inputs of many tasks, and a TaskBatchResult has an *item* with the
+// result of each (cluster.proto). Protobuf would allocate an object and a string for each of them, which costs more
+// than a short task. So the client and the worker write and read these two messages with the code here.
+//
+// The bytes are ordinary protobuf: each field has a tag, its length with 7 bits in each byte, and its content. An input
+// is field 1 of the batch. An item is field 1 of the result, and has either a value as its own field 1, or a failure as
+// field 2.
 #pragma once
 
 #include <array>

@@ -1,5 +1,7 @@
-// Reads the text after the `=` in a configuration file: its quotes, comment and list. config_file.hpp handles the lines
-// and the names.
+// Reads the text after the `=` in a line of a configuration file: it removes quotes and the comment, and splits lists.
+// For example, `["a.so", "b.so"]  # tasks` has the values a.so and b.so. The rules depend on the Kind of the option.
+// They are strictest for a secret, which must never be shortened unnoticed. config_file.hpp handles the lines and the
+// names, and calls these functions.
 #pragma once
 
 #include <cstdint>

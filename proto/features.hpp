@@ -1,5 +1,7 @@
-// Features are additions to the protocol that the other side must know. Each side lists its features in its greeting,
-// and uses one only if the other side has listed it too. The top of cluster.proto has all rules.
+// Clients, workers and the scheduler of one cluster may have different versions of Penstock. A *feature* is an addition
+// to the protocol that works only if the other side knows it too. Each side lists its features in its *greeting*, the
+// first message of a session, and uses one only if the other side has listed it too. The top of cluster.proto has all
+// rules.
 #pragma once
 
 #include <algorithm>

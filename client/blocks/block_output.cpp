@@ -13,7 +13,9 @@
 namespace penstock::detail {
 namespace {
 
-// Partial results and rows count for about as much as a run, so that the same limits bound the work before a snapshot.
+// A section of partial results or rows takes a slot of the in-flight limit for each element, up to the first constant,
+// and at least one for each kBytesOfSlot. So it counts for about as much as a run, and the same limits bound the work
+// before a snapshot.
 constexpr std::size_t kUsualSlotsOfSection = 1024;
 constexpr std::size_t kBytesOfSlot = 512;
 
@@ -51,8 +53,8 @@ bool BlockOutput::claim_sinks() const {
   return true;
 }
 
-// The sink cannot stay until the turn of the output, because the queue may wait for a delivery that only dismantle()
-// releases.
+// The rows are written now, because the sink cannot wait until the output reaches it. The queue in which the output
+// waits may itself wait for a delivery that only the sink's dismantle() releases.
 void BlockOutput::before_dismantle(const NodeBase& sink) const {
   const auto hold = GraphHold::if_alive(sink.graph());
   if (!hold) return;
@@ -65,8 +67,9 @@ void BlockOutput::before_dismantle(const NodeBase& sink) const {
   });
 }
 
-// A sink that the program has removed gets its rows only in place of a new node, which cannot take them. The sink
-// exists for as long as its section is not over, because of before_dismantle().
+// Gives a sink its rows, at most once. If the program has disconnected that sink, it still gets them if a new node has
+// taken its place, because the new node cannot take encoded rows. Otherwise they are dropped. The sink exists until
+// `is_over` is set, because before_dismantle() calls this function.
 void BlockOutput::write_rows(std::size_t index, Delivery& delivery) const {
   if (section(index).bytes == 0 || std::exchange(section(index).is_over, true)) return;
   std::size_t before = index - 1;
@@ -114,7 +117,8 @@ bool BlockOutput::suits_all_steps(IntervalCheck check) const {
   return true;
 }
 
-// The source drops its blocks when the graph changes, but it cannot take back an output.
+// Warns of nodes that were connected after the block was planned, and so have no section. When the graph changes, the
+// source drops its pending blocks, but it cannot take back an output that it has sent.
 void BlockOutput::warn_of_new_branches(std::size_t index) const {
   if (!step(index).checked_shape.take_change()) return;
   for (const NodePtr& branch : downstreams_of(step(index).node)) {

@@ -1,4 +1,10 @@
-// The results of a part of a block, or of a watermark interval, in the client.
+// When a worker has processed a block of a file, the client must give its results to the right nodes: partial sums to a
+// window, encoded rows to a sink, and so on. BlockOutput does that. The executor (executor.hpp) makes one for each
+// *part*, which is a range of records that the worker has completed.
+//
+// A *step* stands for one node in the task of the block, and the steps form a tree (pipeline.hpp). A *section* has the
+// results of one step. After event_time(), the worker divides a part further into *watermark intervals*
+// (watermark_intervals.hpp), and each of these gets a BlockOutput too.
 #pragma once
 
 #include <cstddef>
@@ -25,7 +31,7 @@ class BlockOutput final : public RowsInFlight, public std::enable_shared_from_th
     std::shared_ptr<const BlockPipeline> pipeline;
     CellPtr owner;    // This cell owns the bytes of the sections.
     Duration each{};  // The worker has needed this time for each record.
-    // These two members are those of the BlockReport::Part.
+    // The records of the part begin in `first_line`, or up to `lines` later, by the worker's count.
     std::uint64_t first_line = 0;
     std::uint64_t lines = 0;
     OriginId origin = 0;  // This is the origin of the first line.
@@ -35,10 +41,12 @@ class BlockOutput final : public RowsInFlight, public std::enable_shared_from_th
   BlockOutput(Block block, std::size_t first, std::size_t end, Decoder& in);
 
   // The executor calls the next two functions for the output of a part, in this order and on the thread of the source.
-  // claim_sinks() returns false if one of the sinks was destroyed. Then the output must not be sent.
+  // claim_sinks() registers the output with the sinks for which it has rows. It returns false if one of them was
+  // destroyed, and then the output must not be sent. send() passes the output to the first step.
   bool claim_sinks() const;
   void send(NodeBase& source, OriginId origin, Delivery& delivery);
 
+  // Writes the rows for a sink that is being destroyed, before the output has reached that sink.
   void before_dismantle(const NodeBase& sink) const override;
 
   // ---- for the steps
@@ -54,7 +62,8 @@ class BlockOutput final : public RowsInFlight, public std::enable_shared_from_th
   std::shared_ptr<const BlockOutput> read_interval(std::size_t index, Decoder& in) const;
   // Returns whether all steps of a watermark interval accept their sections.
   bool suits_all_steps(IntervalCheck check) const;
-  // Counts the elements of the steps with a slow path, and warns when a step has got many.
+  // Counts the elements of each step whose work the client could only get in a slow way, such as single elements
+  // instead of partial sums. Logs the step's warning when it has got many.
   void note_slow_paths() const;
   // Passes the output to the branches of a step whose node exists. `ticket` has the slots of the last gate.
   void enter_branches(std::size_t index, const Ticket& ticket, Delivery& delivery) const;
@@ -66,16 +75,21 @@ class BlockOutput final : public RowsInFlight, public std::enable_shared_from_th
   };
 
   const BlockStep& step(std::size_t index) const { return *block_.pipeline->steps[index]; }
+  // Returns the index after the last step that descends from this one.
   std::size_t end_of(std::size_t index) const { return step(index).sent.end; }
   const OwnSection& section(std::size_t index) const { return sections_[index - first_]; }
 
+  // Returns whether the node `branch` has a step directly after the step `index`.
   bool has_branch(std::size_t index, const NodeBase& branch) const;
   void write_rows(std::size_t index, Delivery& delivery) const;
   void warn_of_new_branches(std::size_t index) const;
+  // enter() gives a step its section. leave() passes the output on to the step's branches, either at once or after the
+  // output has waited in the step's node.
   void enter(std::size_t index, NodeBase& from, const Ticket& ticket, Delivery& delivery) const;
   void leave(std::size_t index, const Ticket& ticket, Delivery& delivery) const;
 
   Block block_;
+  // This is the index of the step that sections_[0] belongs to.
   const std::size_t first_;
   std::vector<OwnSection> sections_;
 };

@@ -1,4 +1,6 @@
-// Makes elements of a distributed stream from the results of a block, and owns their slots.
+// The results of a block must stay in order with the other elements of their stream, and count in its in-flight limit.
+// But the gate of scatter() and the queue of gather() take only RemoteElements. So BlockResults wraps the results, the
+// *output* (block_output.hpp), in a RemoteElement. The steps in client/streams/steps/ and pipeline.cpp use it.
 #pragma once
 
 #include <cstddef>
@@ -25,11 +27,14 @@ class BlockResults final : public SlotOwner, public std::enable_shared_from_this
 
   explicit BlockResults(Deliver deliver = nullptr) : deliver_(std::move(deliver)) {}
 
-  // Call it once, when the gate has given the output its slots.
+  // Returns the element that stands for the output after a gate. Call it once, when the gate has given the output its
+  // slots.
   RemoteElement admitted(std::shared_ptr<SlotOwner> gate, std::size_t slots, std::size_t bytes, EventNanos watermark);
-  // The elements of the next two functions keep the slots of the output with this ticket. `owner` keeps the values
-  // alive, and each value has taken the time `each`.
+  // Returns an element that stands for the output in a queue. `output` is the ticket that has the output's slots, and
+  // the element keeps these slots.
   static RemoteElement queued(const Ticket& output, Deliver deliver);
+  // Returns an ordinary run of the values that a worker has sent back, which also keeps the slots of `output`. `owner`
+  // keeps the values alive, and each value has taken the time `each`.
   static RemoteElement run_of(const Ticket& output, std::vector<std::string_view> values, Origins origins,
                               CellPtr owner, Duration each);
 
@@ -42,6 +47,7 @@ class BlockResults final : public SlotOwner, public std::enable_shared_from_this
   bool has_plain_elements() const override { return true; }
 
  private:
+  // Makes an element that keeps the ticket `output` instead of having slots of its own.
   RemoteElement within(const Ticket& output, std::size_t elements, Outcome outcome, Origins origins = {});
   RemoteElement element(std::size_t elements, EventNanos watermark, Outcome outcome, Origins origins = {});
 

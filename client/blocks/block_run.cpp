@@ -1,4 +1,14 @@
-// Runs the task of a block on a worker.
+// Runs the task of a block on a worker: it parses the records, passes them to a StepRunner, which applies the nodes
+// after scatter(), and reports the results. It implements BlockStage (penstock/detail/block_task.hpp).
+//
+// The worker leaves everything unusual to the file source in the client, such as a bad row or a function that throws.
+// So it divides the block into *parts*, each of which is either done or left to the source. For example, if row 51 of
+// 100 is bad, there are three parts: 1-50 are done, 51 is not, and 52-100 are done.
+//
+// A *split* is a range of one file (runtime/sources/blocks/block.hpp). A task has one of two forms:
+// - With *notes*, which describe the state of the source's parser, it has one split of bytes. read_block() gives them
+//   to a FileParser.
+// - Without notes, it has splits that count records, as in a Parquet file. read_splits() uses a FileReader for each.
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -35,6 +45,7 @@ struct BlockStage::Output {
   std::string results;
   std::vector<StepRunner::Work> work;  // Each function has one entry.
   std::chrono::nanoseconds time{};
+  // So many entries of `work` were reported to the dashboard. run() reports the first, and tally() each further one.
   std::size_t tallied = 1;
 };
 
@@ -106,6 +117,8 @@ class BlockRun {
   }
 
  private:
+  // The result of parse(). kNone means that no further record is available, and kBusy that the reader must be called
+  // again. Parsing continues after kBad, but not after kUnreadable.
   enum class Record : std::uint8_t { kNone, kGood, kBad, kUnreadable, kBusy };
 
   bool is_at_limit() const {
@@ -145,6 +158,7 @@ class BlockRun {
     }
   }
 
+  // Makes reader_ stand at the first record of the split. Returns false if that fails.
   bool open(const Split& split, const std::shared_ptr<FollowedFile>& file) {
     output_.report.is_unseen = false;
     path_ = split.path;
@@ -183,7 +197,9 @@ class BlockRun {
     return false;
   }
 
-  // Returns false if the source must read the rest. No part may end between \r and \n.
+  // Parses the next bytes of the block, and processes their records. Returns false if the source must read the rest,
+  // for example because the records have changed the state of the parser. No part may end between \r and \n, so a final
+  // \r waits for the next call.
   bool take(std::string_view bytes, bool is_last) {
     const bool had_return = std::exchange(has_return_, !is_last && bytes.ends_with('\r'));
     if (has_return_) bytes.remove_suffix(1);
@@ -207,10 +223,11 @@ class BlockRun {
     return false;
   }
 
-  // A warning belongs to the next record.
+  // Parses several records into batch_ without moving past them, and returns their number. Returns 0 if the next record
+  // needs parse(), for example because a warning is pending, which belongs to that record.
   std::size_t peek(BatchReader& reader) { return batch_.is_cut() || warnings_ > 0 ? 0 : reader.peek(batch_); }
 
-  // Returns how many of the records it has taken.
+  // Processes the records that peek() has parsed, until a limit is reached. Returns how many it has taken.
   std::size_t take_peeked(BatchReader& reader, std::size_t records) {
     std::size_t counted = 0;
     const auto count_until = [&](std::size_t end, bool are_done) {
@@ -235,6 +252,7 @@ class BlockRun {
     count(std::exchange(warnings_, 0) == 0 && record == Record::kGood && apply(batch_[0]), 1);
   }
 
+  // Passes a record through the steps. Returns false if the source must read that record itself.
   bool apply(void* record) {
     if (++records_ <= shown_) return false;
     setup_->file_name.set(record, path_);
@@ -262,7 +280,8 @@ class BlockRun {
     }
   }
 
-  // Adds the bytes since the last record to a part.
+  // Adds the records, and the bytes since the last call, to the open part. If `is_done` differs from that of the open
+  // part, a new part begins first.
   void count(bool is_done, std::size_t records) {
     const FileParser::Progress now = parser_ ? parser_->progress() : FileParser::Progress{0, line_, 0};
     if (!parser_) appended_ += records;  // Without a parser, each record counts as a byte.
@@ -276,7 +295,8 @@ class BlockRun {
     if (steps_.is_part_full()) end_part();
   }
 
-  // A part that is not done ends after the results of the next record, which stay for the next part.
+  // Adds the open part to the report. Only a done part takes the results from steps_. When another part ends, steps_
+  // already has the results of the next good record, and they belong to the next part.
   void end_part() {
     if (part_.is_done) {
       steps_.end_part(output_.results);
@@ -298,12 +318,17 @@ class BlockRun {
   std::unique_ptr<FileParser> parser_;
   std::unique_ptr<PausedReaders::Reader> reader_;  // Splits of records have a reader instead of a parser.
 
+  // The parser has got `appended_` bytes, and `used_` of them belong to parts already.
   std::uint64_t appended_ = 0;
   std::uint64_t used_ = 0;
+  // take() has held back a final \r.
   bool has_return_ = false;
+  // This is how far the parser had come at the last count().
   FileParser::Progress last_{};
+  // This counts the parser's suppressed warnings. The source must read a record with a warning, in order to log it.
   std::size_t warnings_ = 0;
   std::size_t records_ = 0;
+  // So many first records are left to the source: see kShownRecords.
   std::size_t shown_ = 0;
   std::uint64_t line_ = 0;  // This is the line of the last record.
 
@@ -311,6 +336,7 @@ class BlockRun {
   std::size_t results_before_ = 0;
 };
 
+// Reports the calls of the running stage to the dashboard, and corrects its measured time by `longer`.
 void tell_meter(std::size_t calls, std::chrono::nanoseconds longer) {
   StageMeter* const meter = task_context().meter;
   if (meter == nullptr) return;
@@ -347,7 +373,8 @@ void BlockStage::decode(Decoder& input, Value& value) {
   if (input.read(block.head)) input.view(block.bytes);
 }
 
-// The first function also gets the time for parsing and folding.
+// The time of the whole block is measured for the first stage. So this function subtracts the times of the later
+// functions, and the first function keeps the time for parsing and aggregating.
 void BlockStage::run(const void* bound, Value& value, RecordBatch& batch, Encode encode_record) {
   Output output;
   BlockRun(*static_cast<const BoundBlock*>(bound), batch, encode_record, output).run(value.get<Input>());

@@ -1,3 +1,9 @@
+// The *pipeline* (pipeline.hpp) lists the work that a worker does for each block. It *grows* when a further node can
+// join it, such as a look_up() whose table has become complete.
+//
+// A pipeline without user functions is *optional*: the client can do all its work, so the stream must not wait for
+// workers. While there are none, the executor submits an *invitation*, an empty block that asks for workers. The source
+// reads its files itself until that task succeeds.
 #include "client/blocks/executor.hpp"
 
 #include <algorithm>
@@ -160,8 +166,8 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
   // A stream without a function also works without workers.
   bool is_optional() const { return !pipeline().has_stages; }
 
-  // Uploads and launchers begin only when a task waits. So an empty block waits, and its result shows that workers are
-  // ready.
+  // Submits an invitation, or takes the result of the last one. The cluster uploads programs and launches workers only
+  // when a task waits. So an empty block waits, and its result shows that workers are ready.
   void invite() {
     if (invitation_ && !invitation_->settled()) return;
     const TimePoint now = std::chrono::steady_clock::now();
@@ -178,6 +184,7 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
     port_->make_optional(invitation_, true);
   }
 
+  // Logs why an invitation has failed, unless it was cancelled or the same reason was logged last time.
   void log_refusal(const Cell& invitation) {
     if (!invitation.outcome().error) return;
     try {
@@ -209,7 +216,8 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
     return work;
   }
 
-  // The earlier tasks stay valid, unless the graph has changed too. Then the source asks for another executor.
+  // Uses a longer pipeline for the next tasks. The earlier tasks stay valid. If the graph has changed too, it does
+  // nothing, because the source then asks for another executor.
   void grow() {
     try {
       Work more = find_work();

@@ -1,4 +1,6 @@
-// Makes the tasks of the blocks of a file source, and passes their results on.
+// A file source is part of the runtime, which has no network code. To let workers read its blocks, it needs a
+// BlockExecutor (runtime/sources/blocks/block.hpp). This file makes the executor that submits each block as a task of
+// the cluster, and gives the results to the nodes after scatter(). The BlockPlanner of the scatter() calls it.
 #pragma once
 
 #include <memory>
@@ -18,8 +20,9 @@ struct ExecutorParts {
   BlockPlanner& planner;
 };
 
-// Returns `before` if that executor does the same work. If the nodes after the scatter() allow no blocks, the message
-// of the status is the obstacle. The scatter() must have an entry for blocks.
+// Returns an executor for the present shape of the graph. `before` is the previous executor or null, and is returned
+// again if it does the same work. If the nodes after the scatter() allow no blocks, the message of the status gives the
+// cause and the remedy. Scatter::entry_for_blocks() must not be null.
 absl::StatusOr<std::shared_ptr<BlockExecutor>> make_block_executor(const ExecutorParts& parts,
                                                                    std::shared_ptr<BlockExecutor> before);
 

@@ -1,7 +1,9 @@
-// The readers of a worker that have stopped within a file.
+// Lets a worker continue to read a file where an earlier task has stopped. block_run.cpp uses it for tasks that read a
+// *split*, which is a range of records of a file.
 //
-// A large row group needs many tasks, and a new reader would pass over all of its earlier pages. So a task continues
-// with the reader of an earlier one.
+// A large row group of a Parquet file needs many tasks, and a new reader would pass over all earlier pages of the
+// group. So a task that has read the rows 0 to 999 leaves its reader here, and the task for the rows from 2000 on takes
+// it and skips only 1000 rows.
 #pragma once
 
 #include <list>

@@ -19,7 +19,7 @@
 namespace penstock::detail {
 namespace {
 
-// A table does not count as an input.
+// Returns whether `from` is the only input of `node`. The table of a look_up() does not count as an input.
 bool is_only_input(NodeBase& from, NodeBase& node) {
   const std::vector<Upstreams*> inlets = node.inlets();
   if (inlets.size() != (node.facts().has_table ? 2 : 1)) return false;
@@ -155,7 +155,9 @@ class PipelineFinder {
     return true;
   }
 
-  // Without a function or an aggregate, nothing shows that the workers have the code of this program.
+  // Returns whether blocks should be sent. They should if a step calls a function or aggregates. Otherwise they are
+  // refused if a later node has a function that no block may call, because then nothing shows that the workers have the
+  // code of this program. They are also refused if nothing follows the scatter().
   bool is_useful(Scatter& scatter) {
     if (std::ranges::any_of(steps_, [](const auto& step) { return step->stage || aggregates(step); })) return true;
     for (const NodePtr& node : nodes_after(scatter, kOnlyStreams)) {

@@ -1,4 +1,6 @@
-// Decides whether the workers get the blocks of a file or its single elements, and says why.
+// A large file is read much faster if workers parse its blocks than if the client parses it and sends single elements.
+// But not every graph allows that. The planner decides it when a file source before scatter() asks. If a large file is
+// parsed in the client, the planner logs a warning that tells the user why, and what to change.
 #pragma once
 
 #include <atomic>
@@ -11,14 +13,16 @@
 
 namespace penstock::detail {
 
-// Each scatter() owns one planner. Blocks need four things: a suitable input, nodes that supply steps (pipeline.hpp),
-// workers that are ready, and a gate that suits them. Each check returns its obstacle, which is a cause with a remedy.
-// The warning about a slow path shows the obstacles that have made the decision, so the two cannot disagree.
+// Each scatter() owns one planner. Blocks need four things: a source that feeds only this scatter(), nodes whose work a
+// worker can do (pipeline.hpp), workers that are ready, and an in-flight limit that suits blocks. Each check returns
+// its *obstacle*, which is a text with a cause and a remedy. The warning shows the obstacles that have made the
+// decision, so the two cannot disagree.
 class BlockPlanner {
  public:
   BlockPlanner(Scatter& scatter, PortPtr port);
 
-  // Implements BlockTaker::block_executor(), and logs each new plan at the debug level.
+  // Returns the executor that runs the blocks of this source, or null if there is an obstacle. It implements
+  // BlockTaker::block_executor(), and logs each new plan at the debug level.
   std::shared_ptr<BlockExecutor> executor_for(NodeBase& source, const FileSetup& setup);
 
   // The executor calls the next three functions, on the thread of the source.
@@ -26,8 +30,8 @@ class BlockPlanner {
   void set_lacks_workers(bool lacks);
   void count_records_of_block(std::size_t records) { records_of_blocks_ += records; }
 
-  // Call it after so many single elements. It warns if they are quick and come from a finite file, and if blocks have
-  // brought fewer records meanwhile. It is thread-safe.
+  // scatter() calls it whenever it has sent another `elements` elements outside of blocks. It warns if their tasks are
+  // quick and they come from a finite file, unless blocks have brought more records meanwhile. It is thread-safe.
   void review_single_elements(std::size_t elements);
 
  private:

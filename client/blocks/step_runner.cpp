@@ -15,7 +15,9 @@ namespace {
 
 // A part has at most so many partial results in its watermark intervals, because each may become a result at once.
 constexpr std::size_t kMostPartialsOfIntervals = 4096;
+// A part also ends when one aggregator has so many partial results.
 constexpr std::size_t kMostPartialsOfFold = 131'072;
+// Only one of so many calls of a function is timed, and stands for all of them.
 constexpr std::size_t kOneTimedOf = 64;
 
 }  // namespace

@@ -1,4 +1,10 @@
-// Passes the records of a block through the steps of its plan (block_plan.hpp), on a worker.
+// Does the work of the nodes after scatter() on a worker, for the records of a block. block_run.cpp parses the records
+// and passes them in one by one.
+//
+// Each node is represented by a *step* with an operation, such as calling a function or aggregating
+// (runtime/nodes/block_step.hpp). The steps form a tree. A *part* is a range of records whose results return together,
+// and a *section* has the results of one step for one part. block_plan.hpp has their format. To *fold* an element means
+// to add it to a partial result, such as the sum for its key and window.
 #pragma once
 
 #include <chrono>
@@ -37,6 +43,7 @@ class StepRunner {
 
   // Returns false if a function has thrown. Then the record has left no trace.
   bool add(Value& record, std::uint64_t line);
+  // Returns whether the part has so many values or partial results that the caller should end it.
   bool is_part_full() const { return values_ >= kMostValuesInPart || are_folds_full_; }
   // Appends the sections of the part.
   void end_part(std::string& out);
@@ -49,14 +56,16 @@ class StepRunner {
   std::vector<Work> work() const;
 
  private:
-  // A part enters the in-flight limit as a whole.
+  // A part returns at most about so many single values, because it enters the in-flight limit as a whole.
   static constexpr std::size_t kMostValuesInPart = 1024;
 
-  // The state of one step. It has at most one of the four objects of the operations.
+  // The state of one step. Its operation decides which of `function`, `aggregator`, `intervals` and `sink` it uses, if
+  // any.
   struct Step {
     StepOperation operation = StepOperation::kPass;
     bool moves_argument = false;
     bool branches = false;
+    // The steps that descend from this one follow it in steps_, up to before `end`.
     Step* end = nullptr;
     Step* entry = nullptr;        // Elements skip to this later step if they would only pass the present one.
     const Step* maker = nullptr;  // This step has made the input. It is null if the input is the record.
@@ -88,7 +97,10 @@ class StepRunner {
     std::size_t bytes = 0;  // The element has so many bytes in timed_.
   };
 
+  // Makes the objects of the step and of its descendants, and sets their pointers.
   void link(Step& step, const Step* maker, IntervalMaker* intervals, const BlockPlan& plan);
+  // visit() passes a value through a step and its descendants, and visit_after() only through the descendants.
+  // `is_shared` means that no function may move from the value, because something else still needs it.
   void visit(Step* step, Value* value, bool is_shared);
   void visit_after(Step& step, Value& value, bool is_shared);
   Value* call(Step& step, Value* value, bool& is_shared);
@@ -97,10 +109,13 @@ class StepRunner {
   void append(Step& step, const Value& value);
   void encode_input(const Step& step, const Value& value, std::string& out) const;
 
+  // Gives the aggregators the elements that the present record has made.
   void fold_pending();
   void fold(const Pending& element, EventNanos time, const BlockAggregator::Place& place);
+  // Undoes the counts and bytes of the present record. Throws PartLost if an element of that record was folded already.
   void take_back();
-  // With `before_record`, the counts of the present record stay for the next watermark interval.
+  // Ends the watermark interval (watermark_intervals.hpp) of `clock`, which is the step of an event_time(). With
+  // `before_record`, the counts of the present record stay for the next interval.
   void end_interval(Step& clock, bool before_record = false);
   void write_sections(Step* first, const Step* end, std::string& out, bool before_record = false);
 

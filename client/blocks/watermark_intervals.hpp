@@ -1,14 +1,21 @@
-// Lets a worker aggregate records for windows in event time, although it does not know the watermark before the block.
+// Lets a worker aggregate the records of a block for windows in event time, with the same results as if the client had
+// got them one by one. The difficulty is that the watermark decides which elements are late and when windows close, and
+// the worker does not know the watermark before its block. StepRunner uses this file on the worker, and
+// client/streams/steps/window_steps.cpp reads the results in the client.
 //
-// The worker follows the watermark that the block itself shows. The true watermark is the greater of that one and the
-// one before the block. A watermark interval ends whenever the worker's watermark makes results due. So nothing that a
-// window cares about happens within an interval, and each partial result is late as a whole or not at all.
+// The worker computes a watermark from the records of the block alone. The true watermark is the greater of that one
+// and the one before the block. Whenever the worker's watermark makes results due, the worker ends a *watermark
+// interval*, and writes out the partial results that it has collected. For example, with windows of one minute, an
+// interval ends when the watermark passes 12:01, and the next one at 12:02. So no window closes within an interval, and
+// each partial result is late as a whole or not at all.
 //
 // That suffices unless single elements matter, as they do for late(), revisions, sessions, dead letters, max_ahead and
-// max_jump. Then the interval also has its elements, and the client uses them instead if one of them may be behind the
-// watermark. An element that the worker knows to be behind has an interval of its own.
+// max_jump. Then the interval also carries its elements, and the client uses them instead if one of them may be
+// *behind*, which means that it is late or revises a window. An element that the worker knows to be behind has an
+// interval of its own.
 //
-// A total needs no watermark, and with any_order no block of a complete file moves one. Then each part is one interval.
+// A total needs no watermark, and with the option any_order no block of a complete file moves one. Then each part of
+// the block (block_run.cpp) is one interval.
 #pragma once
 
 #include <cstddef>
@@ -29,14 +36,18 @@ namespace penstock::detail {
 // The settings of one window and of the event_time() before it that decide where watermark intervals end.
 struct IntervalRules {
   EventTimeOptions time;
-  // The next three members describe a grid. The size is 0 for other windows.
+  // The next three members describe a *grid*: the windows of tumbling() or hopping(). The size is 0 for other windows.
   Interval size;
   Interval step;
   EventWindowOptions grid;
   std::int64_t gap = 0;  // The gap is 0 except for sessions.
+  // The result of the aggregate does not depend on the order of the elements.
   bool commutes = false;
+  // The result does not depend on how the elements are divided into partial results.
   bool is_exact = false;
+  // The intervals must carry their elements.
   bool has_elements = false;
+  // The worker must follow the watermark, and end intervals when results are due.
   bool has_watermarks = false;
 
   // Returns an encoding without padding, so that equal rules have equal bytes.
@@ -66,7 +77,8 @@ class IntervalMaker {
 
   // Returns the event time. It also appends the element to `encoded`, if intervals have their elements.
   EventNanos take_time(const Value& element, SentLine line, std::string& encoded) const;
-  // Sets place(window) for an element. Returns the watermark from which the element is behind.
+  // Finds the partial result of this window that an element with this time belongs to, and stores that for place().
+  // Returns the lowest watermark at which the element is behind.
   EventNanos locate(std::size_t window, EventNanos time);
   const BlockAggregator::Place& place(std::size_t window) const { return windows_[window].place; }
   bool needs_own_interval(EventNanos behind_from) const { return has_elements_ && behind_from <= watermark_; }
@@ -95,7 +107,9 @@ class IntervalMaker {
   std::string elements_;
   EventNanos newest_ = kUntimed;
   EventNanos watermark_ = kUntimed;
-  EventNanos due_ = kUntimed;  // The true watermark may pass anything at the first element.
+  // The interval ends when watermark_ reaches this time. It starts at the lowest value, because the true watermark may
+  // pass anything at the first element.
+  EventNanos due_ = kUntimed;
 };
 
 }  // namespace penstock::detail

@@ -108,7 +108,7 @@ bool Gate::close_run(Steps& out) {
   return ready_ > 0 && begin_passing(Passes::kReady);
 }
 
-// The reminder may be that of an earlier run.
+// The owner has only one timer, which may have been set for an earlier run. Then the open run needs another one.
 bool Gate::is_run_due(TimePoint now, Steps& out) {
   is_reminded_ = open_.elements > 0 && leaves_at_ > now;
   if (is_reminded_) out.push_back(Step::kRemind);
@@ -123,7 +123,7 @@ bool Gate::begin_passing(Passes what) {
   return true;
 }
 
-// A caller that is passing sees the change by itself.
+// No wake is needed while a caller is passing, because its next pass() sees the free slots.
 bool Gate::wakes() {
   if (passes_ != Passes::kNothing || !((open_.elements > 0 && needs_work()) || may_take_waiting())) return false;
   return !std::exchange(is_waking_, true);

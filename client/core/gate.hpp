@@ -1,6 +1,8 @@
-// Makes the decisions of a *scatter gate*, which applies the in-flight limit of a scatter(): which entry gets a slot,
-// joins a run or waits, and what passes next. A *run* is a group of consecutive elements that travel as one task, and a
-// *ticket* refers to the slots of an element or a run.
+// A fast source must not fill the memory with elements that wait for workers. So each scatter() has a *gate*, which
+// applies its in-flight limit. The gate also groups consecutive elements into *runs*, which travel as one task. This
+// file makes the gate's decisions: which entry gets a slot, joins a run or waits, and what *passes* next to the nodes
+// after scatter(). Its owner, ScatterGate (client/streams/scatter_gate.hpp), carries them out. A *ticket* refers to the
+// slots of an element or a run.
 //
 //   enter() --> waiting --> open run --> ready --> pass()
 //               no slot     have their slots
@@ -112,18 +114,21 @@ class Gate {
   bool is_idle() const {
     return tickets_ == 0 && open_.elements == 0 && waiting_.empty() && passes_ == Passes::kNothing;
   }
+  // Returns the time at which the open run must close, even if it is not full.
   TimePoint leaves_at() const { return leaves_at_; }
   // The number of elements to reserve memory for at kOpenRun.
   std::size_t expected_length(std::size_t first_bytes) const;
 
-  // These functions return totals since the gate was made.
-  std::uint64_t entered() const { return entered_; }  // slots that were taken
+  // These functions return totals since the gate was made: the slots that were taken, the elements and runs that became
+  // ready, and how many of the ready ones have passed.
+  std::uint64_t entered() const { return entered_; }
   std::uint64_t readied() const { return readied_; }
   std::uint64_t passed() const { return passed_; }  // the part of readied() that has passed
 
  private:
-  // A waiting entry completes its emit() when it passes, which can run users' functions. So not every thread may pass
-  // it.
+  // Says what the passing caller may pass on: only ready entries, or waiting ones too. kNothing means that no caller is
+  // passing. A waiting entry completes its emit() when it passes, which can run users' functions. So not every thread
+  // may pass it.
   enum class Passes : std::uint8_t { kNothing, kReady, kAll };
 
   bool begin_passing(Passes what);
@@ -138,6 +143,7 @@ class Gate {
   bool fits_run(const Entry& entry) const;
   bool has_room(const Entry& entry) const;
   bool is_in_pace() const { return !is_in_pace_ || is_in_pace_(); }
+  // Returns whether a thread of the cluster may be idle, so that an element should not wait for a run to fill.
   bool needs_work() const { return tickets_ < in_flight_.useful_threads(); }
   void take(std::size_t bytes, std::size_t slots) {
     in_flight_.take(bytes, slots);
@@ -166,7 +172,9 @@ class Gate {
   TimePoint leaves_at_;
   Passes passes_ = Passes::kNothing;
   bool has_watermark_ = false;  // a watermark has entered, and not passed yet
+  // The owner has got a kRemind, and has still to call is_run_due().
   bool is_reminded_ = false;
+  // wakes() has returned true, and the owner has still to call wake().
   bool is_waking_ = false;
   bool was_full_ = false;  // the limit was reached; cleared when a quarter of it is free
 };

@@ -1,5 +1,6 @@
-// Measures for reports how long emit() has waited at the in-flight limit of a scatter(), and how old the oldest element
-// in flight is.
+// Measures two figures for the report of a scatter(): how long emit() has waited at the in-flight limit, and how old
+// the oldest element in flight is. They show a user whether the workers hold the stream up. ScatterGate
+// (client/streams/scatter_gate.cpp) owns the object.
 #pragma once
 
 #include <chrono>
@@ -20,10 +21,12 @@ class GateTimes {
     blocked_ = blocked(now);
     since_ = is_blocked ? std::optional(now) : std::nullopt;
   }
+  // Returns the total time for which any emit() has waited.
   Duration blocked(TimePoint now) const { return since_ && now > *since_ ? blocked_ + (now - *since_) : blocked_; }
 
-  // Returns the age of the oldest element, from the total numbers of elements. The age is as exact as the calls are
-  // frequent.
+  // Estimates the age of the oldest element in flight, without a time for each element. `entered` and `finished` are
+  // totals since the start. Each call notes `entered` with its time, and the age is that of the oldest note whose
+  // elements have not all finished. So the age is as exact as the calls are frequent.
   Duration oldest(std::uint64_t entered, std::uint64_t finished, TimePoint now) {
     while (!counts_.empty() && counts_.front().entered <= finished) counts_.pop_front();
     if (counts_.empty() || counts_.back().entered < entered) counts_.push_back({now, entered});

@@ -1,4 +1,10 @@
-// Decides how much work goes into one task of accumulate(), keyed_accumulate() or keyed_process(). The code is pure.
+// Decides how much work goes into one task of accumulate(), keyed_accumulate() or keyed_process(). Such a task carries
+// the states of some keys and their next elements, and the worker makes one *call* of the user's function for each
+// element. Small tasks waste time on messages, and large ones delay results and leave threads idle. The nodes in
+// client/keyed/ use these rules. The code uses no clock or thread.
+//
+// keyed_accumulate() delivers the results of each key as they come. keyed_process() works in *rounds*: it sends tasks
+// for many keys, and waits for all of them.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,7 @@
-// The part of the client's Core that counts the memory that futures keep in the program after their tasks have
-// finished. That is the results that have come here, and the *recipes*: the arguments from which a stored result can be
-// made again.
+// Keeps futures from filling the program's memory unnoticed. A future keeps memory after its task has finished: either
+// the result that has come here, or the *recipe* of a result that is stored on a worker. A recipe consists of the
+// task's arguments, from which the result can be made again if that worker dies. These members of the client's Core
+// (core.hpp) count both kinds of memory.
 //
 // Only the program can free this memory, so submit() must not wait for that, or a program that holds many futures would
 // block forever. The core warns instead. And if a stored result is much smaller than its recipe, a copy of it becomes
@@ -24,6 +25,7 @@ std::string in_mebibytes(std::size_t bytes) {
 
 }  // namespace
 
+// Remembers the plan whose task only stores its input on a worker. replace_recipe() needs it.
 void Core::on(StorePlanChosen&& event, Actions& /*out*/) { memory_.store = &plans_.at(event.plan); }
 
 void Core::on(ResultDropped&& event, Actions& out) {
@@ -42,8 +44,9 @@ bool Core::count_result(const Task& task, const Outcome& outcome, Actions& out) 
   return true;
 }
 
-// Counts the recipe of a new value, and fetches the value if it is much smaller. Call it while the value's task still
-// holds its inputs.
+// Counts the recipe of a new stored value. Its `lineage` is the memory that a copy of the value would free: its own
+// recipe, and those of the inputs that nothing else needs. If the value is at most half that size, the core fetches it
+// for replace_recipe(). Call it while the value's task still holds its inputs.
 void Core::count_recipe(ValueId id, Value& value, Actions& out) {
   value.lineage = value.counted = value.recipe.bytes.size();
   memory_.recipes += value.counted;
@@ -77,6 +80,7 @@ void Core::replace_recipe(Value& value, const SharedText& bytes, Actions& out) {
   out.emplace_back(Release{std::move(old), std::move(plan)});
 }
 
+// Warns when the memory exceeds the limit. It warns again only after the memory has fallen to half of the limit.
 void Core::check_memory(Actions& out) {
   const std::size_t bytes = memory_.recipes + memory_.results;
   if (bytes <= memory_.limit / 2) memory_.has_warned = false;

@@ -1,4 +1,6 @@
-// Decides how many consecutive elements of a stream travel as one run, with one ticket, cell and task.
+// Decides how many consecutive elements of a stream travel as one task, a *run*. A task for each quick element would
+// cost more than the element's function, but a long run delays its results. For example, a function that takes 100 µs
+// gets runs of up to 100 elements. The in-flight limit (in_flight.hpp) uses these rules.
 //
 // An element leaves at once if fewer runs are in flight than the cluster has threads, or none for tasks below 5 µs.
 // Otherwise it joins the open run (gate.hpp). A run leaves when it is full, when that condition holds again, when a

@@ -1,5 +1,7 @@
-// Decides when the tasks of a plan fail without running, because workers cannot prepare what all of them need, such as
-// a per_worker() object. Otherwise each task would cost three workers, or another slow attempt.
+// Stops the tasks of a plan early when their *setup* keeps failing. The setup prepares what all of these tasks need on
+// a worker, such as a per_worker() object that loads a model. Without this file, each task would repeat a slow attempt,
+// or crash three workers before the scheduler gives it up. The client's Core asks here whether tasks should fail
+// without running.
 #pragma once
 
 #include <algorithm>
@@ -21,8 +23,9 @@ class SetupFailures {
   static constexpr Duration kFirstPause = std::chrono::seconds(1);
   static constexpr Duration kLongestPause = std::chrono::minutes(1);
 
-  // Returns true if all unfinished tasks of the plan should fail with last(). That takes two costly failures without a
-  // success between them, because one worker may be broken while the others are not.
+  // Notes a failed setup that has taken the time `run`. Returns true if all unfinished tasks of the plan should fail
+  // with last(). That takes failures worth twice kCostly without a success between them, because one worker may be
+  // broken while the others are not.
   bool add(const Failure& failure, Duration run, TimePoint now) {
     if (refuses(now)) return false;
     wasted_ += failure.kind == FailureKind::kRaised ? std::min(run, kCostly) : kCostly;
@@ -34,7 +37,7 @@ class SetupFailures {
     return true;
   }
 
-  // Returns the number of workers on which the setup has failed since the last success.
+  // Notes that the setup has failed on this worker. Returns on how many workers it has failed since the last success.
   std::size_t add_worker(const std::string& name) {
     constexpr std::size_t kMostWorkers = 10'000;
     if (workers_.size() < kMostWorkers) workers_.insert(name);

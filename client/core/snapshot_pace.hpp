@@ -1,4 +1,7 @@
-// Limits the elements in flight of a persisted stream, because each snapshot waits for them.
+// Keeps the snapshots of a distributed stream on time. A snapshot must wait for all elements that are in flight before
+// its barrier, which could take minutes with slow tasks. So a persisted stream has a second limit on these elements,
+// which this file computes. Pacer (client/streams/pacer.hpp) applies it. The *period* is the time between two
+// snapshots.
 //
 // The limit is the number of elements that have finished in the last period. So the elements before a barrier need
 // about one more period. Unlike the run times of tasks, this count also covers chains of tasks and nodes that run one
@@ -57,7 +60,8 @@ class SnapshotPace {
     finish(stored, now);
   }
 
-  // After the limit was reached, a part of it must be free. So the source wakes once for many quick elements.
+  // Returns whether another element may enter. After the limit was reached, a part of it must be free. So the source
+  // wakes once for many quick elements.
   bool has_room(TimePoint now) {
     advance(now);
     was_full_ = working_ >= limit() - (was_full_ ? (limit() - least()) / 4 : 0);
@@ -65,7 +69,8 @@ class SnapshotPace {
   }
   // Whether there was room at the last call that had a time. It needs no clock.
   bool had_room() const { return working_ < limit(); }
-  // The results of a block enter together, so they must be a small part of the limit.
+  // Returns whether the limit is large enough for blocks. The results of a block enter together, so they must be a
+  // small part of the limit.
   bool suits_blocks() const { return limit() >= 2 * kMostInRun; }
 
  private:

@@ -1,4 +1,6 @@
-// Decides what happens to the calls of a task with states when the whole task has failed. The code is pure.
+// Decides how accumulate(), keyed_accumulate() and keyed_process() continue when one of their tasks fails as a whole.
+// Such a task makes many *calls* of the user's function, often for several keys, and one bad element should not fail
+// all of them. The nodes ask through KeyedTasks (client/keyed/keyed_tasks.hpp).
 //
 // A worker reports the exception of a function together with the results of the other calls. So a whole task fails
 // only for reasons that name no call, and the client finds the culprit by sending smaller tasks.

@@ -19,7 +19,8 @@ std::exception_ptr of_whole_task(std::exception_ptr error) {
   }
 }
 
-// The run time includes the encoding, which is nearly all of it for frequencies().
+// For frequencies(), whose stage has `only_counts`, the run time counts as zero. Nearly all of it is spent on encoding
+// the results, which belongs to the cost of sending them.
 void warn_if_travel_dominates(client::TravelCost& cost, NodeBase& node, const Stage& stage, const Outcome& outcome,
                               std::size_t elements) {
   const bool only_counts = stage.only_counts;

@@ -1,4 +1,6 @@
-// The error and the warning that accumulate() and keyed_accumulate() have in common.
+// On a distributed stream, accumulate() and keyed_accumulate() send a state with its next elements to a worker. Both
+// nodes use the two functions here when such a task has ended. One keeps an error policy from skipping good elements
+// because of a bad state. The other warns the user if the node would be faster without workers.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,6 @@
-// Runs a task of keyed_process() on a worker.
+// Runs a task of keyed_process() on a worker. For each key, it loads the state, calls the user's functions for the
+// elements and due timers, and returns the new state with an *effect log*. That log lists the results, timers and
+// errors of each call, so that the client can replay them. round_bytes.hpp has the format.
 #include "penstock/detail/key_calls.hpp"
 
 #include <algorithm>
@@ -89,6 +91,8 @@ class EffectLogWriter final : public KeyRecorder {
     costs_.calls += calls_of_key_;
   }
 
+  // Makes the calls for the elements and timers of one key. It stops early if the effect log becomes too large, and the
+  // client then sends the rest in another task.
   void make_calls(const Chain& chain) {
     effect_log_limit_ = out_.size() + round_.effect_log_bytes * (chain.size + 1);
     for (std::size_t i = 0, at = chain.first; i < chain.size; ++i, at = elements_[at].next_of_key) {
@@ -126,12 +130,14 @@ class EffectLogWriter final : public KeyRecorder {
     }
   }
 
+  // Drops the state and the timers of the key, so that its next call begins with the start value.
   void forget() {
     calls_.load({}, {});
     calls_before_state_ = calls_of_key_;
     drop_timers();
   }
-  // Drops all timers of the key. Returns whether the client has any of them.
+  // Drops all timers of the key, and marks those that this log has set as cancelled. Returns whether any of the timers
+  // came from the client, which must then cancel them too.
   bool drop_timers() {
     bool has_old = std::exchange(head_.later_timers, 0) > 0;
     own_.timers.each([&](const Timer& timer) {

@@ -1,4 +1,8 @@
-// Divides the input of keyed_process() into batches, and takes their steps.
+// Implements the queue of a distributed keyed_process(). The header explains steps, batches, rounds and effect logs.
+//
+// An element or a watermark is first an *input*. admit() turns it into steps of the next batch. pump() takes the steps
+// of the present batch in order, and pauses for a round when a key has no effect log. When that batch is done, the next
+// one takes its place. `typed_` is the node itself, which stores the values and keys.
 #include "penstock/detail/keyed_rounds.hpp"
 
 #include <algorithm>
@@ -42,8 +46,10 @@ class KeyedRounds::Queue {
     Mark mark = {};
     Stamp stamp = {};
     Duration clock = {};
-    std::optional<bool> advances = {};  // This is set once the node has seen the watermark.
+    // Says whether the watermark has advanced that of the node. It is set once the node has seen the watermark.
+    std::optional<bool> advances = {};
     Delivery held = {};
+    // While the reservation exists, joins downstream take nothing that comes after this input.
     Reservation reservation = {};
   };
 
@@ -156,6 +162,7 @@ class KeyedRounds::Queue {
     return true;
   }
 
+  // Admits waiting inputs until one must wait further. A barrier, a probe or the end is passed on when no step is left.
   void admit_waiting() {
     while (!inputs_.empty()) {
       const bool passes = inputs_.front().kind == Input::Kind::kOtherMark && !has_steps();
@@ -187,6 +194,7 @@ class KeyedRounds::Queue {
     return !present_.steps.empty();
   }
 
+  // Sets the size of later batches from the speed of the finished one, so that each takes about kTimeOfStepBatch.
   void fit_size() {
     const Duration time = std::max(std::chrono::steady_clock::now() - began_ - tasks_.end_batch(), Duration(1));
     const std::size_t steps = present_.steps.size();
@@ -201,7 +209,8 @@ class KeyedRounds::Queue {
     node_.loop()->post(node_.while_alive([this] { pump(); }));
   }
 
-  // While the node is busy, exactly one handler is going to call this.
+  // Takes steps until the node must wait, or until other handlers should get their turn. While the node is busy,
+  // exactly one handler is going to call this function.
   void pump() {
     if (present_.done_steps == present_.steps.size() && !turn_batch()) {
       const std::optional<Flight> last = std::exchange(flight_, std::nullopt);
@@ -284,6 +293,8 @@ class KeyedRounds::Queue {
     return false;
   }
 
+  // Calls `run` with a new delivery, in which the node replays the next call of the key. Returns false if a node
+  // downstream holds that delivery. Then pump() continues when it is released.
   template <class Run>
   bool deliver_call(KeyNumber key, Stamp stamp, const Run& run) {
     const auto push = [&](Delivery& delivery) {
@@ -311,6 +322,7 @@ class KeyedRounds::Queue {
   StepBatch present_;
   RoundTasks tasks_;
   std::size_t most_steps_;
+  // This is the index of the next element among the elements of the present batch.
   std::size_t element_ = 0;
   TimePoint began_;
   bool is_in_step_ = false;

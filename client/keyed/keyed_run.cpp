@@ -19,7 +19,8 @@ KeyedRun::KeyedRun(RunValues values, CellPtr owner) : owner_(std::move(owner)) {
   if (values.size() == 1 && owner_->outcome().many) copy_values();
 }
 
-// A few slow elements must not keep the bytes of a long run.
+// Copies the values of the unfinished elements, and releases their owner. So a few slow elements do not keep the bytes
+// of a long run in memory.
 void KeyedRun::copy_values() {
   std::string bytes;
   for (const Element& element : elements_) bytes += element.value;

@@ -1,4 +1,7 @@
-// Collects the results of keyed_accumulate() for a run of elements.
+// Collects the results of keyed_accumulate() for a run of consecutive elements. The node sends elements to the workers
+// by key, so the results of one run come from several tasks, in any order. For example, a run with the keys a, b, a may
+// get its first and third result from one task, and its second from another. KeyedRun puts them back in order.
+// RemoteKeyedAccumulateNode owns these objects.
 #pragma once
 
 #include <cstddef>
@@ -48,7 +51,8 @@ class KeyedRun {
   // Passes the finished results on, and gives each unfinished element a cell of its own.
   void divide();
 
-  // Only the node that owns the run uses these two members.
+  // Only the node that owns the run uses these two members. They are the run's position in the node's list, and whether
+  // holds_results() was true at an earlier check for slow keys.
   std::list<KeyedRun>::iterator position;
   bool has_held_results = false;
 
@@ -60,6 +64,7 @@ class KeyedRun {
   std::vector<Element> elements_;
   CellPtr owner_;
   const CellPtr cell_ = std::make_shared<Cell>();
+  // So many elements have entered with a value, because no filter has dropped them.
   std::size_t inputs_ = 0;
   std::size_t unfinished_ = 0;
   std::string results_;

@@ -1,4 +1,7 @@
-// The engine for the tasks of accumulate(), keyed_accumulate() and keyed_process(). See README.md in this folder.
+// On a distributed stream, accumulate(), keyed_accumulate() and keyed_process() keep their states in the client, and
+// send them to workers together with the next elements. All three must submit such tasks, wait for them, cancel them
+// and recover from their failures. Each node owns a KeyedTasks, the *engine*, which does that. README.md in this folder
+// lists its rules.
 #pragma once
 
 #include <cstddef>

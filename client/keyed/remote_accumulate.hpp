@@ -1,4 +1,6 @@
-// The node for accumulate() of distributed streams.
+// The node of accumulate() on a distributed stream, which runs the function on workers but keeps the running value, the
+// *state*, in the client. For example, a running sum sends the state 10 with the elements 1 and 2, and gets back the
+// results 11 and 13 and the new state 13. RemoteStream (client/streams/remote_stream.cpp) makes the node.
 #pragma once
 
 #include <cstddef>
@@ -41,11 +43,15 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
  private:
   void cancel_work() override;
   void pump();
+  // collect() fills batch_ for the next task, and returns false if nothing is ready. If a batch has killed its workers,
+  // suspect_batch() moves it to suspects_, from where collect_suspect() takes one element for each task.
   bool collect();
   void collect_suspect();
   void suspect_batch();
   void run_batch();
+  // Handles the outcome of a task with `count` calls. `elsewhere` says whether parts of its input were on workers.
   void finished(const Outcome& outcome, std::size_t count, bool elsewhere);
+  // Fetches the elements of the batch that are stored on workers, and then runs the batch with them.
   void bring_batch();
   void finish_batch(std::exception_ptr error, AccumulateOutput output);
   void pass_on(RemoteElement element);
@@ -58,7 +64,8 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
   KeyedTasks tasks_;
   WorkerNamePtr last_worker_;
   std::optional<std::string> state_;
-  std::optional<std::string> next_state_;  // A reset() that came after the present batch has set this state.
+  // A reset() that came after the present batch has set this state.
+  std::optional<std::string> next_state_;
   std::vector<OrderedQueue::Item> batch_;
   std::deque<OrderedQueue::Item> suspects_;  // The batch of these elements has killed its workers, so each runs alone.
   OutageWatch outages_;

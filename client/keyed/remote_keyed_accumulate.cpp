@@ -1,3 +1,7 @@
+// An element takes this way. pump() takes it from the queue when its key has arrived. take() and pass_run() put it into
+// a KeyedRun, link it to its key, and pass the run's cell downstream. submit_ready() packs the keys with waiting
+// elements into tasks. finished() stores the new states, and puts each result into its run.
+// penstock/detail/tasks/keyed_batch.hpp has the format of the tasks.
 #include "client/keyed/remote_keyed_accumulate.hpp"
 
 #include <algorithm>
@@ -438,7 +442,7 @@ void RemoteKeyedAccumulateNode::look_later() {
                 [loop = port_->loop(), look = while_alive([this] { look(); })](TimePoint) { loop->post(look); });
 }
 
-// Divides each run that has held results back at two looks.
+// Divides each run that has held finished results back at two calls of this function, so that these results leave.
 void RemoteKeyedAccumulateNode::look() {
   is_looking_ = false;
   for (KeyedRun& run : runs_) {

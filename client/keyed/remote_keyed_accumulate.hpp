@@ -1,4 +1,7 @@
-// The node for keyed_accumulate() of distributed streams.
+// The node of keyed_accumulate() on a distributed stream, which keeps a running value, the *state*, for each key. The
+// states stay in the client. A task takes the states of some keys and their next elements to a worker, and returns the
+// results and the new states. So different keys run in parallel, while the elements of one key keep their order.
+// RemoteStream (client/streams/remote_stream.cpp) makes the node.
 #pragma once
 
 #include <cstddef>
@@ -36,8 +39,12 @@ namespace penstock::detail {
 // of key_stage(). The node passes each run on as soon as its keys are known, with a cell for the results. So the order
 // is kept, and marks do not wait for its tasks.
 //
-// A key with unfinished elements is either in ready_ or in exactly one task, and it is never evicted. Quick keys share
-// tasks. A key prefers the worker of its last task, so that the function finds its caches there.
+// Keeps an encoded state for each key, and lets workers accumulate the keys at the same time. Its input is the output
+// of key_stage(), in which a worker has paired each element with its key. The node passes each run on as soon as its
+// keys are known, with a cell for the results. So the order is kept, and marks do not wait for its tasks.
+//
+// A key with unfinished elements is *busy*. It is either in ready_ or in exactly one task, and it is never evicted.
+// Quick keys share tasks. A key prefers the worker of its last task, so that the function finds its caches there.
 class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, RemoteElement, RemoteElement>,
                                   public Cancellable,
                                   public EncodedStates,
@@ -66,7 +73,8 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   void each_state(absl::FunctionRef<void(const std::string&, const std::string&)> visit) const override;
 
  private:
-  // A snapshot waits for the state of a busy key, and gets it when so many more elements are finished.
+  // A state that the node owes to a snapshot, because the key was busy when the barrier passed. The snapshot gets
+  // `state` when `elements` more elements of the key are finished.
   struct Owed {
     std::size_t elements;
     DeferredBytes state;
@@ -76,6 +84,7 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
     std::string state;
     WorkerNamePtr worker = {};  // This worker has run the key's last task. A new key has none.
     std::uint64_t last_use = 0;
+    // This is the run time for each element in the key's last task.
     Duration pace = client::KeyBatching::kUnknown;
     KeyedRun::Element* first = nullptr;
     KeyedRun::Element* last = nullptr;
@@ -121,6 +130,8 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   void end_element(Key& key);
   void end_share(const Share& share);
 
+  // look() finds runs whose finished results wait for a slow key, and lets these results leave. look_later() sets a
+  // timer for it.
   void look_later();
   void look();
 

@@ -1,4 +1,8 @@
-// Defines the bytes of a task of keyed_process(). They are never stored, and both sides are the same build.
+// Defines the format in which a distributed keyed_process() sends keys to a worker, and gets back what their calls have
+// done. The *effect log* of a key lists the results, timers and errors of these calls. A *round* is a group of tasks
+// that run together (penstock/detail/keyed_rounds.hpp). round_tasks.cpp is the client's side, and key_calls.cpp the
+// worker's. The bytes are never stored, and both sides are the same build. A *text* is a length in 4 bytes, followed by
+// so many bytes.
 //
 //   input   a RoundHead, a text with all keys, and the elements of these keys in the order of their calls
 //   output  the worker's name as a text; for each key, its effect log and its state as texts, and a KeyTail; and then
@@ -38,7 +42,8 @@ struct KeyHead {
   std::uint64_t due_timers;
 };
 
-// These times precede each element in the input. RoundElement explains `until`.
+// These times precede each element in the input. `time` is its event time, and the timers up to `until` fire before its
+// call. In a node without timers, `until` is the time of its arrival, which decides whether its key has expired.
 struct ElementHead {
   EventNanos time;
   EventNanos until;

@@ -1,5 +1,9 @@
-// Gets the effect logs for a batch of keyed_process() from the workers, and replays them. See
-// penstock/detail/keyed_rounds.hpp for batches and rounds.
+// Sends the work of a distributed keyed_process() to the workers, and replays their answers in the client.
+//
+// The node's input waits in a *batch*, as a list of *steps*, each for an element or a watermark. In a *round*, workers
+// call the user's functions for the keys of that batch in advance. They return an *effect log* for each key, with the
+// results, timers and errors of its calls. The queue of KeyedRounds (penstock/detail/keyed_rounds.hpp) owns a
+// RoundTasks. It begins a round whenever the next step has no effect log.
 #pragma once
 
 #include <cstddef>
@@ -32,8 +36,10 @@ struct StepBatch {
   };
   // This is the part of a round's result for one key that the node has not replayed yet.
   struct Key {
+    // The node gets `state` after so many more calls. These calls belong to an earlier state, which was forgotten.
     std::uint32_t calls_before_state = 0;
     bool has_state = false;  // The node already has the last state of the effect log.
+    // choose_keys() sets this flag while it runs, so that it lists each key once.
     bool is_chosen = false;
     bool runs_alone = false;  // The key's task has failed, so each further call gets a task of its own.
     RoundReader effect_log;
@@ -51,6 +57,7 @@ struct StepBatch {
   std::string elements;
   std::size_t done_steps = 0;
   std::size_t done_bytes = 0;
+  // This is the latest `until` of all steps. The timers up to this time are due in the batch.
   EventNanos until = kUntimed;
 };
 
@@ -71,14 +78,18 @@ class RoundTasks {
   void begin_round(KeyNumber needed, absl::AnyInvocable<void()> then);
   void cancel_round() { tasks_.cancel(); }
 
-  // Skips the next call of the key, and returns true, if the node would not notice it.
+  // Skips the next call of the key, and returns true, if that call has only changed the state, and the node already has
+  // the last state of the log.
   bool skip_silent_call(KeyNumber number);
   // The node calls replay() between begin_call() and end_call(), unless it refuses the element.
   void begin_call(KeyNumber number) { calling_ = number; }
   void end_call();
+  // Gives the effects of the next call to `apply`, and throws that call's error. Returns false if the key has no effect
+  // log, so that the client must make the call itself.
   bool replay(absl::FunctionRef<void(const KeyEffect&)> apply);
 
-  // Returns how much longer the batch has waited for its rounds than their functions have run.
+  // Prepares for the next batch. Returns how much longer the finished batch has waited for its rounds than their
+  // functions have run.
   Duration end_batch();
 
  private:

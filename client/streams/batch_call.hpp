@@ -1,4 +1,6 @@
-// Runs one batch of map_batches() as a task, and splits it until only its bad elements fail.
+// Runs one batch of map_batches() as a task, and gives each element its result. The user's function gets the whole
+// batch, so its error does not say which element is bad. A failed batch is therefore submitted again in smaller parts,
+// until only the bad elements fail. RemoteBatchNode (remote_batches.hpp) collects the batches and calls submit_batch().
 #pragma once
 
 #include <cstddef>

@@ -12,8 +12,9 @@
 namespace penstock::detail {
 namespace {
 
-// Whether the node gets its runs from a scatter() through nodes that keep them whole. After any other node, the
-// watermark of an Origin may be too far ahead. But such a node has passed all watermarks as marks.
+// Returns whether the node gets its runs from a scatter() through nodes that keep them whole. After any other node, the
+// watermark in a ticket may be too far ahead. It is not needed there either, because such a node has passed all
+// watermarks on as marks.
 bool has_runs_of_scatter(NodeBase& node) {
   const std::vector<NodePtr> chain = chain_before(node);
   const auto first = std::ranges::find_if(chain, [](const NodePtr& before) { return !before->facts().keeps_runs; });

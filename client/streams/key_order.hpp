@@ -1,5 +1,6 @@
-// Knows for each element of a gather() with Order::kKey whether an earlier element with its key is still there. Results
-// may then overtake each other, except within a key.
+// With Order::kKey, gather() lets results overtake each other, except those with the same key. For example, if the
+// elements a1, b1 and a2 enter in this order, b1 may leave first, but a2 must wait for a1. KeyOrder knows which
+// elements must wait. The queue of gather() (ordered_queue.hpp) uses it.
 #pragma once
 
 #include <cstddef>
@@ -17,6 +18,8 @@ namespace penstock::detail {
 // the links. The class is not thread-safe.
 class KeyOrder {
  public:
+  // Stands for one element. `number` is its position in the stream, and `waits` says that an earlier element with its
+  // key has not left yet.
   struct Link {
     std::uint64_t key = 0;
     std::uint64_t number = 0;
@@ -30,10 +33,11 @@ class KeyOrder {
     std::span<Link> all;
   };
 
-  // Adds the elements of the ticket, which get the numbers from `first` on. A single element has `key`.
+  // Adds the elements of the ticket, which get the numbers from `first` on. If there is only one, it has the key `key`.
+  // Otherwise the ticket has the key of each.
   Links add(const Ticket& ticket, std::uint64_t key, std::uint64_t first);
-  // Lets the elements leave that wait for no other one. Returns how many have left, also in earlier calls. Appends the
-  // numbers of other elements that no longer wait to `freed`.
+  // Call it for elements whose results are ready. Marks those that do not wait as having left, and returns how many of
+  // `links` have left, also in earlier calls. Appends the numbers of later elements that no longer wait to `freed`.
   std::size_t leave(std::span<Link> links, std::vector<std::uint64_t>& freed);
   void clear() { last_.clear(); }
 

@@ -1,5 +1,7 @@
-// Takes the place of gather() for the snapshots, at a node that runs tasks and has no downstream node. It keeps each
-// mark behind the tasks before it, and reports their errors.
+// A snapshot must not count an element as done before its task has finished. Usually gather() ensures that, because it
+// keeps each barrier behind the earlier results. But a branch may end without gather(), as in scatter().map(upload).
+// The last node of such a *loose end* then uses this class in a persisted graph. It keeps each mark behind the tasks
+// before it, and reports their errors.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,6 @@
-// Collects the elements of a run until it leaves the scatter gate. A *run* is a group of consecutive elements that
-// travel as one task.
+// While the workers are busy, scatter() groups consecutive elements into a *run*, which travels as one task. OpenRun
+// stores the encoded elements of the run that is still filling, and then turns them into one RemoteElement. ScatterGate
+// owns it, and client/core/gate.hpp decides when it closes.
 #pragma once
 
 #include <algorithm>
@@ -16,8 +17,9 @@
 
 namespace penstock::detail {
 
-// The values, stamps and origins of one run. Small values are copied into one buffer, which saves an allocation for
-// each, and large ones keep their own. The class is not thread-safe.
+// Has the value and the stamp of each element, and its Origin, which is the data that its ticket keeps (ticket.hpp).
+// Small values are copied into one buffer, which saves an allocation for each, and large ones keep their own. The class
+// is not thread-safe.
 class OpenRun {
  public:
   static constexpr std::size_t kMostCopied = 2048;

@@ -1,5 +1,7 @@
-// Recognises the errors of tasks that a snapshot must not move past. Such an *outage* is not the fault of the element,
-// so the next run must try it again.
+// An *outage* is an error that is not the fault of the element, such as a full disk. If a snapshot counted such an
+// element as done, a restart would skip it, and it would be lost. So the snapshots must stop at an outage, and the
+// program tries the element again after its restart. The nodes of distributed streams use this file to recognise
+// outages among the errors of their tasks.
 #pragma once
 
 #include <exception>
@@ -19,8 +21,9 @@ std::exception_ptr as_outage(const TaskError& error);
 // more. `error` may be null.
 std::exception_ptr in_persisted_graph(std::exception_ptr error);
 
-// Stops the snapshots at the first outage of a task. It is for a node whose state misses a failed element, or after
-// which no gather() may see the error. Use it on the node's loop.
+// Stops the snapshots at the first outage of a task. Two kinds of node need it, because they cannot leave that to
+// gather(): one whose state would be saved without the failed element, and one whose error may never reach a gather().
+// Use it on the node's loop.
 class OutageWatch {
  public:
   // At the first outage in a persisted graph, stops the snapshots, reports the error and returns true. `error` may be

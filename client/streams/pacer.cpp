@@ -11,8 +11,9 @@
 namespace penstock::detail {
 namespace {
 
-// The longest time that a thread lacks work because of the pace. It is a timer, because the tasks of other nodes and
-// new workers change the answer without freeing a slot.
+// While there is no room, the pacer counts the cluster's tasks at this interval. So a thread lacks work for at most
+// this long. It takes a timer, because the tasks of other nodes and new workers change the answer without freeing a
+// slot.
 constexpr std::chrono::milliseconds kBetweenPaceLooks{10};
 
 }  // namespace

@@ -1,5 +1,7 @@
-// Limits the elements in flight of a persisted stream, so that its snapshots do not wait long for them. SnapshotPace
-// (client/core/snapshot_pace.hpp) decides, and this code connects it with the clock and the cluster.
+// A snapshot waits for the elements that are in flight, so a persisted stream must not have many slow ones.
+// SnapshotPace (client/core/snapshot_pace.hpp) computes a limit for them, and Pacer supplies it with the time and with
+// the number of tasks in the cluster. The gate of a scatter() and each Room (room.hpp) ask their Pacer whether more
+// elements may enter.
 #pragma once
 
 #include <chrono>
@@ -18,6 +20,7 @@ class NodeBase;
 
 // Describes a persisted graph, which cannot change.
 struct PacedGraph {
+  // This is the time between two snapshots.
   Duration period{};
   std::vector<std::uint64_t> nodes;         // the ids of its nodes, as in Stage::node, sorted
   std::vector<std::uint64_t> serial_nodes;  // the ids of those that run one task at a time, or one for each key
@@ -43,6 +46,8 @@ class Pacer {
   const Terms& terms() const { return terms_; }
   void enter(std::size_t elements) { pace_.enter(elements); }
   void leave(std::size_t elements) { pace_.leave(elements, std::chrono::steady_clock::now()); }
+  // Like has_room(), it returns whether another element may enter. But it does not read the clock, so the limit may be
+  // out of date.
   bool had_room() const { return pace_.had_room(); }
   bool suits_blocks() const { return pace_.suits_blocks(); }
   bool has_room();

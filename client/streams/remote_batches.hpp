@@ -56,11 +56,14 @@ class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteEl
 
   // Only the client's loop uses the remaining members.
   std::vector<BatchElement> batch_;
-  std::vector<RemoteElement> waiting_;            // the elements of the batch, and the failed ones between them
-  std::map<std::size_t, EventNanos> watermarks_;  // by the number of waiting elements before each
+  std::vector<RemoteElement> waiting_;  // the elements of the batch, and the failed ones between them
+  // The watermarks between the elements of waiting_. The key is the number of elements before the watermark.
+  std::map<std::size_t, EventNanos> watermarks_;
   Loop::Timer timer_;
+  // This makes drain() wait while a batch is open.
   Flight flight_;
   FilteredRows filtered_;
+  // It keeps marks behind the tasks if the graph is persisted and no node follows this one.
   LooseEnd loose_end_{*this, port_};
 };
 

@@ -1,4 +1,5 @@
-// Counts the rows between scatter() and gather() that were filtered or still wait.
+// Supplies two figures for the reports of a distributed stream: how many elements its filters have dropped, and how
+// many still wait between scatter() and gather(). Reports call the elements *rows*.
 //
 // Workers cannot count them, because a task may run twice. A filtered element comes back as an empty value, so the node
 // that removes this value counts it, in order with the barriers of snapshots.
@@ -18,16 +19,17 @@ class FilteredRows {
  public:
   void add(std::size_t rows) { rows_.store(count() + static_cast<std::int64_t>(rows), std::memory_order_relaxed); }
   std::int64_t count() const { return rows_.load(std::memory_order_relaxed); }
-  // Adds the count to the node's report. Each branch after a filter gets its empty values, so count_rows() moves their
-  // count to the filter.
+  // Adds the count to the node's report. The node is usually not the filter itself, and each branch after a filter gets
+  // the same empty values. So count_rows(), which combines the reports, later moves the count to the filter.
   void report(NodeReport& report) const;
 
  private:
   std::atomic<std::int64_t> rows_{0};
 };
 
-// Returns the rows that the slowest gather() has still to take, or nothing if other nodes than maps and filters lead
-// there. The slots of the gate cannot tell that for blocks.
+// Returns how many rows the slowest gather() after this scatter() has still to take. Returns nothing if other nodes
+// than maps and filters lead there. The number of used slots cannot tell that, because the results of a block do not
+// take one slot for each row.
 std::optional<std::int64_t> rows_before_gather(const NodeBase& scatter) PENSTOCK_REQUIRES(shape_mutex());
 
 }  // namespace penstock::detail

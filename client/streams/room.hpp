@@ -1,5 +1,7 @@
 // Limits the elements that nodes make between scatter() and gather(). The in-flight limit of the scatter() alone would
-// not bound them, because one element may have any number of results.
+// not bound them, because one element may have any number of results. For example, flatten() may turn each element into
+// a thousand. Such a node owns a Room, which gives slots to the new elements, and makes the node's input wait while too
+// many of them are in flight.
 #pragma once
 
 #include <cstddef>

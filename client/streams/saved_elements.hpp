@@ -1,4 +1,7 @@
-// Saves the elements of distributed streams that local nodes store, such as those in a window.
+// Lets snapshots include the elements that wait in a window or a join between scatter() and gather(). These are the
+// ordinary local nodes, but they store RemoteElements, whose values may still be computed or stored on a worker. A
+// local node cannot save those itself. So it asks the node before it, which inherits from SavedElements
+// (remote_nodes.hpp).
 #pragma once
 
 #include <cstddef>
@@ -26,6 +29,7 @@ inline constexpr bool kIsEncodedElement<KeyedElement> = true;
 struct ElementForm {
   PortPtr port;
   std::shared_ptr<ScatterGate> gate;  // null if the elements give up their slots
+  // Returns the text that describes the encoding of the element's type.
   std::string (*signature)();
   std::string (*key_signature)() = nullptr;  // set for a KeyedElement
 };
@@ -38,6 +42,8 @@ class SavedElements : public EncodedElements {
 
   std::string element_signature() const final { return form_.signature(); }
   std::string key_signature() const final { return form_.key_signature != nullptr ? form_.key_signature() : ""; }
+  // Saves or loads one element, depending on `saved`. `element` points to a KeyedElement if the form has a key
+  // signature, and otherwise to a RemoteElement. `slot` identifies the element's type for SavedState::upgraded().
   void transfer(void* element, SavedState& saved, std::size_t slot) final;
 
  protected:

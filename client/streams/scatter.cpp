@@ -1,5 +1,9 @@
 // Implements the node of scatter(), where a local stream becomes a distributed one. It encodes each element and gives
 // it to the ScatterGate, which applies the in-flight limit and groups elements into runs.
+//
+// The class is declared in penstock/detail/remote_stream.hpp. Marks and the results of blocks enter the gate here too,
+// so that they keep their order with the elements. The node also connects a file source with the BlockPlanner, which
+// decides whether workers read its blocks.
 #include <utility>
 
 #include "client/blocks/block_results.hpp"
@@ -153,6 +157,7 @@ void Scatter::enter(std::shared_ptr<BlockResults> results, std::size_t slots, st
   gate_->enter(ScatterGate::Results{slots, bytes, std::move(element)}, delivery);
 }
 
+// In a persisted graph, tells the gate once to limit the elements in flight so that snapshots stay on time (pacer.hpp).
 void Scatter::keep_pace() {
   if (snapshotter() == nullptr || keeps_pace_.load(std::memory_order_acquire)) return;
   gate_->keep_pace(paced_graph_of(*this));

@@ -52,7 +52,8 @@ Ticket::Ticket(const Ticket& other) : slots_(other.slots_), first_(other.first_)
   }
 }
 
-// Releases the stamps first. When drain() returns because the slots are free, no token may be left.
+// Frees the slots of the elements to which no other ticket refers. It releases their stamps first, because no token may
+// be left when drain() sees the free slots and returns.
 void Ticket::release() {
   std::size_t freed = 0;
   std::size_t bytes = 0;

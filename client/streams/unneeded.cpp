@@ -11,6 +11,8 @@
 namespace penstock::detail {
 namespace {
 
+// Cancels the task of the cell, and those of the cells that it follows and of their parts. Without `with_inputs`, it
+// stops at a cell that a later task has waited for, because other branches may need that cell too.
 void cancel_unfinished(TaskPort& port, CellPtr cell, bool with_inputs) {
   if (cluster_stayed_in_parent()) return;
   for (; cell && (with_inputs || !cell->is_input); cell = cell->followed()) {
@@ -59,7 +61,9 @@ void queue_if_needed(Cancellable& node, const PortPtr& port, OrderedQueue& queue
   node.cancel_if_unneeded();  // another thread may have ended the stream meanwhile
 }
 
-// After a hop, a slice() may have passed unfinished elements on.
+// Follows each branch through its maps, and requires an unneeded node at its end. An unneeded RemoteHopNode does not
+// suffice. It passes elements on before their tasks finish, so a slice() after it may have let some through that are
+// still needed.
 bool are_results_unneeded(NodeBase& node) {
   const auto is_no_map = [](NodeBase& each) { return dynamic_cast<RemoteMapNode*>(&each) == nullptr; };
   return std::ranges::all_of(nodes_after(node, kOnlyStreams, is_no_map), [&](const NodePtr& each) {

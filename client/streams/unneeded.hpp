@@ -1,4 +1,6 @@
-// Drops the elements of a node whose stream has ended early, and cancels their tasks.
+// A stream can end early, for example when slice() has all the elements that it wants. The nodes before it are then
+// *unneeded*, and workers should not keep computing results that nobody takes. The nodes of distributed streams that
+// queue elements call these functions to drop the elements and to cancel their tasks.
 #pragma once
 
 #include "client/streams/ordered_queue.hpp"

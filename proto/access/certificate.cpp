@@ -45,6 +45,8 @@ WallTime time_of(const ASN1_TIME* time) {
   return ASN1_TIME_to_tm(time, &parts) == 1 ? WallTime(std::chrono::seconds(timegm(&parts))) : WallTime();
 }
 
+// Shortens the holder's time of validity to that of this certificate, because a chain is valid only while all its
+// certificates are.
 void narrow_dates(Holder& holder, const X509* certificate) {
   holder.begins = std::max(holder.begins, time_of(X509_get0_notBefore(certificate)));
   holder.expires = std::min(holder.expires, time_of(X509_get0_notAfter(certificate)));
@@ -81,6 +83,7 @@ absl::StatusOr<Holder> holder_of(const std::vector<CertificatePtr>& chain) {
   return holder;
 }
 
+// Turns an error of OpenSSL into a message with a remedy. `last` is the last certificate that the peer has shown.
 absl::Status rejection(const Holder& holder, int error, const X509* last, const X509* authority) {
   switch (error) {
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:

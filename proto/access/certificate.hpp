@@ -1,7 +1,11 @@
-// Reads and verifies certificates. All texts are PEM. A chain begins with the certificate of its holder.
+// Checks that a peer's certificate belongs to the cluster, and finds out its *holder*: the name and the role, such as
+// client or worker (holder.hpp). Both sides of a TLS connection use these functions, and so does the reader of access
+// files. All texts are PEM. A *chain* is the holder's certificate, followed by any intermediate ones. The *authority*
+// is the certificate that the cluster trusts to sign the others.
 //
-// gRPC reports every bad certificate as a failed handshake. So it only checks that a peer has the key of its
-// certificate, and these functions check the rest. Host names do not matter, because the role says who a server is.
+// gRPC reports every bad certificate as a failed handshake, without the reason. So Penstock lets gRPC check only that a
+// peer has the key of its certificate, and these functions check the rest. Host names do not matter, because the role
+// says who a server is.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +17,7 @@
 
 namespace penstock::proto_access {
 
+// Says for which side of a connection a certificate must be valid: the TLS client or the TLS server.
 enum class Use : std::uint8_t { kConnects, kListens };
 
 // Returns the holder of the chain, and verifies nothing. Fails if the certificate has no name or no role.
@@ -26,6 +31,7 @@ absl::StatusOr<Holder> verify(std::string_view chain, std::string_view authority
 // such as "this machine".
 absl::Status check_dates(const Holder& holder, WallTime now, std::string_view clock);
 
+// Checks that `key` is the private key of the first certificate of the chain.
 absl::Status check_key(std::string_view chain, std::string_view key);
 // Checks that a handshake can use the key.
 absl::Status check_kind_of_key(std::string_view key);

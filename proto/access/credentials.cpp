@@ -226,6 +226,7 @@ struct Credentials::State {
   std::string remark PENSTOCK_GUARDED_BY(mutex);   // added to errors if neither address has answered
   Revoked revoked PENSTOCK_GUARDED_BY(mutex);
   MemoryFile for_server PENSTOCK_GUARDED_BY(mutex);  // gRPC changes the certificate of a server only through files
+  // Child processes read the last usable content of the access file here.
   MemoryFile last_usable PENSTOCK_GUARDED_BY(mutex);
 };
 

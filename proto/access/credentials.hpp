@@ -1,4 +1,9 @@
-// Lets a process show that it belongs to a cluster: with a token, with an access file (access_file.hpp), or not at all.
+// Lets a process prove that it belongs to a cluster, and check the servers to which it connects. Clients, workers and
+// the scheduler make their gRPC channels and servers from a Credentials object. A cluster uses a shared secret, the
+// *token*, or TLS with certificates from an *access file* (access_file.hpp), or no protection at all.
+//
+// An administrator may replace the access file while the process runs. If the new file is not usable, the process keeps
+// the *last usable* content, and can also hand that to its child processes.
 #pragma once
 
 #include <memory>
@@ -42,7 +47,7 @@ class Credentials {
   Credentials without_token() const;
   // Returns the absolute path of the access file, or an empty string.
   std::string path() const;
-  // Returns whether somebody can renew the file.
+  // Returns whether the content comes from a real file, which somebody can replace with a renewed one.
   bool is_renewable() const;
 
   // Returns the last usable content of the file. The pointer changes only with the content. Call it only with TLS.
@@ -53,7 +58,8 @@ class Credentials {
   // - UNAUTHENTICATED: the certificate in use is not valid at this time.
   // - Others: the file is damaged, or has another role, wrong dates or a revoked name. The previous content stays.
   absl::Status refresh() const;
-  // Returns the address in the file now, if `address` is empty or was the one in the file at first.
+  // Returns the scheduler's address. If `address` is empty or is the one that the file had at first, the result is the
+  // address that the file has now, if any. Otherwise it is `address`.
   std::string current_address(const std::string& address) const;
   // Returns current_address(), but if connect() has two addresses to choose from, returns the one that answered last.
   std::string reached_address(const std::string& address) const;

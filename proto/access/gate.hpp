@@ -1,4 +1,7 @@
-// Decides who has made a call, from its certificate or its token.
+// A server must know who calls it before it can decide what the caller may do. The Gate finds the caller's name and
+// role from its certificate, or checks the cluster's shared secret, the *token*. It refuses all other callers with a
+// message that says why. GuardedServer (proto/link/guarded_server.hpp) asks it for each call. A *chain* is the PEM text
+// of the caller's certificates. This gate has nothing to do with the gate of scatter().
 #pragma once
 
 #include <grpcpp/grpcpp.h>
@@ -33,7 +36,8 @@ class Gate {
   absl::StatusOr<Caller> identify(const grpc::ServerContextBase& call);
   // Identifies a caller by the certificates of its call, with the same errors.
   absl::StatusOr<Caller> identify(const std::string& chain);
-  // Returns whether identify() may now give another answer for this caller. It is fast.
+  // Returns whether identify() may now give another answer for this caller, because the access file has changed, or the
+  // certificate was revoked or has expired. It is fast, so a server can ask it regularly for all open calls.
   bool doubts(const Caller& caller) const;
 
  private:

@@ -1,4 +1,7 @@
-// Describes the holder of a certificate and its role in a cluster, which decide what a peer may do.
+// In a cluster with TLS, each process has a certificate with a name and a role, such as "alice" and client. The role
+// decides what the process may do, and an administrator can revoke the name. Holder has these facts as plain values, so
+// that servers can check them without OpenSSL. certificate.hpp reads them from a *chain*, which is a certificate
+// together with those of its issuers.
 #pragma once
 
 #include <array>
@@ -45,7 +48,8 @@ struct Holder {
   bool expires_soon(WallTime now) const;
 };
 
-// The revoked names. The set has a name once for each time that it was revoked.
+// The revoked names. The set has a name once for each time that it was revoked. For example, after one revocation of
+// "alice", her certificates of generation 0 are refused, and a new one of generation 1 is accepted.
 using Revoked = std::multiset<std::string>;
 
 // Whether any of the holder's names was revoked after the certificate was issued.

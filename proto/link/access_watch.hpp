@@ -1,5 +1,8 @@
-// Reads the access file of a connected client or worker from time to time. Moves the session to renewed certificates,
-// warns before one expires, and notices when the scheduler is no longer trusted.
+// Certificates expire, but the session of a client or a worker with its scheduler may last longer. So its Link
+// (link.hpp) uses this class to read the access file, which has the certificate, from time to time. If the file has a
+// new certificate, or that of the scheduler is about to expire, a *renewal* (renewal.hpp) moves the session to the
+// present certificates without ending it. The class also warns before a certificate expires, and notices when the
+// scheduler is no longer trusted.
 #pragma once
 
 #include <spdlog/logger.h>
@@ -22,7 +25,8 @@ class AccessWatch {
   // `log` must outlive the watch.
   AccessWatch(proto_access::Credentials credentials, std::string address, spdlog::logger& log);
 
-  // Call it before each connection. Returns the key of its session, which is empty without TLS.
+  // Call it before each connection. Returns the random key by which a renewal later names this session. The key is
+  // empty without TLS.
   const std::string& begin_session();
   void end_session() { renewal_.reset(); }
 
@@ -44,6 +48,7 @@ class AccessWatch {
   TimePoint next_warning_{};
   TimePoint next_renewal_warning_{};
   std::string warning_;  // the last warning
+  // This is the serial number of the own certificate at the last look().
   std::string serial_;
 
   // The remaining members describe the current session.

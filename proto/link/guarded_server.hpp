@@ -1,4 +1,5 @@
-// A gRPC server that accepts only calls with the token, or with a certificate whose role allows them.
+// The gRPC server of the scheduler, and of workers that serve their stored values. It keeps strangers out: it accepts
+// only calls with the cluster's shared secret, the *token*, or with a certificate whose role allows them.
 //
 // The services that gRPC generates read the request before they call any code of ours. So an unknown client could make
 // the server store a message of the maximum size. This server checks the caller first, and reads nothing before that.
@@ -84,6 +85,7 @@ class GuardedServer {
   void accept();
   void accepted(bool ok);
   void refuse(AcceptedPtr call, const absl::Status& why);
+  // Adds an accepted call to admitted_, until the call ends.
   void list(Accepted& call, CallerPtr caller);
   grpc::Status renew(const std::string& session_key, const CallerPtr& caller);
   void cancel_distrusted();

@@ -1,6 +1,9 @@
-// Makes and reads the packets of a resumable session: see Packet in cluster.proto. A *batch* is one message of a
-// client, a worker or the scheduler. It travels in *pieces*, so that a new connection can continue in its middle. The
-// bytes of batches are never copied.
+// A session between the scheduler and a client or a worker should survive a broken connection without losing or
+// repeating a message. So both ends send their messages in *packets*, which also acknowledge what has arrived: see
+// Packet in cluster.proto. This file makes and reads them, for session.hpp and scheduler/peer.hpp.
+//
+// A *batch* is one message of a client, a worker or the scheduler. It travels in *pieces*, at most one in each packet,
+// so that a new connection can continue in its middle. The bytes of batches are never copied.
 #pragma once
 
 #include <grpcpp/support/byte_buffer.h>
@@ -31,7 +34,8 @@ class Packets {
  public:
   void add(proto_frame::Slices batch);
   bool has_unsent() const { return transfer_.has_unsent(); }
-  // A batch that is added now or later cancels this task. If that batch has to wait, the cancellation overtakes it.
+  // Call it when a batch that is added now or later cancels this task. If that batch has to wait behind others, an
+  // earlier packet also carries the cancellation, so that it arrives sooner.
   void hurry_cancel(std::uint64_t task);
   // The next call of next() returns a packet, even if there is nothing to say.
   void beat() { is_due_ = true; }

@@ -119,6 +119,7 @@ class PollingThread {
     loan_.pause(deferred);
   }
 
+  // Ends the hurry after a large message, or if messages come from many connections.
   void has_read(std::size_t bytes) {
     if (!senders_.displaces_another(tag_) && bytes <= kLargestHurried) return;
     soon_ = 0;
@@ -130,6 +131,7 @@ class PollingThread {
 
  private:
   using Clock = Loan::Clock;
+  // At most so many completed operations are handled before the deferred ones.
   static constexpr int kBeforeDeferred = 4;
   static constexpr std::chrono::microseconds kSoon{400};
   static constexpr std::chrono::microseconds kForAnswer{50};
@@ -137,10 +139,13 @@ class PollingThread {
   static constexpr std::chrono::milliseconds kPause{20};
   static constexpr std::size_t kLargestHurried = 8 << 10;  // with larger messages, other threads need the cores
 
+  // Takes a completed operation into tag_ and ok_, without waiting. Returns false if there is none.
   bool look() {
     return queue_.AsyncNext(&tag_, &ok_, gpr_inf_past(GPR_CLOCK_MONOTONIC)) == grpc::CompletionQueue::GOT_EVENT;
   }
 
+  // Returns whether the thread should look for messages instead of sleeping. That needs kSoonInARow waits in a row that
+  // were shorter than kSoon, and no recent yield() that has shown another thread to need the core.
   bool is_hurried(Clock::time_point now) const { return soon_ == kSoonInARow && now >= paused_until_; }
 
   // Yields the core, and returns the time afterwards.

@@ -1,4 +1,6 @@
-// The threads that read and write the messages of gRPC calls, and handle them.
+// gRPC reports each finished read or write, an *operation*, through a completion queue. A Poller owns such a queue, and
+// the threads that take the operations from it and run their handlers. The connections and servers in this folder use
+// it.
 //
 // gRPC's own callback threads hand each event from one to the other, which doubles the context switches of a round
 // trip. Here the thread that has read a message also handles it.
@@ -80,7 +82,8 @@ class Poller {
   // This is for starting the next read, which makes gRPC 1.51 send a window update. Forwarding the message is more
   // urgent.
   static void defer(Operation& operation);
-  // Tells this thread's poller the size of a message that it has read. Large ones are not worth looking for.
+  // Tells this thread's poller the size of a message that it has read. After small messages in quick succession, the
+  // thread polls for a moment instead of sleeping. A large message ends that.
   static void has_read(std::size_t bytes);
 
   // Handles operations on the calling thread until is_done(), or until no further one follows soon. This saves a

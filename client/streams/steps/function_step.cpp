@@ -1,4 +1,9 @@
-// The step of the nodes that run a function on workers: map(), filter() and the first half of flatten().
+// Lets a worker that reads a block of a file also call the functions of map(), filter() and flatten(). For that, their
+// node, RemoteMapNode, supplies a *step*, which describes its work within the task of the block
+// (runtime/nodes/block_step.hpp). If the function cannot run there, the node gives the reason, its *obstacle*.
+//
+// flatten() consists of two nodes: a map that encodes the items, and a RemoteFlattenNode that emits them. The step of
+// the map does the work of both.
 #include <memory>
 #include <string>
 #include <utility>

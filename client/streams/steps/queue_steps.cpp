@@ -1,5 +1,8 @@
-// The steps of the nodes in which elements wait: scatter(), gather() and the second half of flatten(). A worker has
-// nothing to do for them. The output of a block waits there like an element, and so keeps its position in the stream.
+// Keeps the results of a block of a file in order with the other elements and marks of their stream. Each node after a
+// file source supplies a *step*, which stands for it in the task of a block (runtime/nodes/block_step.hpp). This file
+// has the steps of the nodes in which elements wait: scatter(), gather() and the node that emits the items of
+// flatten(). A worker has nothing to do for them. In the client, the block's results, its *output*, wait in these nodes
+// like an element.
 #include <memory>
 
 #include "client/blocks/block_output.hpp"
@@ -22,6 +25,8 @@ class GateStep final : public BlockStep {
     scatter_.enter(std::make_shared<BlockResults>(cursor.continuation()), cursor.slots, cursor.bytes, delivery);
     return false;
   }
+  // A window after this gate checks whether it may reach its limit of windows. That check must allow for the elements
+  // that may still wait here.
   bool accepts_interval(const Section& /*section*/, IntervalCheck& check) const override {
     check.in_flight += 2 * client::InFlight::kMost;
     return true;
@@ -48,7 +53,8 @@ class QueueStep final : public BlockStep {
 
 }  // namespace
 
-// A later scatter() that the program has asked for may have another client or other options.
+// Only the first scatter() has a step, and those that Penstock has inserted itself. A later scatter() that the program
+// has asked for may have another client or other options.
 std::unique_ptr<BlockStep> Scatter::make_step(PlanContext& context) {
   if (!context.is_first && !is_inner()) return nullptr;
   return std::make_unique<GateStep>(*this);

@@ -1,4 +1,7 @@
-// The step of look_up() on a distributed stream.
+// Lets workers that read the blocks of a file also do the work of look_up(), so that the elements need not return to
+// the client for it. That is possible once the table is *finished*, which means that no row can change any more.
+// SentTable (penstock/detail/block_function.hpp) then broadcasts the rows, and supplies a *step*, which stands for the
+// node in the task of each block (runtime/nodes/block_step.hpp).
 #include <memory>
 #include <mutex>
 #include <string>

@@ -1,5 +1,10 @@
-// The steps of event_time(), and of the windows and totals of a distributed stream.
-// client/blocks/watermark_intervals.hpp explains how they work together.
+// Lets workers aggregate the blocks of a file for event_time(), windows and totals, and merges their partial results in
+// the client. Each of these nodes supplies a *step*, which stands for it in the task of a block
+// (runtime/nodes/block_step.hpp). This file has these steps, and at its end the functions of folding.hpp and
+// folding_nodes.hpp that need no template.
+//
+// A worker groups its results into *watermark intervals*, within which no window closes. An interval may also carry its
+// single elements, for the case that one of them is late. client/blocks/watermark_intervals.hpp explains that.
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -21,6 +26,8 @@
 namespace penstock::detail {
 namespace {
 
+// Returns the rules by which a worker makes the intervals for this window. `is_careful` says that an error policy or
+// the samples of a report need single elements. `is_tail` says that the source follows a growing file.
 IntervalRules rules_of(const EventTimeOptions& time, WindowOffload& windows, bool is_careful, bool is_tail) {
   const WindowOffload::Terms terms = windows.terms();
   IntervalRules rules{.time = time, .commutes = terms.commutes, .is_exact = terms.is_exact};
@@ -38,8 +45,9 @@ IntervalRules rules_of(const EventTimeOptions& time, WindowOffload& windows, boo
   return rules;
 }
 
-// Blocks pass on only the watermarks at which the first windows are due. A later node in event time would emit at other
-// moments.
+// Returns whether the results of the windows pass another node in event time, and then a join. Such a graph cannot use
+// partial results. Blocks pass on only the watermarks at which the first windows are due, so the later node would emit
+// at other moments, which changes the order at the join.
 bool joins_by_later_watermarks(NodeBase& windows) {
   std::vector<NodePtr> timed = nodes_after(windows, kOnlyStreams);
   std::erase_if(timed, [&](const NodePtr& node) { return node.get() == &windows || !node->facts().uses_event_time; });
@@ -214,6 +222,8 @@ void write_span(const PartialSpan& span, std::string& out) {
 
 bool is_never_rounded(std::string (*signature)()) { return !may_be_rounded(signature()); }
 
+// In a signature, "f4", "f8" and "f16" are floating-point numbers. "c:" is a custom codec and "m:" a protobuf message,
+// which may contain such numbers.
 bool may_be_rounded(std::string_view signature) {
   const auto has = [signature](std::string_view part) { return signature.find(part) != std::string_view::npos; };
   return has("f4") || has("f8") || has("f16") || has("c:") || has("m:");

@@ -1,4 +1,9 @@
-// Lets the task of a block do the work of nodes that otherwise need the client: flatten() and look_up().
+// When a worker reads a block of a file, it should also do the work of flatten() and look_up(). Otherwise each element
+// would have to return to the client for these nodes. A BlockFunction does that work on the worker. For example, the
+// one of flatten() turns the element {1, 2} into the elements 1 and 2. StepRunner (client/blocks/step_runner.hpp) calls
+// it.
+//
+// A *step* stands for one node in the task of a block. SentTable makes the step of look_up() in the client.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +23,8 @@ namespace penstock::detail {
 
 class TaskPort;
 
-// The values that were made of one record. They keep their addresses until clear().
+// Stores the values that the steps have made of one record of the file. They keep their addresses until clear(), and
+// the next record reuses their memory.
 class RecordValues {
  public:
   Value& add() {
@@ -46,8 +52,10 @@ class BlockFunction {
   using Make = Owned<BlockFunction> (*)(Decoder& in);
 
   virtual ~BlockFunction() = default;
-  // Adds the results of the element, which may refer to it. Returns whether they are shared.
+  // Appends the elements that it makes of `element` to `results`. These may point into `element`, which must outlive
+  // them. `is_shared` says whether `element` is shared, and the return value says whether the results are.
   virtual bool apply(Value& element, bool is_shared, RecordValues& results) const = 0;
+  // Appends the encoding of one result of apply() to `out`.
   virtual void encode(const Value& result, std::string& out) const = 0;
 };
 
@@ -95,8 +103,10 @@ class SentTable : public Offload {
   // cannot be sent.
   virtual bool encode_table(std::string& function, std::string& rows) const = 0;
 
+  // describe() calls encode_table() only once, even if that call fails.
   bool is_tried_ = false;
   std::string description_;
+  // The workers can get the rows for as long as this handle exists.
   std::shared_ptr<const void> broadcast_;
 };
 

@@ -1,4 +1,9 @@
-// The task that reads a block of a file. Only the type of the records needs a template.
+// Defines the task with which a worker parses a block of a file and applies the nodes after scatter() to its records. A
+// worker can only run tasks that the program has registered, so BlockTaskOf<T> registers one for each type of record.
+// scatter() gets it from block_entry<T>(). The work itself is in BlockStage, which is compiled only once.
+//
+// The plan of a block has a stage for each user function, so that the dashboard can show figures for each. But the
+// first stage does all the work, and the later ones only report their figures.
 #pragma once
 
 #include <memory>
@@ -11,7 +16,9 @@
 
 namespace penstock::detail {
 
-// The functions of the TaskEntry of a block that do not depend on the type. client/blocks/block_run.cpp defines them.
+// The functions that a worker calls to run the task. bind() decodes the constants of the plan, and prepare() prepares
+// the user functions in them. decode() turns the input into an Input, run() replaces that with an Output, and encode()
+// writes the Output. client/blocks/block_run.cpp defines them.
 struct BlockStage {
   struct Input;
   struct Output;
@@ -22,10 +29,12 @@ struct BlockStage {
   static void decode(Decoder& input, Value& value);
   static void run(const void* bound, Value& value, RecordBatch& batch, Encode encode_record);
   static void encode(const Value& value, std::string& output);
-  // Runs as the stage that stands for the next function, and tells the dashboard what that function has done.
+  // Runs as each stage after the first. It reports the calls and the time of that stage's function, which run() has
+  // measured.
   static void tally(Value& value);
 };
 
+// Encodes a value. All callers share one copy of this code, because it is never inlined.
 template <class T>
 [[gnu::noinline, gnu::visibility("hidden")]] void encode_out_of_line(const T& value, std::string& out) {
   penstock::encode(value, out);
@@ -41,7 +50,7 @@ struct [[gnu::visibility("hidden")]] BlockTaskOf : Registered<BlockTaskOf<T>>, B
   static std::string signature() {
     return Signature::of([](Signature& out) { out.text("block").add<T>(); });
   }
-  // The later stages of the plan have no constants.
+  // Only the first stage of the plan has constants, so `bound` is null for the later ones.
   static void call(const void* bound, Value& value) {
     if (bound == nullptr) return tally(value);
     RecordBatchOf<T> batch;

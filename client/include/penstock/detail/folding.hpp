@@ -1,5 +1,10 @@
-// The interfaces through which the blocks of a file reach event_time(), windows and totals, whatever their element
-// type. client/blocks/watermark_intervals.hpp explains how that works.
+// Lets workers compute partial results for windows and totals, so that a block of a file returns a few sums instead of
+// all its elements. This is called *folding*. For example, for tumbling(1h).by(&Sale::shop).count(), a worker returns
+// counts by shop and hour, and the client merges them into its windows.
+//
+// The code in client/blocks/ does not know the types of the elements, so it uses the interfaces in this file.
+// folding_nodes.hpp implements them. A *step* stands for one node in the task of a block, and
+// client/blocks/watermark_intervals.hpp explains how the steps deal with watermarks.
 #pragma once
 
 #include <cstddef>
@@ -38,20 +43,22 @@ class TimestampAssigner {
   virtual void encode(const Value& element, std::string& out) const = 0;
 };
 
-// The PartialAggregator of a worker, without its types. It keeps the partial results in the order of their first
-// elements, because the order of results may depend on that. It is not thread-safe.
+// Folds the elements of a block into partial results for one window node. It keeps the partial results in the order of
+// their first elements, because the order of the node's results may depend on that. It is not thread-safe.
 class BlockAggregator {
  public:
   using Make = Owned<BlockAggregator> (*)(Decoder& in);
 
-  // An element joins the last partial result of its key and lane, if that covers its time. Otherwise it begins one. The
-  // partial result then covers the times from its first `from` to before the latest `to`.
+  // Says which partial result an element belongs to. A *lane* separates elements that belong to different windows. An
+  // element joins the last partial result of its key and lane, if that covers its time. Otherwise it begins a new one.
+  // A partial result covers the times from the `from` of its first element to before the latest `to`.
   struct Place {
     std::int64_t lane;
     EventNanos from;
     EventNanos to;
   };
-  // This exception says that a partial result may be incomplete. So the source must read the open part of the block.
+  // This exception says that a partial result may be incomplete. The worker then drops the results that it has not
+  // finished, and the file source reads those records itself.
   struct PartLost {};
 
   BlockAggregator();
@@ -63,6 +70,8 @@ class BlockAggregator {
   virtual void move_to(std::string& out) = 0;
 
  protected:
+  // An *entry* is a key with its partial result. An aggregate is *inexact* if its rounding depends on how the elements
+  // are grouped. Then the worker only lists the inputs, and the client combines them.
   void add_entry(void* entry, bool is_exact);
   void append_listed(std::size_t position, std::string& out) const;
   void clear_entries();
@@ -100,10 +109,13 @@ class TimestampOffload : public Offload {
 // the node's step. The step gives the node partial results instead of elements.
 class WindowOffload : public Offload {
  public:
+  // The settings of the node that decide how workers may fold its elements. tumbling() and hopping() have a grid, and
+  // session() has a gap.
   struct Terms {
     const Grid* grid = nullptr;  // A total has neither a grid nor a gap.
     const Gap* gap = nullptr;
     std::size_t max_windows = 0;
+    // No result depends on the order of the elements.
     bool commutes = false;
     bool is_exact = false;  // No result depends on how the elements are divided into partial results.
   };
@@ -125,6 +137,7 @@ class WindowOffload : public Offload {
 
 // Returns whether values with this signature may contain floating-point numbers.
 bool may_be_rounded(std::string_view signature);
+// Returns the opposite, for the signature that this function returns.
 bool is_never_rounded(std::string (*signature)());
 
 }  // namespace penstock::detail

@@ -1,5 +1,9 @@
-// The local nodes for event time, with the members that let workers fold blocks for them. The templates need
-// penstock/event_time.hpp only when a program uses them.
+// The nodes of event_time(), windows and totals on a distributed stream, and their counterparts on workers. Each node
+// is the local node, extended so that workers can *fold* the blocks of a file for it: they aggregate the elements into
+// partial results, which the node merges. This file implements the interfaces of folding.hpp for the program's types,
+// and distributed_event_time.hpp makes the nodes.
+//
+// The templates need penstock/event_time.hpp only when a program uses them.
 #pragma once
 
 #include <algorithm>
@@ -140,8 +144,9 @@ class TimestampAssignerNode final : public EventTimeNode<T, F>, public Timestamp
 
 // ---- windows
 
-// A worker sends the span after the key of each group. Totals have many groups and mostly no times, so the lowest bit
-// of the count says whether times follow.
+// A *group* is the partial result of one key, and its *span* has the number of its elements and their oldest and newest
+// time. A worker sends the span after the key of each group. Totals have many groups and mostly no times, so the lowest
+// bit of the encoded number says whether times follow.
 void write_span(const PartialSpan& span, std::string& out);
 inline bool read_span(Decoder& in, PartialSpan& span) {
   if (!in.read(span.elements)) return false;
@@ -150,15 +155,17 @@ inline bool read_span(Decoder& in, PartialSpan& span) {
   return true;
 }
 
-// The last digits of a variance, or of a custom aggregate with floating-point numbers, depend on how the elements are
-// grouped. So the worker then only lists the inputs of each key, and the client combines them.
+// Returns whether a worker may combine the elements for the aggregate F. The last digits of a variance, or of a custom
+// aggregate with floating-point numbers, depend on how the elements are grouped. For these, the worker only lists the
+// inputs of each key, and the client combines them.
 template <class F>
 bool folds_exactly() {
   static const bool is_exact = is_never_rounded(&signature_of<typename F::Calculated>);
   return is_exact;
 }
 
-// The BlockAggregator for elements of type T. M is the aggregate with its projection, and F is the Fold of M.
+// The BlockAggregator for elements of type T. M is the aggregate together with the function that selects its input,
+// such as the sum of &Sale::price. F is the Fold of M, which makes and updates the state of a partial result.
 template <class T, class Key, class M, class F>
 class [[gnu::visibility("hidden")]] BlockAggregatorOf final : public BlockAggregator {
   using K = KeyOf<Key, T>;
@@ -218,6 +225,8 @@ class [[gnu::visibility("hidden")]] BlockAggregatorOf final : public BlockAggreg
   using Groups = PartialAggregator<K, F, Extent>;
   using Group = typename Groups::Group;
 
+  // Begins a new group for the key. `last` is the key's open group or the end of the map. Closing that group moves it,
+  // so order_ gets its new address.
   [[gnu::noinline]] void begin(const K& key, auto last, Group&& group) {
     if (last != lane_->open.end()) {
       auto& closed = groups_.close(*lane_, last);
@@ -301,6 +310,7 @@ class FoldingWindowNode final : public Node, public WindowOffload {
   }
 
  private:
+  // One group, as it has arrived from a worker.
   struct Arrived {
     K key{};
     PartialSpan span;
@@ -308,7 +318,8 @@ class FoldingWindowNode final : public Node, public WindowOffload {
   };
   static constexpr std::size_t kBatch = sizeof(Arrived) <= 1024 ? 16 : 1;  // A batch is on the stack.
 
-  // Each key comes only once in a part, so its window is rarely in a cache.
+  // Loads the windows of these keys into the CPU's cache before they are merged. Each key comes only once in the
+  // results of a worker, so its window is rarely there already.
   void prefetch_windows([[maybe_unused]] const Arrived* batch, [[maybe_unused]] std::size_t size) const {
     if constexpr (kIsPlainKey<K> && FlatKey<K>) {
       constexpr std::size_t kFitsInCache = 2000;

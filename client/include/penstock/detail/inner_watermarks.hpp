@@ -1,6 +1,8 @@
-// Recovers the watermarks between the elements of a run, for a node that passes these elements on one by one. A *run*
-// is a group of consecutive elements that travel as one task. Watermarks do not end it, so each element's ticket has
-// the last watermark before it.
+// Puts watermarks back between the elements of a run. A *run* is a group of consecutive elements that travel as one
+// task. If each watermark ended a run, runs would be short. So scatter() notes the last watermark in the ticket of each
+// element instead. A node that takes runs apart, such as gather(), uses this class to emit each watermark at its
+// original position. For example, the input a, watermark 5, b travels as the run (a, b), and 5 is emitted again before
+// b.
 #pragma once
 
 #include <optional>
@@ -15,10 +17,12 @@ class InnerWatermarks {
  public:
   // Returns the watermark before the first element of the ticket, unless it has passed already.
   std::optional<Mark> before(const Ticket& ticket, NodeBase& node);
+  // Notes a watermark that the node has passed on as an ordinary mark.
   void note(Mark mark) { passed_ = mark.time > passed_ ? mark.time : passed_; }
 
  private:
   EventNanos passed_ = kUntimed;
+  // Says whether the watermarks in the tickets may be used at this node. before() finds that out once.
   std::optional<bool> are_valid_;
 };
 

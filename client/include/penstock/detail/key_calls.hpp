@@ -1,4 +1,9 @@
-// In a task of keyed_process(), a worker makes the calls of some keys and records their effects. See keyed_rounds.hpp.
+// The worker's side of keyed_process() on a distributed stream. A task brings the states of some keys and their next
+// elements. The worker calls the user's functions for them, and records what each call does in the key's *effect log*:
+// results, timers and errors. The node in the client later replays that log, as keyed_rounds.hpp explains.
+//
+// This file has the code that needs the program's types. The nodes in keyed_nodes.hpp instantiate it, and
+// client/keyed/key_calls.cpp has the loop that runs a task.
 #pragma once
 
 #include <optional>
@@ -43,7 +48,9 @@ class KeyCalls {
     TimerKeeper::Own& timers;
     std::string_view element;  // The call of a timer has no element.
     EventNanos time;
+    // The element's time is before the watermark.
     bool is_late;
+    // The timer fires because the input has ended.
     bool has_ended;
   };
 
@@ -98,7 +105,8 @@ class CallsWithState : public KeyCalls {
   std::optional<State> state_;
 };
 
-// Makes the calls of the keyed_process() without timers. It records results only after the function has returned.
+// Makes the calls of the keyed_process() without timers. With kReturns, the function returns its result instead of
+// emitting results. The results are recorded only after the function has returned.
 template <class T, class Out, bool kReturns, class Key, class State, class F>
 class StepKeyCalls final : public CallsWithState<State, F, Key> {
  public:

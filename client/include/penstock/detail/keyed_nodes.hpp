@@ -1,5 +1,10 @@
-// Extends the local nodes of keyed_process() with the members that KeyedRounds needs. The node with timers needs
-// penstock/event_time.hpp only when a program uses it.
+// The two nodes of keyed_process() on a distributed stream: RemoteStepNode without timers, and RemoteTimedNode with
+// timers. distributed_keyed_process.hpp makes them. Each is the local node, so it has the same order, limits and saved
+// state. But workers call the user's functions in advance, and the node only replays the *effects* of these calls, such
+// as results and timers.
+//
+// KeyedRounds (keyed_rounds.hpp) organises that, and explains *steps*, *batches* and *rounds*. This file adds the code
+// that needs the program's types. The node with timers needs penstock/event_time.hpp only when a program uses it.
 #pragma once
 
 #include <any>
@@ -23,6 +28,7 @@ class RoundsOf : public KeyedRounds {
   using KeyedRounds::KeyedRounds;
   ~RoundsOf() = default;
 
+  // Keeps the value of a new element, and queues the element. admit() later gets the value from take_entered().
   void store(T value, Duration clock, Delivery& delivery) {
     entered_.push_back(std::move(value));
     enter(clock, delivery);
@@ -32,6 +38,7 @@ class RoundsOf : public KeyedRounds {
     entered_.pop_front();
     return value;
   }
+  // Adds a step for an element that the user's function will get. `key` is the key function.
   template <class Key>
   void add_call(T value, RoundElement element, const Key& key) {
     const T& stored = next_->values.emplace_back(std::move(value));
@@ -42,6 +49,7 @@ class RoundsOf : public KeyedRounds {
     const absl::FunctionRef<KeyNumber(std::string&)> erased = encode;
     add_step(std::move(element), &erased);
   }
+  // Adds a step for an element that no function gets, because it is late or has an error.
   void add_without_call(T value, RoundElement element) {
     next_->values.push_back(std::move(value));
     add_step(std::move(element), nullptr);
@@ -88,7 +96,8 @@ class RoundsOf : public KeyedRounds {
 // ---- in the order of arrival
 
 // Takes the place of the user's function in the local node without timers. It replays the effects of the call from a
-// worker, and calls the function only if the client must make the call itself.
+// worker, and calls the function only if the client must make the call itself. With kReturns, the function returns its
+// result instead of emitting results.
 template <class Out, bool kReturns, class F>
 struct ReplayedStep {
   template <class State, class T, class Context>

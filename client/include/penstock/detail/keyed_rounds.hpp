@@ -1,9 +1,14 @@
-// Runs the functions of a local keyed_process() node on workers. This part does not depend on types.
+// Lets workers run the functions of keyed_process() for many keys at once, with the same results in the same order as
+// the local node. The nodes in keyed_nodes.hpp inherit from KeyedRounds, and add the code that needs types.
 //
-// Elements and watermarks queue up as the steps of a batch, in the order of their calls. In a round, workers make the
-// calls of each key in advance. They return the key's effect log, with the results, timers and errors of each call, and
-// its last state. The local node then takes the steps one by one, and replays the effect logs instead of calling the
-// functions. So that node alone decides about order, limits and errors. A call that is in no log begins another round.
+// Elements and watermarks queue up as the *steps* of a *batch*, in the order of their calls. In a *round*, workers make
+// the calls of each key in advance. They return the key's last state and its *effect log*, with the results, timers and
+// errors of each call. The local node then takes the steps one by one, and replays the effect logs instead of calling
+// the functions. So that node alone decides about order, limits and errors. A call that is in no log begins another
+// round.
+//
+// For example, the elements a1, b1 and a2 have the keys a and b. One worker calls the function for a1 and a2, and
+// another one for b1. The node then replays a1, b1 and a2.
 //
 // Barriers, probes and the end wait until all earlier steps are done, and later elements wait for them.
 #pragma once
@@ -32,6 +37,8 @@ inline constexpr KeyNumber kNoKeyNumber = UINT32_MAX;
 
 // An effect is one thing that a call has done on a worker, and that the local node repeats.
 struct KeyEffect {
+  // kState sets the key's state, and kResult emits a result. Both have their value in `bytes`. kTimer sets a timer for
+  // `time`, kCancel cancels the key's timers, and kForget drops the key. kReturn or kThrow ends a call.
   enum class Kind : std::uint8_t { kState, kResult, kTimer, kCancel, kForget, kReturn, kThrow };
 
   Kind kind;
@@ -39,10 +46,11 @@ struct KeyEffect {
   EventNanos time = 0;
 };
 
-// This is the part of a step that does not depend on the element's type.
+// Describes the element of a step: when and for which key its call is made. The node stores the value itself.
 struct RoundElement {
   Stamp stamp;
-  // The timers up to this time fire before the call. In a node without timers, this is the clock of KeyExpiry.
+  // The timers up to this time fire before the call. In a node without timers, this is the time of the element's
+  // arrival, which decides whether its key has expired.
   EventNanos until = kUntimed;
   KeyNumber key = kNoKeyNumber;  // An element that no function gets has no key.
   std::exception_ptr error = {};
@@ -52,6 +60,7 @@ struct RoundElement {
 struct KeyFacts {
   const void* state = nullptr;  // This address serves only for prefetching.
   const TimerKeeper::Own* timers = nullptr;
+  // The key had its last call at this time. The option expire_after needs it.
   Duration used{};
 };
 
@@ -68,6 +77,7 @@ class KeyedRounds : public Cancellable {
   bool replay(absl::FunctionRef<void(const KeyEffect&)> apply);
 
  protected:
+  // The other base classes of the node that inherits from this class.
   struct Bases {
     NodeBase& node;
     Upstreams& inlet;
@@ -82,6 +92,7 @@ class KeyedRounds : public Cancellable {
   // Queues an element. The node must store its value first, for admit().
   void enter(Duration clock, Delivery& delivery);
   void enter(Mark mark, Delivery& delivery);
+  // Queues a step that fires all remaining timers, without passing a watermark on.
   void enter_flush(Delivery& delivery);
   // Adds a step to the next batch. `encode` appends the element and returns the number of its key. It is null if no
   // function gets the element.
@@ -107,14 +118,19 @@ class KeyedRounds : public Cancellable {
 
   // ---- for the present batch
   virtual KeyNumber key_of_timer(const TimerKeeper::Own& /*timers*/) { return kNoKeyNumber; }
+  // Clears the numbers of the keys, so that they begin at 0 again.
   virtual void forget_key_numbers() = 0;
   // Appends the encodings of a key and its state. It appends nothing if the key has no state.
   virtual KeyFacts encode_key(KeyNumber number, std::string& key, std::string& state) = 0;
   // Returns whether max_keys lets the element reach the function.
   virtual bool has_room(const RoundElement& element) = 0;
+  // Gives the local node the element with this index in the batch.
   virtual void run_element(std::size_t index, const RoundElement& element, Delivery& delivery) = 0;
+  // Returns that element for the error policy, or an empty value if its type does not allow that.
   virtual std::any failed_element(std::size_t index) = 0;
+  // Fires the first timer that is due up to `until`.
   virtual void run_timer(EventNanos /*until*/, Delivery& /*delivery*/) {}
+  // The queue calls it when no step is left.
   virtual void on_idle() {}
 
   const Owned<Queue> queue_;

@@ -1,5 +1,7 @@
-// look_up() of a distributed stream. It is the local node, which can also give its finished table to the tasks of
-// blocks.
+// Implements look_up() of a distributed stream, which pairs each element with the row of a table that has its key. The
+// node is the local one, and runs in the client. But once the table can no longer change, the node can broadcast it.
+// Workers that read blocks of a file then look their elements up themselves, with a RowFinder, so the elements need not
+// return to the client for that.
 #pragma once
 
 #include <cstddef>
@@ -73,6 +75,8 @@ class RemoteLookUpNode final : public LookUpNode<T, Row, Key, RowKey, Tombstone>
   bool is_finished() const override { return this->has_final_table(); }
 
  private:
+  // Each row is encoded as `true`, its key and its value, and `false` ends the table. A table cannot be sent if it is
+  // too large, or if a row still has its token. Tombstones, which mark deleted rows, are left out.
   [[gnu::cold]] bool encode_table(std::string& function, std::string& rows) const override {
     constexpr bool kTravels = Sent<Key>::can_travel() && is_storable<K>() && is_storable<Row>() && kCopyable<T>;
     if constexpr (kTravels) {

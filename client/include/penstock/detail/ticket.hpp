@@ -1,5 +1,7 @@
-// A *ticket* holds the slots that elements of a distributed stream take in the in-flight limit of their scatter().
-// Consecutive elements that travel as one task, a *run*, share a ticket.
+// Each element of a distributed stream takes a slot in the in-flight limit of its scatter(). The slot must stay taken
+// until all branches are done with the element and with everything made of it. A *ticket* is a counted reference to the
+// slot, and each RemoteElement carries one. It also keeps the data that stays in the client while the value is on a
+// worker, such as the stamp. Consecutive elements that travel as one task, a *run*, share a ticket.
 #pragma once
 
 #include <any>
@@ -17,7 +19,7 @@
 
 namespace penstock::detail {
 
-// The data of a ticket about the element that entered scatter().
+// The facts that scatter() notes about an element when it enters, for the nodes after it.
 struct Origin {
   std::uint64_t key = 0;                         // a hash of the key given to scatter_by(); 0 without one
   std::shared_ptr<const std::any> element = {};  // only if a dead-letter stream after gather() needs it
@@ -37,8 +39,10 @@ class SlotOwner {
   virtual void leave() = 0;
   // Reports the run time and the size of the result, for each of the elements.
   virtual void observe(Duration run, std::size_t result_bytes, std::size_t elements) = 0;
+  // Returns null unless the slots belong to the results that a worker has made of a block of a file.
   virtual BlockResults* block_results() { return nullptr; }
-  // Whether its elements have no tokens or times, and one Origin without a record.
+  // Returns whether the elements have no tokens or event times, and all have the same Origin, without an `element`.
+  // That holds for the values from a block.
   virtual bool has_plain_elements() const { return false; }
 };
 
@@ -52,6 +56,7 @@ class Ticket {
     Stamp stamp;
     Origin origin = {};
     std::uint32_t bytes = 0;  // the size that counts in the in-flight limit
+    // So many tickets refer to the element.
     std::uint32_t holders = 1;
   };
 
@@ -82,8 +87,9 @@ class Ticket {
   BlockResults* block_results() const;
   bool has_plain_elements() const;
 
-  // Tells the owner how long the task ran and how large its result is, so that it can adapt its limit. After an outage,
-  // it marks the token, because a node may drop the failed element before it reaches gather().
+  // Tells the owner how long the task ran and how large its result is, so that it can adapt its limit. If the task has
+  // failed with an outage, an error that is not the element's fault, it also marks the token as not done. That must
+  // happen here, because a node may drop the failed element before it reaches gather().
   void observe(const Outcome& outcome) const;
 
   // Notes that the error was reported to this destination. A failed element takes all branches, so this returns false
