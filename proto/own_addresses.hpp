@@ -1,4 +1,7 @@
 // Finds the addresses at which other machines can reach this one.
+//
+// A process must name such an address in several places. For example, a worker tells where other workers can fetch its
+// values, and the scheduler's certificate lists the hosts for which it is valid.
 #pragma once
 
 #include <string>

@@ -1,8 +1,10 @@
-// Converts deadlines from the monotonic clock of a peer to that of this process. The clocks need not be equal.
+// Converts deadlines from the monotonic clock of a peer to that of this process. The deadline of a task travels from
+// the client through the scheduler to a worker, and the clocks of their machines are unrelated.
 //
-// A remaining time would not do, because a message can wait for long in a buffer or in a stopped process. So each
-// message says when it was sent, and the quickest recent one gives the difference of the clocks. A converted deadline
-// is late by the travel time of that message.
+// Sending the remaining time would not do, because a message can wait for long in a buffer or in a stopped process. So
+// each message says when it was sent, and the quickest recent one gives the difference of the clocks. For example, if a
+// message was sent at 100 s and arrives at 730 s, the peer's deadline 105 s becomes 735 s. A converted deadline is late
+// by the travel time of that message.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +16,7 @@ namespace penstock::proto_clock {
 
 using TimePoint = std::chrono::steady_clock::time_point;
 
-// Returns a time as it is sent. 0 stands for TimePoint::max(), which means none.
+// Returns a time as messages carry it, in nanoseconds. TimePoint::max(), which means no deadline, becomes 0.
 inline std::uint64_t number_of(TimePoint time) {
   return time == TimePoint::max() ? 0 : static_cast<std::uint64_t>(time.time_since_epoch().count());
 }
@@ -23,6 +25,7 @@ inline std::uint64_t number_of(TimePoint time) {
 // periods. It reads no clock, and is not thread-safe.
 class PeerClock {
  public:
+  // Notes a message that the peer sent at `sent_ns` on its clock, and that has arrived `now`. 0 means an unknown time.
   void observe(std::uint64_t sent_ns, TimePoint now) {
     if (sent_ns == 0) return;
     const Duration sent = plausible(sent_ns);
@@ -45,9 +48,12 @@ class PeerClock {
   // Older messages are forgotten, because clocks drift.
   static constexpr std::chrono::seconds kPeriod{5};
 
+  // Limits a time from the peer, so that an absurd one does not overflow a Duration.
   static Duration plausible(std::uint64_t ns) { return Duration(std::min(ns, std::uint64_t{1} << 62U)); }
 
-  Duration period_began_{};
+  Duration period_began_{};  // on the peer's clock
+  // The smallest differences in the previous and in the current period. Duration::max() means that there was no
+  // message.
   Duration previous_ = Duration::max();
   Duration current_ = Duration::max();
 };

@@ -91,6 +91,7 @@ void encode(const detail::NodeReport& from, ReportTime now, v1::NodeReport& to) 
 }
 
 void encode(const detail::CopiesReport& from, ReportTime now, v1::CopiesReport& to) {
+  // An age is at least 1 ns, because 0 in the message means that there is no such time.
   const auto age_ns = [now](ReportTime then) {
     return static_cast<std::uint64_t>(std::max<std::int64_t>(std::chrono::nanoseconds(now - then).count(), 1));
   };
@@ -101,6 +102,7 @@ void encode(const detail::CopiesReport& from, ReportTime now, v1::CopiesReport& 
   if (const auto& mail = from.mail) {
     to.mutable_mail()->set_incoming_bytes(mail->incoming_bytes);
     to.mutable_mail()->set_outgoing_bytes(mail->outgoing_bytes);
+    // The message has the shard's index plus 1, because 0 means that no shard is awaited.
     if (mail->awaited_shard) to.mutable_mail()->set_awaited(1 + *mail->awaited_shard);
   }
   for (const std::string& standby : from.standbys) to.add_standbys(shortened(standby));

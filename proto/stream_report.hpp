@@ -1,4 +1,6 @@
-// Converts the report of a stream to its message in streams.proto, and back.
+// Carries the figures of a stream from the client to the scheduler's dashboard. A GraphReport has the nodes and edges
+// of a graph, with their counts and errors. The client converts it to a StreamReport of streams.proto, and the
+// scheduler converts that back.
 //
 // The clocks of two processes cannot be compared. So a message contains the age of each time, counted from `now`.
 #pragma once
@@ -8,10 +10,11 @@
 
 namespace penstock::proto_report {
 
-// Shortens long names and error texts.
+// Returns the message for a report. Long names and error texts are shortened.
 v1::StreamReport encode(const detail::GraphReport& from, detail::ReportTime now);
 
-// Accepts any message, and moves the texts out of it. It limits only the ages. The scheduler's monitor limits the rest.
+// Returns the report in a message, and moves the texts out of the message. It rejects nothing, and only caps the ages
+// so that times cannot overflow. The scheduler's monitor limits all other values.
 detail::GraphReport decode(v1::StreamReport&& from, detail::ReportTime now);
 
 }  // namespace penstock::proto_report

@@ -1,4 +1,5 @@
-// Tells a refusal of the scheduler from the answer of a proxy that stands before it.
+// Helps a client or a worker to decide, after a failed call, whether to reconnect or to give up. It must give up if the
+// scheduler itself has refused it, but not if the error came from a proxy in front of the scheduler.
 //
 // gRPC turns the HTTP statuses 401, 403 and 404 into the codes with which the scheduler refuses a peer. But a proxy may
 // give them while it only lacks a backend. So Penstock's servers mark the end of each call with a trailer.
@@ -10,6 +11,7 @@
 
 namespace penstock::proto_link {
 
+// The key of that trailer. A status that comes with it is *marked*.
 inline constexpr const char* kOwnAnswer = "penstock-answer";
 
 // Whether the call has ended with that trailer. The call must have ended.
@@ -17,17 +19,19 @@ inline bool is_own_answer(const grpc::ClientContext& call) {
   return call.GetServerTrailingMetadata().contains(kOwnAnswer);
 }
 
-// Remembers what one process knows about its scheduler. Not thread-safe.
+// Judges the statuses of failed calls to one scheduler. Until the scheduler has accepted a call, every status counts as
+// its answer, because the address may simply be wrong. Not thread-safe.
 class Refusals {
  public:
-  // The scheduler has accepted a call. From now on, the address is known to be right.
+  // Notes that the scheduler has accepted a call, so the address is right. `marks_answers` says whether this scheduler
+  // is new enough to send the trailer.
   void accepted(bool marks_answers) {
     was_accepted_ = true;
     marks_answers_ = marks_answers;
   }
 
   // Returns whether the status may be the scheduler's verdict on this process. Otherwise it is an outage, whatever its
-  // code.
+  // code. `is_marked` is the result of is_own_answer().
   bool counts(const grpc::Status& status, bool is_marked) const {
     if (is_marked || !was_accepted_) return true;
     // Older schedulers mark nothing. They know all methods, and never answer with an HTTP status.

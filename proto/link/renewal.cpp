@@ -32,6 +32,7 @@ absl::StatusOr<std::string> Renewal::run(const proto_access::Credentials& creden
   grpc::Status status;
   void* tag = nullptr;
   bool ok = false;
+  // The call has no messages. Each Next() waits for the operation before it, and the loop drains the queue.
   call->StartCall(this);
   queue.Next(&tag, &ok);
   call->Finish(&status, this);

@@ -1,4 +1,5 @@
-// Moves a session to the certificates that both sides have now, without ending it.
+// Lets a client or a worker keep its session with the scheduler when their certificates are renewed. Otherwise the
+// session would end when the certificate with which it began expires.
 //
 // TLS checks certificates only in its handshake. So a session begins with a secret key in its metadata. Later, the peer
 // makes a second connection, and calls kRenew with the same key and without a message. The server then judges the
@@ -17,6 +18,7 @@
 
 namespace penstock::proto_link {
 
+// The name of the gRPC method, and the name of the metadata entry that has the session's key.
 inline constexpr const char* kRenew = "/penstock.v1.Access/Renew";
 inline constexpr const char* kSessionKey = "penstock-session";
 
@@ -32,7 +34,7 @@ class Renewal {
   bool is_done() const;
   // Waits for the end, and returns the scheduler's certificates. Call it once.
   absl::StatusOr<std::string> result() { return result_.get(); }
-  // Returns the content of the access file that the call uses.
+  // Returns the content of the access file that the call uses. That file has this process's certificate and key.
   const std::shared_ptr<const proto_access::Access>& access() const { return access_; }
 
  private:

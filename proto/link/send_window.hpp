@@ -1,5 +1,6 @@
-// Limits the bytes that a session has in flight, and chooses the size of their pieces. A *piece* is the part of a batch
-// that one packet carries.
+// Limits the bytes that a session has in flight, so that urgent messages do not wait long on a slow link. A Transfer
+// (transfer.hpp) asks it how much to send, and in pieces of which size. A *batch* is one message of the session, and a
+// *piece* is the part of a batch that one packet carries.
 //
 // The buffers of gRPC, of the kernel and of proxies take many megabytes. On a slow link, a cancellation would wait
 // behind them for minutes. So the sender keeps only so many bytes in flight that they queue for about a quarter of a
@@ -21,7 +22,7 @@ class SendWindow {
 
   // The number of bytes that may be unacknowledged.
   std::size_t bytes() const { return bytes_; }
-  // The largest piece that travels quickly enough to be a sign of life.
+  // The size of the largest piece. Pieces must arrive often, because a peer ends a connection on which nothing arrives.
   std::size_t piece() const { return piece_; }
 
   // A piece has arrived. `in_flight` bytes were unacknowledged when it had been sent. `one_way` is the difference
@@ -31,6 +32,8 @@ class SendWindow {
     // A delay that stays when next to nothing is in flight comes from other traffic or from another route.
     quickest_ = in_flight <= kLeastBytes ? one_way : std::min(quickest_, one_way);
     round_trip = std::max(round_trip, Duration{1});
+    // The delay beyond the quickest one is time in queues. The wanted window is what the link carries, at the measured
+    // rate, in a round trip whose queue is kWantedQueue. While the queue is short, the window at least doubles.
     const Duration queue = std::min(one_way - quickest_, round_trip);
     const double rate = static_cast<double>(in_flight) / Seconds(round_trip).count();
     double wanted = rate * Seconds(round_trip - queue + kWantedQueue).count();
@@ -47,13 +50,13 @@ class SendWindow {
   using Seconds = std::chrono::duration<double>;
 
   static constexpr Duration kWantedQueue = std::chrono::milliseconds(250);
-  static constexpr Duration kLongestPiece = std::chrono::milliseconds(500);
+  static constexpr Duration kLongestPiece = std::chrono::milliseconds(500);  // the time that one piece may take
   static constexpr std::size_t kLeastBytes = std::size_t{4} << 10;
   static constexpr std::size_t kFirstBytes = std::size_t{16} << 10;
   static constexpr std::size_t kMostBytes = std::size_t{16} << 20;
   static constexpr std::size_t kLargestPiece = std::size_t{1} << 20;
-  // The window has at least so many pieces. It grows no faster, so that no piece is larger than a flight that has
-  // arrived.
+  // The window holds at least kPieces pieces. It grows by at most the same factor, so that no piece is larger than an
+  // amount that the link has already carried.
   static constexpr std::size_t kPieces = 4;
   static constexpr double kFastestGrowth = kPieces;
 
@@ -63,7 +66,7 @@ class SendWindow {
 
   std::size_t bytes_ = kFirstBytes;
   std::size_t piece_ = kFirstBytes / kPieces;
-  Duration quickest_ = Duration::max();
+  Duration quickest_ = Duration::max();  // the one-way delay without a queue
 };
 
 }  // namespace penstock::proto_link

@@ -1,5 +1,9 @@
-// The server's side of one gRPC call, which reads and writes messages as bytes. GuardedServer starts such calls after
-// it has checked the caller.
+// Provides the base classes for the calls that Penstock's gRPC servers handle. They keep a call alive until gRPC has
+// completed all of its asynchronous operations.
+//
+// GuardedServer accepts a call, checks the caller's certificate, and passes the call on as an Accepted. The handler of
+// the method then makes a class that derives from Call, which reads and writes messages as bytes, or from RequestCall,
+// which parses one request.
 #pragma once
 
 #include <grpcpp/generic/async_generic_service.h>
@@ -21,17 +25,20 @@ struct Accepted {
   using Clock = std::chrono::steady_clock;
   static constexpr Clock::time_point kNever = Clock::time_point::max();
 
-  std::shared_ptr<void> counted;  // the server waits for its release when it stops
+  // Its deleter lowers the server's count of calls. A server that stops waits until that count is 0.
+  std::shared_ptr<void> counted;
   grpc::GenericServerContext context;
   grpc::GenericServerAsyncReaderWriter stream{&context};
-  proto_access::Holder holder;  // the caller when the call began
-  // The end of the certificate in the peer's file, as the peer tells it. It is only for warnings.
+  proto_access::Holder holder;  // the owner of the caller's certificate when the call began
+  // When the newest certificate that the peer has expires, according to the peer. It is only used for warnings.
   std::atomic<proto_access::WallTime> expires{};
   std::atomic<bool> is_distrusted{false};  // cancelled, because its certificate is no longer valid
-  // The server cancels calls whose peer is too slow. Sessions have heartbeats instead, after their first message.
+  // The server cancels a call whose peer takes too long to send its first message, or to read an answer. The next two
+  // members say since when it has waited. A session has heartbeats instead, after its first message.
   std::atomic<Clock::time_point> silent_since{Clock::now()};  // kNever after the first message
   std::atomic<Clock::time_point> unread_since{kNever};        // set while a part of an answer waits for the peer
-  std::shared_ptr<void> listed;                               // lists the call in the server; destroyed first
+  // Its deleter removes the call from the server's list. It is the last member, so that this happens first.
+  std::shared_ptr<void> listed;
 };
 using AcceptedPtr = std::unique_ptr<Accepted>;
 
@@ -46,6 +53,7 @@ class Call {
 
   const proto_access::Holder& holder() const { return accepted_->holder; }
   bool is_distrusted() const { return accepted_->is_distrusted; }
+  // Notes that the peer has a new certificate, which expires at this time.
   void note_renewal(proto_access::WallTime expires) { accepted_->expires = expires; }
 
  protected:
@@ -72,6 +80,7 @@ class Call {
     write(message);
   }
   void finish(const grpc::Status& status) { accepted_->stream.Finish(status, finishing_.start()); }
+  // Writes a last message, and ends the call with the status OK.
   void finish_with(const grpc::ByteBuffer& last) {
     accepted_->unread_since = Accepted::Clock::now();
     accepted_->stream.WriteAndFinish(last, {}, grpc::Status::OK, finishing_.start());
@@ -79,6 +88,7 @@ class Call {
   // Makes the pending read and write fail.
   void cancel() { accepted_->context.TryCancel(); }
 
+  // These report the end of a read or a write. `ok` is false if it has failed, or if the peer sends nothing more.
   virtual void on_read(bool /*ok*/) {}
   virtual void on_written(bool /*ok*/) {}
   // Is called last, after finish() and all operations are done.

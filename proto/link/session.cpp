@@ -11,6 +11,7 @@ namespace {
 // How long exit() waits for the last packets of all sessions to leave.
 constexpr std::chrono::seconds kLongestExit{1};
 
+// The sessions that end_at_exit() has registered. The list is never destroyed, because a handler of exit() reads it.
 struct SessionsAtExit {
   detail::Mutex mutex;
   std::vector<std::weak_ptr<SessionBase>> all PENSTOCK_GUARDED_BY(mutex);
@@ -58,6 +59,8 @@ void SessionBase::flush() {
   write_next();
 }
 
+// Writes the next packet, unless a write is pending. After the farewell, it ends the connection instead: at once after
+// say_goodbye(), and after the last batch after finish().
 void SessionBase::write_next() {
   if (is_writing_ || !connection_) return;
   if (farewell_ == Farewell::kSent && (is_hung_up_ || (is_finished_ && !packets_.has_unsent())))
@@ -98,7 +101,7 @@ bool SessionBase::attach(std::shared_ptr<Connection> connection, std::uint64_t r
   const detail::MutexLock lock(mutex_);
   if (!packets_.resume(received)) return false;
   connection_ = std::move(connection);
-  if (farewell_ == Farewell::kSent) farewell_ = Farewell::kDue;
+  if (farewell_ == Farewell::kSent) farewell_ = Farewell::kDue;  // the old connection may have lost it
   write_next();
   return true;
 }

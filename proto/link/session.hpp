@@ -1,6 +1,9 @@
-// One session of a client or a worker with its scheduler. A resumable session outlives its connections, and its owner
-// notices a broken one only as a write that takes long. Other sessions send each batch as one message, and end with
-// their connection.
+// Carries the messages between a client or a worker and its scheduler, so that a broken connection loses none of them.
+// This is the client's or worker's end of such a *session*. Its messages are called *batches*.
+//
+// A *resumable* session outlives its connections: it sends its batches in packets (packets.hpp), and continues on the
+// next connection where the last one broke. The sender notices that only as a write that takes long. A session with an
+// older scheduler is not resumable. It sends each batch as one gRPC message, and ends with its connection.
 #pragma once
 
 #include <grpcpp/support/byte_buffer.h>
@@ -20,11 +23,12 @@
 
 namespace penstock::proto_link {
 
-// The part of a session that does not depend on the types of its batches. Its *owner* sends batches, one at a time, and
-// its *link* attaches connections and passes their events in. At most one write is pending. Thread-safe.
+// Sends and receives batches as bytes. Session, below, adds their encoding. The *owner* is the client or worker, which
+// sends one batch at a time. The *link* (link.hpp) attaches connections, passes their events in, and calls the owner's
+// written() when the next batch may be sent. At most one write is pending. Thread-safe.
 class SessionBase {
  public:
-  // `key` is the session key from the scheduler's Welcome. It is empty if the session cannot be resumed.
+  // `key` comes from Welcome, the scheduler's first message. It is empty if the session cannot be resumed.
   SessionBase(std::shared_ptr<Connection> connection, std::string key);
 
   // ---- for the owner
@@ -39,20 +43,24 @@ class SessionBase {
   // ---- for the link
 
   bool is_resumable() const { return !key_.empty(); }
-  // Returns the request for the next connection.
+  // Returns the message with which the next connection asks the scheduler to continue this session.
   v1::Resume next_resume();
-  // Continues the session on a new connection. Returns false if the scheduler's position `received` is impossible.
+  // Continues the session on a new connection. `received` is the position (transfer.hpp) up to which the scheduler has
+  // our batches. Returns false if that position is impossible.
   [[nodiscard]] bool attach(std::shared_ptr<Connection> connection, std::uint64_t received);
+  // Drops a connection that has ended. Batches then wait for attach().
   void detach();
   const std::shared_ptr<Poller>& shared_poller() const { return poller_; }
 
-  // Returns nothing if the message is unreadable. Call flush() when its contents have been handled.
+  // Unpacks a message that the connection has read. Returns nothing if it is unreadable. Call flush() when its contents
+  // have been handled.
   std::optional<Arrival> take(const grpc::ByteBuffer& message);
   // The connection has written a message. Returns whether the owner may send its next batch now. Call flush()
   // afterwards.
   bool was_written();
-  // The next flush() sends something, unless a batch leaves before it.
+  // Asks for a heartbeat: the next flush() sends a packet, even an empty one, unless a batch leaves before it.
   void beat();
+  // Writes the next packet, if one is due and no write is pending.
   void flush();
   // Ends the session at once, without waiting for batches that are still here.
   void say_goodbye();
@@ -73,13 +81,15 @@ class SessionBase {
   detail::Mutex mutex_;
   std::shared_ptr<Connection> connection_ PENSTOCK_GUARDED_BY(mutex_);  // null between two connections
   Packets packets_ PENSTOCK_GUARDED_BY(mutex_);
-  std::uint64_t attempts_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  std::uint64_t attempts_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // the calls of next_resume()
   bool is_writing_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool owner_waits_ PENSTOCK_GUARDED_BY(mutex_) = false;  // the owner waits for the end of its batch
+  // The *farewell* is a packet which says that this end will not resume the session. finish(), say_goodbye() and exit()
+  // make it due.
   enum class Farewell : std::uint8_t { kNone, kDue, kSent } farewell_ PENSTOCK_GUARDED_BY(mutex_) = Farewell::kNone;
   bool is_finished_ PENSTOCK_GUARDED_BY(mutex_) = false;  // the connection ends after the last batch
   bool is_hung_up_ PENSTOCK_GUARDED_BY(mutex_) = false;   // the connection ends without waiting for batches
-  std::condition_variable farewell_left_;
+  std::condition_variable farewell_left_;                 // wakes note_exit()
 };
 
 // A session that encodes its batches. `Up` is the type of the batches that go to the scheduler.
@@ -102,7 +112,7 @@ class Session final : public SessionBase {
   proto_frame::Frame<Up> outgoing;
 
  private:
-  std::atomic<std::int64_t> renewed_{0};
+  std::atomic<std::int64_t> renewed_{0};  // when the renewed certificate expires; 0 if there is nothing to tell
 };
 
 }  // namespace penstock::proto_link

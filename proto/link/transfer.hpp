@@ -1,10 +1,14 @@
-// Brings the batches of a session to its other end once and in order, over any number of connections. Both ends have a
-// Transfer.
+// Delivers each *batch* (one message of a client, a worker or the scheduler) exactly once and in order, even if
+// connections break. Both ends of a session have a Transfer. It only keeps the accounts, and Packets (packets.hpp)
+// turns its decisions into packets.
 //
 // Batches travel in pieces, and each packet acknowledges the position up to which its sender has received the other
 // direction. A position counts the bytes of all batches so far, and one more for the end of each batch. A batch stays
 // here until it is acknowledged. So after a reconnect, each direction continues with the first byte that has not
 // arrived.
+//
+// For example, batches of 10 and 5 bytes end at the positions 11 and 17. If the other end has acknowledged 13 when the
+// connection breaks, the next connection begins with the third byte of the second batch.
 #pragma once
 
 #include <algorithm>
@@ -23,7 +27,9 @@ namespace penstock::proto_link {
 struct Piece {
   std::size_t bytes = 0;
   bool ends_batch = false;
-  bool is_probe = false;  // the receiver answers at once, and says when the piece has arrived
+  // A *probe* is a piece that measures the link for the SendWindow. The receiver answers it at once, and says when it
+  // has arrived. It has nothing to do with the probes of a graph.
+  bool is_probe = false;
 };
 
 // Tells the other end how much has arrived. Each packet has one.
@@ -39,6 +45,7 @@ class Transfer {
  public:
   using TimePoint = std::chrono::steady_clock::time_point;
 
+  // The piece to send next. Its bytes begin at `offset` in `batch`.
   struct Departure {
     Piece piece;
     const Batch* batch;  // valid until the next acknowledgement
@@ -112,11 +119,13 @@ class Transfer {
   Acknowledgement acknowledge() { return {answer_.received, std::exchange(answer_.probe_arrived, {})}; }
 
  private:
+  // A batch that is not acknowledged yet, with the positions of its beginning and its end.
   struct Stored {
     Batch batch;
     std::uint64_t begin;
     std::uint64_t end;
   };
+  // The position after a probe, the unacknowledged bytes including it, and the time at which it left.
   struct Probe {
     std::uint64_t end;
     std::size_t in_flight;
@@ -129,10 +138,10 @@ class Transfer {
   std::deque<Stored> batches_;
   std::uint64_t acknowledged_ = 0;
   std::uint64_t sent_ = 0;
-  std::uint64_t end_ = 0;
+  std::uint64_t end_ = 0;     // the position after the last batch that was added
   std::deque<Probe> probes_;  // the probes that have no answer yet
   SendWindow window_;
-  Acknowledgement answer_;
+  Acknowledgement answer_;  // the acknowledgement for the next packet
 };
 
 }  // namespace penstock::proto_link

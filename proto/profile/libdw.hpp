@@ -1,5 +1,6 @@
-// The functions of elfutils' libdw, which is loaded when it is first needed. So programs also start on machines that
-// lack it.
+// Loads libdw, the library of elfutils with which the profiler unwinds stacks (unwinder.cpp) and reads debug
+// information (symbols.cpp). It is loaded with dlopen() when it is first needed, so programs also start on machines
+// that lack it. Call its functions through libdw(), as in `libdw().dwfl_begin(...)`.
 #pragma once
 
 #include <dlfcn.h>
@@ -11,7 +12,8 @@
 
 namespace penstock::proto_profile {
 
-// Has a pointer to each function. They may be called only if `is_complete` is set.
+// Has a pointer to each function that the profiler needs, under that function's name. They may be called only if
+// `is_complete` is set, which means that the library and all of these functions were found.
 struct Libdw {
   void* const library = dlopen("libdw.so.1", RTLD_NOW | RTLD_LOCAL);
   bool is_complete = library != nullptr;
@@ -61,7 +63,8 @@ inline const Libdw& libdw() {
   return loaded;
 }
 
-// Opens the file for reading, and returns its descriptor. Returns -1 unless it is a regular file.
+// Opens a program or a debug file for libdw, and returns its descriptor. Returns -1 unless it is a regular file,
+// because reading a pipe or a device could block.
 inline int open_regular_file(const std::string& path) {
   struct stat status {};
   if (stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return -1;

@@ -1,3 +1,6 @@
+// A recording passes through three threads. Its owner puts it into Requests. The sampling thread copies stacks
+// (sampler.hpp), unwinds them (unwinder.hpp), and counts them until the time is over. A further thread then looks up
+// the names (stack_names.hpp), which can take seconds, and marks the recording as finished.
 #include "proto/profile/recordings.hpp"
 
 #include <pthread.h>
@@ -30,7 +33,7 @@ struct Recording {
   std::atomic<bool> is_finished{false};  // from then on, `part` belongs to the owner
 
   // The remaining members belong to the sampling thread, and then to the thread that looks up the names.
-  Clock::duration left{};
+  Clock::duration left{};  // the time that remains to be recorded
   bool runs_task = false;  // a thread runs the subject's work in this round
   SampleCounts counts;
   Part part;
@@ -40,7 +43,8 @@ namespace {
 
 constexpr std::size_t kMostStacks = 20'000;
 constexpr std::chrono::milliseconds kBetweenThreadSearches{100};
-// After a round, the sampling thread pauses for so many times its cost. Samples are then fewer, and count for more.
+// After a round of sampling, the thread pauses for this many times the CPU time of that round, to limit its load.
+// Longer pauses give fewer stacks, and each then counts as more samples.
 constexpr int kPausePerCost = 40;
 constexpr std::chrono::milliseconds kLongestPause{100};
 
@@ -84,12 +88,15 @@ void finish(Recording& recording) {
   }
 }
 
+// Returns whether a thread runs one of the subject's tasks or nodes.
 bool is_own_work(Recording& recording, const ThreadWork& work) {
   const detail::MutexLock lock(recording.mutex);
   return work.task.worker == recording.subject.worker &&
          (recording.subject.plans.contains(work.task.plan) || recording.subject.meters.contains(work.meter));
 }
 
+// Returns whether a thread that runs no task or node counts for the recording. In a worker, it counts only while one of
+// the subject's tasks runs, because that task may have started the thread.
 bool is_shared_work(Recording& recording, const ThreadWork& work) {
   const detail::MutexLock lock(recording.mutex);
   return recording.subject.has_other_threads && work.task.worker == nullptr && work.meter == nullptr &&
@@ -121,7 +128,8 @@ class SamplingThread {
   }
 
  private:
-  // Returns whether there is something to record.
+  // Takes over the new recordings, and returns whether there is something to record. If there is nothing and `may_end`
+  // is set, the thread must end, because the next request starts another one.
   bool take_requests(bool may_end) {
     const detail::MutexLock lock(requests().mutex);
     for (auto& recording : std::exchange(requests().waiting, {})) active_.push_back(std::move(recording));
@@ -162,6 +170,7 @@ class SamplingThread {
     std::this_thread::sleep_for(least * std::uniform_real_distribution(1.0, 1.3)(random_));
   }
 
+  // Returns whether any recording needs the stack of a thread with this work, and sets `runs_task` in those that do.
   bool wants(const ThreadWork& work) {
     bool is_wanted = false;
     for (const auto& recording : active_) {
@@ -170,6 +179,8 @@ class SamplingThread {
     return is_wanted;
   }
 
+  // Adds the samples to each recording that the work belongs to. Beyond kMostStacks, a new stack counts as the empty
+  // one, which becomes kOtherStacks.
   void count(const ThreadWork& work, const StackCopy& copy, std::uint64_t samples) {
     SampledStack stack{.waits = copy.waits};
     for (const auto& recording : active_) {
@@ -180,6 +191,7 @@ class SamplingThread {
     }
   }
 
+  // Counts the time of a round, and removes the recordings that are over or cancelled.
   void pass_time(Clock::duration time) {
     for (auto each = active_.begin(); each != active_.end();) {
       const std::shared_ptr<Recording> recording = *each;

@@ -1,5 +1,8 @@
-// Records the profiles that a program or a worker was asked for. All recordings of a process share one sampling thread,
-// which exists only while they last.
+// Records profiles, which show in which functions a stream spends its time. When a user asks for one, the scheduler
+// orders a *recording* from the stream's client and from its workers. Each of them calls Recordings::start(), and later
+// sends the resulting Part to the scheduler.
+//
+// All recordings of a process share one sampling thread, which exists only while they last.
 #pragma once
 
 #include <atomic>
@@ -18,14 +21,17 @@ class Graph;
 
 namespace penstock::proto_profile {
 
-// Says which work of this process belongs to the stream that is profiled.
+// Says which work of this process belongs to the stream that is profiled. In a worker, these are the tasks with certain
+// plans. In the client, these are certain nodes. A node is identified by the address of its *meter*, the object that
+// counts its elements for the dashboard.
 struct Subject {
-  const void* worker = nullptr;   // as in TaskWork; null for the program
+  const void* worker = nullptr;   // identifies the worker, as in TaskWork (thread_work.hpp); null for the client
   std::set<std::uint64_t> plans;  // the stream's plans on that worker
-  std::set<const void*> meters;   // the meters of the stream's nodes in the program
+  std::set<const void*> meters;   // the meters of the stream's nodes in the client
   // Whether CPU time outside of all nodes and tasks counts, such as that of sources, or of threads that tasks start.
   bool has_other_threads = true;
 
+  // Returns the subject that consists of the nodes of this graph.
   static Subject of(detail::Graph& graph);
 };
 
@@ -37,7 +43,7 @@ class Recordings {
  public:
   ~Recordings() { cancel(); }
 
-  // Begins a recording. If one already has this id, it only gets the further plans.
+  // Begins a recording. If one with this id exists already, the call only adds `subject.plans` to its subject.
   void start(std::uint64_t id, std::chrono::milliseconds duration, const Subject& subject);
   // Returns each part once, by its id.
   std::map<std::uint64_t, Part> take_finished();

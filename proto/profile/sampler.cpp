@@ -1,3 +1,6 @@
+// Each sampled thread has a timer and a Mailbox. The timer's signal carries the index of the mailbox, and the handler
+// copies the thread's stack into it. take_running() empties the mailboxes. In the error texts of this file, "it" is the
+// profiled process.
 #include "proto/profile/sampler.hpp"
 
 #include <fcntl.h>
@@ -25,16 +28,17 @@ namespace {
 constexpr std::size_t kMostSampledThreads = 1024;
 constexpr std::uintptr_t kRedZone = 128;  // a function may keep registers below its stack pointer
 
-// Passes one stack from the handler to the sampler. The state says which of them may use the other members.
+// Passes one stack from the signal handler to the sampler. The state says which of them may use the other members: the
+// handler in kFilling, and the sampler in kReading. A mailbox in kClosed belongs to no thread.
 struct Mailbox {
   enum State { kClosed, kEmpty, kFilling, kFull, kReading };
   std::atomic<State> state{kClosed};
   std::atomic<pid_t> thread{0};
   std::atomic<std::uint64_t> samples{0};  // the samples since it was emptied, which all count for its stack
-  std::atomic<std::uint64_t> random{0};
+  std::atomic<std::uint64_t> random{0};   // the state of a generator that the handler can use
   const OwnMemory* memory = nullptr;
   WorkOffsets offsets;
-  std::uintptr_t anchor = 0;
+  std::uintptr_t anchor = 0;  // an address above the thread's stack: see anchor_of()
   StackCopy* copy = nullptr;
   ThreadWork work;
 };
@@ -48,7 +52,8 @@ void copy_stack(const Mailbox& of, StackCopy& copy) {
   copy.size = of.memory->read(copy.begin, copy.bytes.data(), size);
 }
 
-// kOldestLinux is the first version with CONFIG_POSIX_CPU_TIMERS_TASK_WORK.
+// kOldestLinux is the first version with CONFIG_POSIX_CPU_TIMERS_TASK_WORK, which raises a timer's signal only on the
+// way back to user code. On older versions, the signal could interrupt a system call of the program.
 #if defined(__x86_64__)
 constexpr std::pair kOldestLinux{5, 10};
 
@@ -80,7 +85,8 @@ void fill_mailbox(int, siginfo_t* info, void* context) {
   if (box.thread != syscall(SYS_gettid)) return;
   const std::uint64_t added = 1 + static_cast<std::uint64_t>(info->si_overrun);
   const std::uint64_t samples = box.samples += added;
-  // Each sample has the same chance to stay. Always keeping the first one would favour the beginnings of tasks.
+  // A full mailbox is overwritten at random, so that each sample has the same chance to stay. Always keeping the first
+  // one would favour the beginnings of tasks.
   box.random = box.random * 6364136223846793005U + 1442695040888963407U;
   auto state = box.state.load();
   const bool stays = state == Mailbox::kEmpty || (state == Mailbox::kFull && (box.random >> 33) % samples < added);
@@ -94,7 +100,8 @@ void fill_mailbox(int, siginfo_t* info, void* context) {
   box.state = Mailbox::kFull;
 }
 
-// Takes a signal that the program does not use. Valgrind and the end of a worker use the last two.
+// Installs the handler for a signal that the program does not use, and returns that signal. It skips the last two
+// real-time signals, because Valgrind and the end of a worker use them.
 int install_handler() {
   struct sigaction action {};
   action.sa_sigaction = fill_mailbox;
@@ -176,6 +183,7 @@ Sampler::~Sampler() {
   for (const auto& [id, thread] : threads_) release(thread);
 }
 
+// Deletes the thread's timer and closes its mailbox. It waits for a handler that is filling the mailbox.
 void Sampler::release(const Thread& thread) {
   if (thread.timer) timer_delete(*thread.timer);
   Mailbox& box = mailboxes[thread.mailbox];

@@ -19,6 +19,7 @@ constexpr std::size_t kLongestFrame = 200;
 constexpr std::size_t kMostPartBytes = std::size_t{1} << 20;
 constexpr std::chrono::seconds kLineLookupTime{10};
 
+// Returns whether a function belongs to Penstock or to a library that it uses, and not to the user's code.
 bool is_library_name(std::string_view name) {
   return name.starts_with("penstock::") || name.starts_with("std::") || name.starts_with("asio::") ||
          name.starts_with("absl::") || name.starts_with("_");
@@ -47,6 +48,7 @@ std::string lambda_in(std::string_view name) {
   return "";
 }
 
+// Returns the name that a profile shows for one function. `module` is the program or shared library that contains it.
 std::string frame_name(const SourceLine& source, const detail::LoadedModule& module) {
   const bool is_mangled = source.function.starts_with("_Z");
   const std::string whole = is_mangled ? detail::demangle(source.function.c_str()) : source.function;
@@ -95,7 +97,8 @@ class StackNamer {
   const std::string& problem() const { return problem_; }
 
  private:
-  // Each frame of the result begins with ';'.
+  // Names one address. That gives several frames if functions were inlined there. Each frame of the result begins with
+  // ';'.
   Part::Stack look_up(const Frame& frame) {
     if (!frame.module) return {";[unknown]"};
     const detail::LoadedModule& module = *frame.module;
@@ -111,6 +114,7 @@ class StackNamer {
     return named;
   }
 
+  // Returns the functions at an address. For a library of the system, it reads only the symbol table.
   std::vector<SourceLine> sources_of(const Frame& frame, bool is_of_system) {
     const auto [entry, is_new] = symbols_.try_emplace({frame.module->path, frame.module->build_id});
     if (is_new) entry->second = Symbols::open(frame.module->path, frame.module->build_id);
@@ -133,6 +137,7 @@ class StackNamer {
 }  // namespace
 
 Part with_names(const SampleCounts& counts, std::int64_t most_bytes) {
+  // The most frequent stacks are named first, so that the limits affect only rare ones.
   std::multimap<std::uint64_t, const SampledStack*, std::greater<>> by_samples;
   for (const auto& [stack, samples] : counts) by_samples.emplace(samples, &stack);
   StackNamer namer(most_bytes);
@@ -149,6 +154,8 @@ Part with_names(const SampleCounts& counts, std::int64_t most_bytes) {
   return part;
 }
 
+// Copies the characters that are outside of all brackets. The brackets in the name of an operator do not count. A space
+// outside of brackets usually ends the return type, so the text before it is dropped.
 std::string brief_name(std::string_view name) {
   constexpr std::string_view kOperator = "operator";
   std::string brief;

@@ -1,3 +1,8 @@
+// DWARF, the format of debug information, has a tree of entries (Dwarf_Die) for each compilation unit. lines_at() finds
+// the unit and the function that contain an address, and descends through the calls that were inlined there. libdw's
+// `bias` is the difference between a module's addresses and those in its debug information.
+//
+// A build without the headers of libdw gets only the stubs at the end of this file.
 #include "proto/profile/symbols.hpp"
 
 #if __has_include(<elfutils/libdwfl.h>)
@@ -152,6 +157,7 @@ class DwarfSymbols final : public Symbols {
     return number;
   }
 
+  // Returns the file and the line from which an inlined function was called. The name of the caller stays empty.
   SourceLine call_of(Dwarf_Die& inlined, Dwarf_Die* unit) {
     Dwarf_Files* files = nullptr;
     const auto file = number_of(inlined, DW_AT_call_file);
@@ -164,8 +170,9 @@ class DwarfSymbols final : public Symbols {
   const Dwfl_Callbacks callbacks_{nullptr, find_debug_file, nullptr, nullptr};
   Dwfl* const session_ = dw_.dwfl_begin(&callbacks_);
   Dwfl_Module* module_ = nullptr;
-  std::map<const void*, std::vector<Dwarf_Die>> functions_;               // the functions that have code, by their unit
-  std::map<std::uint64_t, std::pair<std::uint64_t, const char*>> names_;  // the beginnings and names, by their ends
+  std::map<const void*, std::vector<Dwarf_Die>> functions_;  // the functions that have code, by their unit
+  // Maps the end address of each symbol that was found to its start address and its name.
+  std::map<std::uint64_t, std::pair<std::uint64_t, const char*>> names_;
 };
 
 }  // namespace

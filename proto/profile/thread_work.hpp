@@ -1,5 +1,9 @@
-// Tells from outside which task or node a thread runs, even if the thread sleeps. The profiler needs that to assign
-// each sample to a stream. Threads do not register for this.
+// Finds out which task or node another thread runs, even if that thread sleeps. The profiler (sampler.hpp) needs that
+// to assign each sample to a stream.
+//
+// Each thread has this information in two thread_local variables, and does not register them anywhere. But in every
+// thread, they are at the same distance from an address that the kernel tells, the thread's *anchor*. So the profiler
+// measures these distances in one thread, and can then read the variables of all others.
 #pragma once
 
 #include <sys/types.h>
@@ -9,20 +13,23 @@
 
 namespace penstock::proto_profile {
 
+// The task that a thread of a worker runs.
 struct TaskWork {
-  const void* worker = nullptr;  // identifies the worker of a thread for tasks
-  std::uint64_t plan = 0;        // 0 between tasks
+  const void* worker = nullptr;  // identifies the worker that owns the thread; null in all other threads
+  std::uint64_t plan = 0;        // the id of the task's plan; 0 between tasks
 };
 
 // Returns the TaskWork of the calling thread. Workers set it.
 TaskWork& task_work();
 
+// The task or the node that a thread runs.
 struct ThreadWork {
   TaskWork task;
-  const void* meter = nullptr;  // the meter of the node that the thread runs
+  const void* meter = nullptr;  // identifies the node by its NodeMeter, which counts its elements; null for none
 };
 
-// Reads this process through the kernel, so a bad address is an error and not a crash.
+// Reads the memory of this process through the kernel, so a bad address is an error and not a crash. The thread that
+// owns the memory may end at any moment.
 class OwnMemory {
  public:
   OwnMemory();
@@ -38,15 +45,15 @@ class OwnMemory {
   const int file_;
 };
 
-// Returns the thread's *anchor*, an address in its descriptor, or 0. glibc keeps the descriptor above the thread's
-// stack.
+// Returns the thread's anchor, or 0 if the kernel does not tell it. The anchor is the head of the thread's list of
+// robust mutexes. That head is in glibc's descriptor of the thread, which lies above the thread's stack.
 std::uintptr_t anchor_of(pid_t thread);
 
 // The distances from a thread's anchor to its thread_local variables. They are the same for all threads, unless
 // dlopen() has loaded Penstock.
 struct WorkOffsets {
-  std::uintptr_t task = 0;
-  std::uintptr_t node_run = 0;
+  std::uintptr_t task = 0;      // to task_work()
+  std::uintptr_t node_run = 0;  // to the pointer to the current NodeRun, which says which node the thread runs
 
   static WorkOffsets of_this_thread();
   // Reads the work of the thread with this anchor. A signal handler may call it.

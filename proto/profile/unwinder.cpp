@@ -1,3 +1,10 @@
+// libdw walks a stack within a *session*, which must know each module that the stack passes through. When a walk meets
+// a new module, the unwinder begins a new session and repeats the walk.
+//
+// Of a waiting thread, only the stack pointer and the program counter are known. If the walk stops early because a
+// function needs its frame pointer, search_frame_pointer() guesses that register.
+//
+// A build without the headers of libdw gets only the stub at the end of this file.
 #include "proto/profile/unwinder.hpp"
 
 #if __has_include(<elfutils/libdwfl.h>)
@@ -59,8 +66,10 @@ class DwarfUnwinder final : public Unwinder {
  private:
   using Module = std::shared_ptr<const detail::LoadedModule>;
 
+  // libdw calls visit(), read_word() and set_registers() with a pointer to this object, which they name `same`.
   static DwarfUnwinder& self(void* pointer) { return *static_cast<DwarfUnwinder*>(pointer); }
 
+  // Notes one frame. A caller's address is its return address minus 1, which lies within the call instruction.
   static int visit(Dwfl_Frame* state, void* same) {
     std::vector<Frame>& frames = self(same).frames_;
     Dwarf_Addr pc = 0;
@@ -119,6 +128,7 @@ class DwarfUnwinder final : public Unwinder {
     return false;
   }
 
+  // Finds the module of an address. A module that is new makes the session outdated.
   Frame frame_at(std::uintptr_t address) {
     const auto [entry, is_new] = module_at_.try_emplace(address);
     if (const auto found = is_new ? detail::module_of(reinterpret_cast<const void*>(address)) : std::nullopt) {
@@ -130,7 +140,8 @@ class DwarfUnwinder final : public Unwinder {
     return {entry->second, entry->second ? address - entry->second->base : 0};
   }
 
-  // Another library may have the addresses of one that was unloaded.
+  // Clears the cache of addresses if it is full, or if the loaded libraries have changed. Another library may now have
+  // the addresses of one that was unloaded.
   void forget_unloaded_modules() {
     const std::uint64_t generation = detail::library_generation();
     if (std::exchange(generation_, generation) == generation && module_at_.size() < kMostRemembered) return;
@@ -173,8 +184,8 @@ class DwarfUnwinder final : public Unwinder {
   const std::uintptr_t outermost_call_ = outermost_call();
   Dwarf_Word frame_pointer_ = 0;  // a guess, or 0 for none
   Dwfl* session_ = nullptr;
-  bool is_outdated_ = false;  // the session lacks a module, or has one too many
-  std::uint64_t generation_ = 0;
+  bool is_outdated_ = false;                  // the session lacks a module, or has one too many
+  std::uint64_t generation_ = 0;              // library_generation() at the last check
   std::map<std::uintptr_t, Module> modules_;  // by their base
   std::unordered_map<std::uintptr_t, Module> module_at_;
   const StackCopy* copy_ = nullptr;

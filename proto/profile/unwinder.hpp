@@ -1,5 +1,5 @@
-// Finds the calls in the copy of a stack, with libdw. It reads the tables for exceptions, so it needs no frame
-// pointers.
+// Finds the chain of calls in the copy of a stack, with libdw of elfutils. The profiler (recordings.cpp) does this for
+// each sample. The unwinder reads the tables that compilers write for exceptions, so programs need no frame pointers.
 #pragma once
 
 #include <compare>
@@ -12,9 +12,10 @@
 
 namespace penstock::proto_profile {
 
+// One call on a stack. A *module* is the program or a shared library.
 struct Frame {
   std::shared_ptr<const detail::LoadedModule> module;  // null if it is unknown
-  std::uint64_t address = 0;                           // within the instruction, relative to the module
+  std::uint64_t address = 0;  // a byte of the instruction that runs or calls, relative to the base of the module
   auto operator<=>(const Frame&) const = default;
 };
 
@@ -25,7 +26,7 @@ class Unwinder {
   static std::unique_ptr<Unwinder> make();
 
   virtual ~Unwinder() = default;
-  // Returns at least one frame, the innermost first. If a caller cannot be found, the last frame is unknown.
+  // Returns at least one frame, the innermost first. If a caller cannot be found, the last frame has no module.
   virtual std::vector<Frame> frames_of(const StackCopy& copy) = 0;
 };
 

@@ -13,8 +13,8 @@
 namespace penstock::detail {
 namespace {
 
-// The locations of the lambdas that nodes have got. Both containers have at most one entry for each call in the
-// program's source.
+// The locations of the lambdas that nodes have got. `texts` owns the strings, and `of_types` points into it. Both have
+// at most one entry for each call in the program's source.
 struct KnownLambdas {
   std::set<std::string> texts;
   std::map<const std::type_info*, const char*> of_types;
@@ -45,8 +45,9 @@ bool is_lambda_of_gcc(std::string_view pretty) {
   return pretty.ends_with(")>]") && pretty.find("<lambda(") != std::string_view::npos;
 }
 
-// Some nodes are a map() or a sink() of a lambda in Penstock, whose location would not help. Its mangled name begins
-// with that of the function around it.
+// Returns whether Penstock itself has written the lambda. Some nodes are a map() or a sink() of such a lambda, whose
+// location would not help the user. The mangled name of a local lambda begins with Z, some qualifiers, and the name of
+// the function around it, in which our namespace is "8penstock".
 bool is_lambda_of_penstock(const std::type_info& type) {
   const std::string_view name = type.name();
   const std::size_t scope = name.find_first_not_of("ZNKRO");

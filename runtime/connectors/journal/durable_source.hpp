@@ -15,7 +15,8 @@
 
 namespace penstock::connectors {
 
-// Creates the Receiver that appends the messages of the network to the journal.
+// Creates the Receiver that appends the messages of the network to the journal. A Receiver (journal.hpp) is the part of
+// the source that owns the connections.
 template <class T>
 using OpenReceiver = std::function<std::unique_ptr<Receiver>(Emitter<T> out, Journal& journal)>;
 
@@ -27,9 +28,12 @@ std::string message_of(const T& element) {
   return bytes;
 }
 
-// Returns a source that decodes and emits the messages of its journal. Each start() calls `open` on the loop. With
-// `starts_behind`, the receiver must call Emitter::set_caught_up(). persist() calls `when_loaded` if the source
-// continues an earlier run.
+// Returns a source that decodes and emits the messages of its journal.
+// - `kind` is the name of the user's call, such as "from_mqtt".
+// - Each start() calls `open` on the loop.
+// - `starts_behind` says that older messages may wait at the sender. The source then counts as behind until the
+//   receiver calls Emitter::set_caught_up().
+// - persist() calls `when_loaded` if the source continues an earlier run.
 template <class T>
 Source<T> make_durable_source(const char* kind, const LoopRef& loop, Journal::AfterFailure after_failure,
                               OpenReceiver<T> open, bool starts_behind = false,
@@ -58,6 +62,7 @@ Source<T> make_durable_source(const char* kind, const LoopRef& loop, Journal::Af
     journal->saves(saved);
     if (saved.is_loading() && when_loaded) when_loaded();
   };
+  // With winds_down, close() waits for the coroutine, which still has to store and confirm what it has received.
   return detail::make_coroutine_source<T>(
       kind, std::move(body),
       {.loop = loop, .winds_down = true, .saves = saves, .has_own_position = true, .facts = {.can_be_durable = true}});

@@ -1,3 +1,6 @@
+// A message takes this path. append() puts it into Run::queue. write_next() passes it to the thread that writes.
+// wrote() moves it to the backlog, and calls the receiver's callback, which confirms it. emit_all() emits it. After the
+// next snapshot, JournalFiles::release() may remove it from the disk.
 #include "runtime/connectors/journal/journal.hpp"
 
 #include <algorithm>
@@ -30,6 +33,7 @@ struct Journal::Run {
   Run(const Run&) = delete;
   Run& operator=(const Run&) = delete;
 
+  // Waits until `wake` is cancelled. That timer never expires, and serves as the coroutine's condition variable.
   asio::awaitable<void> changed() {
     std::error_code ignored;
     co_await wake.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
@@ -40,13 +44,13 @@ struct Journal::Run {
   asio::steady_timer wake;
   std::deque<Entry> queue;       // includes the entries that are being written; the receiver limits it
   std::optional<Flight> flight;  // makes drain() wait for confirmed messages
-  std::exception_ptr error;
+  std::exception_ptr error;      // from fail()
   detail::Backoff backoff{ReconnectOptions{.longest_pause = detail::kLongestDiskPause}};
   bool is_writing = false;
-  bool is_pausing = false;
-  bool is_failing = false;
-  bool is_finishing = false;
-  bool has_received_all = false;
+  bool is_pausing = false;        // a failed write waits for its retry
+  bool is_failing = false;        // the last write has failed
+  bool is_finishing = false;      // the source stops: it emits nothing more, but still writes
+  bool has_received_all = false;  // the receiver has made its last call of append()
 };
 
 void Journal::saves(SavedState& saved) {
@@ -66,8 +70,8 @@ void Journal::load(const std::string& state_file) {
   for (const std::string& message : backlog_) written_bytes_ += weight_of(message);
 }
 
-// Takes part in a snapshot. The files change on the thread that writes the snapshot. So the journal is short already
-// when the user's call of save() returns.
+// Takes part in a snapshot. The files are opened and released on the thread that writes the snapshot. So when the
+// user's call of save() returns, the files with only saved messages have been removed already.
 void Journal::save(SavedState& saved) {
   if (!std::exchange(has_saved_, true)) {
     const std::filesystem::path journals = detail::folder_of_journals(saved.state_file());
@@ -97,6 +101,7 @@ asio::awaitable<void> Journal::run(Host host, Open open, Emit emit) {
   } catch (...) {
     cause = std::current_exception();
   }
+  // The source was stopped or has failed. Before it ends, it stores everything that the receiver has read.
   co_await asio::this_coro::reset_cancellation_state(asio::disable_cancellation());
   run.is_finishing = true;
   receiver->finish([&run] {
@@ -129,6 +134,7 @@ asio::awaitable<void> Journal::emit_all(Run& run, Receiver& receiver, const Emit
   }
 }
 
+// Moves the position past the first message of the backlog, and requests a snapshot after each kSnapshotBytes.
 void Journal::note_emitted(Run& run) {
   emitted_bytes_ += weight_of(backlog_.front());
   backlog_.pop_front();

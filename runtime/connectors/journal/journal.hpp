@@ -59,12 +59,14 @@ class Journal : public std::enable_shared_from_this<Journal> {
   };
   // The callback of append() gets null if the messages are on the disk, and otherwise the error.
   using Written = absl::AnyInvocable<void(const std::exception_ptr& error)>;
+  // Creates the Receiver at the beginning of run().
   using Open = std::function<std::unique_ptr<Receiver>()>;
   // Decodes a message, and throws Error at once if the bytes are invalid. The element is emitted when the result is
   // awaited.
   using Emit = std::function<asio::awaitable<void>(const std::string& message)>;
 
-  // Holds the parts of the source's Emitter that do not depend on the type of its elements.
+  // Gives the journal access to its source. The members forward to the functions of the same names in the source's
+  // Emitter. The journal cannot use the Emitter itself, because that is a template.
   struct Host {
     std::string name;
     bool is_persisted;
@@ -78,6 +80,7 @@ class Journal : public std::enable_shared_from_this<Journal> {
   Journal(const char* kind, AfterFailure after_failure) : kind_(kind), after_failure_(after_failure) {}
 
   // ---- for the source ----
+  // Saves or loads the journal's id and the position. Loading also reads the messages from that position on.
   void saves(SavedState& saved);
   // Runs as the coroutine of the source. When it is cancelled, it emits nothing more, but completes each append().
   asio::awaitable<void> run(Host host, Open open, Emit emit);
@@ -87,6 +90,7 @@ class Journal : public std::enable_shared_from_this<Journal> {
   void append(std::vector<std::string> messages, Written written);
   // Makes run() throw the error after it has emitted the messages that are stored already.
   void fail(std::exception_ptr error);
+  // Returns whether messages are on the disk that have not been emitted yet.
   bool has_backlog() const { return !backlog_.empty(); }
 
  private:
@@ -110,15 +114,15 @@ class Journal : public std::enable_shared_from_this<Journal> {
   const AfterFailure after_failure_;
   std::string id_ = JournalFiles::new_id();
   std::uint64_t position_ = 0;
-  bool has_saved_ = false;
+  bool has_saved_ = false;  // a snapshot of this process has included the journal, and so opens its files
   std::shared_ptr<JournalFiles> files_;
   std::deque<std::string> backlog_;  // on the disk, but not emitted
   // The following totals count from the call of persist() on.
   std::uint64_t written_bytes_ = 0;
   std::uint64_t emitted_bytes_ = 0;
-  std::uint64_t cut_bytes_ = 0;    // emitted when the last snapshot began or was requested
-  std::uint64_t saved_bytes_ = 0;  // in a snapshot on the disk
-  Run* run_ = nullptr;
+  std::uint64_t cut_bytes_ = 0;    // emitted_bytes_ when the last snapshot began or was requested
+  std::uint64_t saved_bytes_ = 0;  // emitted_bytes_ of the last snapshot that is on the disk
+  Run* run_ = nullptr;             // null unless run() is in progress
   const BlockingThreads thread_;
 };
 

@@ -1,3 +1,9 @@
+// A segment file is a series of *records*. Each has the length of its message (4 bytes), a checksum (4 bytes), and the
+// message. The checksum also covers the journal's id and the message's number, so a record is valid only in its own
+// place.
+//
+// An invalid record can be a write that a crash has interrupted, or damage. The file "head" tells them apart: all
+// messages before its `end` were confirmed, so they must be intact.
 #include "runtime/connectors/journal/journal_files.hpp"
 
 #include <fcntl.h>
@@ -133,6 +139,7 @@ std::deque<std::string> JournalFiles::read(std::uint64_t position) {
     last_bytes_ = at;
   }
   const std::uint64_t end = position + messages.size();
+  // The snapshot and the journal must fit together, and no confirmed message may be missing.
   if (end < head.released) {
     refuse("is newer than the snapshot, for example a savepoint. It no longer has the " +
            std::to_string(head.released - position) + " messages that came next. Put the newer state file back");
@@ -200,7 +207,7 @@ void JournalFiles::append(std::span<const std::string> messages) try {
   }
   last_bytes_ += records.size();
   head_.end = number;
-  // The head only tells damage from an incomplete write. So it may lag, and needs no sync of its own.
+  // The messages are safe without the head, which only helps to detect damage. So it may lag, and needs no sync here.
   try {
     write_head();
   } catch (const detail::DiskError& error) {

@@ -1,5 +1,8 @@
-// Stores the numbered messages of a Journal in a folder beside the state file, so that they survive a crash.
-// docs/state-file.md describes the format.
+// Stores the messages of a durable source on the disk, so that the source can emit them again after a crash. The
+// Journal (journal.hpp) appends each message here before it confirms it to the sender, and releases it once a snapshot
+// includes it.
+//
+// The messages are numbered from 0, and are in a folder beside the state file. docs/state-file.md describes the format.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +23,7 @@ namespace penstock::connectors {
 class JournalFiles {
  public:
   static constexpr std::uint64_t kFormat = 1;
-  // A segment gets no further messages beyond this size, so that a snapshot can remove it.
+  // A segment gets no further messages beyond this size. Only whole files are removed, so they must not grow forever.
   static constexpr std::uint64_t kSegmentBytes = std::uint64_t{4} << 20U;
 
   static std::string new_id();
@@ -48,6 +51,7 @@ class JournalFiles {
   Head read_head() const;
   std::string contents_of(const std::string& name) const;
   std::uint32_t checksum_of(std::uint64_t number, std::string_view message) const;
+  // refuse() throws Error for a journal that cannot be loaded, and fail() throws Unavailable for a failed write.
   [[noreturn]] void refuse(const std::string& problem) const;
   [[noreturn]] void fail(const detail::DiskError& error) const;
   // Logs an error that puts no confirmed message at risk. It logs only the first one until release() works again.
@@ -59,7 +63,7 @@ class JournalFiles {
   const std::filesystem::path path_;
   const std::string id_;
   detail::Mutex mutex_;
-  bool exists_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool exists_ PENSTOCK_GUARDED_BY(mutex_) = false;  // read() has found the journal, or open() has created it
   bool has_warned_ PENSTOCK_GUARDED_BY(mutex_) = false;
   Head head_ PENSTOCK_GUARDED_BY(mutex_);
   bool is_head_synced_ PENSTOCK_GUARDED_BY(mutex_) = true;

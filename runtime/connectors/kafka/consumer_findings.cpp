@@ -1,6 +1,9 @@
-// Implements the functions of Consumer (consumer.hpp) that act on the findings of its two background threads. The
-// PartitionFinder reports which partitions exist. The Inspector reports where they end, whether a topic was replaced,
-// and whether another program reads them too. These functions run on the loop's thread.
+// Keeps a from_kafka() source in step with changes at the brokers that fetching messages does not reveal. Two
+// background threads look for them. The PartitionFinder reports which partitions exist. The Inspector reports where
+// they end, whether a topic was deleted and created again, and whether another program reads them too.
+//
+// This file has the functions of Consumer (consumer.hpp) that act on these *findings*. They update the partitions that
+// the watermark waits for (`assigned_`), log notices with tell(), or stop the source. They run on the loop's thread.
 #include <cstddef>
 #include <exception>
 #include <string>
@@ -11,6 +14,8 @@
 
 namespace penstock::kafka {
 
+// A consumer that is no member of its group starts to read the partitions that were found. A member gets its partitions
+// from the group, so it only compares them with those that exist. `reading_` has the partitions that it reads now.
 void Consumer::take_from_finder() {
   const PartitionFinder::Findings found = finder_->take();
   if (!is_member()) {
@@ -25,7 +30,8 @@ void Consumer::take_from_finder() {
 }
 
 // Returns true while the PartitionFinder is overdue, and the consumer then takes no messages. The messages of known
-// partitions move the watermark, so they must not overtake the news of an added partition.
+// partitions move the watermark, so they must not overtake the news of an added partition. This applies only if a node
+// after the source follows its partitions, as event_time() does.
 bool Consumer::may_lack_a_partition() const { return assigned_.is_wanted() && context_.loop->now() > next_look_ends_; }
 
 // Makes the watermark wait for the partitions that the group will probably assign to this consumer, and no longer for
@@ -42,6 +48,8 @@ void Consumer::follow_membership() {
        kAdviceOnShards);
 }
 
+// Handles the Inspector's answers. A *comparison* checks that the brokers still have a message that the source has read
+// (fingerprints.hpp). While the brokers are away, no end counts as confirmed, so no partition counts as caught up.
 void Consumer::take_from_inspector() {
   const Inspector::Findings found = inspector_->take();
   if (brokers_->away()) {

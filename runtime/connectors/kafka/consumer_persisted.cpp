@@ -1,6 +1,10 @@
-// Implements the functions of Consumer (consumer.hpp) for a source that does not join its group: one in a persisted
-// graph, a shard, or one that only feeds tables. Such a consumer assigns partitions to itself, because the state of a
-// key cannot follow its partition to another member of the group. These functions run on the loop's thread.
+// Starts the partitions of a from_kafka() source that does not join its consumer group: one in a persisted graph, a
+// shard, or one that only feeds the tables of look_up(). Such a consumer assigns partitions to itself, because the
+// state of a key cannot follow its partition to another member of the group.
+//
+// The PartitionFinder finds each partition and its *start*, the offset at which reading begins. These functions of
+// Consumer (consumer.hpp) pass the starts to librdkafka, and record them in `context_.positions`, which is null if the
+// group keeps the offsets. They run on the loop's thread.
 #include <exception>
 #include <string>
 #include <utility>
@@ -15,9 +19,11 @@
 
 namespace penstock::kafka {
 
-// Starts the partitions that the PartitionFinder has found, and reports its notices and problems. A partition with
-// remembered messages waits until the Inspector has checked that the brokers still have them.
+// Starts the partitions that the PartitionFinder has found, and reports its notices and problems. If the source has
+// fingerprints of a partition's messages (fingerprints.hpp), that partition waits until the Inspector has checked that
+// the brokers still have these messages. Otherwise its offset could belong to a topic that was deleted.
 void Consumer::assign_found(const PartitionFinder::Findings& found) {
+  // The saved table may have missed deletions, so the source reads its topics again from the beginning.
   if (found.reloads_table) {
     fingerprints_.keep_only({});
     context_.table_state->current_at = kIsReloading;
@@ -37,6 +43,8 @@ void Consumer::assign_found(const PartitionFinder::Findings& found) {
   if (found.is_complete) *found.is_complete ? assigned_.assignment_done() : assigned_.await_assignment();
   for (const std::string& text : found.notices) tell(text);
   if (found.sizes) {
+    // A shard's first partition has the shard's index as its number. If the topic is too small to have it, the source
+    // notes that it must read all of that partition once it is added.
     const std::size_t first = context_.share->shard().index;
     for (const auto& [topic, partitions] : *found.sizes) {
       if (context_.positions && std::cmp_greater_equal(first, partitions) && std::in_range<std::int32_t>(first))
@@ -49,8 +57,9 @@ void Consumer::assign_found(const PartitionFinder::Findings& found) {
   }
 }
 
-// Starts the partitions that have waited for a comparison of their remembered messages. If a comparison has failed, the
-// consumer meets the same error and reports it. The comparison is repeated later.
+// Starts the partitions that have waited for that check. If the messages differ or are beyond the end, the topic was
+// created again. A check that got an error does not hold the partition back: the consumer meets the same error when it
+// reads, and reports it. The check is repeated later.
 void Consumer::start_compared(const std::vector<Comparison>& compared) {
   std::vector<Commit> starts;
   for (const Comparison& done : compared) {
@@ -72,6 +81,7 @@ void Consumer::start_compared(const std::vector<Comparison>& compared) {
   start_reading(starts);
 }
 
+// Makes librdkafka fetch the partitions from these offsets, and makes the Inspector watch them.
 void Consumer::start_reading(const std::vector<Commit>& starts) {
   if (starts.empty()) return;
   if (!context_.positions) {
@@ -95,6 +105,8 @@ void Consumer::tell_of_members() const {
        kAdviceOnShards);
 }
 
+// Reports why the offsets of a snapshot could not be committed to the group. This consumer takes part in no rebalance,
+// so an error of that kind means that the group has other members.
 void Consumer::report_commit_problem() {
   const auto failed = context_.positions->take_commit_problem();
   if (is_of_a_rebalance(failed)) {

@@ -1,5 +1,6 @@
-// Implements the functions of Consumer (consumer.hpp) that serve the nodes which wait for it: a look_up() waits for its
-// table, and an event_time() for the partition that holds its watermark back. These functions run on the loop's thread.
+// Serves the nodes that wait for a from_kafka() source. A look_up() waits until the source has loaded its table, and an
+// event_time() waits for the partition that holds its watermark back. These functions of Consumer (consumer.hpp) end
+// the first wait, and explain in a notice any wait that takes long. They run on the loop's thread.
 #include <chrono>
 #include <string>
 #include <utility>
@@ -11,8 +12,10 @@
 
 namespace penstock::kafka {
 
-// Tells look_up() when the table is loaded, and notes when the table was last up to date. It runs between two messages,
-// so the messages that count as read have been emitted.
+// Tells look_up() that the table is loaded once the source has read its *backlog*, the messages that existed at the
+// start. It also notes in `current_at` when the table was last up to date, so that a later run can tell whether it may
+// have missed deletions (table_use.hpp). It runs between two messages, so the messages that count as read have been
+// emitted.
 void Consumer::look_at_table() {
   if (context_.table_state->lacks_a_row) {
     throw Unavailable(std::string(setup_->call) +
@@ -34,11 +37,13 @@ void Consumer::look_at_table() {
 void Consumer::tell_of_long_waits() {
   using Cause = AssignedPartitions::Holdup::Cause;
   LongWaits::Waits waits;
-  // The class Brokers already reports an outage. And a stream that takes no messages is itself the reason why a
-  // partition does not move. So a partition is blamed only if neither is the case.
+  // A partition that seems stuck is not always the cause of the wait. In an outage, the class Brokers reports the real
+  // cause. And if the consumer never ran out of messages, the stream itself is too slow. `is_certain` excludes both
+  // cases.
   const bool is_certain = (std::exchange(was_out_of_messages_, false) || is_out_of_messages_) && !brokers_->away();
   for (const detail::HeldWatermark& held : detail::held_watermarks_after(*context_.node)) {
     const auto holdup = assigned_.holdup_of(held.partition);
+    // A *holdup* says why a partition gives no messages. A silent one is no problem if event_time() has idle_after.
     if (holdup && (holdup->cause == Cause::kSilence ? !held.has_idle_after : is_certain))
       waits.emplace("the watermark of '" + held.node + "'", *holdup);
   }

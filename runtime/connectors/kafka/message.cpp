@@ -1,3 +1,6 @@
+// Copies a message of librdkafka into the KafkaMessage that from_kafka() emits. Kafka's timestamps are in milliseconds,
+// but a time_point counts nanoseconds in 64 bits, and so ends in the year 2262. A message whose timestamp is missing or
+// out of range gets the time 1970-01-01.
 #include "runtime/connectors/kafka/message.hpp"
 
 #include <atomic>
@@ -60,6 +63,8 @@ KafkaMessage message_of(const rd_kafka_message_t& message) {
   return made;
 }
 
+// Lets a timestamp that is out of range overflow, as version 0.2.0 does. The MessageComparer needs that to recognise
+// the checksums in the state files of that version.
 KafkaMessage message_with_wrapped_time(const rd_kafka_message_t& message) {
   KafkaMessage made = message_of(message);
   const std::uint64_t nanoseconds =

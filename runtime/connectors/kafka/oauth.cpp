@@ -18,9 +18,10 @@
 namespace penstock::kafka {
 namespace {
 
-constexpr const char* kTokenInterceptor = "penstock-oauth";
+constexpr const char* kTokenInterceptor = "penstock-oauth";  // the name of our hooks in librdkafka
 constexpr std::chrono::seconds kSlowTokenCall{5};
 
+// The user's function for tokens, and the name of the call that got it, which begins messages.
 struct TokenSupply {
   const char* call = "";
   KafkaTokenSource source;

@@ -34,6 +34,7 @@ class Batches final : public Events, public std::enable_shared_from_this<Batches
     connection_->tell(weak_from_this());
     connection_->open(out_.loop());
   }
+  // Stores and acknowledges the messages that have been read, and then closes the connection.
   void finish() {
     is_finishing_ = true;
     store();
@@ -47,6 +48,7 @@ class Batches final : public Events, public std::enable_shared_from_this<Batches
   }
 
  private:
+  // The Connection calls the next five functions, which override those of Events.
   void connected(bool session_present) override {
     session_.subscription.connected(*connection_, session_present);
     note_backlog();
@@ -57,6 +59,8 @@ class Batches final : public Events, public std::enable_shared_from_this<Batches
   }
   void lost() override { note_backlog(); }
   void refused(const std::string& why) override { journal_.fail(std::make_exception_ptr(Unavailable(why))); }
+  // The first message of a batch posts store(). So the batch gets all messages that are read before the loop runs that
+  // call.
   void received(MqttMessage&& message) override {
     if (batch_.empty()) {
       out_.loop()->post([weak = weak_from_this()] {
@@ -69,6 +73,7 @@ class Batches final : public Events, public std::enable_shared_from_this<Batches
     note_backlog();
   }
 
+  // Stops reading, and passes the batch to the journal, which calls stored() when it is on the disk or has failed.
   void store() {
     if (batch_.empty() || is_storing_) return;
     connection_->pause();

@@ -1,5 +1,6 @@
-// Checks a message of to_mqtt() against the limits of the broker, which closes the connection of a client that exceeds
-// one. MQTT 3.1.1 gives no reason for that, but a broker names its limits to a client that connects with MQTT 5.
+// Explains why an MQTT broker refuses a message of to_mqtt(). A broker closes the connection of a client that exceeds
+// one of its limits, and MQTT 3.1.1 gives no reason for that. But a broker names its limits to a client that connects
+// with MQTT 5. The functions here check a message against these limits.
 #pragma once
 
 #include <cstddef>
@@ -29,8 +30,9 @@ inline std::size_t packet_bytes(std::string_view topic, std::string_view payload
   return header + rest;
 }
 
-// Returns why the broker refuses a message, or null. Only the size is a fault of the message, so the other reasons
-// count as outages.
+// Returns why the broker refuses a message, or null. `bytes` comes from packet_bytes(). A message that is too large is
+// itself at fault, and gets an Error. The other reasons lie in the broker's settings, so they are Unavailable, which
+// counts as an outage.
 inline std::exception_ptr refusal(const Limits& limits, std::size_t bytes, int qos, bool retained) {
   if (bytes > limits.packet_bytes) {
     return std::make_exception_ptr(Error("to_mqtt(): the message has " + std::to_string(bytes) +

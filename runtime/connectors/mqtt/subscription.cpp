@@ -5,8 +5,9 @@
 
 namespace penstock::mqtt {
 
-// A session begins at the login, so it may lack the subscription. If the session has the subscription, subscribing
-// again would repeat all retained messages.
+// Subscribes unless the broker has confirmed the subscription in this session. That a session exists is not enough,
+// because the connection may have broken between the login and the subscription. Subscribing at every connection would
+// repeat all retained messages.
 void Subscription::connected(Connection& connection, bool session_present) {
   is_confirmed_ = is_confirmed_ && session_present;
   if (!is_confirmed_) connection.subscribe(filters_, qos_);

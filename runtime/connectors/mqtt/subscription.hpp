@@ -1,5 +1,7 @@
-// Subscribes a from_mqtt() to its filters when a connection needs that, and checks the answers of the broker. The
-// sources with and without the option `durable` share this code.
+// Subscribes a from_mqtt() source to its topic filters after it has connected, and checks the answers of the broker. A
+// broker can keep a *session* for a client: its subscriptions, and the messages that arrive while it is disconnected.
+// So the source must subscribe again only if that session is gone. The sources with and without the option `durable`
+// share this code.
 #pragma once
 
 #include <string>
@@ -20,9 +22,12 @@ class Subscription {
 
   // Says that the program continues an earlier run, so the broker should have kept messages.
   void expect_session() { expects_session_ = true; }
+  // Returns whether the broker has accepted the subscription in the current session.
   bool is_confirmed() const { return is_confirmed_; }
 
-  // Call these two functions from the functions of Events that have the same names.
+  // Call these two functions from the callbacks of the same names in Events (connection.hpp). `session_present` says
+  // that the broker has kept the session, and `granted` has its answer for each filter: a QoS, or above 2 for a
+  // refusal.
   void connected(Connection& connection, bool session_present);
   void subscribed(Connection& connection, const std::vector<int>& granted);
 

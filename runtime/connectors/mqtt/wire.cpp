@@ -25,7 +25,9 @@ SSL* ssl_of(mosquitto* client) { return static_cast<SSL*>(mosquitto_ssl_get(clie
 }  // namespace
 
 // A write raises SIGPIPE if the broker has closed the connection. Up to release 2.0.14, mosquitto_new() ignores the
-// signal even if the program has a handler. Later releases leave it alone, although OpenSSL still raises it.
+// signal even if the program has a handler. Later releases leave it alone, although OpenSSL still raises it. So this
+// function gives the same result with all releases: it keeps the program's handler, and ignores the signal if it would
+// end the program.
 mosquitto* Wire::new_client(const char* id, bool clean_session, void* object) {
   static std::mutex mutex;  // otherwise a thread could take the change of libmosquitto for the program's choice
   const std::scoped_lock lock(mutex);
@@ -41,8 +43,9 @@ mosquitto* Wire::new_client(const char* id, bool clean_session, void* object) {
   return client;
 }
 
-// Each handshake begins with a context that trusts nobody, and on_event() replaces it. So a client that keeps its
-// session still gets renewed certificates: libmosquitto does not release a context that is replaced.
+// Gives libmosquitto a blank context that trusts nobody. on_event() puts the real one into each connection when its
+// handshake starts. So a client gets renewed certificates without being created again. Giving libmosquitto each new
+// context would leak, because it does not release the one that is replaced.
 void Wire::set_up(mosquitto* client) const {
   if (!tls_) return;
   static SSL_CTX* const blank = [] {
@@ -87,6 +90,8 @@ void Wire::on_event(const SSL* ssl, int where, int value) {
   errno = saved;
 }
 
+// Called when OpenSSL returns from an unfinished handshake. It records the failure, unless OpenSSL only waits for the
+// socket.
 void Wire::note_exit(const SSL* ssl, int result) {
   const int cause = errno;
   const int error = SSL_get_error(ssl, result);

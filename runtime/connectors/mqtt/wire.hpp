@@ -1,5 +1,7 @@
-// Handles the transport between libmosquitto and the broker, with or without TLS. It makes libmosquitto use the same
-// TlsContext as the other connectors.
+// Gives the MQTT connectors the same TLS as the other connectors: the same options, renewed certificates, and clear
+// errors. libmosquitto owns the socket and runs TLS by itself. So the Connection (connection.hpp) makes its calls of
+// libmosquitto through a Wire, which puts Penstock's TlsContext into each handshake. Without TLS, a Wire passes the
+// calls on.
 #pragma once
 
 #include <openssl/types.h>
@@ -40,10 +42,12 @@ class Wire {
   // Returns whether the TLS handshake is in progress. During it, call mosquitto_loop_read() also when the socket is
   // writable.
   static bool shakes_hands(mosquitto* client);
+  // Returns whether the caller should wait for the socket to become writable.
   static bool wants_write(mosquitto* client);
   // Returns whether decrypted bytes wait. The socket does not show them.
   static bool has_decrypted(mosquitto* client);
-  // Sends a short packet between those of libmosquitto. The result and errno are those of the system call send().
+  // Sends a short packet, such as a ping, directly and between the packets of libmosquitto. The result and errno are
+  // those of the system call send().
   static ssize_t send(mosquitto* client, int socket, std::span<const unsigned char> packet);
 
  private:

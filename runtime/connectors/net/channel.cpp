@@ -1,3 +1,6 @@
+// Without TLS, reads and writes go directly to the socket. With TLS, receive() passes the socket's bytes to the
+// TlsSession, and read_now() takes the decrypted ones. In the other direction, the session encrypts into output_, which
+// send_output() passes to the socket. Reading can produce output too, so each read is followed by flush().
 #include "runtime/connectors/net/channel.hpp"
 
 #include "runtime/connectors/net/first_bytes.hpp"
@@ -18,7 +21,8 @@ using boost::system::error_code;
 constexpr std::size_t kBytesPerWrite = 64 * 1024;
 // This limits the unsent output, because reading with TLS can produce answers, which a peer may never read.
 constexpr std::size_t kMaxOutputBytes = 4 * kBytesPerWrite;
-// A client waits this long for a refusal if the server does not confirm the client's certificate with a ticket.
+// A server usually shows that it has accepted the client's certificate by sending a session ticket. If none comes, the
+// client waits this long for a refusal, and then assumes that it was accepted.
 constexpr auto kRefusalTimeout = std::chrono::seconds{2};
 
 error_code protocol_error() { return make_error_code(boost::system::errc::protocol_error); }
@@ -176,6 +180,8 @@ void Channel::write(const Pieces& pieces, Done done) {
   flush_then(text.size(), std::move(done));
 }
 
+// Completes a write of `bytes` out of `all` bytes. After read_to_the_end(), it hides that the peer has closed the
+// connection.
 void Channel::wrote(error_code error, std::size_t bytes, std::size_t all, Done done) {
   if (!error) return done(error, bytes);
   write_error_ = error;
@@ -210,6 +216,7 @@ bool Channel::send_output() {
   return true;
 }
 
+// Sends the encrypted output in the background.
 void Channel::flush() {
   if (send_output() || std::exchange(flushing_, true)) return;
   flush_then(0, [this](error_code, std::size_t) { flushing_ = false; });
@@ -240,6 +247,7 @@ void Channel::end_writing() {
   socket_.shutdown(tcp::socket::shutdown_send, ignored);
 }
 
+// Sends the alert close_notify, with which TLS ends the sending side.
 void Channel::end_session() {
   if (!established_) return;
   session_->end_writing();

@@ -42,8 +42,8 @@ class Channel : public std::enable_shared_from_this<Channel> {
   // Runs the TLS handshake, if TLS is used. Always call it when the socket is connected, before any read or write.
   // Throws boost::system::system_error.
   boost::asio::awaitable<void> shake_hands();
-  // Waits until the server has accepted the client's certificate. It is for a client whose protocol has no answers,
-  // because it may drop data of the server. Throws boost::system::system_error.
+  // Waits until the server has accepted the client's certificate, which in TLS 1.3 happens after the handshake. It may
+  // drop data from the server, so use it only for a protocol without answers. Throws boost::system::system_error.
   boost::asio::awaitable<void> wait_until_accepted();
 
   template <class Buffers, class Token>
@@ -71,7 +71,8 @@ class Channel : public std::enable_shared_from_this<Channel> {
   std::size_t read_now(boost::asio::mutable_buffer buffer, boost::system::error_code& error);
   // Sends a few bytes without waiting, and ignores errors.
   void write_now(std::string_view bytes);
-  // Makes the next async_write_some() wait until release_writes() or close().
+  // Makes the next async_write_some() wait until release_writes() or close(). A durable source uses this to delay its
+  // answers until the messages are on the disk.
   void hold_writes() { holds_writes_ = true; }
   void release_writes();
   // Tells the peer that nothing more follows. Reading remains possible.
@@ -82,7 +83,8 @@ class Channel : public std::enable_shared_from_this<Channel> {
   // Closes the connection after this time.
   void expires_after(Duration time);
   void expires_never();
-  // After this call, only a read reports that the peer has closed the connection. Writes seem to succeed.
+  // After this call, writes seem to succeed although the peer has closed the connection, and only a read reports that.
+  // So the caller can still read the peer's last message, which may say why it has closed.
   void read_to_the_end() { reads_to_the_end_ = true; }
 
   // Returns why TLS has failed, or that only one side uses it. The text is empty for all other failures.
@@ -94,6 +96,7 @@ class Channel : public std::enable_shared_from_this<Channel> {
   tcp::socket& socket() { return socket_; }
   executor_type get_executor() { return socket_.get_executor(); }
 
+  // Beast calls these two functions to close the connection of a WebSocket.
   friend void beast_close_socket(Channel& channel) { channel.close(); }
   template <class Handler>
   friend void async_teardown(Role role, Channel& channel, Handler&& handler) {
@@ -130,9 +133,9 @@ class Channel : public std::enable_shared_from_this<Channel> {
   bool established_ = false;               // whether the TLS handshake is complete
   bool inspected_ = false;                 // whether the peer has sent anything
   bool holds_writes_ = false;
-  bool flushing_ = false;
-  bool ending_ = false;
-  bool expired_ = false;
+  bool flushing_ = false;  // flush() waits for the socket
+  bool ending_ = false;    // end_writing() was called
+  bool expired_ = false;   // the time of expires_after() has closed the connection
   bool reads_to_the_end_ = false;
 };
 

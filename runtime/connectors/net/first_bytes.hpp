@@ -1,5 +1,7 @@
 // Recognises from the first bytes of a peer that only one side of a connection uses TLS. So the user gets a message
 // that names this mistake, instead of garbled elements or an obscure error.
+//
+// A Channel (channel.hpp) checks the first bytes that it reads, and closes the connection if they show a mismatch.
 #pragma once
 
 #include <optional>
@@ -29,6 +31,8 @@ inline bool is_client_hello(std::string_view bytes) {
   return bytes[5] == 1 && bytes[6] == 0 && length_at(3) == length_at(7) + 4 && bytes[9] == 3;
 }
 
+// Returns whether the bytes are a TLS alert of 2 bytes with the level "fatal". A TLS server answers plain text with
+// one.
 inline bool is_fatal_alert(std::string_view bytes) {
   using namespace std::string_view_literals;
   return bytes.size() >= 7 && bytes[0] == kAlertRecord && bytes[1] == 3 && bytes.substr(3, 3) == "\0\2\2"sv;
@@ -46,6 +50,7 @@ inline std::optional<Mismatch> mismatch_at_server(std::string_view bytes, bool u
   constexpr auto kBadRequest =
       "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: 20\r\nConnection: close\r\n\r\n"
       "this port needs TLS\n"sv;
+  // This is the fatal TLS alert "unexpected_message", which mismatch_at_client() recognises.
   constexpr auto kUnexpectedMessage = "\x15\3\3\0\2\2\x0A"sv;
   const bool is_http = bytes.find(" HTTP/1.") != std::string_view::npos;
   return Mismatch{"the client sent plain text, but this source needs TLS", is_http ? kBadRequest : kUnexpectedMessage};

@@ -1,5 +1,10 @@
-// Provides the base of the connections of from_tcp() and from_websocket(), whose peers send without waiting for an
-// answer to each element. So everything that has arrived is delivered, even after a stop().
+// Moves the data of one client of from_tcp() or from_websocket() into the stream. These clients send without waiting
+// for an answer to each element, and would not learn of a loss. So everything that has arrived is delivered, even after
+// a stop().
+//
+// A derived class reads *pieces* from its protocol, such as a chunk of bytes or a WebSocket message. This base class
+// turns them into *letters*, the batches of elements and errors that the source's coroutine takes from its Mailbox
+// (mailbox.hpp) and emits.
 #pragma once
 
 #include "runtime/connectors/net/server_source.hpp"
@@ -20,6 +25,8 @@ class ReadingConnection : public Connection, public std::enable_shared_from_this
   // `subject`, such as "from_tcp(): 10.0.0.5:41234", begins messages.
   ReadingConnection(std::shared_ptr<Channel> channel, std::string subject, Post<std::string> post);
 
+  // The server calls these functions of Connection. serve() runs until the connection ends, and close() ends it at
+  // once. At stop(), finish() asks the peer to stop sending, and stop_waiting() follows if the peer takes too long.
   boost::asio::awaitable<void> serve() final;
   void close() final;
   void finish() final;
@@ -34,6 +41,7 @@ class ReadingConnection : public Connection, public std::enable_shared_from_this
   virtual void unpack(std::string piece, Letter& letter) = 0;
   // Tells the peer to stop sending, without ending read().
   virtual void say_goodbye() = 0;
+  // Closes the connection in the way that its protocol demands.
   virtual void hang_up() = 0;
   // Returns whether the peer sends elements again if the connection ends before they are confirmed.
   virtual bool peer_resends() const { return false; }
@@ -53,13 +61,13 @@ class ReadingConnection : public Connection, public std::enable_shared_from_this
   const std::shared_ptr<Channel> channel_;
   const std::string subject_;
   const Post<std::string> post_;
-  boost::asio::steady_timer wake_;
+  boost::asio::steady_timer wake_;  // never expires; cancelling it ends the wait in changed()
   std::deque<std::string> pieces_;
   std::size_t bytes_ = 0;  // the size of the pieces, and of the letter in the mailbox
   std::size_t bytes_after_stop_ = 0;
-  bool posted_ = false;  // whether the mailbox has a letter of this connection
-  bool reading_ = true;
-  bool finishing_ = false;
+  bool posted_ = false;     // whether the mailbox has a letter of this connection
+  bool reading_ = true;     // read() has not returned yet
+  bool finishing_ = false;  // finish() was called
   bool closed_ = false;
 };
 

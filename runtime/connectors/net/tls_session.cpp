@@ -21,7 +21,9 @@ TlsSession::TlsSession(std::shared_ptr<connectors::TlsContext> context)
   SSL_set_msg_callback_arg(ssl_.get(), this);
 }
 
-// A server that asks for a certificate can send a ticket only after it has accepted the client: RFC 8446, 4.6.1.
+// OpenSSL calls this for each TLS message of a client's connection. It follows the server's check of the client for
+// may_be_refused(). A server that asks for a certificate can send a session ticket only after it has accepted the
+// client: RFC 8446, 4.6.1.
 void TlsSession::on_message(int sent, int /*version*/, int type, const void* bytes, std::size_t size, SSL* /*ssl*/,
                             void* self) {
   if (sent != 0 || type != SSL3_RT_HANDSHAKE || size == 0) return;
@@ -107,6 +109,8 @@ void TlsSession::end_writing() {
   ERR_clear_error();
 }
 
+// Handles a call of OpenSSL that did not succeed. It may only need more bytes, the peer may have ended its side, or the
+// session may have failed.
 void TlsSession::note_failure(int result) {
   const int error = SSL_get_error(ssl_.get(), result);
   if (error == SSL_ERROR_WANT_READ) return;

@@ -1,5 +1,6 @@
-// Runs the TLS protocol of one connection, without input and output. The caller, a Channel, moves the encrypted bytes,
-// and so keeps control of its socket.
+// Encrypts and decrypts one TLS connection of the connectors for TCP, HTTP and WebSocket. It does no input or output
+// itself. Its caller, a Channel (channel.hpp), moves the encrypted bytes between it and the socket, and so keeps
+// control of that socket.
 #pragma once
 
 #include <cstddef>
@@ -41,9 +42,9 @@ class TlsSession {
   // Returns whether the server may still refuse this client. In TLS 1.3, the handshake of a client is complete before
   // the server has checked the client's certificate.
   bool may_be_refused() const;
-  // Returns why a server would now refuse the client's certificate, or an empty string. Call it after the handshake.
-  // `current` is from TlsContext::current(). The check is fast unless that context has changed or a certificate has
-  // expired.
+  // Checks the client's certificate again, because it may expire or lose its authority while the connection is open.
+  // Returns why a server would now refuse it, or an empty string. Call it after the handshake. `current` is from
+  // TlsContext::current(). The check is fast unless that context has changed or a certificate has expired.
   std::string distrust(SSL_CTX* current);
 
  private:
@@ -53,7 +54,7 @@ class TlsSession {
   const std::shared_ptr<connectors::TlsContext> context_;
   const connectors::Ssl ssl_;
   connectors::SslContext verifier_;  // the context that has last accepted the client
-  std::time_t trusted_until_ = 0;
+  std::time_t trusted_until_ = 0;    // when the first certificate in the client's chain expires
   std::string problem_;
   bool ended_ = false;
   bool ended_writing_ = false;

@@ -1,5 +1,6 @@
-// Names the header with which to_websocket() and from_websocket() agree on the meaning of a pong. With it, a pong
-// confirms that the earlier messages were delivered.
+// Names the HTTP header with which to_websocket() asks from_websocket() to confirm messages. WebSocket has no
+// acknowledgements, so to_websocket() sends a ping after its messages, and takes the pong as their confirmation. That
+// is right only if the server answers the ping after it has delivered these messages, and not as soon as it reads it.
 #pragma once
 
 namespace penstock::net {

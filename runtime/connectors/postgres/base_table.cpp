@@ -74,6 +74,7 @@ constexpr const char* kPartitionQuery = R"sql(
     JOIN pg_class c ON c.oid = partrelid
   WHERE c.relname = $2 AND c.oid IN (SELECT relid FROM pg_partition_tree($1::oid)))sql";
 
+// This query serves cascades_to(). It looks for a foreign key with ON DELETE CASCADE, SET NULL or SET DEFAULT.
 constexpr const char* kCascadeQuery = R"(
   SELECT EXISTS (SELECT FROM pg_constraint JOIN pg_class c ON c.oid = conrelid JOIN pg_namespace n ON n.oid = relnamespace
     WHERE confrelid = $1 AND conrelid <> $1 AND confdeltype IN ('c', 'n', 'd')
@@ -112,6 +113,8 @@ BaseTable BaseTable::describe(Connection& connection, const std::string& name, c
           .refers_to_itself = cell_of(facts, 0, 4) == "t"};
 }
 
+// Lets the server plan an INSERT into the view, without running it. The inserted values are named field_0, field_1 and
+// so on, so the plan shows which column of which table each of them reaches.
 BaseTable BaseTable::behind_view(Connection& connection, const std::string& view,
                                  const std::vector<std::string>& filled, const std::string& list) {
   std::string aliases;
@@ -142,6 +145,8 @@ bool BaseTable::cascades_to(Connection& connection, const std::vector<std::strin
   return is_true(connection, kCascadeQuery, oid, to_json(names));
 }
 
+// The SQLSTATE 2200H means that a sequence is exhausted, 22003 that a number is out of range, and the class 23 that a
+// constraint is violated. An error in ExecFindPartition means that the table has no partition for the row.
 void BaseTable::check_own_fault(Connection& connection, const ServerError& error, ValueOf value_of) const {
   const std::string code = error.code();
   std::string advice;

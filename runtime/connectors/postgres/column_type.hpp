@@ -1,5 +1,6 @@
-// Describes the type of a column as the server's catalog has it. conversion.hpp uses that to decide how a member is
-// written and read.
+// Describes the type of a PostgreSQL column, as the server's catalog has it. to_postgres() and from_postgres() need
+// that to convert between a column and a member of the user's struct (conversion.hpp). For example, a std::vector is
+// written differently to an integer[] than to a jsonb column.
 #pragma once
 
 #include <cstdint>
@@ -45,7 +46,8 @@ struct ColumnType {
   std::vector<std::string> names;  // the attributes of a composite type, or the labels of an enum
 };
 
-// Asks the server about a type. Throws Unavailable if the type has just been dropped.
+// Asks the server about a type. `modifier` is the column's atttypmod, such as its encoded precision, or -1 for none.
+// Throws Unavailable if the type has just been dropped.
 ColumnType describe_type(Connection& connection, Oid type, int modifier);
 
 }  // namespace penstock::postgres

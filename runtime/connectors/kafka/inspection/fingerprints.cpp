@@ -80,9 +80,9 @@ std::vector<Comparison> Fingerprints::next_comparisons(const std::set<PartitionK
   return comparisons;
 }
 
-// A partition that has become shorter resets the consumer's offset, so kShorter needs no action here. If the partition
-// grows too fast for a reset, the next comparison sees a difference. A difference counts only the second time, because
-// such a reset may be under way.
+// If the partition has become shorter, librdkafka resets the consumer's offset by itself, so kShorter needs no action
+// here. If the new partition grows past that offset before the reset, the next comparison sees a difference. A
+// difference counts only the second time, because such a reset may be under way.
 bool Fingerprints::is_replaced(const Comparison& done) {
   const auto found = all_.find(done.partition);
   if (found == all_.end() || found->second.reference != done.messages.front()) return false;

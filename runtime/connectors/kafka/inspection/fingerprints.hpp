@@ -1,7 +1,11 @@
-// Notices that a topic was deleted and created again, because the offsets of a source mean nothing in the new topic.
+// Lets from_kafka() notice that a topic was deleted and created again. The source's offsets mean nothing in the new
+// topic, so it would skip messages without any error.
 //
 // The source remembers the fingerprints (offset and checksum) of two messages of each partition. If the brokers later
 // have other messages at these offsets, the topic was replaced.
+//
+// This file decides what to compare, and what a result means. The Consumer passes each Comparison to its Inspector,
+// which fetches the messages.
 #pragma once
 
 #include <cstddef>
@@ -55,6 +59,7 @@ struct Comparison {
 // The object outlives stop(). Use it on the loop's thread.
 class Fingerprints {
  public:
+  // Notes a message that the source has read.
   void note(const PartitionKey& partition, Fingerprint message);
   // Call it when the group assigns the partition. If other members have read further, they were responsible for the
   // partition meanwhile, so a gap in the offsets replaces the reference.
@@ -68,8 +73,8 @@ class Fingerprints {
   // Returns comparisons for up to `most` of the partitions that have had messages since their last comparison. The
   // partitions take turns.
   std::vector<Comparison> next_comparisons(const std::set<PartitionKey>& partitions, std::size_t most);
-  // Takes the result of a comparison from next_comparisons(). Returns true if the source has continued in another
-  // topic.
+  // Takes the result of a comparison from next_comparisons(). Returns true if the topic was created again while the
+  // source was reading it.
   bool is_replaced(const Comparison& done);
 
   // Saves a count, and then the topic, the number and both fingerprints of each partition. Older state files lack all
@@ -80,13 +85,13 @@ class Fingerprints {
   struct Known {
     Fingerprint reference;
     Fingerprint last;
-    bool has_moved = true;
-    bool may_jump = false;
-    bool has_differed = false;
+    bool has_moved = true;      // the partition needs a comparison, usually because it has had new messages
+    bool may_jump = false;      // may_jump() was called, and no message has come since
+    bool has_differed = false;  // a comparison has found a difference before
   };
 
   std::map<PartitionKey, Known> all_;
-  PartitionKey last_compared_;
+  PartitionKey last_compared_;  // next_comparisons() continues after this partition
 };
 
 }  // namespace penstock::kafka

@@ -12,7 +12,7 @@ namespace penstock::kafka {
 namespace {
 
 constexpr Duration kInspectionTimeout = std::chrono::seconds{3};
-constexpr Duration kLifeOfEnds = std::chrono::milliseconds{1500};
+constexpr Duration kLifeOfEnds = std::chrono::milliseconds{1500};  // how long a reported end counts as current
 constexpr Duration kLongestGrace = std::chrono::seconds{10};
 // A poll of the MessageComparer cannot be interrupted, so stop() can take this much longer.
 constexpr Duration kComparerPatience = std::chrono::milliseconds{20};
@@ -51,6 +51,8 @@ Inspector::Findings Inspector::take() {
   return std::exchange(findings_, {});
 }
 
+// The function of the thread. It works on comparisons as soon as they are requested, and asks the other questions once
+// in each interval.
 void Inspector::run() {
   const auto now = &std::chrono::steady_clock::now;
   MessageComparer comparer(client_.get());
@@ -83,9 +85,9 @@ void Inspector::run() {
   lag_->forget();
 }
 
-// Asks where the partitions end. After an outage, the producers also have to reconnect before they write what they have
-// stored. So an end counts again only after as much time as the outage has taken, up to the longest pause between two
-// attempts.
+// Asks where the partitions end. Just after an outage, an end is misleading: the producers have to reconnect too, and
+// then write what they have stored. So the end is withheld for as long as the outage has taken, but at most for
+// longest_grace_.
 void Inspector::look_at_ends(const std::set<PartitionKey>& partitions) {
   const TimePoint asked = std::chrono::steady_clock::now();
   Ends ends{ask_for_bounds(client_.get(), partitions, RD_KAFKA_OFFSET_END, kInspectionTimeout), {}};

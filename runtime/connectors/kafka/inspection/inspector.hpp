@@ -1,6 +1,8 @@
-// Asks the brokers about the partitions that a consumer reads: where they end, whether they still have the same
-// messages, and whether another copy of the program commits offsets for them. Fetching messages tells none of this
-// reliably.
+// Asks the brokers the questions of a from_kafka() source that fetching messages does not answer reliably:
+// - Where do the partitions end? The watermark needs to know which of them are caught up (assigned_partitions.hpp).
+// - Do they still have the messages that were read? If not, the topic was created again (fingerprints.hpp).
+// - Does another copy of the program commit offsets for them? Then each message is processed twice (commit_marks.hpp).
+// - How far is the consumer behind? The dashboard shows that (lag.hpp).
 #pragma once
 
 #include <cstdint>
@@ -38,8 +40,8 @@ class Inspector {
     bool has_other_copy = false;  // true only once
   };
 
-  // The inspector notifies `wake` after each round and each comparison. It also measures the `lag` of `consumer`, which
-  // must outlive the inspector.
+  // `client` comes from make_lookup_client(), and sends the questions. The inspector notifies `wake` after each round
+  // and each comparison. It also measures the `lag` of `consumer`, which must outlive the inspector.
   Inspector(SharedClient client, const ConsumerSetup& setup, bool has_event_time, OtherCopies copies,
             std::shared_ptr<EventFd> wake, rd_kafka_t* consumer, std::shared_ptr<Lag> lag);
 
@@ -61,8 +63,10 @@ class Inspector {
   rd_kafka_t* const consumer_;
   const std::shared_ptr<Lag> lag_;
   const bool has_event_time_;
-  OtherCopies copies_;  // belongs to the thread
-  const Duration interval_;
+  OtherCopies copies_;       // belongs to the thread
+  const Duration interval_;  // between two rounds
+  // The longest time for which an end is withheld after an outage: the longest pause between two attempts to reconnect,
+  // but at most 10 s.
   const Duration longest_grace_;
 
   // The next three members belong to the thread.

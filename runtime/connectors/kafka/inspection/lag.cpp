@@ -22,10 +22,12 @@ Lag::Offsets known_offsets_in(const PartitionList& list) {
   return offsets;
 }
 
+// Asks for the first offsets or the ends of the partitions, as ask_for_bounds() does.
 Lag::Offsets bounds_of(rd_kafka_t* lookups, const std::set<PartitionKey>& partitions, std::int64_t which) {
   return partitions.empty() ? Lag::Offsets() : ask_for_bounds(lookups, partitions, which, kLagTimeout);
 }
 
+// Returns the partitions without those that have no leader.
 std::set<PartitionKey> with_leaders(std::set<PartitionKey> partitions, const rd_kafka_metadata_t& metadata) {
   for (const auto& topic : std::span(metadata.topics, static_cast<std::size_t>(metadata.topic_cnt))) {
     for (const auto& part : std::span(topic.partitions, static_cast<std::size_t>(topic.partition_cnt))) {
@@ -51,7 +53,8 @@ void Lag::measure(rd_kafka_t* consumer, rd_kafka_t* lookups, const std::set<Part
                   const std::function<bool()>& is_stopping) {
   Offsets ends = bounds_of(lookups, partitions, RD_KAFKA_OFFSET_END);
   if (ends.empty()) {
-    // One partition without a leader fails the whole request. A long outage also takes the partitions away.
+    // One partition without a leader fails the whole request, so ask again for the others. The set of partitions may
+    // also be empty because of a long outage. The request for metadata then fails, and the last figures stay.
     Metadata metadata;
     if (is_stopping() || ask_for_metadata(lookups, nullptr, kLagTimeout, metadata, false) != RD_KAFKA_RESP_ERR_NO_ERROR)
       return;
@@ -85,9 +88,10 @@ void Lag::forget() {
   messages_.clear();
 }
 
-// Adds the positions that librdkafka lacks, because it has none before the first message of a partition. Without a
-// start or a commit, the partition stays out of `positions` and so begins at 0, or with "latest" begins at its end.
-// Returns false if the commits are not known.
+// Adds the positions that librdkafka lacks, because it has none before the first message of a partition. It uses the
+// offset from starts_at(), or else the group's commit. Without either, the position is the partition's end if
+// auto_offset_reset is "latest". Otherwise the partition stays out of `positions`, and so counts from 0. Returns false
+// if the brokers do not tell the commits.
 bool Lag::add_starts(rd_kafka_t* lookups, const Offsets& ends, Offsets& positions) {
   std::set<PartitionKey> unknown;
   {

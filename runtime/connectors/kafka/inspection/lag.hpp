@@ -1,5 +1,6 @@
-// Measures the lag of a consumer for the dashboard: how many offsets lie between its positions and the ends of its
-// partitions.
+// Measures the *lag* of a from_kafka() source for the dashboard: how many messages it has yet to read. That is the
+// distance from the consumer's position to the end of each partition, added up. For example, a partition that ends at
+// offset 120 and is read up to 100 has a lag of 20.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -47,10 +48,10 @@ class Lag {
 
   const std::int64_t reset_offset_;
   std::atomic<std::uint64_t> read_ahead_{0};
-  std::atomic<bool> is_wanted_{false};
+  std::atomic<bool> is_wanted_{false};  // add_to() has been called
   mutable detail::Mutex mutex_;
-  Offsets starts_ PENSTOCK_GUARDED_BY(mutex_);  // used until the consumer has a position
-  Offsets messages_ PENSTOCK_GUARDED_BY(mutex_);
+  Offsets starts_ PENSTOCK_GUARDED_BY(mutex_);    // used until the consumer has a position
+  Offsets messages_ PENSTOCK_GUARDED_BY(mutex_);  // the lag of each partition
   TimePoint measured_ PENSTOCK_GUARDED_BY(mutex_) = TimePoint::min();
   std::uint64_t held_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // read_ahead_ at the time of measured_
 };

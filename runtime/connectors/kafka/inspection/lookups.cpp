@@ -87,7 +87,8 @@ std::shared_ptr<detail::HealthProbe> make_health_probe(const char* call, const s
   });
 }
 
-// In Kafka's protocol, the logical offsets for the beginning and the end are special timestamps.
+// This uses the request for the offsets at given times, because Kafka's protocol treats the constants for the beginning
+// and the end as special timestamps.
 std::map<PartitionKey, std::int64_t> ask_for_bounds(rd_kafka_t* client, const std::set<PartitionKey>& partitions,
                                                     std::int64_t which, Duration timeout) {
   const PartitionList list = list_of(partitions, which);

@@ -26,7 +26,8 @@ using SharedClient = std::shared_ptr<rd_kafka_t>;
 // the consumer's own client each question would wait for a fetch. Throws Error.
 SharedClient make_lookup_client(const ConsumerSetup& setup);
 
-// Asks for one topic. If `topic` is null, it asks for the topics that have a handle, or for all topics of the cluster.
+// Asks for the partitions and leaders of one topic. If `topic` is null, it asks for the topics for which the client has
+// a TopicHandle, or with `wants_all_topics` for all topics of the cluster.
 rd_kafka_resp_err_t ask_for_metadata(rd_kafka_t* client, rd_kafka_topic_t* topic, Duration timeout, Metadata& answer,
                                      bool wants_all_topics = false);
 
@@ -41,7 +42,8 @@ TopicSize size_in(const rd_kafka_metadata_t& metadata, const std::string& topic)
 Settings ask_for_settings(rd_kafka_t* client, const std::string& topic, Duration timeout);
 
 // Returns a HealthProbe that logs in with a new client and asks for metadata. This function does not block, but the
-// probe does.
+// probe does. It tests whether the brokers can be reached. `call` begins error messages, and `users` has the user's
+// settings for librdkafka.
 std::shared_ptr<detail::HealthProbe> make_health_probe(const char* call, const std::string& brokers,
                                                        const Settings& users, const KafkaTokenSource& oauth_token);
 

@@ -1,3 +1,6 @@
+// To fetch one message, the comparer assigns its partition to the client at that offset, takes the first answer, and
+// removes the partition again. The answer is a message, the end of the partition, or an error. The error
+// AUTO_OFFSET_RESET means that the offset is outside of the partition.
 #include "runtime/connectors/kafka/inspection/message_comparer.hpp"
 
 #include <chrono>
@@ -52,8 +55,10 @@ std::optional<Comparison::Result> MessageComparer::judge(Open& open, const rd_ka
   if (!is_message && !is_end && answer.err != RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET) return kFailed;
   if ((is_message || is_end) && answer.offset > wanted.offset) return kNoDifference;  // compacted
   if (is_message && checksum_of(message_of(answer)) == wanted.checksum) return kNoDifference;
+  // The checksum may be from a state file of version 0.2.0, which converted extreme timestamps differently.
   if (is_message && checksum_of(message_with_wrapped_time(answer)) == wanted.checksum) return kNoDifference;
 
+  // The message differs or is missing. The bounds of the partition tell why it is missing.
   const auto beginning = bound_of(partition, RD_KAFKA_OFFSET_BEGINNING);
   if (!beginning) return std::nullopt;
   open.comparison.beginning = *beginning;

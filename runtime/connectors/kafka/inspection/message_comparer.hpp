@@ -1,5 +1,6 @@
-// Reads single messages again, and compares them with the fingerprints that the source remembers (fingerprints.hpp). A
-// difference shows that the topic was created again.
+// Finds out whether a topic was deleted and created again. It fetches single messages that a from_kafka() source has
+// read before, and compares them with the offsets and checksums that the source remembers (fingerprints.hpp). A
+// different message at the same offset shows that the topic is a new one.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -26,6 +27,7 @@ class MessageComparer {
   std::optional<Comparison> poll(Duration patience);
 
  private:
+  // A comparison that has no result yet.
   struct Open {
     Comparison comparison;
     std::size_t next = 0;  // the index of the message that is being fetched
@@ -35,6 +37,7 @@ class MessageComparer {
   void stop_fetching(const PartitionKey& partition);
   // Compares the broker's answer with the wanted message. Returns nothing if the message must be fetched again.
   std::optional<Comparison::Result> judge(Open& open, const rd_kafka_message_t& answer);
+  // Asks for the first offset or the end of a partition, as ask_for_bounds() does. Returns nothing without an answer.
   std::optional<std::int64_t> bound_of(const PartitionKey& partition, std::int64_t which);
 
   rd_kafka_t* const client_;

@@ -37,8 +37,10 @@ std::string_view mark_in(const rd_kafka_topic_partition_t& commit) {
   return text.starts_with(kMarkBegins) ? text : std::string_view();
 }
 
-// The first mark may be from an earlier run. A copy that was replaced sees the marks of its successor, and may still
-// deliver a commit that it had queued. Only a program that keeps running changes its mark again.
+// The first mark that is seen proves nothing, because an earlier run may have left it. Without a lease, any later mark
+// of another run is proof. With a lease, two more cases are harmless. A copy that has lost its lease sees the marks of
+// its successor. And the successor may see one late commit that the replaced copy had queued. So the proof is then two
+// different marks of the same other run, which only a running program makes.
 bool OtherCopies::is_proof(const PartitionKey& partition, std::string_view mark) {
   if (lease_ && !lease_->is_held()) return false;
   Marks& seen = seen_.try_emplace(partition, Marks{std::string(mark)}).first->second;

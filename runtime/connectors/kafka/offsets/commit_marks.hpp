@@ -1,7 +1,10 @@
-// Labels the offsets that a persisted source commits to its group, so that a source can tell who has made a commit.
+// Labels the offsets that a persisted from_kafka() source commits to its group, so that a source can tell who has made
+// a commit. With auto_offset_reset "earliest", a source ignores the commits of a state that it does not have. It also
+// warns if a second copy of the program reads the same partitions.
 //
-// The commit of a snapshot has a mark in its metadata: "penstock snapshot RUN NUMBER". The mark distinguishes it from
-// the commits of group members and tools, and from those of another copy of the program.
+// The commit of a snapshot has a *mark* in its metadata: "penstock snapshot RUN NUMBER". RUN is a random number for one
+// graph in one process, and NUMBER counts the commits. Commits of group members and tools have no mark. These marks
+// have nothing to do with those that travel through a graph.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -18,7 +21,8 @@
 
 namespace penstock::kafka {
 
-// Returns the beginning of the marks of one graph. Every other graph gets another one, also in another process.
+// Returns "penstock snapshot RUN " for the graph that this address identifies. Every other graph gets another RUN, also
+// in another process.
 std::string mark_of_run(const void* graph);
 
 // Gives each commit the mark that consists of `run`, which is from mark_of_run(), and `number`.
@@ -32,7 +36,8 @@ std::string_view mark_in(const rd_kafka_topic_partition_t& commit);
 class OtherCopies {
  public:
   OtherCopies() = default;
-  // `own_run` comes from mark_of_run(). `lease` is null unless another copy can take over.
+  // `own_run` comes from mark_of_run(). `lease` is this copy's right to run while standbys wait to take over. It is
+  // null if there can be no standby.
   OtherCopies(std::string own_run, std::shared_ptr<detail::Lease> lease)
       : own_run_(std::move(own_run)), lease_(std::move(lease)) {}
 
@@ -42,8 +47,8 @@ class OtherCopies {
 
  private:
   struct Marks {
-    std::string first;
-    std::string last_foreign = {};
+    std::string first;              // the mark that the partition had at the first look
+    std::string last_foreign = {};  // the latest mark of another run since then
   };
 
   std::string own_run_;

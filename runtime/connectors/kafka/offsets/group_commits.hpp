@@ -1,5 +1,6 @@
-// Commits the offsets of snapshots to the consumer group, for tools that show the lag. A persisted source itself
-// continues from the offsets in its snapshot.
+// Commits the offsets of each snapshot to Kafka's consumer group, so that Kafka's tools can show how far a persisted
+// from_kafka() source has read. The source itself does not need these commits, because it continues from the offsets in
+// its snapshot. Positions (positions.hpp) calls this class after each snapshot.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -22,7 +23,8 @@ class GroupCommits {
  public:
   using Problem = rd_kafka_resp_err_t;
 
-  // `run` comes from mark_of_run() in commit_marks.hpp.
+  // `call` begins messages, and `conf` configures the client. `run` comes from mark_of_run() in commit_marks.hpp, and
+  // labels the commits as those of this graph.
   GroupCommits(const char* call, Conf conf, std::string run);
   ~GroupCommits() { disconnect(); }
   GroupCommits(const GroupCommits&) = delete;
@@ -38,7 +40,7 @@ class GroupCommits {
   Problem take_problem() { return problem_.exchange(RD_KAFKA_RESP_ERR_NO_ERROR); }
 
  private:
-  // While the brokers do not answer, further commits are skipped.
+  // send() skips its commit while this many have no answer yet.
   static constexpr std::size_t kMostInFlight = 8;
 
   void begin(const std::vector<Commit>& offsets);
@@ -49,13 +51,13 @@ class GroupCommits {
   const char* const call_;
   const Conf conf_;
   const std::string run_;
-  std::uint64_t sent_ = 0;
+  std::uint64_t sent_ = 0;  // the number of commits so far, which ends the label of each
   rd_kafka_t* client_ = nullptr;
   Queue answers_;
   std::size_t in_flight_ = 0;
-  std::vector<Commit> last_;  // the offsets of send_last(), until the next send()
-  Problem outcome_ = RD_KAFKA_RESP_ERR_NO_ERROR;
-  std::atomic<Problem> problem_{RD_KAFKA_RESP_ERR_NO_ERROR};
+  std::vector<Commit> last_;                                  // the offsets of send_last(), until the next send()
+  Problem outcome_ = RD_KAFKA_RESP_ERR_NO_ERROR;              // the result of the latest commit
+  std::atomic<Problem> problem_{RD_KAFKA_RESP_ERR_NO_ERROR};  // for take_problem()
 };
 
 }  // namespace penstock::kafka

@@ -1,5 +1,9 @@
-// Notices when librdkafka resets a consumer's offset because that offset no longer exists, which can skip messages.
-// librdkafka reports that only in its log, so this class reads the log.
+// Notices when a from_kafka() source misses messages because its next offset no longer exists. That happens if
+// retention has deleted the message, or if the topic was created again. librdkafka then *resets* the offset to the
+// beginning or the end of the partition, and reports that only in its log.
+//
+// This class reads the log, so that the Consumer can warn. A reset to the end also skips the messages that are left.
+// The class detects such a *jump*, so that the Consumer can go back to them.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -36,6 +40,7 @@ class OffsetResets {
   // Call it for each message, and for each end of a partition. Returns true if a reset has moved the client from a
   // deleted message to this offset, past the messages that are left.
   bool has_jumped_to(const PartitionKey& partition, std::int64_t offset, bool is_end);
+  // Stops looking for a jump in this partition.
   void forget(const PartitionKey& partition);
 
  private:
@@ -46,10 +51,11 @@ class OffsetResets {
   const std::shared_ptr<EventFd> wake_;
   int printed_level_ = -1;  // lines up to this level of syslog are printed
   bool goes_to_end_ = false;
-  std::atomic<bool> has_jumps_{false};
+  std::atomic<bool> has_jumps_{false};  // whether jumps_ has entries, so that most messages need no lock
   detail::Mutex mutex_;
-  std::map<PartitionKey, std::int64_t> jumps_ PENSTOCK_GUARDED_BY(mutex_);  // the offsets that were missing
-  std::vector<std::string> lines_ PENSTOCK_GUARDED_BY(mutex_);
+  // The offset that was missing, for each partition that was reset to its end.
+  std::map<PartitionKey, std::int64_t> jumps_ PENSTOCK_GUARDED_BY(mutex_);
+  std::vector<std::string> lines_ PENSTOCK_GUARDED_BY(mutex_);  // the lines about resets since take_notices()
 };
 
 }  // namespace penstock::kafka

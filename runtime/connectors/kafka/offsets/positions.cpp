@@ -19,6 +19,7 @@
 namespace penstock::kafka {
 namespace {
 
+// Saves or loads one offset, depending on what `saved` is doing.
 void transfer(SavedState& saved, Commit& next) {
   saved.text(next.topic);
   saved.numbers(next.partition, next.offset);
@@ -39,6 +40,7 @@ std::string summary_of(const std::vector<Commit>& offsets) {
 
 }  // namespace
 
+// persist() calls this to load the state, to save it, and once at first only to learn what it is (is_describing()).
 void Positions::saves(SavedState& saved) {
   node_ = detail::context_of(saved).node;
   lease_ = detail::context_of(saved).lease;
@@ -52,6 +54,7 @@ void Positions::saves(SavedState& saved) {
   if (commits_) commit_after(saved, std::move(offsets));
 }
 
+// Makes persist() refuse the source if one of its topics is a regular expression, which begins with '^'.
 void Positions::refuse_patterns(SavedState& saved) const {
   for (const std::string& topic : setup_->topics) {
     if (!topic.starts_with('^')) continue;
@@ -66,6 +69,8 @@ void Positions::load(SavedState& saved) {
     transfer(saved, next);
     // Negative numbers have special meanings for librdkafka.
     if (next.partition < 0 || next.offset < 0) detail::restore_of(saved).reject();
+    // After the number of shards has changed, a shard loads the states of several former shards (is_merging()), and
+    // keeps only the partitions that it reads now.
     if (has_moved_away(saved, next.partition)) continue;
     if (detail::is_merging(saved))
       detail::restore_of(saved).own_partitions().insert(name_of({next.topic, next.partition}));

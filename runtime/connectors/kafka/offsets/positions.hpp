@@ -1,5 +1,6 @@
-// Keeps the next offset of each partition for a source that does not rely on the commits of its group. That is a source
-// in a persisted graph, whose snapshots save these offsets, or one that only feeds tables.
+// Remembers where a from_kafka() source continues in each partition, if it cannot leave that to its consumer group. A
+// source in a persisted graph must continue exactly where its snapshot was taken, so the snapshot saves these offsets.
+// A source that only feeds the tables of look_up() must read all rows, whatever its group has committed.
 #pragma once
 
 #include <cstddef>
@@ -28,6 +29,7 @@ class PartitionPosition {
   // All messages before this offset have been emitted, and no others.
   std::int64_t next() const { return next_; }
 
+  // Call taken() when a message comes from librdkafka, and emitted() when it enters the graph.
   void taken(std::int64_t offset) {
     ++held_;
     read_ = offset + 1;
@@ -40,7 +42,7 @@ class PartitionPosition {
  private:
   std::int64_t next_;
   std::int64_t read_ = 0;  // becomes next_ when no message is held
-  std::size_t held_ = 0;
+  std::size_t held_ = 0;   // the messages that were taken but not emitted
 };
 
 // Holds the PartitionPosition of all partitions of a source, and saves them. After each snapshot, it also commits them
@@ -57,10 +59,11 @@ class Positions {
   std::vector<Commit> all() const;
   // Notes that the source begins to read a partition at this offset.
   void start_at(const Commit& start);
-  // Notes a partition that does not exist yet. A later run then reads all of it, instead of taking its topic for a new
-  // one.
+  // Notes a partition that does not exist yet, with the offset 0. Without any saved offset, a later run would take the
+  // topic for a new one and apply auto_offset_reset, which could skip the partition's first messages.
   void expect(const std::string& topic, std::int32_t partition);
-  // Begins a snapshot if there is a new offset that another run would not find again, as with "latest".
+  // Begins a snapshot if a partition has got its first offset and auto_offset_reset is "latest". Otherwise, after a
+  // crash, the next run would start at a later end, and skip the messages in between.
   void save_new_starts();
   bool is_empty() const { return partitions_.empty(); }
   bool is_persisted() const { return node_ != nullptr && node_->snapshotter() != nullptr; }
@@ -69,8 +72,10 @@ class Positions {
 
   // Returns the beginning of the marks (commit_marks.hpp) that the commits of this graph's snapshots have.
   std::string own_mark() const;
+  // Returns this copy's right to run while standbys wait to take over, or null if there can be no standby.
   const std::shared_ptr<detail::Lease>& lease() const { return lease_; }
-  // A snapshot does not wait for its commit if the brokers did not answer at the end of the last run.
+  // Says whether the brokers were unreachable when the consumer stopped. If so, the last snapshot does not wait for the
+  // answer to its commit.
   void set_brokers_are_away(bool are_away) { brokers_are_away_ = are_away; }
   GroupCommits::Problem take_commit_problem() { return commits_ ? commits_->take_problem() : GroupCommits::Problem(); }
 
@@ -82,6 +87,7 @@ class Positions {
 
   const std::shared_ptr<const ConsumerSetup> setup_;
   std::map<std::pair<std::string, std::int32_t>, PartitionPosition> partitions_;
+  // The partitions for which this process has called start_at().
   std::set<std::pair<std::string, std::int32_t>> started_;
   std::shared_ptr<GroupCommits> commits_;  // null until the source has read a partition
   detail::NodeBase* node_ = nullptr;

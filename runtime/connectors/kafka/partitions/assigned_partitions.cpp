@@ -130,9 +130,10 @@ void AssignedPartitions::publish(Assigned& partition) {
   const bool has_read_backlog = !partition.is_held && partition.first_end != kUnknown &&
                                 (is_caught_up || std::max(partition.next, partition.reached) >= partition.first_end);
   if (has_read_backlog && !std::exchange(partition.has_read_backlog, true)) list_->end_backlog(partition.id);
-  // The last offset may be the marker of a transaction, and a live stream must not wait for the fetch that shows this.
-  // The first backlog does wait, because the other partitions could emit all of their backlogs before a last message
-  // comes.
+  // pace->has_backlog says that the partition has messages to fetch, so partitions that are ahead of it should wait.
+  // But a last unread offset may be only the marker of a transaction. A live stream must not wait for the fetch that
+  // shows this, so it ignores one offset. While the first backlog is read, that offset does count, because the other
+  // partitions could emit all of their backlogs before a last message comes.
   const std::int64_t markers = partition.has_read_backlog ? 1 : 0;
   const bool has_more = partition.last_end == kUnknown || partition.next + markers < partition.last_end;
   partition.pace->has_backlog.store(partition.reached == kUnknown && has_more, std::memory_order_relaxed);

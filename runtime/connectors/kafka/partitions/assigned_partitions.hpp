@@ -15,10 +15,12 @@
 namespace penstock::kafka {
 
 // Keeps the source's detail::Partitions, the list that event_time() reads, in line with the consumer. A partition is
-// caught up if the source has emitted all messages before its end, and its leader has confirmed that end recently. The
-// confirmation is needed because librdkafka reports an end only once, and says nothing if a leader is silent.
+// *caught up* if the source has emitted all messages before its end, and its leader has confirmed that end recently.
+// The confirmation comes from the Inspector. It is needed because librdkafka reports an end only once, and says nothing
+// if a leader is silent.
 //
-// Use it on the loop's thread. It does nothing unless the list is wanted when this object is created.
+// Use it on the loop's thread. It does nothing unless the list is *wanted*, which means that a node reads it, when this
+// object is created.
 class AssignedPartitions {
  public:
   explicit AssignedPartitions(const std::shared_ptr<detail::Partitions>& list);
@@ -33,6 +35,7 @@ class AssignedPartitions {
   void await_assignment();
   void assignment_done();
 
+  // Adds the partition to the list, so that the watermark waits for it.
   void assign(const PartitionKey& key);
   // Notes that the group has taken the partition away. It keeps its id, and so its watermark, in case the rebalance
   // brings it back.
@@ -43,6 +46,7 @@ class AssignedPartitions {
   // waits in a batch until release_held().
   std::uint64_t note_message(const PartitionKey& key, std::int64_t offset, bool is_held);
   void release_held();
+  // Notes that the consumer has reached the end of the partition at this offset.
   void note_end(const PartitionKey& key, std::int64_t offset);
   // Takes the ends that the leaders report now. A partition that is missing from `ends` is not caught up.
   void confirm(const std::map<PartitionKey, std::int64_t>& ends);
@@ -59,7 +63,7 @@ class AssignedPartitions {
     enum class Cause : std::uint8_t { kSilence, kTransaction, kLeader, kUnassigned };
     std::string partition;
     Cause cause;
-    std::uint64_t progress = 0;  // changes when the wait is over
+    std::uint64_t progress = 0;  // changes when the partition moves, so that two waits can be told apart
 
     friend bool operator==(const Holdup&, const Holdup&) = default;
   };
@@ -90,7 +94,7 @@ class AssignedPartitions {
   void publish(Assigned& partition);
 
   const std::shared_ptr<detail::Partitions> list_;
-  std::uint64_t placeholder_ = 0;
+  std::uint64_t placeholder_ = 0;  // its id in the list, or 0
   std::map<PartitionKey, Assigned> all_;
 };
 

@@ -1,5 +1,6 @@
-// Writes the notices that name the partition for which a watermark or a table has been waiting, and why. Without them,
-// such a stream would seem to hang.
+// Explains why a stream from Kafka seems to hang. The watermark of an event_time() and the table of a look_up() can
+// wait for one partition without any error. After a while, this class writes a notice such as "the watermark of 'time'
+// has been waiting for 30 s for orders [2], which has no further messages". The Consumer logs it (consumer_waits.cpp).
 #pragma once
 
 #include <map>
@@ -16,12 +17,14 @@ namespace penstock::kafka {
 // the same cause. The class reads no clock, and is not thread-safe.
 class LongWaits {
  public:
-  using Waits = std::map<std::string, AssignedPartitions::Holdup>;  // by the subject of the notice
+  // Maps the subject of a notice, such as "the watermark of 'time'", to the partition that it waits for and the cause.
+  using Waits = std::map<std::string, AssignedPartitions::Holdup>;
 
   // Takes all current waits, and returns the notices that are due.
   std::vector<std::string> look(const Waits& waits, TimePoint now);
 
  private:
+  // A wait that is in progress. `is_told` says that it has had its notice.
   struct Known {
     AssignedPartitions::Holdup holdup;
     TimePoint since;
@@ -29,6 +32,7 @@ class LongWaits {
   };
 
   std::map<std::string, Known> known_;
+  // The time before which a subject gets no further notice for a cause.
   std::map<std::pair<std::string, AssignedPartitions::Holdup::Cause>, TimePoint> quiet_until_;
 };
 

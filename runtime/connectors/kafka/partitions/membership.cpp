@@ -14,6 +14,9 @@ void Membership::rebalance_ends(const std::set<PartitionKey>& assigned) {
   }
 }
 
+// Partitions are numbered from 0, and are added only at the end. So if the group knows one partition, it knows all
+// lower ones, and the loop runs downwards. A partition counts as known if this consumer has it, or if the wait for it
+// is over. Higher ones are expected. A known partition that this consumer lacks belongs to another member.
 void Membership::listed(const std::map<std::string, std::int32_t>& sizes, const std::set<PartitionKey>& assigned,
                         TimePoint now) {
   const auto known_before = std::exchange(known_, {});

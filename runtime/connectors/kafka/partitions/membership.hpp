@@ -1,5 +1,6 @@
-// Concludes from the partitions that a consumer did not get whether its group has other members. The consumer warns of
-// that, because windows and watermarks cannot move with a partition.
+// Finds out whether the consumer group of a from_kafka() source has other members. Kafka then moves partitions between
+// the members, but windows and watermarks cannot move with them, so the Consumer warns. The sign of another member is a
+// partition that exists but was not assigned to this consumer.
 #pragma once
 
 #include <chrono>
@@ -18,6 +19,7 @@ namespace penstock::kafka {
 // counts as expected. The class uses no clock, no thread and no network, and is not thread-safe.
 class Membership {
  public:
+  // A new partition that is still not assigned after this time is taken to belong to another member.
   static constexpr Duration kLongestWait = std::chrono::minutes{1};
 
   void rebalance_begins() { is_settled_ = false; }

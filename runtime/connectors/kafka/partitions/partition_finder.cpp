@@ -1,3 +1,11 @@
+// The thread works in *rounds*. Each lists the topics, and *publishes* its results, which adds them to the Findings
+// that take() returns.
+//
+// If the group keeps the offsets, as for a shard without persist(), librdkafka finds the starts. Otherwise a partition
+// starts at its saved offset, if it has one. A topic without any saved offsets is *new*. Its partitions start at the
+// group's commits, or else as auto_offset_reset says. All other partitions start at their beginning: they were added
+// later, or they fill a table. A *logical offset* is a negative constant of librdkafka, such as RD_KAFKA_OFFSET_END,
+// that stands for a real one.
 #include "runtime/connectors/kafka/partitions/partition_finder.hpp"
 
 #include <algorithm>
@@ -82,7 +90,8 @@ void PartitionFinder::run() {
     const auto failed = list_topics();
     if (thread_.is_stopping()) return;
     const bool must_retry = is_temporary(failed) || !(is_member_ ? report_sizes() : find_starts());
-    // The consumer pauses after next_look_ends. If the brokers answer only the consumer, it must not wait for each
+    // The consumer takes no messages while the next round is overdue (next_look_ends). After a failed lookup, the next
+    // one therefore gets its whole timeout. Otherwise a consumer that still reaches the brokers would wait for each
     // timeout of this thread.
     const Duration next_lookup = failed != RD_KAFKA_RESP_ERR_NO_ERROR ? kLookupTimeout : kUsualLookup;
     publish({.next_look_ends = std::chrono::steady_clock::now() + interval_ + next_lookup});
@@ -92,6 +101,7 @@ void PartitionFinder::run() {
   }
 }
 
+// Updates the size of each watched topic. It forgets deleted topics that only a pattern had matched.
 rd_kafka_resp_err_t PartitionFinder::list_topics() {
   std::erase_if(topics_, [](const auto& entry) {
     return !entry.second.is_named && entry.second.size.error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
@@ -159,7 +169,8 @@ bool PartitionFinder::find_starts() {
   return !must_retry;
 }
 
-// Returns true for a topic that was known and has been missing for less than Brokers::kLongestStart.
+// Returns true for a topic that was known and has been missing for less than Brokers::kLongestStart. That is not
+// reported yet, because a broker that is starting may not know its topics.
 bool PartitionFinder::may_come_back(Topic& topic, rd_kafka_resp_err_t error) {
   if (!is_of_a_missing_topic(error) || (topic.started.empty() && topic.offsets.empty())) {
     topic.missing_since.reset();
@@ -170,8 +181,9 @@ bool PartitionFinder::may_come_back(Topic& topic, rd_kafka_resp_err_t error) {
   return now - *topic.missing_since < Brokers::kLongestStart;
 }
 
-// Checks whether tombstones may have expired since a saved table was up to date. If so, it gives a notice, and makes
-// the source read the whole table again where that is possible. The check runs once, before any partition starts.
+// Checks whether a saved table may have missed deletions, because their messages (tombstones) have expired since it was
+// up to date. If so, it gives a notice, and makes the source read the whole table again where that is possible. The
+// check runs once, before any partition starts.
 void PartitionFinder::check_age_of_table() {
   if (std::ranges::all_of(topics_, [](const auto& entry) { return entry.second.size.partitions == 0; })) return;
   const detail::EventNanos time = std::exchange(task_.table_time, 0);
@@ -203,8 +215,8 @@ rd_kafka_resp_err_t PartitionFinder::look_at(const std::string& name, Topic& top
   const TopicSize size = ask_for_size(client_, name);  // so that the consumer's client knows the partitions
   if (size.error != RD_KAFKA_RESP_ERR_NO_ERROR) return size.error;
   if (size.partitions < topic.size.partitions) return RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;  // this broker is behind
-  Findings known;
-  Findings added;
+  Findings known;  // the partitions that have a saved offset, or whose offset the group keeps
+  Findings added;  // the partitions whose offset must be found
   // "latest" would skip the first messages of a partition that was added during this run.
   const bool reads_all = reset_ == RD_KAFKA_OFFSET_END && (!topic.started.empty() || topic.was_empty);
   const bool is_new_topic = topic.offsets.empty() && !topic.was_empty && !task_.table.reads_all;

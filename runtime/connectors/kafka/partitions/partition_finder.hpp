@@ -1,5 +1,9 @@
-// Watches how many partitions the topics of a consumer have, so that the source soon notices an added partition. For a
-// consumer that does not join its group, it also finds the offset at which each partition starts.
+// Watches how many partitions the topics of a from_kafka() source have, so that the source soon notices an added one.
+// Otherwise the watermark could pass the first messages of that partition.
+//
+// For a *member* of a consumer group, the finder triggers a rebalance when a topic grows. A consumer that does not join
+// its group (with persist(), as a shard, or for a table) assigns partitions to itself. For it, the finder also finds
+// each partition's *start*, the offset at which reading begins.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -39,7 +43,8 @@ class PartitionFinder {
     std::optional<bool> is_complete;  // each partition has its start, or its topic has a problem
     std::optional<std::map<std::string, std::int32_t>> sizes;  // the number of partitions of each topic
     std::optional<TimePoint> next_look_ends;                   // when the next round should be over
-    bool reloads_table = false;                                // the saved offsets no longer count
+    // The source must read the table of its look_up() again from the beginning, so the saved offsets no longer count.
+    bool reloads_table = false;
   };
 
   // Describes the source for which the finder works.
@@ -47,8 +52,8 @@ class PartitionFinder {
     bool has_event_time = false;
     std::optional<std::vector<Commit>> saved;  // the known offsets, or nothing if the group keeps them
     Shard shard;
-    std::int64_t start_of_shards = 0;
-    bool is_read_by_all = false;  // see Share::is_read_by_all()
+    std::int64_t start_of_shards = 0;  // when the first shard began: see Share::start()
+    bool is_read_by_all = false;       // all shards read all partitions of this source
     TableUse table;
     detail::EventNanos table_time = 0;  // when a loaded table was up to date, or 0
   };
@@ -74,9 +79,9 @@ class PartitionFinder {
     bool was_empty = false;                        // it has had no partition for this shard
     std::optional<std::int32_t> told;              // the size that the consumer's client knows
     std::map<std::int32_t, std::int64_t> offsets;  // saved or found
-    std::set<std::int32_t> started;
+    std::set<std::int32_t> started;                // the partitions whose starts were published
     std::optional<TimePoint> missing_since;
-    rd_kafka_resp_err_t reported = RD_KAFKA_RESP_ERR_NO_ERROR;
+    rd_kafka_resp_err_t reported = RD_KAFKA_RESP_ERR_NO_ERROR;  // the error of the last Problem
   };
 
   void run();
@@ -96,9 +101,9 @@ class PartitionFinder {
   Task task_;  // belongs to the thread
   const bool is_member_;
   const std::string group_;
-  const std::int64_t reset_;  // auto_offset_reset as a logical offset
-  const Duration first_pause_;
-  const Duration interval_;
+  const std::int64_t reset_;    // auto_offset_reset as RD_KAFKA_OFFSET_BEGINNING, _END, or _INVALID for "error"
+  const Duration first_pause_;  // before the first retry
+  const Duration interval_;     // between two rounds
   std::map<std::string, Topic> topics_;  // belongs to the thread
 
   detail::Mutex mutex_;

@@ -13,6 +13,7 @@
 
 namespace penstock::kafka {
 
+// Returns a list in which each partition has its own offset. A PartitionList owns an rd_kafka_topic_partition_list_t.
 inline PartitionList list_of(const std::vector<Commit>& commits) {
   PartitionList list(rd_kafka_topic_partition_list_new(static_cast<int>(commits.size())));
   for (const auto& commit : commits) {
@@ -21,6 +22,7 @@ inline PartitionList list_of(const std::vector<Commit>& commits) {
   return list;
 }
 
+// Returns a list in which all partitions have the same offset, such as RD_KAFKA_OFFSET_END.
 inline PartitionList list_of(const std::set<PartitionKey>& partitions, std::int64_t offset) {
   PartitionList list(rd_kafka_topic_partition_list_new(static_cast<int>(partitions.size())));
   for (const auto& [topic, number] : partitions)

@@ -51,7 +51,8 @@ std::optional<Fetched> ReadAhead::pass(Fetched fetched) {
     return fetched;
   }
   lane.bytes += memory_of(fetched);
-  // librdkafka resumes after the last message that it has returned, so it must have returned one.
+  // The partition is paused only at a message, and not at its end. librdkafka resumes after the last message that it
+  // has returned, so it must have returned one.
   if (lane.bytes > share_of_bytes() && !fetched.is_end && !std::exchange(lane.is_paused, true))
     pause_(found->first, true);
   lane.held.push_back(std::move(fetched));

@@ -1,6 +1,8 @@
-// Holds back the messages of the partitions that are ahead in event time, so that windows and joins do not store a
-// whole backlog. detail::Alignment decides when a partition gets a turn, which is a number of messages that it may
-// emit.
+// Makes a from_kafka() source emit its partitions at the same pace in event time. If one partition ran hours ahead of
+// another, the watermark would wait for the slow one, and windows and joins would store all those hours.
+//
+// So the Consumer passes each message through this class, which holds back those of the partitions that are ahead.
+// detail::Alignment decides when a partition gets a *turn*, which is a number of messages that it may emit.
 #pragma once
 
 #include <cstddef>
@@ -33,10 +35,12 @@ class ReadAhead {
  public:
   using PauseFetching = std::function<void(const PartitionKey& partition, bool is_paused)>;
 
-  // The object holds nothing back if `sources` is empty. `most_bytes` is the limit for all partitions together.
+  // `sources` has the partitions of all sources that must keep pace with each other. If it is empty, nothing is held
+  // back. `most_bytes` is the limit for all partitions together. `pause` makes librdkafka pause or resume a partition.
   ReadAhead(std::vector<std::shared_ptr<detail::Partitions>> sources, std::size_t most_bytes, Loop& loop,
             PauseFetching pause);
 
+  // Adds a partition. `pace` tells how far it has come in event time.
   void assign(const PartitionKey& partition, std::shared_ptr<detail::PartitionPace> pace);
   // Forgets the partition, and drops its held messages.
   void revoke(const PartitionKey& partition);
@@ -60,8 +64,10 @@ class ReadAhead {
     bool is_paused = false;
   };
 
+  // Asks the Alignment which partitions may emit now.
   void give_turns();
   void count_emitted(Lane& lane, const Fetched& fetched);
+  // Returns how many bytes one lane may hold before its partition is paused.
   std::size_t share_of_bytes() const;
 
   const bool is_used_;

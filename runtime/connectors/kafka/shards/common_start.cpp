@@ -13,6 +13,7 @@
 namespace penstock::kafka {
 namespace {
 
+// Returns whether the first shard began so long ago that the current ends cannot stand for that moment.
 bool is_long_ago(std::int64_t time) {
   constexpr auto kUsualStart = std::chrono::seconds{10};
   return time > 0 &&
@@ -44,8 +45,8 @@ rd_kafka_resp_err_t commit_common_start(rd_kafka_t* client, const CommonStart& s
   auto starts = ask_for_bounds(client, all, RD_KAFKA_OFFSET_END, timeout);
   const PartitionList commits = list_of(all, RD_KAFKA_OFFSET_INVALID);
   if (const auto failed = rd_kafka_committed(client, commits.get(), timeout_in_ms(timeout))) return failed;
-  std::set<PartitionKey> open;
-  bool are_added = false;  // the open partitions were added after the first shard started
+  std::set<PartitionKey> open;  // the partitions without a commit
+  bool are_added = false;       // the open partitions were added after the first shard started
   for (const rd_kafka_topic_partition_t& commit : std::span(commits->elems, static_cast<std::size_t>(commits->cnt))) {
     if (commit.err != RD_KAFKA_RESP_ERR_NO_ERROR) return commit.err;
     if (commit.offset < 0) open.emplace(commit.topic, commit.partition);

@@ -43,7 +43,8 @@ void Share::learn(SavedState& saved) {
   is_exchanged_ = context.is_exchanged;
   has_other_shards_ = saved.shard().count > 1;
   if (const auto start = context.start_of_shards) start_ = start->time_since_epoch() / std::chrono::milliseconds{1};
-  // Only persist() replaces the sizes. A later snapshot must not write a member that the consumer uses.
+  // All Kafka sources of the graph use the Sizes of the first one. The pointer is assigned only if it changes, which
+  // happens during persist(). A later snapshot must not write it, because the consumer may be reading it.
   if (const auto first = detail::share_among_nodes(saved, "sizes of Kafka topics", sizes_); first != sizes_)
     sizes_ = std::static_pointer_cast<Sizes>(first);
 }

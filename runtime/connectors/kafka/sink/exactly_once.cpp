@@ -1,3 +1,6 @@
+// Attaches an ExactlyOnceSink to a stream, for to_kafka() with the option exactly_once. It also refuses two sinks of
+// one graph that have the same transactional_id. For that, the process keeps a list of *claims*, one for each sink with
+// an id.
 #include "runtime/connectors/kafka/sink/exactly_once.hpp"
 
 #include <algorithm>
@@ -36,6 +39,7 @@ bool is_in_graph_of(const NodeLife& life, NodeBase& member) {
                              [&](NodeBase* node) { return node->life()->id() == life.id(); });
 }
 
+// Returns the node that was attached to `feeder` last, which is the new sink.
 NodeBase& newest_node_after(NodeBase& feeder) {
   return *std::ranges::max(downstreams_of(feeder), {}, [](const NodePtr& node) { return node->life()->id(); });
 }
@@ -54,6 +58,7 @@ void refuse_shared_id(const std::shared_ptr<const IdClaim>& claim, NodeBase& sin
   }
 }
 
+// Creates the sink behind an outbox, which keeps the rows until their snapshot is saved.
 template <class T>
 Sink attach_outbox(const Stream<T>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup) {
   const KafkaSinkOptions& options = setup->options;

@@ -18,8 +18,9 @@ namespace penstock::kafka {
 template <class T>
 class ExactlyOnceSink final : public TransactionalSink<T> {
  public:
-  // A fenced sink takes its transactional id back, because the cause may be a timeout, or a program that the outbox has
-  // refused since. This limit ends a duel of two programs in which neither can commit.
+  // A fenced sink takes its transactional id back and tries again. The cause may be only a timeout, or another program
+  // that the outbox has refused since. But two running programs with one id would fence each other forever, so the sink
+  // fails after this many fences without a commit.
   static constexpr int kMostFencesInARow = 5;
 
   // `name` is the transactional id. If it is empty, the sink derives one from the id in its state file.
@@ -29,6 +30,8 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
     this->set_health_probe(std::move(health_probe));
   }
 
+  // Connects, and returns the marker of the last transaction that was committed. Each shard has its own transactional
+  // id.
   std::string recover(const std::string& id) override {
     name_ = given_name_.empty() ? "penstock-" + id : given_name_;
     if (const Shard own = this->shard(); own.count > 1)
@@ -37,6 +40,8 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
     return marker_;
   }
 
+  // Sends the rows, and commits them with the transaction's marker. If the brokers refuse some, it tells the outbox
+  // which, and commits nothing.
   void commit(Transaction<T>& transaction) override {
     std::vector<detail::KafkaPayload> records;
     records.reserve(transaction.rows().size());
@@ -58,7 +63,7 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
 
  private:
   // Makes a new client, and returns the committed marker. The marker is final only after init(), which ends the
-  // transaction of an earlier client.
+  // transaction of an earlier client. check_in_charge() throws if a standby may have taken over from this copy.
   std::string start_anew() {
     this->check_in_charge();  // init() would fence the copy that has taken over
     kafka_->init(name_, [this] { return this->is_cancelled(); });

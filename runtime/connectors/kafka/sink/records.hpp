@@ -1,5 +1,6 @@
-// Hands records to librdkafka, and tells what its errors mean for them. to_kafka() needs this both with and without
-// transactions.
+// Passes the messages of to_kafka(), which Kafka calls *records*, to librdkafka, and tells what its errors mean for
+// them. A broker refuses a whole batch at once, so the sink must find out whether one record is at fault and should
+// fail alone. The sinks with and without transactions share this code.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -24,7 +25,8 @@ std::size_t size_in_batch(const detail::KafkaPayload& payload);
 bool is_of_size(rd_kafka_resp_err_t error);
 bool is_of_contents(rd_kafka_resp_err_t error);
 
-// Returns whether a record that failed alone with this error is at fault.
+// Returns whether the record itself has caused this error, and not the topic or the brokers. Call it only for a record
+// that failed alone, outside of a larger batch.
 bool is_fault_of(const detail::KafkaPayload& payload, rd_kafka_resp_err_t error);
 
 }  // namespace penstock::kafka

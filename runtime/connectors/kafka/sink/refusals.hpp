@@ -1,5 +1,6 @@
-// Decides whether a record that the brokers have refused is itself at fault, or whether the topic takes no record of
-// this sink. In the first case the element fails, and in the second the error counts as an outage.
+// Chooses the error for a record of to_kafka() that the brokers have refused. Usually the record is at fault, for
+// example because it is too large, and its element fails with Error. But a compacted topic refuses all records without
+// a key, and a stream of std::string never has keys. Then the error is Unavailable, which counts as an outage.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -11,9 +12,8 @@
 
 namespace penstock::kafka {
 
-// Makes the errors for the refused records of one sink, and gives one notice if there are suspiciously many. It
-// remembers for 30 s whether the topic is compacted, because such a topic refuses records without a key. It is not
-// thread-safe.
+// Makes the errors for the refused records of one sink. At the tenth, it gives a notice that the topic's settings may
+// be the cause. It remembers for 30 s whether the topic is compacted. It is not thread-safe.
 class Refusals {
  public:
   explicit Refusals(const detail::KafkaSinkSetup& setup) : setup_(setup) {}
@@ -28,7 +28,7 @@ class Refusals {
   const detail::KafkaSinkSetup& setup_;
   std::uint64_t count_ = 0;
   bool is_compacted_ = false;
-  TimePoint known_until_ = TimePoint::min();
+  TimePoint known_until_ = TimePoint::min();  // when is_compacted_ must be asked for again
 };
 
 }  // namespace penstock::kafka

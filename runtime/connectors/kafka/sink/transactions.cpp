@@ -1,3 +1,6 @@
+// A broker refuses a whole batch of records without saying which one is at fault. The records are then sent again in a
+// new transaction, in smaller batches, until a bad record fails alone. To end a batch at a certain record, which is
+// called a *border*, send() waits for the delivery reports of all earlier records.
 #include "runtime/connectors/kafka/sink/transactions.hpp"
 
 #include <algorithm>
@@ -46,6 +49,7 @@ class ClientTransactions final : public Transactions {
     name_ = name;
     is_cancelled_ = std::move(is_cancelled);
     Conf conf = setup_->configure_transactions(name);
+    // Applies a value that an earlier client has adjusted. For the first client, it reads the configured value instead.
     const auto keep = [&](const char* key, long& value) {
       if (value > 0) rd_kafka_conf_set(conf.get(), key, std::to_string(value).c_str(), nullptr, 0);
       value = number_of(conf, key);
@@ -132,6 +136,7 @@ class ClientTransactions final : public Transactions {
     bool is_aborted() const { return error != RD_KAFKA_RESP_ERR_NO_ERROR; }
   };
 
+  // Returns a list with partition 0 of the topic, whose committed offset carries the marker.
   PartitionList place_of_marker() const {
     PartitionList list(rd_kafka_topic_partition_list_new(1));
     rd_kafka_topic_partition_list_add(list.get(), setup_->topic.c_str(), 0);
@@ -154,6 +159,7 @@ class ClientTransactions final : public Transactions {
     }
   }
 
+  // Queues one record in librdkafka, and waits for room if the queue is full.
   void produce(Sending& sending, std::size_t index) {
     const detail::KafkaPayload& record = sending.records[index];
     while (!sending.is_aborted()) {
@@ -205,8 +211,9 @@ class ClientTransactions final : public Transactions {
     }
   }
 
-  // Prepares smaller batches for the next attempt. Half of a batch that was too large is still more than half of the
-  // broker's limit, so that size can stay for later transactions. A batch with a bad record is divided at borders_.
+  // Prepares smaller batches for the next attempt. If the batch was too large, it halves batch.size. That is still more
+  // than half of the broker's limit, so the new size can stay for later transactions. If the batch has a bad record, it
+  // adds borders that divide the batch into about kPartsOfRefusedBatch parts.
   void split(Sending& sending, const std::vector<std::size_t>& batch, rd_kafka_resp_err_t error) {
     sending.rejection.wants_smaller_batches = true;
     if (is_of_size(error)) {
@@ -230,11 +237,13 @@ class ClientTransactions final : public Transactions {
       reason_ = rd_kafka_event_error_string(event);
   }
 
+  // Throws Fenced, Unavailable or Error, depending on the error. `what` names the step that has failed.
   [[noreturn]] void fail(const char* what, rd_kafka_resp_err_t error, std::string text) {
     if (const auto fatal = rd_kafka_fatal_error(client_, nullptr, 0)) error = fatal;
     if (!reason_.empty() && reason_ != text) text += " (" + reason_ + ")";
     text = std::string(what) + ": " + without_secrets(std::move(text), setup_->options.config);
-    // A short timeout frees the readers soon after a crash. It grows only if the rows need more time.
+    // After a crash, the readers of the topic wait until the open transaction times out. So the timeout starts short,
+    // and doubles only if a transaction has needed more time.
     const bool was_slow = is_open_ && Clock::now() - begun_ >= std::chrono::milliseconds(timeout_ms_);
     if (was_slow && !setup_->options.config.contains("transaction.timeout.ms"))
       timeout_ms_ = std::min(2 * timeout_ms_, kLongestTimeoutMs);
@@ -273,7 +282,7 @@ class ClientTransactions final : public Transactions {
   long batch_bytes_ = 0;           // batch.size of the next client; 0 before the first
   long timeout_ms_ = 0;            // transaction.timeout.ms of the next client
   std::set<std::size_t> borders_;  // the records with these indexes share no batch with earlier ones
-  bool is_open_ = false;
+  bool is_open_ = false;           // a transaction is open, since begun_
   Clock::time_point begun_;
 };
 

@@ -1,5 +1,6 @@
-// Declares the calls of Kafka's transactions that ExactlyOnceSink needs. They are an interface so that the crash
-// simulation can replace them with a model.
+// Gives to_kafka() with the option exactly_once access to Kafka's transactions. ExactlyOnceSink (exactly_once.hpp)
+// calls init() and read_marker() to learn what has arrived before a crash, and then send() and commit() for the rows of
+// each snapshot. The calls are an interface so that the crash simulation can replace them with a model.
 #pragma once
 
 #include <cstddef>
@@ -36,14 +37,16 @@ class Transactions {
   using IsCancelled = std::function<bool()>;
   virtual ~Transactions() = default;
 
-  // Makes a new client with the transactional id `name`. That fences all other clients with this id, and ends their
-  // open transaction.
+  // Makes a new client with the transactional id `name`. That *fences* all other clients with this id: the brokers
+  // refuse their writes, and end their open transaction. This call and later ones give up when `is_cancelled` returns
+  // true.
   virtual void init(const std::string& name, IsCancelled is_cancelled) = 0;
   // Returns the marker of the last committed transaction, or "" if there is none.
   virtual std::string read_marker() = 0;
   // Begins a transaction, and waits until the brokers have the records. `is_repeat` says that the last call had the
   // same records.
   virtual Rejection send(std::span<const detail::KafkaPayload> records, bool is_repeat) = 0;
+  // Commits the records of send() together with the marker.
   virtual void commit(const std::string& marker) = 0;
   // Tries to abort the open transaction, and drops the client. Does not throw.
   virtual void abandon() = 0;

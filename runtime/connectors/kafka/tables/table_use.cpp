@@ -20,6 +20,7 @@ TableUse table_use_of(detail::NodeBase& source, const ConsumerSetup& setup) {
   use.can_reload = use.reads_all =
       !has_pattern && setup.reset_offset() != RD_KAFKA_OFFSET_END && detail::only_feeds_tables(source);
   for (const detail::NodePtr& node : detail::nodes_after(source, detail::kOnlyStreams)) {
+    // A node with this fact stores the table, and the look_up() follows it.
     if (!node->facts().replaces_rows) continue;
     const auto sources = detail::sources_of_table(*node->inlets().front());
     use.can_reload = use.can_reload && sources.size() == 1 && sources.front().obstacle.empty();
@@ -37,6 +38,7 @@ ExpiredTombstones find_expired_tombstones(rd_kafka_t* client, const std::vector<
   std::set<PartitionKey> partitions;
   for (const Commit& next : offsets) partitions.emplace(next.topic, next.partition);
   const auto ends = ask_for_bounds(client, partitions, RD_KAFKA_OFFSET_END, kTimeout);
+  // Only a topic with messages after the saved offsets can have had a tombstone that the table has missed.
   std::map<std::string, bool> has_news;
   for (const Commit& next : offsets) {
     const auto end = ends.find({next.topic, next.partition});

@@ -1,5 +1,7 @@
-// Supports a topic that fills the table of a look_up(). Such a source must read all rows instead of continuing at its
-// group's commits, and a saved table may have missed deletions whose tombstones have expired.
+// Supports a from_kafka() source that fills the table of a look_up(). Such a source differs from others in two ways:
+// - It must read all rows, instead of continuing at its group's commits. table_use_of() finds out whether that applies.
+// - A message without a value, a *tombstone*, deletes a row, and Kafka drops tombstones after delete.retention.ms. So a
+//   table from an older snapshot may keep rows that were deleted. find_expired_tombstones() detects that risk.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -17,24 +19,27 @@ namespace penstock::kafka {
 // Describes how the look_up() nodes after a source use its messages.
 struct TableUse {
   std::string look_up;  // the name of one look_up() that the source fills; empty if there is none
-  // This is true if the source feeds only tables, and has neither a pattern nor "latest". It then starts at the
-  // beginning of all partitions, whatever its group has read.
+  // This is true if the source feeds only tables, no topic is a pattern, and auto_offset_reset is not "latest". The
+  // source then starts at the beginning of all partitions, whatever its group has read.
   bool reads_all = false;
-  bool can_reload = false;  // each table depends only on the messages of this source, and on each of them alone
+  // This is true if reading the topics again would rebuild the tables. That needs reads_all, and each row must depend
+  // only on one message of this source.
+  bool can_reload = false;
 
   bool exists() const { return !look_up.empty(); }
 };
+// Looks at the graph after the source.
 TableUse table_use_of(detail::NodeBase& source, const ConsumerSetup& setup);
 
-// This value stands for the time of a table that is being read again. A run that finds it in a snapshot begins that
-// reading again.
+// A snapshot saves the time at which the table was last up to date. It has this value instead while the table is being
+// read again. A run that loads this value starts that reading over.
 inline constexpr detail::EventNanos kIsReloading = 1;
 
 // Says whether a topic may have dropped tombstones that a saved table has not seen.
 struct ExpiredTombstones {
-  std::string topic;                 // empty if none can have expired
-  bool are_settings_known = true;    // of that topic
-  bool topics_have_all_rows = true;  // all topics are only compacted, so reading them again is complete
+  std::string topic;               // empty if none can have expired
+  bool are_settings_known = true;  // false if the brokers did not tell that topic's settings, so defaults were assumed
+  bool topics_have_all_rows = true;  // no topic deletes messages by age or size, so reading them again gives all rows
 };
 // Checks a table that was up to date at `time` with these offsets. It asks the brokers, and blocks meanwhile.
 ExpiredTombstones find_expired_tombstones(rd_kafka_t* client, const std::vector<Commit>& offsets,

@@ -18,11 +18,14 @@
 namespace penstock {
 namespace detail {
 
+// Encodes a matrix as its numbers of rows and columns, followed by the bytes of its elements.
 template <class Matrix>
 struct EigenCodec {
   using Scalar = typename Matrix::Scalar;
   static_assert(std::is_arithmetic_v<typename Matrix::RealScalar>,
                 "an Eigen matrix must have real or complex elements");
+  // This promises that the encoded bytes belong to the matrix itself. LargeRuns::note() can then remember where a large
+  // array is, so that it is copied only once, into shared memory. It returns false if the bytes must be appended.
   static constexpr bool kHasNoTemporaries = true;
 
   static void encode(const Matrix& matrix, std::string& out) {
@@ -53,6 +56,7 @@ struct EigenCodec {
 
  private:
   static std::size_t bytes_of(const Matrix& matrix) { return static_cast<std::size_t>(matrix.size()) * sizeof(Scalar); }
+  // Returns whether the type allows this size in one dimension, given its fixed and its maximum size there.
   static bool fits(std::int64_t size, int fixed, int most) {
     return size >= 0 && (fixed == Eigen::Dynamic || size == fixed) && (most == Eigen::Dynamic || size <= most);
   }

@@ -17,13 +17,18 @@
 namespace penstock {
 namespace detail {
 
-// nlohmann::json reads CBOR recursively and without a limit. So this returns why the bytes must not be given to it, or an
-// empty text. It accepts only the forms that to_cbor() writes.
+// Returns why these CBOR bytes must not be given to nlohmann::json, or an empty text. That library reads CBOR
+// recursively and without a limit, so a deep value could overflow the stack. This function accepts only the forms that
+// to_cbor() writes.
+//
+// Each CBOR item begins with a byte that has its type in the upper 3 bits, and a number such as its length in the lower
+// 5. The numbers 24 to 27 mean that the real number follows in 1, 2, 4 or 8 bytes.
 inline std::string refusal_of_cbor(std::string_view bytes) {
   constexpr std::size_t kMostLevels = 1024;
   enum Type : unsigned { kBinary = 2, kText, kArray, kMap, kTag };
   const char* const truncated = "it is truncated";
-  std::vector<std::uint64_t> missing{1};  // parts of the whole value, and of each open array and map
+  // For the whole value, and for each array and map that is open, this has the number of items that are still to come.
+  std::vector<std::uint64_t> missing{1};
   for (bool follows_tag = false; !missing.empty();) {
     if (bytes.empty()) return truncated;
     const unsigned type = static_cast<unsigned char>(bytes.front()) >> 5U;

@@ -26,11 +26,15 @@ struct Codec<cv::Mat> {
     penstock::encode(matrix.type(), out);
     penstock::encode(std::vector<int>(matrix.size.p, matrix.size.p + matrix.dims), out);
     if (matrix.empty()) return;
+    // The elements follow without gaps. A part of a larger matrix has gaps in memory, so the iterator visits its
+    // continuous pieces, which OpenCV calls planes.
     const cv::Mat* matrices[] = {&matrix, nullptr};
     uchar* plane = nullptr;
     cv::NAryMatIterator planes(matrices, &plane);
     for (std::size_t i = 0; i < planes.nplanes; ++i, ++planes) {
       const std::string_view bytes(reinterpret_cast<const char*>(plane), planes.size * matrix.elemSize());
+      // note() remembers where a large array is, so that it is copied only once, into shared memory. That is safe
+      // because the bytes belong to the matrix itself, as kHasNoTemporaries promises.
       if (!detail::LargeRuns::note(bytes, out)) out.append(bytes);
     }
   }

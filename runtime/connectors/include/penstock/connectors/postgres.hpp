@@ -92,8 +92,9 @@ struct FromPostgresOptions {
 
 namespace detail {
 
-// Passes the transactions of the outbox to a PostgresWriter. It is the only part of to_postgres() that needs a class
-// for each type of row. recover() and commit() run on the sink's thread.
+// The sink of to_postgres(). It passes each transaction of the outbox to a PostgresWriter, together with a Shape that
+// describes the members of T. So only this small class is compiled for each type of row. recover() and commit() run on
+// the sink's thread.
 template <class T>
 class PostgresSink final : public TransactionalSink<T> {
  public:
@@ -112,7 +113,8 @@ class PostgresSink final : public TransactionalSink<T> {
   const std::unique_ptr<PostgresWriter> writer_;
 };
 
-// This is the coroutine of from_postgres(). It emits the rows that a PostgresReader provides.
+// This is the coroutine of from_postgres(). It emits the rows that a PostgresReader provides. The source is *caught up*
+// while it has emitted the whole result and waits to repeat the query.
 template <class T>
 asio::awaitable<void> emit_postgres_rows(Emitter<T> out, std::shared_ptr<PostgresSource> source) {
   out.set_caught_up(false);

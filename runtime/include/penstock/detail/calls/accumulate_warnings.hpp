@@ -1,5 +1,5 @@
-// Warnings for a start value of accumulate() whose type is too small. They are no errors, because the program is right
-// if its results fit.
+// Makes the compiler warn if the state of accumulate() is too small for the results of its function, as when a sum of
+// doubles starts from 0. It is no error, because the program is right if the results happen to fit.
 #pragma once
 
 // Compilers hide warnings in the headers of installed libraries. The line marker makes the rest of this file an
@@ -24,6 +24,8 @@ template <class State>
     "state")]] consteval void
 loses_bits() {}
 
+// accumulate_check.hpp calls this for the function of each such node. C++ has no static_assert that only warns, so it
+// calls one of the deprecated functions above, whose message is the warning.
 template <class State, bool kLosesFractions, bool kLosesBits>
 consteval void warn_of_state() {
   if constexpr (kLosesFractions) loses_fractions<State>();

@@ -1,4 +1,6 @@
-// Checks the result of the function of map_batches(), in a local node and on a worker.
+// Checks that the user's function in map_batches() returns a std::vector with one result for each element of its batch.
+// The type is checked at compile time, and the length after each call. The local node and the step on a worker share
+// these checks.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +11,8 @@
 
 namespace penstock::detail {
 
-// Finds the type of the elements in such a result, or explains why it has none.
+// `Element` is R if Result is std::vector<R>. Any other Result is a compiler error. Unknown stands for a type after
+// such an error, and is accepted everywhere, so that the user sees only one message.
 template <class Result>
 struct BatchResult {
   static_assert(!std::is_same_v<Result, Result>,

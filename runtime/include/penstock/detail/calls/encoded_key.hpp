@@ -1,4 +1,5 @@
-// Encodes keys as the bytes by which the nodes between scatter() and gather() compare them.
+// Turns a key into bytes. The nodes between scatter() and gather() compare and hash these bytes instead of the keys
+// themselves. Equal keys must therefore get equal bytes, which encode() alone does not ensure for 0.0 and -0.0.
 #pragma once
 
 #include <string>
@@ -15,6 +16,7 @@ template <class K>
 void drop_signs_of_zeros([[maybe_unused]] K& key) {
   [[maybe_unused]] const auto in_each = [](auto&... part) { (detail::drop_signs_of_zeros(part), ...); };
   if constexpr (std::is_floating_point_v<K>) {
+    // In floating-point arithmetic, -0.0 + 0.0 is 0.0.
     key += K();
   } else if constexpr (kIs<K, std::optional>) {
     if (key) in_each(*key);
@@ -27,6 +29,8 @@ void drop_signs_of_zeros([[maybe_unused]] K& key) {
   }
 }
 
+// Returns the bytes of a key. insight_into() gives kParts for the types whose parts Penstock can visit and which may
+// contain a floating-point number. Only these keys are copied to drop the signs.
 template <class K>
 std::string encoded_key(const K& key) {
   std::string bytes;

@@ -1,5 +1,9 @@
-// Keeps the state of accumulate() or keyed_process() alive if its type has views. The node keeps a copy that owns its
-// data, and the function gets views of that copy.
+// Lets the state of accumulate() or keyed_process() have a type with views, such as std::string_view. Such a state may
+// point into an element, which is gone after the call. So the node keeps a copy that owns its data (owning.hpp), and
+// the user's function gets views of that copy.
+//
+// For example, for a std::pair<int, std::string_view>, the node keeps a pair of an int and a string. A state without
+// views is kept as it is.
 #pragma once
 
 #include <type_traits>
@@ -9,9 +13,11 @@
 
 namespace penstock::detail {
 
+// The type in which a node keeps a State.
 template <class State>
 using KeptState = std::conditional_t<KeptAsCopy<State>, Owning<State>, State>;
 
+// Converts the user's start value to that type. It is a compiler error if views remain, as in a struct of the user.
 template <class State>
 KeptState<State> kept_state(State state) {
   static_assert(!HasViews<KeptState<State>>,
@@ -37,6 +43,7 @@ struct OnKeptState {
   template <class... Rest>
     requires std::is_invocable_v<const F&, State&, Rest&...>
   auto operator()(Owning<State>& kept, Rest&... rest) const {
+    // Its destructor stores the changed state, after the result has been copied, and also if the function throws.
     struct Change {
       ~Change() noexcept(false) { kept = detail::owning_copy(state); }
       Owning<State>& kept;
@@ -45,6 +52,7 @@ struct OnKeptState {
     return call(change.state, rest...);
   }
 
+  // Calls the function, and returns an owning copy of its result, which may point into the state.
   template <class... Arguments>
   auto call(Arguments&... arguments) const {
     if constexpr (std::is_void_v<InvokeResult<const F&, Arguments&...>>) {
@@ -60,6 +68,7 @@ struct OnKeptState {
 template <class State, class F>
 using FunctionOfKept = std::conditional_t<KeptAsCopy<State>, OnKeptState<State, F>, F>;
 
+// Returns a function that takes a KeptState<State>: the user's function itself, or an OnKeptState around it.
 template <class State, class F>
 FunctionOfKept<State, F> on_kept_state(F function) {
   if constexpr (KeptAsCopy<State>) {

@@ -1,4 +1,8 @@
-// Converts the result of a key function to the type of a node's keys, without changing its value.
+// Lets the two sides of a join or a look_up() return different types of keys, such as int and long, or std::string_view
+// and std::string. The node stores keys of one type, and calls key_as() to convert the others to it.
+//
+// A conversion must not change the value, or unequal keys would match. For example, 2.0 becomes the int 2, but no int
+// equals 2.5. The functions here report that, so that the node can treat such a key as matching nothing.
 #pragma once
 
 #include <chrono>
@@ -14,8 +18,8 @@
 
 namespace penstock::detail {
 
-// Converts a number, and returns whether its value has stayed the same. A long double has all digits of a 64-bit
-// integer. NaN stays, so that checked_key() refuses it.
+// Converts a number, and returns whether its value has stayed the same. Mixed types are compared as long double, which
+// has all digits of a 64-bit integer. NaN passes between floating-point types, because checked_key() refuses it later.
 template <class From, class To>
 bool convert_number(From from, To& to) {
   if constexpr (std::is_integral_v<From> && std::is_integral_v<To>) {
@@ -30,6 +34,8 @@ bool convert_number(From from, To& to) {
   }
 }
 
+// Converts a std::chrono::duration, and returns whether its value has stayed the same. 1500 ms is no whole number of
+// seconds, for example.
 template <class From, class To>
 bool convert_duration(From from, To& to) {
   using Ratio = std::ratio_divide<typename From::period, typename To::period>;
@@ -52,6 +58,8 @@ bool convert_duration(From from, To& to) {
   return is_exact;
 }
 
+// Converts a key for which convert_key() has no rule, by the implicit conversion of C++. It is a compiler error if
+// there is none, or if it narrows a number.
 template <class To, class From>
 To implicit_key(const From& from) {
   constexpr bool kConverts = std::is_convertible_v<Owning<From>, To>;
@@ -109,13 +117,14 @@ bool convert_key(const From& from, To& to) {
   return true;
 }
 
-// Whether convert_key() compiles for these keys.
+// Whether a K can be created empty and then assigned, as convert_key() needs for its target.
 template <class K>
 inline constexpr bool kCanBeAssigned = std::is_default_constructible_v<K> && std::is_copy_assignable_v<K>;
 template <class K>
 inline constexpr bool kCanBeAssigned<std::optional<K>> = kCanBeAssigned<K>;
 
-// A converted key. It takes over the memory of the last one on this thread, so that a look-up needs no allocation.
+// A converted key that contains strings. Each thread keeps its last such key as a *spare*. The next one takes over the
+// memory of the spare, so that a look-up needs no allocation.
 template <class K>
 class ReusedKey : public K {
  public:
@@ -158,6 +167,7 @@ template <class K, class Key, class T>
                   "by() of a join cannot compare these two types of keys: return the same type from both functions");
     return detail::implicit_key<K>(detail::invoke(key, element));
   } else if constexpr (kHasStrings && insight_into<K>() != Insight::kNone) {
+    // Any Insight but kNone means that Penstock knows all parts of K, so a reused key has no hidden state.
     return ReusedKey<K>(detail::invoke(key, element), is_exact);
   } else {
     K converted{};

@@ -1,5 +1,9 @@
-// Makes one call of the function of keyed_process() without event time. The code knows no node, table or clock, so a
-// local node and a worker can share it.
+// Calls the user's function of keyed_process() for one element, in the form without event time. Such a call is a
+// *step*. The function gets the state of the element's key, the element, and optionally a context through which it
+// emits values or forgets the key.
+//
+// The code knows no node, table or clock, so the local node (keyed_process.hpp) and the task on a worker
+// (key_calls.hpp) share it.
 #pragma once
 
 #include <type_traits>
@@ -29,12 +33,14 @@ class StepContext {
     static_assert(!std::is_void_v<Out>, "context.emit() needs the type of the output: write keyed_process<Out>(...)");
     if constexpr (!std::is_void_v<Out>) emitted_.push_back(std::forward<U>(value));
   }
+  // This exists only to give a clear compiler error, because timers need event time.
   template <class Time>
   void wake_at(const Time& /*time*/) {
     static_assert(std::is_void_v<Time>,
                   "timers need event time: write keyed_process<Out>(key, start, on_element, on_timer)");
   }
 
+  // The caller of run_step() reads these two after the call.
   bool forgets() const { return forgets_; }
   std::vector<Emitted>& emitted() { return emitted_; }
 
@@ -44,6 +50,7 @@ class StepContext {
   std::vector<Emitted> emitted_;
 };
 
+// Whether F can be called as such a function, with or without the context.
 template <class F, class State, class T, class Context>
 concept StepFunction =
     std::is_invocable_v<const F&, State&, const T&, Context&> || std::is_invocable_v<const F&, State&, const T&>;
@@ -58,7 +65,9 @@ auto run_step(const F& function, State& state, const T& element, Context& contex
   }
 }
 
-// Whether a function would change only its own copy of the state. A parameter with auto cannot be deduced from braces.
+// Detects a function that would change only its own copy of the state, which keyed_process() refuses. Such a function
+// accepts a temporary state, whereas `State&` does not. The braces exclude parameters with auto, which cannot be
+// deduced from them.
 template <class F, class State, class T, class Context>
 concept CopiesState = requires(const F& function, const T& element, Context& context) {
   function({std::declval<State>()}, element, context);

@@ -1,8 +1,10 @@
-// Finds the file and the line of a lambda, without debug information.
+// Finds the file and the line of a lambda without debug information, so that reports can show which code a node runs,
+// such as "main.cpp:12".
 //
 // clang writes them into the name of the lambda's type. g++ does not, so they come from the call that takes the lambda.
-// Only a default argument can tell where a call is, and none can follow a parameter pack. So the first two extra
-// arguments of map() and similar functions are parameters of their own, whose default is a NoExtra.
+// Only a default argument can tell where a call is. But map(f, extra...) and similar functions end with a parameter
+// pack, the *extra arguments* for f, and no default argument can follow a pack. So the first two extra arguments are
+// parameters of their own, whose default is a NoExtra. With g++, a call with two or more of them has no location.
 #pragma once
 
 #include <string>
@@ -21,22 +23,23 @@ struct NoExtra {
   int line;
 };
 
+// Returns a text in which the compiler spells out the type F.
 template <class F>
 const char* pretty_name() {
   return __PRETTY_FUNCTION__;
 }
 
-// Returns a text such as "main.cpp:12", or "" if the location is unknown or the type is no lambda. `pretty` is its
-// pretty_name(). With g++, a LambdaLocation must have seen the type. Thread-safe.
+// Returns a text such as "main.cpp:12", or "" if the location is unknown or the type is no lambda. `pretty` is the
+// pretty_name() of the type. With g++, it knows only the types for which a LambdaLocation was constructed. Thread-safe.
 std::string location_of_lambda(const std::type_info& type, std::string_view pretty);
 
-// The location of the function of a new node. It is empty unless that is a lambda of the program.
+// Finds the location of the function of a new node. The location is empty unless that function is a lambda of the user.
 class LambdaLocation {
  public:
   LambdaLocation(const std::type_info& type, const char* pretty, const NoExtra& call);
 
-  // Gives the location to the node, and returns the node. The layer of the handle declares give_location(), which does
-  // nothing for a null text.
+  // Gives the location to the node, and returns the node. give_location() does nothing for a null text. It belongs to a
+  // higher layer (stream_class.hpp), and is found through the type of its argument.
   template <class Handle>
   Handle given_to(Handle node) const {
     give_location(node, text_);

@@ -1,5 +1,10 @@
-// Decides in which type a node keeps a key, a projection, a partial result or a state. That type owns its data, because
-// the element that the value came from is gone after the call.
+// Lets users' functions return views, although nodes store their results. For example, a key function may return a
+// std::string_view into its element, but the element is gone after the call. The same holds for projections, partial
+// results and states.
+//
+// Owning<T> is the type that a node stores instead of T: a string for a text view, a std::vector for a std::span, and
+// so on, also within pairs, tuples and optionals. owning_copy() makes such a value. HasViews and MayRefer, at the end,
+// detect views in any type, so that nodes can refuse those that cannot be replaced.
 #pragma once
 
 #include <algorithm>
@@ -110,14 +115,16 @@ struct OwningOf<std::tuple<Part...>> {
   using Type = std::tuple<Owning<Part>...>;
 };
 
+// Whether T needs no replacement.
 template <class T>
 concept IsOwning = std::is_same_v<Owning<T>, std::remove_cvref_t<T>>;
 
+// Matches the types that hold or view a text of char: strings, pointers, views and arrays.
 template <class T>
 concept AnyText = OwnedString<T> || CharPointer<T> || (TextView<T> && kIsCopiedText<Owning<T>>) ||
                   (std::is_bounded_array_v<T> && std::is_same_v<Owning<T>, std::string>);
 
-// An array of char ends at its first zero byte, if it has one.
+// Returns the characters of any such text. An array of char ends at its first zero byte, if it has one.
 template <AnyText T>
 std::string_view letters_of(const T& text) {
   if constexpr (CharPointer<T>) {
@@ -129,6 +136,7 @@ std::string_view letters_of(const T& text) {
   }
 }
 
+// Converts a value to Owning<T>, and copies the data that its views refer to.
 template <class T>
 Owning<T> owning_copy(T&& value) {
   using From = std::remove_cvref_t<T>;
@@ -155,7 +163,7 @@ Owning<T> owning_copy(T&& value) {
   }
 }
 
-// Calls function(element), and returns the result as it is if its type is owning.
+// Returns function(element) as an owning value. A result that is owning already is not copied, and may be a reference.
 template <class F, class T>
 [[gnu::always_inline]] inline decltype(auto) owning_result(const F& function, const T& element) {
   if constexpr (IsOwning<InvokeResult<const F&, const T&>>) {
@@ -174,7 +182,7 @@ concept HasReferenceMember = std::is_class_v<T> && std::is_aggregate_v<T> && !st
                              !std::is_move_assignable_v<T> && !std::is_standard_layout_v<T>;
 
 // Whether T or one of its parts refers to other memory. The search cannot look into a class with private members. The
-// depth ends it in types that contain themselves.
+// depth ends it in types that contain themselves. kIsStrict selects between HasViews and MayRefer, below.
 template <class T, bool kIsStrict, int kDepth>
 consteval bool finds_views() {
   constexpr auto kInParts = []<template <class...> class Whole, class... Part>(Whole<Part...>*) {
@@ -201,10 +209,11 @@ consteval bool finds_views() {
   }
 }
 
+// Whether T is or contains a view or a reference.
 template <class T>
 concept HasViews = finds_views<T, false, 6>();
-// Works like HasViews, but also counts members of the type const char* and references. In a state, these mostly refer
-// to literals and to the program.
+// Works like HasViews, but also counts const char*, and structs that seem to have a reference as a member. HasViews
+// allows these because in a state they mostly refer to literals and to objects that last as long as the program.
 template <class T>
 concept MayRefer = finds_views<T, true, 6>();
 

@@ -1,4 +1,9 @@
-// The type that a node stores and emits if a function has given it a std::string_view or a const char*.
+// Defines the string that a node stores and emits if the user's function has returned a std::string_view or a const
+// char*. The node must copy such a text, because it may point into an element that is soon gone (owning.hpp).
+//
+// The user still expects the type that the function returned. For example, after a key function that returns const
+// char*, the sink may take the key as a const char*. A plain std::string would not convert to that, but a CopiedText
+// does.
 #pragma once
 
 #include <cstddef>
@@ -10,12 +15,12 @@
 
 namespace penstock::detail {
 
-// Returns a copy that lasts until the program exits. If the copies have reached their limit, it returns `text` itself.
-// Thread-safe.
+// Returns a copy that lasts until the program exits. Equal texts share one copy. If the copies have reached their
+// limit, it returns `text` itself. Thread-safe.
 const std::string& lasting_text(const std::string& text);
 
-// A std::string that converts back to the view. A program whose function returns literals may keep that view for as
-// long as it likes, so the conversion uses lasting_text().
+// A std::string that converts back to View, the type that the function returned. If the function returns literals, the
+// program may rightly keep that view for longer than this string exists. So the conversion uses lasting_text().
 template <class View>
 class CopiedText : public std::string {
  public:
@@ -54,7 +59,8 @@ class CopiedText : public std::string {
 
   friend bool operator==(const CopiedText& text, std::nullptr_t) { return text.size() == 1 && text.front() == '\0'; }
 
-  // A null pointer becomes one zero byte, which no other pointer can give.
+  // Returns the characters to store for a pointer. A null pointer becomes one zero byte, which no other pointer can
+  // give. operator== above recognises that byte.
   static std::string_view text_of(const char* text) { return text != nullptr ? text : std::string_view("\0", 1); }
 };
 
@@ -66,12 +72,14 @@ inline constexpr bool kIsCopiedText<CopiedText<View>> = true;
 template <class T>
 concept OwnedString = std::is_same_v<T, std::string> || kIsCopiedText<T>;
 
+// Whether T is a CopiedText, or has one among its template arguments at any depth.
 template <class T>
 inline constexpr bool kHasCopiedText = kIsCopiedText<T>;
 template <template <class...> class Whole, class... Part>
 inline constexpr bool kHasCopiedText<Whole<Part...>> = kIsCopiedText<Whole<Part...>> || (kHasCopiedText<Part> || ...);
 
-// Whether a program may name a result of type From by the type To, such as the one with the views of its own function.
+// Whether From contains a CopiedText and converts to another type To. Streams and results then allow that conversion.
+// So a program can write the type that it expects, such as std::pair<std::string_view, int>.
 template <class From, class To>
 concept ConvertsBack = kHasCopiedText<From> && !std::is_same_v<From, To> && std::is_convertible_v<const From&, To>;
 

@@ -1,5 +1,8 @@
-// Decides which types a snapshot can contain. Nodes ask for all of their types, also in programs without persist(). So
-// unlike Encodable, the question itself must never be a compiler error.
+// Answers at compile time whether a snapshot can contain a value of some type: see is_storable(), at the end.
+//
+// Nodes ask that for the types of all their keys and states, also in programs that never call persist(). So a type that
+// cannot be encoded must give false, and never a compiler error. The concept Encodable does not promise that. This file
+// therefore checks the conditions under which Coder<T>, the class that encodes a T, would fail to compile.
 #pragma once
 
 #include <concepts>
@@ -27,7 +30,9 @@ struct ToAnyUnion {
   operator M() const;  // NOLINT
 };
 
-// Whether tie_fields() compiles for an aggregate.
+// Whether tie_fields(), which binds a reference to each field of an aggregate, compiles. kIndex runs over the fields
+// that were counted. tie_fields() does not compile if T has more fields than that, or if a field is a union or has no
+// address. takes_after<T, N, V>() asks whether the field after the first N can be initialised with a V.
 template <class T, std::size_t... kIndex>
 consteval bool can_tie_fields(std::index_sequence<kIndex...>) {
   constexpr std::size_t kCount = sizeof...(kIndex);
@@ -39,7 +44,8 @@ consteval bool can_tie_fields(std::index_sequence<kIndex...>) {
   }
 }
 
-// Whether the functions of Coder<T> compile, if those of its parts do.
+// Whether the functions of Coder<T> compile, provided that those of its parts do. The Kind says how T is encoded, such
+// as field by field, as a pointer or as a set.
 template <class T, Kind kKind = kind_of<T>()>
 consteval bool has_working_coder() {
   if constexpr (kKind == Kind::kRejected || !std::default_initializable<T>) {
@@ -75,7 +81,7 @@ consteval bool are_storable(Types<Open...>, Types<Parts...>) {
 
 // Whether a snapshot can contain a T. Call it only in the bodies of functions with a declared return type. The compiler
 // instantiates these at the end of the source file, when it knows all specialisations of Codec. `Open` are the types
-// that contain T.
+// whose check has led to T. They end the recursion in a type that contains itself.
 template <class T, class... Open>
 consteval bool is_storable() {
   if constexpr ((std::is_same_v<T, Open> || ...)) {

@@ -1,5 +1,7 @@
-// Declares the parts of to_postgres() and from_postgres() that do not depend on the type of the rows. They are compiled
-// into the library, so a program that includes postgres.hpp needs no header of libpq.
+// Connects the templates to_postgres() and from_postgres() with the compiled code that talks to the server. That code
+// does not know the user's struct. It gets a pointer to each row, and a Shape that lists the names, types and places of
+// the members. So it is compiled once, into the library, and a program that includes postgres.hpp needs no header of
+// libpq.
 #pragma once
 
 #include <asio/awaitable.hpp>
@@ -28,6 +30,7 @@ class Destination;
 class HealthProbe;
 struct Shipment;
 
+// These hold the checked arguments of one from_postgres() and of one to_postgres().
 struct PostgresSource;
 struct PostgresTarget;
 
@@ -38,6 +41,7 @@ std::shared_ptr<const PostgresTarget> postgres_target(const std::string& connect
 std::shared_ptr<PostgresSource> postgres_source(const std::string& connection, const std::string& query,
                                                 const FromPostgresOptions& options);
 
+// Returns the options with which from_postgres() creates its coroutine source.
 CoroutineOptions postgres_node_options(const std::shared_ptr<PostgresSource>& source);
 
 template <class T>
@@ -55,8 +59,12 @@ class PostgresWriter {
                                               const std::type_info& type, const Destination& sink);
   virtual ~PostgresWriter() = default;
 
+  // Returns the marker of the last transaction that the sink with this id has committed.
   virtual std::string recover(const std::string& id) = 0;
+  // Writes an array of `count` structs in one transaction. `shipment` has its marker, and takes the rows that are
+  // refused.
   virtual void commit(const void* rows, std::size_t count, Shipment& shipment) = 0;
+  // Returns an object that tests whether the server can be reached.
   virtual std::shared_ptr<HealthProbe> make_health_probe() const = 0;
 };
 
@@ -68,9 +76,9 @@ class PostgresReader {
   struct Step {
     std::size_t rows = 0;
     // The following members apply after the rows of the step have been emitted.
-    bool is_end = false;
-    bool is_caught_up = false;
-    Duration pause{0};
+    bool is_end = false;        // the source ends
+    bool is_caught_up = false;  // the source has emitted all rows that exist now
+    Duration pause{0};          // the time to wait before the next call of next()
   };
   static std::unique_ptr<PostgresReader> make(std::shared_ptr<PostgresSource> source, const Shape& row,
                                               CoroutineNode& node);

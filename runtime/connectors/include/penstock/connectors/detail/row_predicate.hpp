@@ -1,5 +1,6 @@
-// Stores a predicate on rows without its type. The options of a sink need that, because they are made before the type
-// of the rows is known.
+// Stores the option `deleted` of to_postgres(), such as `{.deleted = &Order::is_cancelled}`, which says whether an
+// element deletes its row. The options are made before the type of the rows is known. So this struct erases that type,
+// and the sink checks it later.
 #pragma once
 
 #include <cstddef>
@@ -36,7 +37,9 @@ struct RowPredicate {
 
   std::function<bool(const void* row)> test;
   const std::type_info* row_type = nullptr;
-  std::ptrdiff_t offset = -1;  // of the data member within the row, or -1 if the predicate is a function
+  // The offset of the data member within the row, or -1 if the predicate is a function. The sink recognises that member
+  // by it, because the member needs no column.
+  std::ptrdiff_t offset = -1;
 
  private:
   template <class R, class Parameter>
