@@ -18,11 +18,13 @@ class StallWatch {
  public:
   static constexpr std::chrono::seconds kPatience{10};
 
+  // Call it when the server has confirmed an element.
   void note_progress() {
     since_.reset();
     is_told_ = false;
   }
-  // Call it regularly. It gives one notice for each stall that lasts kPatience.
+  // Call it regularly, with `is_waiting` true while elements wait for their confirmation. It gives one notice for each
+  // stall that lasts kPatience, which begins with `subject`.
   void look(bool is_waiting, const ReconnectOptions& options, std::string_view subject) {
     if (!is_waiting) return note_progress();
     const auto now = std::chrono::steady_clock::now();

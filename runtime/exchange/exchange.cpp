@@ -1,5 +1,8 @@
-// The life of an Exchange: its start, its snapshots, its waits and its end. sending.cpp and receiving.cpp have the rest
-// of the class.
+// This file has the start of an Exchange, its snapshots, its waits and its end. sending.cpp and receiving.cpp have the
+// rest of the class.
+//
+// The store does not announce new mail, so a timer calls tick(), which polls for it. step() then delivers one letter or
+// watermark at a time, and posts itself to the loop again while there is more.
 #include "runtime/exchange/exchange.hpp"
 
 #include <algorithm>
@@ -168,6 +171,7 @@ void Exchange::ask_for_snapshot() {
     node_.loop()->post(node_.while_alive([this] { snapshots().begin_snapshot(); }));
 }
 
+// Reports the error, and stops all sources of the graph.
 void Exchange::fail(const std::exception_ptr& error) {
   if (snapshots().is_cut_short()) return;
   note_rowless_error(node_);
@@ -198,7 +202,8 @@ bool Exchange::is_complete() const {
   return !incoming_.has_absent_sender() || node_.loop()->now() >= awaits_absent_until_;
 }
 
-// The branches of one input end together, so that the last snapshot comes before any of them is flushed.
+// Lets the exchange leave if it is complete. Exchanges on branches of the same input leave together, so that the last
+// snapshot comes before the end flushes the windows of any branch.
 void Exchange::end_if_complete() {
   if (!is_complete()) return;
   std::vector<Exchange*> ending = all_;
@@ -220,6 +225,7 @@ void Exchange::pass_end() {
   run_on_behalf_of_nobody(node_, [this](Delivery& delivery) { node_.pass_down(kEndMark, delivery); });
 }
 
+// Returns the shard that holds this one up, if there is one.
 std::optional<Exchange::Wait> Exchange::find_wait() const {
   const std::optional<std::size_t> reader = outgoing_.slowest_reader();
   if (reader && incoming_.has_left(*reader))

@@ -1,16 +1,19 @@
-// Sends and receives the mail of one exchange() in one shard. An exchange routes each element to the shard of its key.
-// The elements travel through the state store in *letters* (letter.hpp), and *mail* is the word for all of these.
-// README.md gives the reasons for this design.
+// Sends and receives the elements of one exchange() in one shard. An exchange routes each element to the shard of its
+// key, so that one shard sees all elements with that key. The elements travel through the database of persist() (the
+// *store*) in batches called *letters* (letter.hpp), and *mail* is the word for all letters. README.md gives the
+// reasons for this design.
 //
 // A snapshot's barrier passes the node at once. That snapshot commits all mail that was sent before the barrier, and
 // deletes the letters that were delivered before it. So the snapshots of the shards stay independent, and each element
 // counts once, whichever shard dies.
 //
-// - Too much unread mail pauses the sources, and not the elements in flight. So barriers still come, and the shard
-//   still reads.
-// - The end of the input waits in the node until all shards have ended, and have taken the elements of this one.
+// - With too much uncommitted or unread mail, the exchange is *full*. It then pauses the sources, and not the elements
+//   in flight. So barriers still come, and the shard still reads.
+// - The end of the input waits in the node until all shards have ended, and have delivered the elements of this one.
+//   Then the exchange *leaves*: it passes the end on, and tells the other shards.
 // - A finite job may run again with more input. A shard that starts then cannot tell whether the others are about to
-//   start too, or whether it only repeats its own end after a crash. So it waits for them for `takeover_after`.
+//   start too, or whether it only repeats its own end after a crash. So it waits for these *absent* shards for
+//   `takeover_after`, an option of persist().
 #pragma once
 
 #include <atomic>
@@ -56,8 +59,8 @@ class Exchange {
   // ---- for persist(), in this order ----
 
   // Lets the exchange *fold* for `window`, which means that it sends partial aggregates instead of elements. The window
-  // must be the only node after the exchange, and `signature` describes its state. Returns whether it can get partial
-  // results.
+  // must be the only node after the exchange, and `signature` describes its state. Returns whether the window can merge
+  // partial results.
   bool fold_for(const NodeBase& window, const std::string& signature);
   // Connects the exchange to its mail. Call it after the state was loaded. Throws Error if that state does not fit
   // those of the other shards.
@@ -65,8 +68,10 @@ class Exchange {
 
   // ---- for the node ----
 
+  // Appends one encoded element or partial result to the next letter for the shard `target`.
   void post(std::size_t target, absl::FunctionRef<void(std::string&)> write);
   void send_partials();
+  // Makes an emit() wait while the exchange is full.
   void hold(Delivery& delivery) { held_emits_.push_back(delivery.hold()); }
   void input_ends(Delivery& delivery);
   void saves(SavedState& saved);
@@ -91,13 +96,16 @@ class Exchange {
   // These functions are defined in exchange.cpp.
   void find_neighbours();
   SnapshotCoordinator& snapshots() const;
+  // Returns whether the sources are paused, because the number of shards is about to change.
   bool is_draining() const;
+  // Returns whether a signal or an error is ending the run before the end of its input.
   bool is_stopping() const;
   void tick();
   void step();
   void step_soon();
   void ask_for_snapshot();
   void fail(const std::exception_ptr& error);
+  // Returns whether the exchange may leave, because it has nothing more to send, deliver or wait for.
   bool is_complete() const;
   void end_if_complete();
   void pass_end();
@@ -114,18 +122,21 @@ class Exchange {
   void poll();
   void take(Answer& answer);
   void note_positions(MailPositions positions);
+  // Throws the Error that the mail between this shard and `shard` is missing or damaged.
   [[noreturn]] void refuse_channel(std::size_t shard) const;
   bool is_listening() const;
   void skip_empty_letters();
   bool may_deliver();
   bool deliver_next();
   void deliver_records(const IncomingMail::Reading& reading);
+  // Holds back further mail until this delivery is over.
   void wait_for(Delivery delivery);
 
   ExchangeNode& node_;
   const MailLimits limits_ = mail_limits();
   std::string channel_;  // the node's first name, because the mail is not renamed with the node
   std::size_t shard_ = 0;
+  // Each letter has one of these two hashes of a type, which tells whether it contains elements or partial results.
   const std::uint64_t element_signature_;
   std::optional<std::uint64_t> partial_signature_;
 
@@ -135,7 +146,9 @@ class Exchange {
   std::vector<std::shared_ptr<SourceThrottle>> throttles_;  // the throttles of all sources before the node
   // The throttles of the sources that reach the node without passing another exchange.
   std::vector<std::shared_ptr<SourceThrottle>> own_throttles_;
+  // These advance the event_time() nodes before the exchange while their sources have nothing.
   std::list<IdleWatermark> clocks_;
+  // Whether elements can come from emit(), which no throttle pauses.
   bool takes_emits_ = false;
   bool feeds_exchange_ = false;
   bool aligns_senders_ = false;  // whether the mail of senders that are far ahead in event time waits
@@ -147,9 +160,13 @@ class Exchange {
   std::vector<Delivery> held_emits_;
 
   IncomingMail incoming_;
+  // How far each shard had sent mail to this one, and delivered the mail from this one, at the last poll.
   MailPositions peers_;
+  // The last watermark that the exchange has passed downstream.
   EventNanos passed_ = kUntimed;
+  // The number of exchanges directly downstream that are full. No mail is delivered while there is one.
   int full_successors_ = 0;
+  // Whether the graph has started to run, so that mail may be delivered.
   bool has_begun_ = false;
   bool is_polling_ = false;
   bool is_in_outage_ = false;
@@ -158,6 +175,9 @@ class Exchange {
 
   bool is_step_posted_ = false;
   bool awaits_barrier_ = false;
+  // The end has stages. has_input_ended_ is set when the complete input of this shard has ended, and end_ then holds
+  // that end back. has_ended_ is set when the end passes downstream, for any reason. has_left_ is set with it only if
+  // all shards have finished.
   bool has_input_ended_ = false;
   bool has_left_ = false;
   std::atomic<bool> has_ended_{false};

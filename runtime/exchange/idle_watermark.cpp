@@ -38,6 +38,8 @@ bool IdleWatermark::has_nothing(NodeBase& root) {
   if (source == nullptr) return is_idle;
   if (source->is_finite() || !source->is_running()) return false;
 
+  // If the input `recurs`, as the files of a folder do, it is enough that the source has read the part that it had
+  // after the goal was set.
   PresentInput& input = inputs_[root.life()->id()];
   if (!input.is_read) input = source->present_input();
   if (input.recurs) return input.is_read();

@@ -1,10 +1,10 @@
-// An exchange passes on the smallest watermark of all shards, so a shard without input would hold back all windows.
-// Lets the event_time() of a shard without input follow the watermarks of the other shards.
+// Lets the event_time() of a shard without input follow the watermarks of the other shards. An exchange passes on the
+// smallest watermark of all shards, so such a shard would otherwise keep the windows of all shards open.
 //
-// One program would not wait for the files that a watched folder lacks, for partitions that do not exist, or for an
-// input that is idle by idle_after. So the shard notes the highest watermark, makes sure that its sources have nothing,
-// and then takes that watermark as its own. No shard is ever left out of the minimum, so the input of one that is down
-// cannot become late.
+// A program without shards would not wait for the files that a watched folder lacks, for partitions that do not exist,
+// or for an input that has been silent for the option idle_after. So the shard notes the highest watermark of all
+// shards as its *goal*. It makes sure that its sources have nothing to emit, and then takes the goal as its own
+// watermark. No shard is ever left out of the minimum, so the input of a shard that is down cannot become late.
 #pragma once
 
 #include <cstdint>
@@ -30,12 +30,14 @@ class IdleWatermark {
   void follow();
 
   WatermarkMaker& clock_;
+  // The nodes at which the inputs of the clock begin.
   NodeLives roots_;
   const TimePoint start_;
   EventNanos goal_ = kUntimed;
   // The input that each source has had since the goal was set, by the id of the source.
   std::map<std::uint64_t, PresentInput> inputs_;
   bool is_probing_ = false;
+  // Whether all roots that the current probe has visited have nothing to emit.
   bool is_quiet_ = false;
 };
 

@@ -1,7 +1,10 @@
-// The receiving side of an exchange in one shard. It decides which letter is delivered next, and what the watermark is.
+// The receiving side of an exchange() in one shard. All shards send it elements and watermarks. This file decides whose
+// elements the Exchange (exchange.hpp) delivers next, and which watermark holds for all senders together.
 //
-// A *letter* is a batch of encoded elements from one shard (letter.hpp). A *channel* is the sequence of letters from
-// one sender, and positions in it count bytes.
+// A *letter* is a batch of encoded elements (*records*) from one shard, with that shard's watermark (letter.hpp). A
+// *channel* is the sequence of letters from one sender, and positions in it count bytes. A letter is first *sent*, when
+// its sender commits it to the database. This shard then *fetches* it into memory through its Mailbox, and has *taken*
+// it when all its records are delivered.
 #pragma once
 
 #include <cstddef>
@@ -50,12 +53,14 @@ class IncomingMail {
     std::uint64_t signature;
     std::string_view records;  // the records of the letter that are not delivered yet
   };
-  // Returns the letter to deliver next, if there is one. The slowest sender comes first. The mail of senders that are
-  // far ahead of it waits, unless `takes_all` is set.
+  // Returns the letter to deliver next, if there is one. The sender with the smallest watermark (the *slowest*) comes
+  // first. Unless `takes_all` is set, the mail of senders that are far ahead of it waits, because their elements would
+  // pile up in open windows.
   std::optional<Reading> next(bool takes_all);
   // Notes that so many bytes of the sender's first letter were delivered. Finishes the letter if no record is left.
   void advance(std::size_t sender, std::size_t bytes);
 
+  // Returns the watermark of the slowest sender, or the highest one if no sender counts any more.
   EventNanos watermark() const;
   EventNanos highest_watermark() const;
   // Returns the sender that holds the watermark back.
@@ -64,6 +69,7 @@ class IncomingMail {
   std::optional<std::size_t> open_sender() const;
   // Whether a sender is *absent*: its exchange had ended before this run began, and it has not come back.
   bool has_absent_sender() const;
+  // Returns whether the sender's exchange has ended, so that it reads no more elements in its present run.
   bool has_left(std::size_t sender) const { return channels_[sender].status.has(SenderStatus::kHasLeft); }
 
   std::vector<std::uint64_t> taken() const;
@@ -84,12 +90,14 @@ class IncomingMail {
     std::uint64_t offset = 0;  // the delivered bytes of the records of the letter at `taken`
     std::uint64_t fetched = 0;
     std::uint64_t sent = 0;
+    // The value of `sent` at the first poll of this run.
     std::optional<std::uint64_t> sent_at_start;
     std::deque<std::pair<Letter, Envelope>> letters;
     // The watermarks and positions of the delivered letters that are ahead of the slowest sender.
     std::deque<std::pair<EventNanos, std::uint64_t>> ahead;
   };
 
+  // Returns the part of a limit that each channel gets.
   std::uint64_t share_of(std::size_t limit) const { return limit / channels_.size() + 1; }
 
   const MailLimits limits_ = mail_limits();

@@ -1,5 +1,7 @@
-// The format of a *letter*, which is a batch of elements that one shard sends to another through an exchange. A letter
-// has its records, then its Envelope, and then a checksum of its position and both.
+// The format of a *letter*, which is a batch of elements that one shard sends to another through an exchange().
+// OutgoingMail makes letters, the database of persist() stores them, and IncomingMail reads them. A letter has its
+// records, then its Envelope, and then a checksum. The checksum covers the records, the envelope, and the letter's
+// position among the letters between the two shards.
 //
 // A record is the time and the encoding of an element. For a partial result, it is a key, the oldest and the newest
 // time, the number of elements, and the state of the aggregate. All numbers have 8 bytes. docs/state-file.md describes
@@ -41,7 +43,9 @@ void seal_letter(Letter& letter, const Envelope& envelope);
 std::optional<Envelope> envelope_of(const Letter& letter);
 std::string_view records_of(const Letter& letter);
 
-// The limits of the mail in bytes, for each exchange of a shard. Tests use smaller ones.
+// The limits of the mail in bytes, for each exchange of a shard. A letter is sealed when its records reach the size
+// `letter`. The sources pause when the sent mail that no snapshot has committed reaches `uncommitted`, or when the mail
+// that its receivers have not delivered reaches `unread`. Tests use smaller limits.
 struct MailLimits {
   std::size_t letter = std::size_t{256} << 10;
   std::size_t until_snapshot = std::size_t{16} << 20;  // mail sent or taken that causes a snapshot

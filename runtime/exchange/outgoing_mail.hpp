@@ -1,5 +1,7 @@
-// The sending side of an exchange in one shard. It collects encoded elements (*records*) for each shard, and seals them
-// into letters (letter.hpp), which the next snapshot commits.
+// The sending side of an exchange() in one shard. Elements may leave a shard only with a snapshot, so the Exchange
+// (exchange.hpp) keeps them here until then. This file collects encoded elements (*records*) for each target shard, and
+// *seals* them into batches called letters (letter.hpp), which the next snapshot commits to the database. A letter is
+// *unread* until its target has *taken* it, which means delivered it and saved that in a snapshot.
 #pragma once
 
 #include <cstddef>
@@ -28,10 +30,13 @@ class OutgoingMail {
   void seal(std::size_t target, const Envelope& envelope);
   void seal_all(const Envelope& envelope);
 
+  // Returns the position after the last sealed letter, for each target.
   std::vector<std::uint64_t> sent() const;
   // Returns the letters that are not durable yet. Each snapshot gets all of them, because the one before it may fail.
   std::vector<std::shared_ptr<const Letter>> uncommitted() const { return {letters_.begin(), letters_.end()}; }
+  // Forgets the letters before these positions, because a durable snapshot has them.
   void note_committed(const std::vector<std::uint64_t>& sent);
+  // Notes how far each target has taken its letters.
   void note_taken(const std::vector<std::uint64_t>& taken);
 
   // These functions return bytes: the mail that was sealed since the last save, and the mail that no shard has taken
@@ -51,6 +56,7 @@ class OutgoingMail {
     std::string records;
     SenderStatus status;  // the status in the last letter
     std::uint64_t sent = 0;
+    // The position after the last letter with records. Later letters only carry a new status, such as a watermark.
     std::uint64_t end_of_records = 0;
     std::uint64_t taken = 0;
   };

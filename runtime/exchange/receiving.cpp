@@ -1,5 +1,9 @@
-// The half of an Exchange (exchange.hpp) that receives. It polls the store for the letters from all shards, checks that
-// none is missing, and emits their elements and the common watermark.
+// The half of an Exchange (exchange.hpp) that receives the elements which all shards send to this one. The elements
+// wait in the database of persist(), in batches called *letters*, which together are the *mail*. This file polls for
+// new letters, checks that none is missing, and emits their elements and the smallest watermark of all senders.
+//
+// The letters from one shard to another are a *channel*, in which positions count bytes. A shard publishes how far it
+// has *sent* in each channel from it, and how far it has *taken* (delivered) each channel to it.
 #include <algorithm>
 #include <utility>
 
@@ -21,8 +25,9 @@ struct Exchange::Answer {
   std::vector<Letter> letters = {};
 };
 
-// Returns whether the exchange still polls. It may do so after its end: another input may keep the graph running, while
-// restarted shards repeat their ends. A reshard waits until those letters are taken.
+// Returns whether the exchange still polls. It may do so after its end, while another input keeps the graph running.
+// Other shards that restart then announce their ends again, in letters without elements. A change of the number of
+// shards waits until those letters are taken.
 bool Exchange::is_listening() const { return !has_ended_ || (has_left_ && any_source_runs(*node_.graph())); }
 
 void Exchange::skip_empty_letters() {
@@ -30,6 +35,8 @@ void Exchange::skip_empty_letters() {
     incoming_.advance(next->sender, 0);
 }
 
+// Reads the positions of all shards and the next letters on the reader's thread, and then continues on the loop. After
+// an outage, the next poll tries again.
 void Exchange::poll() {
   if (is_polling_ || !is_listening() || is_stopping()) return;
   is_polling_ = true;
@@ -59,6 +66,7 @@ void Exchange::poll() {
       [then, life = node_.life()](const std::exception_ptr& error) { WhileAlive(life, [&] { then(error); })(); });
 }
 
+// Stores the result of a poll. Throws Error if a letter is damaged or missing.
 void Exchange::take(Answer& answer) {
   note_positions(std::move(answer.positions));
   for (Letter& letter : answer.letters) {
@@ -70,6 +78,8 @@ void Exchange::take(Answer& answer) {
   }
 }
 
+// Stores how far the shards have sent and taken. Throws Error if that contradicts this shard's state, as when only one
+// shard was restored from a backup.
 void Exchange::note_positions(MailPositions positions) {
   const std::vector<std::uint64_t> sent = outgoing_.sent();
   if (positions.sent[shard_] > sent[shard_]) refuse_channel(shard_);
@@ -88,8 +98,9 @@ void Exchange::refuse_channel(std::size_t shard) const {
               ".name");
 }
 
-// A join pauses the sources of an input that it cannot use yet. The mail stands for these sources, so it waits while
-// all of them are paused.
+// Returns whether the stream can take mail now. A join pauses the sources of an input that it cannot use yet. The mail
+// brings the same input from other shards, so it also waits while all sources before the exchange are paused. That does
+// not apply if an exchange has too much outgoing mail, and so may have paused the sources itself.
 bool Exchange::may_deliver() {
   if (is_delivering_ || full_successors_ > 0) return false;
   has_begun_ = has_begun_ || has_input_ended_ || takes_emits_ || any_source_runs(*node_.graph());
@@ -114,6 +125,9 @@ bool Exchange::deliver_next() {
   return reading.has_value();
 }
 
+// Emits the elements of a letter, or merges its partial aggregates into the window after the exchange. The letter's
+// signature, a hash of the type of its records, tells which of the two it has. The function stops early at
+// back-pressure, or when the loop needs time for other work.
 void Exchange::deliver_records(const IncomingMail::Reading& reading) {
   const bool has_partials = reading.signature == partial_signature_;
   const auto refuse = [&] {

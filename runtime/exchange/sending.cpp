@@ -1,5 +1,9 @@
-// The half of an Exchange (exchange.hpp) that sends. It seals encoded elements and partial results into letters for the
-// shards, and pauses the input while too much of that mail is uncommitted or unread.
+// The half of an Exchange (exchange.hpp) that sends elements to the shards of their keys. It collects encoded elements
+// (*records*) for each shard, and *seals* them into batches called letters, which the next snapshot commits. If the
+// exchange *folds*, it aggregates elements for the window after it, and the records are these partial results.
+//
+// The exchange is *full* while too many bytes of letters are uncommitted, or unread by their shards. This file then
+// pauses the input.
 #include <algorithm>
 #include <utility>
 
@@ -18,7 +22,8 @@ void Exchange::post(std::size_t target, absl::FunctionRef<void(std::string&)> wr
   }
   if (records.size() < limits_.letter) [[likely]]
     return;
-  // No watermark and no end may overtake a partial result.
+  // No watermark and no end may overtake a partial result that is not sent yet. So this letter announces no end, and if
+  // the exchange folds, it has only the watermark from before those results.
   outgoing_.seal(target, {{node_.may_fold_ ? folded_since_ : node_.watermark_},
                           writes_partials_ ? partial_signature_.value_or(0) : element_signature_});
   if (writes_partials_) return;
@@ -73,8 +78,9 @@ void Exchange::limit_input() {
   const std::vector<Delivery> released = std::exchange(held_emits_, {});  // an emit that ends may emit again
 }
 
-// Releases the paused input once while a snapshot waits. Its barrier may wait for the position of a paused source, or
-// in a queue behind an emit() that waits here.
+// Resumes the paused sources and pauses them again at once, if a snapshot waits for its barrier. A paused source may
+// have to report its position before the barrier can start. The function also releases the waiting calls of emit(),
+// because the barrier may be in a queue behind one of them.
 void Exchange::let_barrier_in() {
   if (!is_full_ || !snapshots().waits_for_barriers()) return;
   for (Exchange* const each : all_) {

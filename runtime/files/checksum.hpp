@@ -1,5 +1,6 @@
-// The checksum of the state file, also used for samples of files, spooled rows and shards. docs/state-file.md defines
-// it, so it must not change.
+// The checksum that detects damage in a state file. Penstock also uses it wherever a hash must be the same in each run,
+// for example to recognise the content of a file, to check rows that wait on the disk, and to choose the shard of a
+// file. docs/state-file.md defines it, so it must not change.
 #pragma once
 
 #include <cstdint>

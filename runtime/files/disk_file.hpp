@@ -59,6 +59,7 @@ class DiskFile {
 
   // Returns the part of the buffer that it has filled. That is the whole buffer, unless the file ends.
   std::string_view read_at(std::uint64_t offset, std::span<char> buffer) const;
+  // Passes the content from `offset` to the end of the file to `use`, piece by piece.
   void read_from(std::uint64_t offset, absl::FunctionRef<void(std::string_view piece)> use) const;
 
   // Writes `rest` at the position of the descriptor. After an error, `rest` has the bytes that were not written.
@@ -80,11 +81,13 @@ class DiskFile {
   int file_;
 };
 
+// Whether the file with this descriptor has no name any more.
 bool is_deleted(int file);
 
 // Makes the entries of a folder durable, or throws DiskError. It skips a folder that is gone. It also skips those that
 // the program may not read, and warns of the first.
 void sync_folder(const std::filesystem::path& path);
+// Calls sync_folder() for the folder that contains this file, after symbolic links.
 void sync_folder_of(const std::string& path);
 
 }  // namespace penstock::detail

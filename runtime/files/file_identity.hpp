@@ -1,4 +1,6 @@
-// Recognises a file under another spelling of its path, and tells it from a copy.
+// Tells whether two paths lead to the same file, and whether a file is still the one that was seen before. A path alone
+// cannot tell: "a.csv" and "./a.csv" are one file, while "app.log" is another file after each rotation. The sources and
+// sinks of files use the metadata here to notice that a file was renamed, replaced or rewritten.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +27,7 @@ struct FileStamp {
   bool operator==(const FileStamp& other) const {
     return inode == other.inode && size == other.size && modified == other.modified;
   }
+  // Whether both stamps are of the same file, even if it was renamed or written in between.
   bool is_same_file(const FileStamp& other) const {
     return inode == other.inode && born == other.born && generation == other.generation;
   }

@@ -12,7 +12,8 @@ std::uint64_t time_of_change(const std::string& folder) { return FileStamp::of(f
 
 }  // namespace
 
-// For filenames(), the level decides whether a name stands for a file or a folder.
+// The pattern of filenames() also matches folders. So it ignores the type of an entry: a name that matches the last
+// part of the pattern counts as a file, and one that matches an earlier part as a folder.
 FileLister::Listing FileLister::read(const FilePattern& pattern, const std::string& folder,
                                      FilePattern::States states) {
   using Entry = FilePattern::Entry;
@@ -85,7 +86,9 @@ void FileLister::poll() {
   }
 }
 
-// Watches the folder before it reads it, so that no file is missed.
+// Reads the folder if it may have changed or `reads_all` is set, and then visits its reported subfolders. It watches
+// the folder before it reads it, so that no file is missed. A folder is *trusted* if the kernel reports all its
+// changes, and then usually needs no more polls.
 void FileLister::visit(const std::string& name, bool reads_all) {
   Folder& folder = folders_.at(name);
   const std::string path = pattern_.path_of(name);
@@ -100,6 +103,7 @@ void FileLister::visit(const std::string& name, bool reads_all) {
   if (is_trusted() && folder.polls_left > 0 && !folder.may_be_swapped) polled_.erase(name);
 }
 
+// Reads one folder, passes its listing to the listener, and marks its subfolders for a visit.
 void FileLister::scan(const std::string& name, Folder& folder) {
   folder.is_local = reports_all_changes(pattern_.path_of(name));
   folder.changed = time_of_change(pattern_.path_of(name));

@@ -1,4 +1,6 @@
-// Lists the folders of a pattern, and follows their changes. The sources of folders and filenames() share this code.
+// Finds the files that match a pattern such as "in/**/*.csv", and notices when files come, change or go. The sources
+// that read folders and filenames() share this code. It relies on the kernel's reports of changes (a ChangeWatch) where
+// it can. It polls the other folders, such as those on a network file system.
 #pragma once
 
 #include <cstddef>
@@ -14,9 +16,9 @@
 
 namespace penstock::detail {
 
-// Walks the folders in which files of a FilePattern may match, and passes their entries and changes to a Listener. It
-// relies on a ChangeWatch for local folders, and polls the others. The name of a folder is relative to the folder of
-// the pattern, and is empty or ends with a slash. Not thread-safe.
+// Walks the folders in which files of a FilePattern may match, and passes their entries and changes to a Listener. The
+// name of a folder is relative to the folder of the pattern, and is empty or ends with a slash. The `states` of a
+// folder say which parts of the pattern its entries may match. Not thread-safe.
 class FileLister {
  public:
   // A polled folder is read when its time of change differs. File systems may update that time late or never, so it is
@@ -38,6 +40,7 @@ class FileLister {
       return error == std::errc::no_such_file_or_directory || error == std::errc::not_a_directory;
     }
   };
+  // Lists one folder, without its subfolders' entries.
   static Listing read(const FilePattern& pattern, const std::string& folder, FilePattern::States states);
 
   // Receives the results of a FileLister during its calls. note_gone() names a folder that the lister has forgotten.
@@ -77,7 +80,9 @@ class FileLister {
     bool is_local = false;
     bool may_be_swapped = true;  // it may be replaced without a change in a watched folder, as a link may
     bool has_link = false;
+    // The folder's time of change when it was last read.
     std::uint64_t changed = 0;
+    // The number of polls until a polled folder is read even without a change. At 0, the next visit reads the folder.
     std::size_t polls_left = 0;
     std::set<std::string> subfolders = {};
     std::set<std::string> reported = {};  // subfolders that have come or left since the last visit
@@ -94,6 +99,7 @@ class FileLister {
   Listener& listener_;
   const bool with_writes_;
   std::map<std::string, Folder> folders_;
+  // The folders that the next poll() visits.
   std::set<std::string> polled_;
 };
 

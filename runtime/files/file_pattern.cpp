@@ -68,7 +68,9 @@ void FilePattern::finish(const std::string& subject) {
               (is_of_names() ? "fewer" : "**"));
 }
 
-// A pattern matches unfinished files, locks and markers such as _SUCCESS only if its part spells them out.
+// Returns whether `part` must not match the name, although its wildcards do. Other programs leave unfinished files,
+// locks and markers such as _SUCCESS beside their data. A pattern matches these only if its part spells them out, as
+// "*.tmp" does.
 bool FilePattern::skips(std::string_view name, bool is_folder, std::string_view part) const {
   if (is_of_names()) return false;
   const auto has = [name](std::string_view text) { return name.find(text) != std::string_view::npos; };

@@ -18,10 +18,12 @@ bool has_wildcards(const std::string& path);
 // relative to that folder. A pattern does not change after its construction, so any thread may use it.
 class FilePattern {
  public:
-  // Says what the files contain, which decides about the names that the pattern skips.
+  // Says what the files contain, which decides about the names that the pattern skips. kAnything is for filenames(),
+  // kLines for plain text, kRecords for formats such as CSV, and kColumns for Parquet.
   enum class Content : std::uint8_t { kAnything, kLines, kRecords, kColumns };
 
-  // Throws Error if the pattern is invalid. The message begins with `subject`.
+  // With `is_one_file`, the path is taken literally. Throws Error if the pattern is invalid. The message begins with
+  // `subject`.
   FilePattern(const std::string& path, bool is_one_file, Content content, const std::string& subject);
 
   // of_names() returns the pattern of filenames(), which also matches folders and unfinished files. MissingPath says
@@ -46,7 +48,9 @@ class FilePattern {
 
   // ---- matching a path name by name, as a listing of folders does
 
-  // Bit i says that parts()[i] may match the next name of a path. The bit after the last part is a match.
+  // The states say how far the names of a path have matched so far. Bit i says that parts()[i] may match the next name.
+  // The bit after the last part says that the whole pattern has matched. Begin with start(), and call step() for each
+  // name.
   using States = std::uint64_t;
   // The kind of the next name in a path. kAny matches as if wildcards skipped no hidden or unfinished names.
   enum class Entry : std::uint8_t { kFile, kFolder, kLinkToFolder, kAny };
@@ -54,6 +58,7 @@ class FilePattern {
   States start() const { return with_empty_matches(1); }
   States step(States states, const std::string& name, Entry entry) const;
   bool has_matched(States states) const { return (states >> parts_.size()) != 0; }
+  // Whether a longer path could match, so that a folder with these states is worth listing.
   bool may_go_on(States states) const { return (states & ~(States{1} << parts_.size())) != 0; }
 
  private:

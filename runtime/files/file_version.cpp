@@ -23,8 +23,9 @@ std::uint64_t sample_of_ends(const FollowedFile& file, std::uint64_t size) {
   return sum.value();
 }
 
-// A file with a writer gets no read lease. If a writer comes during the lease, the kernel sends a signal. The usual
-// SIGIO would end the process, but SIGURG is ignored by default.
+// Linux refuses a read lease (F_SETLEASE) on a file that is open for writing, so this function takes one and releases
+// it at once. If a writer comes during the lease, the kernel sends a signal. The usual SIGIO would end the process, so
+// the function asks for SIGURG, which is ignored by default.
 std::optional<bool> has_writer(const FollowedFile& file) {
   if (::fcntl(file.handle(), F_SETSIG, SIGURG) != 0) return std::nullopt;
   if (::fcntl(file.handle(), F_SETLEASE, F_RDLCK) != 0) return errno == EAGAIN ? std::optional(true) : std::nullopt;

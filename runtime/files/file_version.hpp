@@ -10,11 +10,13 @@
 
 namespace penstock::detail {
 
-// Returns the stamp of the file, or nothing if the path leads to no regular file. Throws FileError if it cannot tell.
+// Returns the metadata of the file, which differs for each version of its content. Returns nothing if the path leads to
+// no regular file. Throws FileError if it cannot tell.
 std::optional<FileStamp> version_at(const std::string& path);
 
 inline constexpr std::uint64_t kSampledAtEachEnd = 4096;
-// Returns a checksum of both ends of the first `size` bytes. State files contain such checksums.
+// Returns a checksum of both ends of the first `size` bytes, which recognises a known content without reading all of
+// it. State files contain such checksums.
 std::uint64_t sample_of_ends(const FollowedFile& file, std::uint64_t size);
 
 // Whether a process has the file open for writing, or nothing if that is unknown. Linux tells it only to the owner of

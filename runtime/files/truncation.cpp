@@ -91,8 +91,8 @@ void Truncation::close_draft(const DiskFile& file, InputEnd end, const std::stri
   worst_end_ == InputEnd::kComplete ? publish_draft(file) : warn_of_incomplete_output(sink, worst_end_, draft_);
 }
 
-// A rename is atomic. But it would lose the file's links, its owner and its access list, and it fails for a mounted
-// file.
+// Renames the draft to the file's name, which is atomic. Returns false if that would lose the file's links, its owner
+// or its access list, or if it fails, as for a mounted file. The caller then copies the draft.
 bool Truncation::rename_draft(const DiskFile& file, const DiskFile& draft) {
   const std::string path = draft_.substr(0, draft_.size() - std::string_view(kIncompleteEnding).size());
   const struct stat own = draft.status();

@@ -1,5 +1,5 @@
-// Implements the option truncate of a file sink, so that a job which fails does not destroy the old content of its
-// file.
+// Implements the option `truncate` of a file sink, which replaces the old content of its file. The old content is not
+// removed when the file is opened, so that a job which fails does not destroy it.
 //
 // A finite job writes its lines to a draft, which is a second file beside the output. The draft replaces the file only
 // if the input was complete.
@@ -34,12 +34,14 @@ class Truncation {
   // Empties the file at this path if its truncation waits, and no sink has a draft for it. It logs errors.
   static void apply_if_unwritten(const std::string& path);
 
-  // Counts a sink that will call close_draft(), whether it opens the draft or not.
+  // Counts a sink that will call close_draft(), whether or not it opens the draft.
   void add_writer();
 
-  // Returns null if the file has no old content to protect, or the draft cannot be created.
+  // Opens the draft, which the first caller creates at the path `draft`. Returns null if the file has no old content to
+  // protect, or the draft cannot be created.
   std::shared_ptr<DiskFile> open_draft(const DiskFile& file, const std::string& draft);
-  // Call it for each opened draft. The last call replaces the content if all inputs were complete, and logs a warning otherwise.
+  // Call it once for each add_writer(). If all inputs were complete, the last call replaces the file's content with the
+  // draft. Otherwise it leaves both files, and logs a warning.
   void close_draft(const DiskFile& file, InputEnd end, const std::string& sink);
 
  private:
@@ -48,6 +50,7 @@ class Truncation {
   void publish_draft(const DiskFile& file) PENSTOCK_REQUIRES(mutex_);
 
   Mutex mutex_;
+  // Whether the old content was removed, or the truncation was cancelled.
   bool is_over_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::string draft_ PENSTOCK_GUARDED_BY(mutex_);
   std::size_t writers_ PENSTOCK_GUARDED_BY(mutex_) = 0;

@@ -1,5 +1,5 @@
-// Recognises the names that programs give to unfinished files, such as a.tmp. Sources skip these names, so datasets
-// avoid them.
+// Recognises the names that programs give to files while they still write them, such as a.tmp. Sources of folders skip
+// these names. Sinks that write datasets avoid them for finished files, so that sources can read those.
 #pragma once
 
 #include <algorithm>
@@ -9,7 +9,7 @@
 namespace penstock::detail {
 
 // Returns the ending that marks the name as unfinished, or an empty text. A folder such as cpu.temp or type=order.part
-// is a partition of a dataset.
+// does not count as unfinished, because datasets name their folders after the values in their rows.
 inline std::string_view unfinished_ending(std::string_view name, bool is_folder) {
   constexpr std::array<std::string_view, 8> kEndings{".tmp",      ".temp",       ".part",      ".partial",
                                                      ".filepart", ".crdownload", "._COPYING_", "~"};

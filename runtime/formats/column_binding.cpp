@@ -1,3 +1,6 @@
+// bind_columns() makes one pass over the members for each Likeness (names.hpp), from the closest to the loosest. kExact
+// needs equal names, kLoose ignores letter case and separators such as spaces, and kBare ignores other punctuation too.
+// A later pass only serves the members that have no column of their own yet.
 #include "runtime/formats/column_binding.hpp"
 
 #include <algorithm>

@@ -1,4 +1,6 @@
-// Decides which column belongs to which member of a struct, for CSV, JSON, Parquet and PostgreSQL.
+// Decides which column belongs to which member of a struct, for CSV, JSON, Parquet and PostgreSQL. The names need not
+// be equal: the column "Order ID" is *bound* to the member `order_id`, unless another column matches that member more
+// closely.
 #pragma once
 
 #include <cstddef>
@@ -28,13 +30,15 @@ struct ColumnBinding {
   bool is_shared = false;            // an earlier member matches the column equally well
 };
 
+// The rules that differ between formats.
 struct BindingRules {
   bool has_titles = false;        // "Name:" begins a title, so it does not match `name`
   bool last_repeat_wins = false;  // the last of several columns with exactly the same name is chosen
 };
 
-// Gives each member the column whose name is closest to its own, unless that is closer to another member. Members with
-// the same name get such columns in their order. A member without a column may have a value in FolderColumns.
+// Returns a binding for each member. A member gets the column whose name is closest to its own, unless that name is
+// closer to another member. Members with the same name get such columns in their order. A member without a column is no
+// error here, because its value may come from the name of a folder (FolderColumns).
 PerColumn<ColumnBinding> bind_columns(std::span<const MemberShape> members, ColumnNames columns,
                                       BindingRules rules = {});
 

@@ -214,6 +214,7 @@ void Connection::fail_to_connect() {
   const bool pooler_refuses =
       says(" 08P01: ") &&
       std::ranges::any_of(std::array{"authentication failed", "no such user", "no such database"}, says);
+  // The four codes mean a wrong password, a forbidden login, an unknown database, and a missing permission.
   const bool is_refused = pooler_refuses || PQconnectionNeedsPassword(link_.get()) != 0 ||
                           why.starts_with("invalid ") ||
                           std::ranges::any_of(std::array{" 28P01: ", " 28000: ", " 3D000: ", " 42501: "}, says);
@@ -329,6 +330,9 @@ void Connection::throw_error_of(Result result) {
   // large.
   const bool is_full = code == "54000" && has_class(field(PG_DIAG_SOURCE_FUNCTION),
                                                     {"GetNewTransactionId", "GetNewMultiXactId", "mdextend"});
+  // In this order, the codes of an outage mean: a broken connection, a rollback as after a deadlock, a lack of
+  // resources, a shutdown or cancellation, a system error, a lock timeout, an object in use, a read-only server, and an
+  // idle timeout.
   const bool is_outage = is_full || has_class(code, {"08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03"});
   if ((!address_.lock_timeout && is_outage) || PQstatus(link_.get()) == CONNECTION_BAD) fail(text);
   throw ServerError(message(text), std::move(result));

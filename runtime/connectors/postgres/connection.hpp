@@ -1,8 +1,9 @@
 // Wraps a connection of libpq, so that its calls block until they are done but can be cancelled. to_postgres(),
 // from_postgres() and the state of persist() all talk to the server through it.
 //
-// It tells outages from other errors, and logs the cause of a long wait. The sink matches members with columns in a
-// Table, and halves a refused statement under savepoints to find its bad rows. The source reads with a ResultCursor.
+// A Connection tells outages, which the caller can wait out, from statements that the server refuses. If a statement
+// takes long, the Connection finds the cause, such as a lock of another session, and logs it. A *pooler* is a proxy
+// such as PgBouncer, which shares the server's sessions among its clients.
 #pragma once
 
 #include <libpq-fe.h>
@@ -23,7 +24,7 @@
 
 namespace penstock::postgres {
 
-// Holds a connection string that has been checked. `subject` begins all messages.
+// Holds a connection string, `text`, that has been checked. `subject`, such as "from_postgres()", begins all messages.
 struct Address {
   // Throws Error if the connection string is invalid. The error does not show the string, which may have a password.
   Address(std::string its_subject, std::string its_text);
@@ -31,9 +32,11 @@ struct Address {
   std::string subject;
   std::string text;
   std::string password;
+  // Whether the connection must be able to write, so that a read-only replica does not do.
   bool needs_primary = false;
-  // This is set for a session with a lock, and says how long the server may be unreachable. Such a session needs a
-  // primary, and survives failed statements.
+  // This is set for a session that holds the lock of a state (state/lock.hpp), and says how long the server may be
+  // unreachable. Such a session needs a primary. A failed statement does not close it, because that would free the
+  // lock.
   std::optional<std::chrono::milliseconds> lock_timeout;
 };
 
@@ -85,8 +88,8 @@ class Connection {
 
   // Makes sure that there is a connection without an open transaction. Throws Error if the first login is refused.
   void open();
-  // Connects if necessary, and runs the first statements of a transaction. It is no outage if the server has closed an
-  // idle connection.
+  // Connects if necessary, and runs the first statements of a transaction. If the server has closed the idle
+  // connection, this function connects again and reports no outage.
   void begin(const std::string& statements);
   void close() { link_.reset(); }
   int socket() const { return PQsocket(link_.get()); }
@@ -115,10 +118,14 @@ class Connection {
   void start_connecting(const std::vector<Host>& hosts);
   bool finish_connecting();
   [[noreturn]] void fail_to_connect();
+  // Closes the connection and throws Unavailable.
   [[noreturn]] void fail(std::string_view why);
+  // Calls fail() unless `status` is 1, which means success in libpq.
   void check(int status);
+  // Waits a moment for these events of poll(), and returns whether the socket is ready. Fails if the call is cancelled.
   bool wait(short events);
   void note_start(const std::string& statement);
+  // Waits a moment and reads the server's input. If the statement is slow, it logs the cause from time to time.
   void wait_for_server(short events);
   std::string cause_of_wait(short events);
   void flush();
@@ -130,7 +137,8 @@ class Connection {
   const std::function<bool()> is_cancelled_;
   std::unique_ptr<PGconn, Finish> link_;
   bool has_logged_in_ = false;
-  // The following members describe the current statement.
+  // The following members describe the current statement. An *inquiry* asks the server on a second connection why the
+  // statement is slow, and may find the statement there by its first words.
   std::string first_words_;
   Clock::time_point started_;
   Clock::time_point next_inquiry_;

@@ -28,6 +28,8 @@ class ConversionPlanner {
         rounding_(all.warning(column_ + ", which is " + (writes ? "less" : "more") + " precise than " + member_ +
                               ", so a value has been rounded or cut. To avoid that, change one of the types")) {}
 
+  // Returns the conversion for the shape `whole`, which may be a std::optional. `is_part` is true for an item of an
+  // array and for an attribute of a composite type.
   Conversion plan(const detail::Shape& whole, const ColumnType& type, bool is_part = false) {
     const detail::Shape& shape = plain_shape(whole);
     Conversion to;
@@ -74,6 +76,7 @@ class ConversionPlanner {
   static bool is_number(const ColumnType& type) {
     return is_any(type, {Family::kInteger, Family::kReal, Family::kDouble, Family::kNumeric});
   }
+  // Returns whether the column may hold the text of any single value, such as a number or a time.
   static bool takes_any_cell(const ColumnType& type) {
     return is_any(type, {Family::kText, Family::kBytes, Family::kUnknown});
   }
@@ -131,6 +134,8 @@ class ConversionPlanner {
     to.form = Form::kLabel;
   }
 
+  // Plans a member that has several values, such as a list, a struct or a map. It becomes an array or a composite type
+  // if the column is one, and otherwise JSON.
   void plan_nested(const detail::Shape& shape, const ColumnType& type, Conversion& to) {
     if (type.family == Family::kArray && is_list(shape)) return plan_array(shape, type, to);
     if (type.family == Family::kComposite && shape.first_member != nullptr) return plan_composite(shape, type, to);

@@ -1,5 +1,9 @@
-// Decides whether a member of a struct fits the type of its column, and how its values are converted. That happens
-// before any row is converted, so a mismatch is one error, and write_value() and read_value() only follow the plan.
+// Decides whether a member of the user's struct fits the type of its PostgreSQL column, and how its values are
+// converted. For example, a std::vector<int> fits integer[], but a time point does not fit boolean.
+//
+// to_postgres() and from_postgres() decide that before they convert any row, so a mismatch is one error and not one for
+// each row. write_value() and read_value() of values.hpp then only follow the plan. A detail::Shape describes the C++
+// type of a member, and a ColumnType the type in the database.
 #pragma once
 
 #include <atomic>
@@ -30,6 +34,7 @@ class SingleWarning {
 
 // A Conversion is the plan for one member, or for a part of one, such as the item of a list.
 struct Conversion {
+  // Says which kind of text represents the value. kLabel is the label of an enum type in the database.
   enum class Form : std::uint8_t {
     kCell,  // as in CSV
     kString,
@@ -50,6 +55,7 @@ struct Conversion {
   bool is_dimension = false;      // an inner list of an array
   char delimiter = ',';
   char decimal_mark = '.';
+  // For Form::kLabel, this maps each value of the member to its label.
   std::map<std::int64_t, std::string> labels;
 
   // The next three members say how much of a value the column keeps. Losing more logs the warning `rounding`.
@@ -59,14 +65,15 @@ struct Conversion {
   std::shared_ptr<SingleWarning> rounding;
 };
 
-// Gives fields their conversions, and remembers the built-in types and the warnings of one source or sink. The
-// functions may ask the server, and throw Error if no value of the member could keep its meaning. The class is not
-// thread-safe.
+// Makes the Conversion of each Field (a member with its column) for one source or sink. It caches the descriptions of
+// built-in types, and the warnings. The functions may ask the server, and throw Error if the member does not fit its
+// column. The class is not thread-safe.
 class Conversions {
  public:
   explicit Conversions(Connection& connection) : connection_(connection) {}
 
-  // Sets the field's conversion for write_value(), and returns the type of the column.
+  // Sets the field's conversion for write_value(), and returns the type of the column. `modifier` is PostgreSQL's code
+  // for the arguments of a type, such as the 10 and 2 of numeric(10, 2).
   ColumnType for_writing(Field& field, Oid type, int modifier, const std::string& column);
   // Sets the field's conversion, and returns the SQL that selects `expression` for read_value(). Form::kInterval needs
   // the intervalstyle "postgres".

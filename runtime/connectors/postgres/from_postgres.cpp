@@ -1,8 +1,13 @@
-// Implements from_postgres(): decides which rows it emits, and where it continues after an outage or a restart.
+// Implements from_postgres(), the source that emits the rows of a query. This file decides which rows are new, and
+// where the source continues after an outage or a restart. That depends on two options:
 //
-// With the option position, a PositionFilter chooses the new rows. With only refresh, the node compares the digests of
-// the rows with those of the last result. Otherwise the source skips as many rows as it has emitted. The folder source/
-// has the parts.
+// - If `position` names a column whose values grow, a PositionFilter chooses the rows after the last emitted value.
+// - If `refresh` repeats the query and `position` is not set, the node compares a digest (a hash) of each row with
+//   those of the previous result. It emits the rows that are new or have changed.
+// - With neither option, the query has one result. When the source continues, it skips as many rows as it has emitted.
+//
+// A ResultCursor fetches each result in *pieces* of some rows. Snapshots save the source's Progress, which has its
+// Position (how far it has read) and its Origin (from which query and table). The folder source/ has these classes.
 #include <asio/error.hpp>
 #include <asio/this_coro.hpp>
 #include <atomic>
@@ -34,7 +39,9 @@ struct PostgresSource {
   const postgres::Query query;
   const std::shared_ptr<HealthProbe> health_probe;
   postgres::Progress progress;
-  bool may_read_again = false;  // the progress is from an earlier run, and the source only fills tables of look_up()
+  // Whether the progress is from an earlier run, and the source only fills tables of look_up(). Repeated rows do no
+  // harm there, so the source may read from the beginning when it is in doubt.
+  bool may_read_again = false;
 };
 
 }  // namespace penstock::detail
@@ -53,8 +60,9 @@ std::string record_of(const std::vector<Field>& fields, const Cells& cells) {
   return record + "}";
 }
 
-// Returns whether a result that was read completely has other rows now. It reads the result again only if its tables
-// are other ones, or were filled again.
+// Returns whether the query has other rows now than when the source read its whole result. The function runs the query
+// again only if the statistics show that its tables were replaced, or rewritten and filled again. It then stores the
+// new statistics in `origin`.
 bool has_other_result(ResultCursor& cursor, Origin& origin) {
   const Storage old = origin.storage;
   const Storage now = cursor.storage();
@@ -70,7 +78,8 @@ bool has_other_result(ResultCursor& cursor, Origin& origin) {
 
 // Reads for one source from start() to stop(). Its functions run on the loop's thread, and only the blocking calls of
 // the ResultCursor run on thread_. The Progress moves in take(), one row at a time, so it never includes a row that was
-// only fetched.
+// only fetched. The source's coroutine calls next() to fetch a piece, take() for each of its rows, and then
+// finish_step().
 class QueryReader final : public detail::PostgresReader {
   using Kind = SourceWarnings::Kind;
 
@@ -138,8 +147,10 @@ class QueryReader final : public detail::PostgresReader {
   }
 
  private:
+  // Returns whether the option `refresh` is set and the option `position` is not.
   bool only_refreshes() const { return query_.repeats() && !query_.has_position(); }
 
+  // Makes the source read from the beginning. A table of look_up() learns that all of its rows will come again.
   void rewind() {
     progress_.rewind();
     if (!may_read_again_) return;
@@ -194,6 +205,8 @@ class QueryReader final : public detail::PostgresReader {
     }
   }
 
+  // Prepares for a new result after its first piece has arrived. With a position, it warns of rows that the source
+  // would miss, and makes the filter.
   void begin_result() {
     passed_ = {};
     const TableInspection& inspection = piece_.inspection;
@@ -229,6 +242,7 @@ class QueryReader final : public detail::PostgresReader {
     return {.rows = piece_.rows.size(), .is_end = piece_.is_last};
   }
 
+  // Adds a row that is emitted or skipped to passed_.
   void pass(const ResultRow& row) {
     ++passed_.rows;
     passed_.digest = digest_of(row.cells, passed_.digest).value();
@@ -249,6 +263,8 @@ class QueryReader final : public detail::PostgresReader {
     piece_.rows.erase(piece_.rows.begin(), first);
   }
 
+  // Converts the cells into the members of `element`. If one does not fit, the row fails under the node's error policy,
+  // and the function returns false.
   bool read(const Cells& cells, void* element) {
     const std::vector<Field>& fields = piece_.inspection.selection->fields();
     for (std::size_t i = 0; i < fields.size(); ++i) {
@@ -291,6 +307,7 @@ class QueryReader final : public detail::PostgresReader {
   SourceWarnings warn_;
   SourceOutages outages_;
   Piece piece_;
+  // Whether the current result has further pieces. Otherwise next() runs the query again.
   bool is_in_result_ = false;
   std::unique_ptr<PositionFilter> filter_;  // for the current result
   Passed passed_;                           // in the current result

@@ -1,5 +1,6 @@
-// Lists the hosts of a connection, so that Connection can move on from a silent host to the next one. libpq does that
-// only in its blocking calls, which cannot be cancelled.
+// A connection string may name several hosts, as in "host=a,b". This file lists them, so that Connection can move on
+// from a silent host to the next one. libpq does that only in its blocking calls, which Connection avoids because they
+// cannot be cancelled.
 #pragma once
 
 #include <libpq-fe.h>

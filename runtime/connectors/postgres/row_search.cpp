@@ -1,7 +1,9 @@
-// Finds the bad rows of a batch that the server has rejected.
+// The search halves the batch until each rejected row is alone, so each row is judged after all good rows before it.
 //
-// The search halves the batch, so each row is judged after all good rows before it. A row that may only lack another
-// row is a suspect. Suspects first wait for the other sinks, and are then tried again after the rest of the batch.
+// A rejected row may only lack another row, as when an order comes before its customer. If another sink may write the
+// missing row, the search postpones the rejected row as long as the outbox allows that. Otherwise the row becomes a
+// *suspect*. After the rest of the batch, the search tries the suspects again: all together, and then alone and in
+// small groups. It refuses those that still fail.
 #include "runtime/connectors/postgres/row_search.hpp"
 
 #include <algorithm>
@@ -23,6 +25,7 @@ constexpr std::size_t kMostRetriedRows = 2'000'000;
 constexpr std::size_t kMostStrayRows = 9;
 
 bool violates_foreign_key(const ServerError& error) { return error.code() == "23503" || error.code() == "23001"; }
+// Returns whether the row violates a unique or an exclusion constraint.
 bool collides(const ServerError& error) { return error.code() == "23505" || error.code() == "23P01"; }
 // Returns whether a row may succeed after another sink has written its rows. A trigger may look into any table.
 bool may_need_other_table(const ServerError& error) {
@@ -52,8 +55,11 @@ class RowSearch {
 
  private:
   struct Suspect {
+    // The server's error for this row alone.
     std::string message;
+    // Whether a later row of the same batch could make this row valid.
     bool may_need_later_row = false;
+    // Whether the row may be valid only together with the next suspects.
     bool may_need_group = false;
   };
 
@@ -181,6 +187,7 @@ class RowSearch {
   detail::Shipment& shipment_;
   std::map<std::size_t, Suspect> suspects_;
   std::unordered_set<std::size_t> postponed_keys_;
+  // The constraints and columns about which check_table() has asked the server.
   std::unordered_set<std::string> checked_rules_;
   std::vector<std::string> stray_rows_;  // the error message of each stray row
 };

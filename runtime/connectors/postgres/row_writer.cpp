@@ -113,8 +113,8 @@ std::optional<RowWriter::Rejection> RowWriter::attempt(Indices indices) {
   }
 }
 
-// The code of an error does not tell, because the types of extensions raise any code. EXPLAIN parses the values, and
-// writes nothing.
+// The code of an error does not show that a value is invalid, because the types of extensions raise any code. So this
+// function sends the row with EXPLAIN, which parses the values and writes nothing.
 bool RowWriter::has_invalid_value(std::size_t index) {
   connection_.run("SAVEPOINT part");
   bool is_invalid = false;

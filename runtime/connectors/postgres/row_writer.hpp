@@ -1,5 +1,6 @@
-// Sends the rows of one transaction of to_postgres() as COPY, INSERT and DELETE. It can try any subset of them under a
-// savepoint, which the search for bad rows (row_search.hpp) needs.
+// Sends the rows of one transaction of to_postgres() as COPY, INSERT and DELETE. It can try any subset of the rows
+// under an SQL savepoint, so that a failure does not abort the transaction. The search for bad rows (row_search.hpp)
+// needs that.
 #pragma once
 
 #include <cstddef>
@@ -16,8 +17,9 @@ namespace penstock::postgres {
 // These are indices of rows, in ascending order.
 using Indices = std::span<const std::size_t>;
 
-// Encodes and writes the rows of one transaction, which must be open. A row that cannot be encoded is refused in the
-// Shipment and left out. Use it on the sink's thread, which it blocks.
+// Encodes and writes the rows of one transaction, which must be open. A row that cannot be encoded is left out, and
+// marked as refused in the Shipment, which is the sink's answer to the outbox. Use the class on the sink's thread,
+// which it blocks.
 class RowWriter {
  public:
   // Points to an array of the user's structs.
@@ -26,11 +28,13 @@ class RowWriter {
     std::size_t count;
     std::size_t bytes_each;
   };
+  // Holds the server's error for an attempt().
   struct Rejection {
     ServerError error;
     bool is_deferred;  // a deferrable constraint has raised it after the last row
   };
 
+  // `deleted` is the sink's option that says which elements delete the row with their key.
   RowWriter(Connection& connection, const Table& table, const detail::RowPredicate& deleted, Rows rows,
             detail::Shipment& shipment);
 
@@ -39,7 +43,9 @@ class RowWriter {
   // Returns a number that is the same for rows with the same key.
   std::size_t key_of(std::size_t index) const { return keys_.empty() ? index : keys_[index]; }
   bool deletes(std::size_t index) const { return !deletes_.empty() && deletes_[index]; }
+  // Returns whether a row has NULL in its key, so that it is appended instead of replacing a row.
   bool appends_null_key() const { return appends_null_key_; }
+  // Returns the text of one field of a row, or nothing for NULL.
   std::optional<std::string> value_of(std::size_t index, std::size_t field) const;
 
   // Writes all of these rows and checks the constraints, or writes none and returns the server's error.
@@ -51,6 +57,7 @@ class RowWriter {
 
  private:
   const void* row_at(std::size_t index) const { return rows_.first + index * rows_.bytes_each; }
+  // Calls `write_row` with the row. If that throws Error, it refuses the row and returns false.
   bool encode(std::size_t index, absl::FunctionRef<void(const void*)> write_row);
   void find_keys(const detail::RowPredicate& deleted);
   std::vector<std::size_t> last_of_each_key(Indices indices) const;

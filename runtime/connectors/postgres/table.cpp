@@ -11,6 +11,8 @@
 namespace penstock::postgres {
 namespace {
 
+// This query returns the table's schema and name, whether COPY can write to it, and whether it is a view without rules
+// for writing.
 constexpr const char* kTableQuery =
     "SELECT n.nspname, c.relname, c.relkind IN ('r', 'p', 'f') AND NOT c.relrowsecurity AND NOT c.relhasrules, "
     "c.relkind = 'v' AND NOT EXISTS (SELECT FROM pg_catalog.pg_rewrite WHERE ev_class = c.oid AND ev_type <> '1') "
@@ -30,8 +32,9 @@ std::string types_in(const Result& columns) {
 
 void add_to_list(std::string& list, const std::string& item) { list += (list.empty() ? "" : ", ") + item; }
 
-// Returns the member that marks a deletion if it has no column, because it needs none. Otherwise it returns null. If
-// the predicate is a function, that can be any one member.
+// The option `deleted` may name a member such as `is_deleted`, which needs no column. This function returns that member
+// if it has no column, and otherwise null. If the option is a function, its member is unknown, so the first member
+// without a column counts.
 const detail::MemberShape* mark_of_deletion(const detail::RowPredicate& deleted, const detail::Shape& row,
                                             const std::vector<std::string>& columns) {
   if (!deleted.test) return nullptr;

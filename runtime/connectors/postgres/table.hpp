@@ -1,5 +1,6 @@
-// Describes the table of a to_postgres(): how the members of a row match its columns, and the statements that write to
-// it. So a mismatch is found before any row is sent.
+// Describes the table of a to_postgres(): how the members of the user's struct match its columns, and the statements
+// that write to it. The sink makes this description first, so it finds a mismatch before it sends any row. A *field* is
+// a member together with its column, and the *key* is the columns by which the sink replaces or deletes rows.
 #pragma once
 
 #include <cstddef>
@@ -40,6 +41,7 @@ class Table {
   bool key_matches_null() const { return key_matches_null_; }
   // Returns the quoted name of the table's schema.
   const std::string& schema() const { return schema_; }
+  // Describes the table that stores the rows, which is another one if the sink writes through a view.
   const BaseTable& base() const { return base_; }
 
   // Returns whether COPY can write the rows. It cannot for upserts, views, and tables with rules or row security.
@@ -60,7 +62,8 @@ class Table {
   void choose_key(const detail::PostgresTarget& target);
 
   std::vector<Field> fields_;
-  // The next two vectors have an entry for each field.
+  // The next two vectors have an entry for each field: the name of its column, and the cast with which a DELETE
+  // compares its value.
   std::vector<std::string> columns_;
   std::vector<std::string> casts_;
 
@@ -69,6 +72,7 @@ class Table {
   std::string name_;
   std::string list_;  // the quoted columns, with commas
   std::string on_conflict_;
+  // The types of all columns as one text, for has_same_types().
   std::string types_;
   BaseTable base_;
   bool deletes_;

@@ -1,5 +1,6 @@
-// Parses and writes PostgreSQL's text for times and intervals, for members that are time points or durations. All times
-// and lengths are in nanoseconds.
+// Parses and writes PostgreSQL's text for times and intervals, such as "2026-01-31 12:00:00+01" and "3 days 04:05:06".
+// from_postgres() and to_postgres() need that for members that are time points or durations. All times and lengths are
+// in nanoseconds.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +14,9 @@ namespace penstock::postgres {
 
 inline constexpr std::int64_t kDayNanoseconds = 86'400'000'000'000;
 
-// These two functions return the smallest step of a type with this modifier. The step is 0 for an interval that has
-// only years or months.
+// These two functions return the smallest step of a column's type. `modifier` is PostgreSQL's code for the arguments of
+// the type, such as the 3 of timestamp(3), or -1 if it has none. The step is 0 for an interval that has only years or
+// months.
 std::int64_t resolution_of_timestamp(int modifier);
 std::int64_t resolution_of_interval(int modifier);
 

@@ -1,5 +1,11 @@
-// Implements the transactions of to_postgres(). With persist(), a transaction writes a batch of rows together with a
-// marker in the table penstock_markers. After a crash, the marker tells whether the batch has arrived.
+// Implements the transactions of to_postgres(), the sink that writes structs as rows of a table. The sink's outbox
+// collects the rows, and passes each batch to the TableWriter in this file.
+//
+// With persist(), a transaction writes a batch together with its marker, which goes to the table penstock_markers.
+// After a crash, the marker tells whether the batch has arrived.
+//
+// Each batch comes with a Shipment, which has its marker and takes the sink's answer. The sink *refuses* a row that is
+// at fault, and *postpones* one that may need a row of another sink first.
 #include <array>
 #include <chrono>
 #include <utility>
@@ -54,7 +60,8 @@ class TableWriter final : public detail::PostgresWriter {
         connection_(target_->address, [&sink] { return sink.is_cancelled(); }) {}
 
   // Connects, and returns the last committed marker. It first ends the sink's earlier transactions, because one whose
-  // connection has broken may still lock the marker.
+  // connection has broken may still lock the marker. `id` is the key of the sink's row in penstock_markers, and is
+  // empty if the sink uses no markers.
   std::string recover(const std::string& id) override {
     connection_.open();
     id_ = id;
@@ -126,7 +133,8 @@ class TableWriter final : public detail::PostgresWriter {
   }
 
   // Warns if the marker belongs to rows that went to another table. A restore of the whole database needs no warning:
-  // it replaces both tables, and then the marker tells its age.
+  // it replaces both tables, and then the marker tells its age. For this check, a second row in penstock_markers
+  // records the OIDs of the table of markers and of the sink's table.
   void compare_table() {
     const Result known = connection_.ask(
         "WITH earlier AS (SELECT marker FROM " + markers_ + " WHERE id = $1), latest AS (INSERT INTO " + markers_ +
@@ -141,6 +149,8 @@ class TableWriter final : public detail::PostgresWriter {
           "penstock_markers. Rows that it lacks are not written again");
   }
 
+  // Begins a transaction whose commit is durable, and writes the marker if there is one. If the sink has an id, the
+  // transaction shows it in its application_name, so that end_transactions_of() can find the transaction.
   void begin(const std::string& marker) {
     connection_.begin(
         "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = 0; "
@@ -152,6 +162,9 @@ class TableWriter final : public detail::PostgresWriter {
                       std::array{id.c_str()});
   }
 
+  // Writes the whole batch, or else searches for its bad rows. The outbox may omit the marker for upserts, which can
+  // safely be repeated. A row with NULL in its key is appended instead, so the function then asks for a marker and
+  // writes nothing.
   void write(RowWriter::Rows rows, detail::Shipment& shipment) {
     {
       RowWriter writer(connection_, *table_, target_->deleted, rows, shipment);
@@ -172,6 +185,7 @@ class TableWriter final : public detail::PostgresWriter {
     search_bad_rows(connection_, *table_, writer, shipment);
   }
 
+  // Ends the other sessions that are in a transaction of the sink with this id.
   void end_transactions_of(const std::string& id) {
     if (id.empty()) return;
     sink_.check_in_charge();

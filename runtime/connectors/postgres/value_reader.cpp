@@ -1,6 +1,9 @@
-// Implements read_value() of values.hpp, which parses the text of a cell into a member for from_postgres(). It follows
-// the field's Conversion. Arrays and composite types arrive as JSON, which the server makes with to_json(). A function
-// that returns a Refusal returns null on success, and otherwise the reason.
+// Parses the text of a PostgreSQL value into a member of the user's struct, for from_postgres(). This file implements
+// read_value() and is_read_as_json() of values.hpp.
+//
+// In all functions, `how` is the Conversion (conversion.hpp) that was chosen for the member and its column, `shape`
+// describes the member's C++ type, and `value` points to the member. Arrays and composite types arrive as JSON, which
+// the server makes with to_json(). A function that returns a Refusal returns null on success, and otherwise the reason.
 #include <charconv>
 #include <chrono>
 #include <cmath>
@@ -56,6 +59,7 @@ std::vector<std::string_view> parts_of_json(std::string_view json) {
   return parts;
 }
 
+// Reads a single value with the parser for the cells of CSV files.
 Refusal read_as_cell(const Shape& shape, std::string_view text, void* value) {
   static const detail::Spelling kSpelling = [] {
     detail::Spelling spelling;
@@ -68,6 +72,7 @@ Refusal read_as_cell(const Shape& shape, std::string_view text, void* value) {
   return detail::read_cell(text, shape, value, kSpelling, evidence);
 }
 
+// Reads a number, and logs a warning if a floating-point member cannot hold all of its digits.
 Refusal read_as_number(const Conversion& how, const Shape& shape, std::string_view text, void* value) {
   if (how.family == ColumnType::Family::kBool) text = text.starts_with('t') ? "1" : "0";
   if (const Refusal why = read_as_cell(shape, text, value)) return why;
@@ -85,14 +90,17 @@ Refusal read_as_number(const Conversion& how, const Shape& shape, std::string_vi
   return nullptr;
 }
 
-// Converts nanoseconds to ticks. It rounds down, and logs the conversion's warning if that loses something.
+// Converts nanoseconds to the member's unit, of which one tick has `tick` nanoseconds. It rounds down, and logs the
+// conversion's warning if that loses something.
 WideInteger ticks_in(WideInteger nanoseconds, std::int64_t tick, const Conversion& how) {
   const WideInteger rest = nanoseconds % tick;
   if (rest != 0) how.rounding->log();
   return nanoseconds / tick - (rest < 0 ? 1 : 0);
 }
 
-// A day is written as midnight in UTC, but date_trunc() gives midnight in the session's zone. Both mean their own date.
+// Reads a time point or a date. If the member counts days, a local midnight keeps its date and is not converted to UTC.
+// That suits both to_postgres(), which writes a day as midnight in UTC, and date_trunc(), which gives midnight in the
+// session's zone.
 Refusal read_as_time(const Conversion& how, const Shape& shape, std::string_view text, void* value) {
   constexpr int kMostDays = 30'000 * 365;
   const std::optional<LocalTime> time = parse_timestamp(text);
@@ -159,6 +167,7 @@ Refusal read_in_form(const Conversion& how, const Shape& shape, std::string_view
   }
 }
 
+// Reads a text, or nothing for NULL, into a member that may be a std::optional. Throws Error if it does not fit.
 void read_from_text(const Conversion& how, const Shape& shape, std::optional<std::string_view> text, void* value) {
   if (shape.kind == Shape::Kind::kOptional) {
     shape.clear(value);

@@ -1,5 +1,8 @@
-// Implements write_value() of values.hpp, which prints a member as the text that PostgreSQL parses for its column.
-// to_postgres() sends these texts with COPY or as parameters.
+// Prints a member of the user's struct as the text that PostgreSQL parses for its column. For example, a vector with 1
+// and 2 becomes {"1","2"} for an array. to_postgres() sends these texts with COPY or as parameters.
+//
+// This file implements write_value() of values.hpp. In all functions, `how` is the Conversion (conversion.hpp) that was
+// chosen for the member and its column, `shape` describes the member's C++ type, and `value` points to the member.
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -94,6 +97,7 @@ class ValueWriter {
     out_.append(text.data(), (shape.size == sizeof(float) ? print(static_cast<float>(number)) : print(number)).ptr);
   }
 
+  // Returns whether a column that keeps `scale` digits after the decimal mark would round this number.
   static bool exceeds_scale(std::string_view digits, int scale) {
     const std::size_t last = digits.find_last_of("123456789");
     if (last == std::string_view::npos) return false;
@@ -101,6 +105,7 @@ class ValueWriter {
     return (after_mark > 0 ? after_mark : after_mark + 1) > scale;
   }
 
+  // Returns whether a column of type real or double precision would round the value.
   static bool exceeds_float(Family family, const detail::Shape& shape, const void* value) {
     if (family != Family::kReal && family != Family::kDouble) return false;
     if (shape.kind == Is::kFloat) return shape.size > sizeof(float) && !fits_float(detail::load_real(shape, value));

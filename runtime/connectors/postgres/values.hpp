@@ -1,5 +1,6 @@
-// Matches the members of a struct with columns, and converts them to and from the text form of PostgreSQL's values.
-// to_postgres() and from_postgres() share this code.
+// Matches the members of the user's struct with columns, and converts them to and from the text form of PostgreSQL's
+// values. to_postgres() and from_postgres() share this code. It needs no templates, because a detail::Shape describes
+// each C++ type at run time. value_writer.cpp and value_reader.cpp have the two directions of the conversion.
 #pragma once
 
 #include <cstddef>
@@ -33,6 +34,7 @@ const detail::Shape& plain_shape(const detail::Shape& shape);
 inline bool is_list(const detail::Shape& shape) {
   return shape.kind == detail::Shape::Kind::kList || shape.kind == detail::Shape::Kind::kArray;
 }
+// Returns whether the shape is a single value, such as a number, a string or a time.
 inline bool is_cell(const detail::Shape& shape) { return shape.kind < detail::Shape::Kind::kOptional; }
 
 // From this number on, a double cannot tell neighbouring integers apart.

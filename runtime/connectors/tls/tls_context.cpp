@@ -62,6 +62,7 @@ void load_authorities(SSL_CTX* context, const TlsContext::Settings& settings) {
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
 }
 
+// Loads this side's own certificate and private key, which together are its *identity*.
 void load_identity(SSL_CTX* context, const TlsContext::Settings& settings) {
   const PemFile certificate(settings.call, "certificate_file", settings.certificate_file);
   const PemFile key(settings.call, "key_file", settings.key_file);
@@ -289,7 +290,8 @@ std::string TlsContext::reload() {
   return problem_ == known ? "" : problem_ + "; the previous files stay in use";
 }
 
-// The removal of an authority must not wait for a usable certificate.
+// This function runs if the new certificate or key is unusable. The user may also have removed an authority from its
+// file, and that must take effect at once.
 bool TlsContext::reload_authorities() {
   if (!has_mark_ && !misplaced_mark_in(settings_, /*only_authorities=*/true).empty()) return false;
   try {

@@ -30,7 +30,8 @@ bool asks_for_tls(const TlsClientOptions& options);
 // The class is thread-safe.
 class TlsContext {
  public:
-  // Holds the checked options of a client or a server.
+  // Holds the checked options of a client or a server. An *authority* is a certificate authority that may sign the
+  // peer's certificate. The certificate and the key are this side's own.
   struct Settings {
     std::string call;  // begins messages: "to_tcp()"
     bool is_server = false;
@@ -52,7 +53,8 @@ class TlsContext {
   const Settings& settings() const { return settings_; }
   // Returns the state for a new connection. Throws std::bad_alloc.
   Ssl make_connection();
-  // Applies the certificates and rules to a connection that has sent nothing yet. Returns false if that fails.
+  // Applies the certificates and rules to a connection that has sent nothing yet, and that another context may have
+  // made. Returns false if that fails.
   bool adopt(SSL* ssl);
   // Reads the files again if they have changed, and returns the context for new connections.
   SslContext current();

@@ -58,6 +58,8 @@
 
 namespace penstock::detail {
 
+// The node of event_time(). It stamps each element with the time that F returns. Its base, WatermarkMaker, rejects a
+// time that is out of bounds in check(), and advances the watermark in passed().
 template <class T, class F>
 class EventTimeNode : public WatermarkMaker, public Receiver<EventTimeNode<T, F>, T>, public Outlet<T> {
  public:
@@ -85,7 +87,8 @@ class EventTimeNode : public WatermarkMaker, public Receiver<EventTimeNode<T, F>
   const F time_of_;
 };
 
-// Implements the members of Stream<T> for event time.
+// Implements the members of Stream<T> for event time. Stream only forwards to this struct, so a program that does not
+// include this header does not compile these nodes.
 template <class T>
 struct TimeDoor {
   template <class F, class Node = EventTimeNode<T, F>>

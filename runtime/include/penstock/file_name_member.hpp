@@ -25,7 +25,7 @@ struct FileNameMember {
     if (offset >= 0) *reinterpret_cast<std::string*>(static_cast<char*>(record) + offset) = path;
   }
 
-  // In bytes, or -1.
+  // The offset of the member in its record in bytes, or -1 if there is no member.
   std::ptrdiff_t offset = -1;
   // The type of the record.
   const std::type_info* owner = nullptr;

@@ -50,6 +50,7 @@ EqualPositions::Outcome EqualPositions::finish() {
   Outcome outcome;
   for (ResultRow& row : unknown_) {
     const OfKey& same = of_key(row.key);
+    // If the source has stopped in the middle of these rows, an unknown row may be one that it has not reached yet.
     const bool may_be_unread = progress_.origin.is_inside_group && (row.key == 0 || !has_same_keys_);
     const bool is_updated = same.unknown <= same.missing.size() && !may_be_unread;
     if (is_updated) found_.push_back(mark_of(row));
@@ -57,6 +58,7 @@ EqualPositions::Outcome EqualPositions::finish() {
     (is_updated ? outcome.updated : outcome.added).push_back(std::move(row));
   }
 
+  // The marks of deleted rows stay, so that these rows are not emitted again if they come back.
   bool has_changed = !has_same_keys_;
   for (const auto& [key, same] : keys) {
     if (!same.missing.empty() && (key == 0 || same.unknown > 0)) has_changed = true;

@@ -1,4 +1,6 @@
-// Decides which failures a from_postgres() waits for, and tells the user about them.
+// Decides whether from_postgres() retries a query that has failed, and after which pause. For example, the source waits
+// while its server restarts, but it stops at once if its first query names a table that does not exist. This file also
+// tells the user about such waits.
 #pragma once
 
 #include <optional>
@@ -10,9 +12,9 @@
 namespace penstock::postgres {
 
 // Tracks the failures of one source between two successful reads. The source waits for the end of any outage. After it
-// has read once, it also waits 10 s for a missing table or the like, which a migration may be rebuilding. The class
-// gives at most one notice a minute during a failure, and keeps the HealthProbe up to date. Use it on the loop's
-// thread.
+// has read once, it also waits 10 s for a missing table, column or permission, which a migration may be rebuilding. The
+// class gives at most one notice a minute during a failure. It also notes the outage in the source's HealthProbe, so
+// that a standby that reaches the server can take over. Use it on the loop's thread.
 class SourceOutages {
  public:
   SourceOutages(const std::string& name, const Query& query, detail::HealthProbe& health_probe)

@@ -164,8 +164,9 @@ bool PositionFilter::finish_old_rows(std::vector<ResultRow>& added) {
   return true;
 }
 
-// Returns whether the table was emptied and its positions have started again. A wrong yes would emit rows twice. So the
-// table must be the same one, with a restarted sequence and without any known row.
+// Returns whether the table was emptied and its positions have started again, as after TRUNCATE ... RESTART IDENTITY.
+// If it wrongly returned true, the source would emit rows twice. So the table must be the same one, with a restarted
+// sequence and without any known row.
 bool PositionFilter::has_started_again() const {
   const Storage& old = before_.storage;
   const Storage& now = inspection_.storage;

@@ -1,5 +1,9 @@
 // Records how far a from_postgres() has read, and from which query and table, so that it can continue after an outage
 // or a restart. State files contain all of these structs.
+//
+// The option `position` may name a column whose values grow, such as an id. *The position* is then that column's value
+// in the last emitted row, and a *group* is all rows with one value. A *digest* is a hash by which the source
+// recognises rows without storing them (rows.hpp).
 #pragma once
 
 #include <cstddef>
@@ -23,6 +27,7 @@ struct Position {
   std::uint64_t rows = 0;
   // The next two members apply only without a position column. `digest` covers the emitted rows in their order.
   std::uint64_t digest = 0;
+  // Whether the whole result was emitted.
   bool is_complete = false;
 };
 
@@ -34,8 +39,8 @@ struct RowGroup {
   std::uint64_t bytes = 0;
 };
 
-// Holds all groups from the value `floor` up to the position. Each query reads them again, to see that it has the same
-// table.
+// Holds all groups from the value `floor` up to the position. Each query reads these groups again on purpose. If they
+// are unchanged, the table has not been replaced.
 struct RecentGroups {
   // Drops the oldest groups, so that reading the others is cheap.
   void trim();
@@ -60,7 +65,8 @@ struct Origin {
   bool was_empty = false;  // the last result had no row up to the position. `recent` and `storage` are from before
 };
 
-// A mark holds the digests of the cells and of the key of an emitted row whose value is the current position.
+// A RowMark identifies an emitted row at the current position, by the digests of its cells and of its key. Further rows
+// with that position may appear later, and the marks tell them from the emitted ones.
 struct RowMark {
   std::uint64_t content = 0;
   std::uint64_t key = 0;
@@ -75,6 +81,7 @@ class RowMarks {
   void add(RowMark mark);
   void clear();
   std::vector<RowMark> all() const;
+  // Saves or loads the marks. `is_in_file` is false when loading an older state file, which has none.
   void saves(SavedState& saved, bool is_in_file);
 
  private:
@@ -82,6 +89,7 @@ class RowMarks {
 
   Blocks table_;
   std::deque<Blocks::Row> blocks_;
+  // The newest marks, which do not fill a block yet.
   std::vector<RowMark> rest_;
 };
 

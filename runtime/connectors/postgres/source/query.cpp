@@ -1,3 +1,6 @@
+// This file has two small parsers. The first splits SQL into tokens, so that the digest ignores spaces and comments,
+// and a final semicolon can be cut off. The second reads the indented lines of EXPLAIN as a tree. It ignores a LIMIT or
+// an aggregate in a branch that only looks up values for the rows of another branch.
 #include "runtime/connectors/postgres/source/query.hpp"
 
 #include <algorithm>
@@ -60,7 +63,9 @@ std::string_view first_token(std::string_view text) {
 struct PlanNode {
   std::size_t indent = 0;
   bool is_lookup = false;  // it finds values for the rows of another node
+  // Whether the node is a join, or is below one.
   bool is_joined = false;
+  // Whether the node is a nested loop, whose second input is a lookup.
   bool is_loop = false;
   int inputs = 0;
 };

@@ -1,5 +1,6 @@
-// Checks the arguments of from_postgres(), and analyses the text and the plan of its query. So the source can notice a
-// query that has changed since the last run, or one in which the option position may miss rows.
+// Checks the arguments of from_postgres(), and analyses its query. A digest (a hash) of the query's text lets the
+// source notice that the query has changed since the last run. The server's plan shows whether the option `position`
+// may miss rows, so that the source can warn.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +27,8 @@ struct Query {
   std::uint64_t digest = 0;  // the same after changes of spaces, comments and the case of words
 };
 
-// Lists the reasons why a filter around a query may not find the new rows of its tables.
+// With the option `position`, the source wraps the query in a filter such as `WHERE id >= 100`. This struct lists the
+// properties of a query that make such a filter, or the comparison of its rows, unreliable.
 struct QueryPlan {
   bool is_limited = false;           // it has a LIMIT or an OFFSET
   bool combines_rows = false;        // so a new row of a table can change an old row of the result

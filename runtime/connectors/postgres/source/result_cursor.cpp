@@ -171,8 +171,9 @@ void ResultCursor::finish(Piece& piece) {
 }
 
 // Releases the cursor's locks if they block another session. The stream may wait for a sink, the sink for a migration,
-// and the migration for this cursor. The server cannot see that cycle. At COMMIT, it stores the rest of the result and
-// frees the locks. The new transaction keeps the session of a pooler.
+// and the migration for this cursor. The server cannot see that cycle. The cursor is declared WITH HOLD, so at COMMIT
+// the server stores the rest of the result and frees the locks. A new transaction follows at once, so that a pooler
+// such as PgBouncer does not give the session to another client.
 void ResultCursor::give_way() {
   if (!holds_locks_ || std::chrono::steady_clock::now() < next_look_) return;
   holds_locks_ = false;

@@ -1,5 +1,6 @@
 // Reads the result of a from_postgres() piece by piece through a cursor on the server, so that a large result need not
-// fit into memory.
+// fit into memory. At the start of each result, it also collects the facts by which the source notices that its table
+// was replaced.
 #pragma once
 
 #include <chrono>
@@ -18,7 +19,9 @@
 
 namespace penstock::postgres {
 
-// Says which rows a query with the option position asks for. `position` is the value in the last emitted row.
+// Says which rows a query with the option `position` asks for. The member `position` is the value of that column in the
+// last emitted row. The query begins a little earlier, at `floor`, so that the source can compare rows that it has
+// emitted. `storage` describes the tables as they were at the previous query.
 struct RowRange {
   std::optional<std::string> position;
   std::optional<std::string> floor;  // the least position to read
@@ -46,9 +49,9 @@ struct Piece {
   bool is_last = false;
 };
 
-// Owns the connection of a source, and runs one query at a time. The calls block. While back-pressure keeps a result
-// open, a watcher thread checks whether its locks block another session, and then releases them. The mutex keeps the
-// watcher and the caller apart.
+// Owns the connection of a source, and runs one query at a time. The calls block. An open result holds locks on its
+// tables, and back-pressure can keep it open for long. So a watcher thread checks whether these locks block another
+// session, and then releases them. The mutex keeps the watcher and the caller apart.
 class ResultCursor {
  public:
   ResultCursor(const Query& query, const detail::Shape& row, std::function<bool()> is_cancelled);
@@ -64,8 +67,10 @@ class ResultCursor {
   Storage storage();
 
  private:
+  // Begins a transaction, and fills inspection_ for the present columns and tables of the query.
   void begin() PENSTOCK_REQUIRES(mutex_);
   bool is_unchanged(const RowRange& range) PENSTOCK_REQUIRES(mutex_);
+  // Counts the rows whose position meets the condition, up to `most`.
   std::uint64_t count(const std::string& condition, const std::vector<const char*>& values, std::uint64_t most)
       PENSTOCK_REQUIRES(mutex_);
   Piece fetch() PENSTOCK_REQUIRES(mutex_);
@@ -80,13 +85,17 @@ class ResultCursor {
   Connection connection_ PENSTOCK_GUARDED_BY(mutex_);
   Conversions conversions_ PENSTOCK_GUARDED_BY(mutex_);
   TableInspection inspection_ PENSTOCK_GUARDED_BY(mutex_);
-  std::optional<ResultRow> held_ PENSTOCK_GUARDED_BY(mutex_);  // until the next row shows whether its group ends
+  // The last fetched row waits here until the next one shows whether it ends its *group*, the rows with one position.
+  std::optional<ResultRow> held_ PENSTOCK_GUARDED_BY(mutex_);
   std::string held_group_ PENSTOCK_GUARDED_BY(mutex_);
+  // The number of rows of the next FETCH, which adapts to their size, and its limit, which shrinks after a timeout.
   int piece_rows_ PENSTOCK_GUARDED_BY(mutex_);
   int most_piece_rows_ PENSTOCK_GUARDED_BY(mutex_);
   std::chrono::steady_clock::time_point next_look_for_null_ PENSTOCK_GUARDED_BY(mutex_);
+  // Whether the database user may read pg_locks. Without that, the cursor gets no Storage and releases no locks early.
   bool sees_locks_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool holds_locks_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  // The time of the next check whether the locks block another session.
   std::chrono::steady_clock::time_point next_look_ PENSTOCK_GUARDED_BY(mutex_);
   std::exception_ptr failure_ PENSTOCK_GUARDED_BY(mutex_);  // an error that the watcher has met
   bool is_closed_ PENSTOCK_GUARDED_BY(mutex_) = false;

@@ -1,5 +1,6 @@
-// Defines the rows that from_postgres() reads, and the digests by which it recognises rows that it has emitted. State
-// files have these digests, so the functions must not change.
+// Defines the rows that from_postgres() reads, and their *digests*. A digest is a 64-bit hash by which the source
+// recognises a row that it has emitted, without storing the row. State files have these digests, so the functions must
+// not change.
 #pragma once
 
 #include <cstddef>
@@ -11,6 +12,7 @@
 
 namespace penstock::postgres {
 
+// A cell is the text of one value, or nothing for NULL.
 using Cell = std::optional<std::string>;
 using Cells = std::vector<Cell>;
 
@@ -50,8 +52,9 @@ inline std::size_t bytes_of(const Cells& cells) {
   return bytes;
 }
 
-// Holds one row of a result. A group is all rows with one value in the position column. The server supplies each row's
-// place and group, because only it knows the type and collation with which positions compare.
+// Holds one row of a result. The source's option `position` may name a column whose values grow, and a *group* is all
+// rows with one value in that column. The server supplies each row's place and group, because only it knows the type
+// and collation with which positions compare.
 struct ResultRow {
   enum class Place : std::uint8_t { kBefore, kAt, kAfter };
 

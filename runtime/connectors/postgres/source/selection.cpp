@@ -149,8 +149,9 @@ std::string Selection::inner_select(std::size_t parameters) const {
                       column, parameters == 1 ? " IS NOT NULL" : " >= $2", order);
 }
 
-// OFFSET 0 keeps the query's own expressions out of the outer select list. format() prints a value while the TextSwitch
-// is on.
+// If the session would print values in another form than the source parses, the list switches its settings before the
+// values of each row, and back after them. format() prints each value between these switches. OFFSET 0 keeps the
+// query's own expressions out of the outer select list, so that they run with the original settings.
 std::string Selection::select(Connection& connection, std::size_t parameters) const {
   const bool depends_on_settings = std::ranges::any_of(used_, [this](std::size_t column) {
     return std::ranges::count(kTypesWithoutSettings, columns_[column].type) == 0;

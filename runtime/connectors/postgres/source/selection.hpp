@@ -1,5 +1,6 @@
 // Builds the statement that from_postgres() wraps around the user's query, and interprets the columns of its result.
-// That statement picks the columns of the members, and filters and sorts by the option position.
+// That statement picks a column for each member of the user's struct. If the option `position` names a column, the
+// statement also filters and sorts by it, roughly as in `SELECT id, name FROM (query) AS q WHERE id >= $2 ORDER BY id`.
 #pragma once
 
 #include <cstddef>
@@ -14,10 +15,15 @@
 
 namespace penstock::postgres {
 
-// Matches the members of a row with the columns of a query. Its statement selects a cell for each member. With a
-// position, these cells follow: the position, its ResultRow::Place, its rank if equal positions can have different
-// texts, and the columns of the key. A Selection does not change after its construction, so the cursor's thread and the
-// loop can share it.
+// Matches the members of the user's struct with the columns of a query. Its statement selects a cell for each member.
+// With a position column, these cells follow:
+// - The row's position.
+// - Its *place*: 0, 1 or 2 if the row is before, at or after the position at which the source continues.
+// - Its *rank* among the distinct positions, but only if equal positions can have different texts, such as 1.0 and
+//   1.00.
+// - The columns of the *key*, which identify the row.
+//
+// A Selection does not change after its construction, so the cursor's thread and the loop can share it.
 class Selection {
  public:
   // `empty` is the result of the query without rows. Throws Error if its columns do not fit.
@@ -27,6 +33,7 @@ class Selection {
   // Returns whether the result still has the same columns. It is always false with a composite type, which can change
   // without a sign in the result.
   bool fits(const Result& empty) const { return !has_composite_ && columns_of(empty) == columns_; }
+  // Returns the identity and the statistics of the query's tables. Call it in a transaction that has run the query.
   Storage storage(Connection& connection) const;
 
   // Returns the statement, with 0, 1 or 2 parameters. $1 is the position at which the source continues, and $2 is the
@@ -35,7 +42,8 @@ class Selection {
   // Returns a statement without columns for the rows whose position meets the condition, such as "> $1".
   std::string rows_where(const std::string& condition) const;
 
-  // Drops the two cells that a TextSwitch (texts.hpp) adds, if the row has them.
+  // The statement may have a first and a last column that only switch settings such as the time zone (texts.hpp). This
+  // function drops those two cells, if the row has them.
   void drop_switches(Cells& cells) const;
   // Returns a text that is the same for equal positions. Throws Error if the position is NULL.
   std::string group_of(const Cells& cells) const;
@@ -46,7 +54,8 @@ class Selection {
   bool has_integer_position() const;
   // Returns whether the position is a time that the query computes in another zone than UTC.
   bool has_local_position() const { return has_local_position_; }
-  // These two functions return digests that change if ResultRow::content or ResultRow::key gets another meaning.
+  // These two functions return hashes of the choice of columns behind ResultRow::content and ResultRow::key. Saved
+  // digests of rows can be compared with new ones only while these hashes stay the same.
   std::uint64_t content_columns() const;
   std::uint64_t key_columns() const;
 
@@ -58,6 +67,7 @@ class Selection {
     int number;
     bool operator==(const Column&) const = default;
   };
+  // An entry of the outer select list: a column of the inner select, and the SQL that converts it.
   struct Output {
     std::string column;
     std::string expression;
@@ -66,6 +76,7 @@ class Selection {
   static std::vector<Column> columns_of(const Result& empty);
   void add_position(Connection& connection);
   void find_key(Connection& connection);
+  // Notes which settings of the session the conversion depends on, and whether it has a composite type.
   void note_needs(const Conversion& how);
   std::string inner_select(std::size_t parameters) const;
 

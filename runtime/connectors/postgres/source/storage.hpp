@@ -1,5 +1,7 @@
-// Asks the server for the identity and statistics of the tables of a query. from_postgres() uses them to tell whether
-// UPDATE and DELETE can explain a change of their rows, or whether a table was replaced.
+// from_postgres() may find that rows which it has emitted are different now. If their table was replaced, the saved
+// position is worthless, but ordinary UPDATEs and DELETEs do no harm. This file asks the server for the identity and
+// statistics of a query's tables, which tell these cases apart. It also finds out whether the source's locks block
+// another session.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +10,8 @@
 
 namespace penstock::postgres {
 
-// Describes the tables of a query at one moment. State files contain this struct. The first four members are digests.
+// Describes the tables of a query at one moment. State files contain this struct. The first four members are hashes,
+// which the source only compares with earlier ones.
 struct Storage {
   std::uint64_t tables = 0;    // the database and the tables, without partitions. 0 if nothing is known
   std::uint64_t files = 0;     // changes with TRUNCATE, but also with VACUUM FULL
@@ -23,7 +26,8 @@ struct Storage {
   bool operator==(const Storage&) const = default;
 };
 
-// Describes the tables that the open transaction has locked. `table` and `column` are those of the position, or 0.
+// Describes the tables that the open transaction has locked, which are those of its query. `table` and `column`
+// identify the column that the source's option `position` names, or `table` is 0.
 Storage storage_of(Connection& connection, Oid table, int column);
 
 // Returns how much a counter has grown, also across a reset.

@@ -1,5 +1,6 @@
-// Gets the values of a result as texts of one fixed form, which from_postgres() can parse. The query itself still runs
-// with the settings that it has in psql.
+// PostgreSQL prints values according to the settings of the session: a date may be "2026-01-31" or "31.01.2026". This
+// file gets the values of a result as UTF-8 texts of one fixed form, which from_postgres() can parse. The query itself
+// still runs with the settings that it has in psql.
 #pragma once
 
 #include <string>
@@ -10,9 +11,9 @@
 
 namespace penstock::postgres {
 
-// Holds two SQL expressions that change settings such as the time zone. The settings that decide how values are printed
-// also change the meaning of a query. So if the session has others than the source needs, the select list switches them
-// before the values of each row, and back after them.
+// Holds two SQL expressions: `on` sets the time zone and the styles that the source needs, and `back` restores those of
+// the session. The source cannot set them once for the whole session, because they also change the meaning of a query.
+// So its select list has `on` before the values of each row, and `back` after them.
 struct TextSwitch {
   // Both expressions are empty if nothing must be switched.
   std::string on;

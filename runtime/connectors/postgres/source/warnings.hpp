@@ -15,6 +15,15 @@ namespace penstock::postgres {
 // Logs each kind of warning at most once in ten minutes for one source. Use it on the loop's thread.
 class SourceWarnings {
  public:
+  // The kinds of problem:
+  // - kQuery: the query, or its time zone, differs from that of the last run.
+  // - kLimit: the query has a LIMIT or an OFFSET.
+  // - kNull: a row has NULL in the column that the option `position` names.
+  // - kRestarted: the table was emptied, and its sequence has started again.
+  // - kReplaced: the table seems to be another one than the source has read.
+  // - kLate: rows have appeared at positions that the source has passed.
+  // - kChanged: emitted rows have changed, and are not emitted again.
+  // - kSkipped, kRepeated: the source cannot tell new rows from updated ones, so it may skip or repeat a row.
   enum class Kind : std::uint8_t { kQuery, kLimit, kNull, kRestarted, kReplaced, kLate, kChanged, kSkipped, kRepeated };
 
   explicit SourceWarnings(std::string name) : name_(std::move(name)) {}
@@ -27,6 +36,7 @@ class SourceWarnings {
     detail::log(LogLevel::kWarning, "from_postgres", detail::printable("'" + name_ + "' " + text));
   }
 
+  // Returns the advice with which several warnings end.
   std::string how_to_read_again() const {
     return "To read the whole result, run the program once with {.forget = {\"" + name_ +
            "\"}} in persist(). To drop the old results too, start afresh with PENSTOCK_START_AFRESH=1";

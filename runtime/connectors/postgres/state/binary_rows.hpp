@@ -1,5 +1,6 @@
-// Writes and reads numbers and rows in the binary format of PostgreSQL, in which the bytes of a state need no escaping.
-// See "Binary Format" under COPY in its manual.
+// Writes rows for COPY, and reads numbers, in the binary format of PostgreSQL. persist() stores its snapshots
+// (pages.hpp) and the mail of exchanges (mail.hpp) in this format, because their bytes need no escaping in it. See
+// "Binary Format" under COPY in PostgreSQL's manual.
 #pragma once
 
 #include <cstdint>

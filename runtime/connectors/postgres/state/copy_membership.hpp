@@ -1,5 +1,5 @@
-// Finds out which copies of a program run the shards of a state, and which ones wait as standbys. The dashboard shows
-// that, and the log warns of a shard that nobody runs.
+// Several copies of a program can share one state in PostgreSQL. This file finds out which copies run its shards, and
+// which ones wait as standbys. The dashboard shows that, and the log warns of a *vacant* shard, which no copy runs.
 #pragma once
 
 #include <chrono>
@@ -13,16 +13,18 @@
 
 namespace penstock::postgres {
 
-// Reads the rows and locks of all shards for the copy that holds one of them, and remembers since when each shard is
-// vacant. It also compares the shards' samples of keys, to find a key that occurs in several shards. The class is not
-// thread-safe.
+// Reads the rows and locks of all shards, and remembers since when each shard is vacant. The StateLock of a copy that
+// runs a shard calls it regularly. Each shard also stores a sample of its keys. The class compares these samples,
+// because a key with state in several shards gets split results. The class is not thread-safe.
 class CopyMembership {
  public:
   explicit CopyMembership(const detail::StateClaim& claim) : claim_(claim) {}
 
+  // Returns whether it is time for the next take().
   bool is_due() const { return Clock::now() >= due_; }
-  // Returns the present copies, and warns of shards that nobody has run for takeover_after. `own` is this copy's shard.
-  // The last call of a run, with `is_last`, also warns of vacant shards that have no snapshot yet.
+  // Returns the present copies, and warns of shards that have been vacant for the option takeover_after of persist().
+  // `own` is this copy's shard. The last call of a run, with `is_last`, also warns at once of vacant shards that have
+  // no snapshot yet.
   detail::CopiesReport take(StateSession& session, std::size_t own, bool is_last = false);
   detail::KeySamples& samples() { return samples_; }
 
@@ -33,6 +35,8 @@ class CopyMembership {
     bool is_told = false;
   };
 
+  // Tracks the vacancy of a shard, and returns true at most once for each vacancy. With `is_urgent`, it does not wait
+  // for takeover_after.
   bool must_warn(std::size_t shard, bool is_vacant, bool is_urgent);
 
   const detail::StateClaim& claim_;

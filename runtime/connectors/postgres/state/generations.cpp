@@ -1,3 +1,5 @@
+// In the table penstock_states, the former shard i has the number -1 - i. The advisory lock x'50656E73' ("Pens") lets
+// only one session at a time file a request, replace shards or register a state.
 #include "runtime/connectors/postgres/state/generations.hpp"
 
 #include <algorithm>
@@ -14,8 +16,10 @@ namespace penstock::postgres {
 namespace {
 
 constexpr const char* kIdsOfName = "(SELECT id FROM penstock_states WHERE name = $1)";
-// This condition is true if the shard `s` has mail. At the end of its input, an exchange tells all shards and itself
-// that it has left. Only its next run would read the letters without records that come then, so these do not count.
+// This condition is true if an exchange has unread mail for the shard `s`. A letter of 32 bytes has no elements, and
+// the flag 2 in its byte 8 is SenderStatus::kHasLeft (runtime/exchange/letter.hpp). An exchange sends that flag to all
+// shards and to itself when it ends. Only its next run would read the empty letters that come then, so these do not
+// count.
 constexpr const char* kHasMail =
     "EXISTS (SELECT FROM penstock_mail m JOIN penstock_states ON id = state WHERE name = s.name AND target = s.shard "
     "AND (length(bytes) > 32 OR NOT EXISTS (SELECT FROM penstock_mail WHERE state = s.id AND node = m.node AND "
@@ -58,9 +62,10 @@ void withdraw_request(StateSession& session, const std::string& name) {
   session.ask(std::string("DELETE FROM penstock_reshards WHERE state IN ") + kIdsOfName, {name});
 }
 
-// Replaces the shards if a request is pending and all of them are ready. Each snapshot locks its row first. So none is
-// being written, and the later ones find that their shard was replaced. The count of a former shard is negated too,
-// because a standby of an older release would otherwise take that shard.
+// Replaces the shards if a request is pending and all of them are ready. This function locks the rows of the shards, as
+// each snapshot does first. So no snapshot is being written, and later ones find that their shard was replaced. The
+// column `shards` of a former shard is negated too, because a standby of an older release would otherwise take that
+// shard.
 void replace_shards(StateSession& session, const std::string& name) {
   if (cell_of(session.ask("SELECT pg_try_advisory_xact_lock(x'50656E73'::int, 0)"), 0, 0) != "t") return;
   const Result locked = session.ask(kLockShards + std::string(" SKIP LOCKED"), {name});
@@ -78,8 +83,9 @@ void replace_shards(StateSession& session, const std::string& name) {
               {name, std::to_string(now.wanted)});
 }
 
-// Deletes only a part of the former shards, because a statement must be much shorter than takeover_after. Each
-// statement checks again that no shard needs these rows.
+// Deletes a part of the stored snapshots of the former shards. One statement for all of them could take longer than
+// takeover_after, the time after which a silent copy loses its shard. Each statement checks again that no shard needs
+// these rows.
 void delete_some_former_pages(StateSession& session, const std::string& name) {
   const std::string unneeded =
       "SELECT id FROM penstock_states WHERE name = $1 AND shard < 0 AND NOT EXISTS "
@@ -92,8 +98,8 @@ void delete_some_former_pages(StateSession& session, const std::string& name) {
               {name});
 }
 
-// Undoes replace_shards() if no new shard has a snapshot. It clears the tokens, so that the copies which were replaced
-// cannot continue.
+// Undoes replace_shards() if no new shard has a snapshot. It clears the tokens by which copies recognise their rows
+// (lock.hpp), so that the copies which were replaced cannot continue.
 void bring_former_shards_back(StateSession& session, const std::string& name) {
   session.ask(kLockShards, {name});
   if (!generations_of(session, name).can_go_back()) return;

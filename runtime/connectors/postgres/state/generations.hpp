@@ -1,5 +1,7 @@
-// Changes the number of shards of a state in PostgreSQL, by replacing one generation of shards with the next.
-// runtime/state/reshard/readiness.hpp explains when that is safe.
+// Implements the command `penstock state reshard`, which changes the number of shards of a state in PostgreSQL. The
+// command files a request, and the copies of the program pause their sources (they *drain*). When no elements are in
+// flight, new shards replace the *former* ones and continue from their snapshots. Each of these two sets of shards is a
+// *generation*. runtime/state/reshard/readiness.hpp explains when the replacement is safe.
 //
 //   running --request--> draining --all at rest--> replaced --each new shard has a snapshot--> running
 //
@@ -18,7 +20,8 @@
 
 namespace penstock::postgres {
 
-// In the column key_sample, this text separates the samples from the Readiness.
+// Each shard stores a Readiness with its snapshot, which says whether new shards could continue from that snapshot. It
+// shares the column key_sample of penstock_states with the samples of keys, and this text separates the two.
 inline constexpr const char* kBeforeReadiness = "reshard: ";
 
 // Counts the present and the former shards of a state, which tells how far a reshard has come.

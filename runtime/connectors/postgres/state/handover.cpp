@@ -55,7 +55,7 @@ std::optional<std::string> Handover::probe(Servers servers) {
   return std::nullopt;
 }
 
-// An offer stays when the caller has left, until this standby has taken its place.
+// An offer stays after the holder has given up the shard, until this standby has taken it.
 void Handover::offer_help(StateSession& session, const std::vector<std::size_t>& shards) {
   if (claim_.servers.empty()) return;
   std::string list;
@@ -79,8 +79,9 @@ bool Handover::is_promised(StateSession& session, std::uint64_t id) {
   return cell_of(session.ask("SELECT -$1::int IN " + signals_of_others(), {std::to_string(id)}), 0, 0) == "t";
 }
 
-// The standby continues from a snapshot. So a source that cannot read its elements again must itself have lost its
-// server, and a whole snapshot must have followed its last element.
+// The standby continues from a snapshot, so a handover could lose the later elements of a source that cannot read them
+// again. The holder therefore calls for help only if each such source has lost its server too. It gives up only after a
+// whole snapshot has followed the last elements of these sources.
 std::string Handover::call_for_help(StateSession& session, std::uint64_t id, std::uint64_t saved) {
   const auto works = [](const std::shared_ptr<detail::HealthProbe>& server) {
     return !server || !server->is_in_outage();

@@ -1,8 +1,11 @@
-// Moves a shard from a copy that cannot reach a server of its connectors to a standby that reaches all of them.
+// Moves a shard from a copy that cannot reach a server of its connectors, such as a Kafka broker, to a standby that
+// reaches all of them. Without that, the job would stand still, although another machine could run it. Here, a *probe*
+// is an attempt to connect to such a server (HealthProbe).
 //
-// The holder, which is the copy that runs the shard, calls for help with one advisory lock. A standby offers help with
-// another. The holder gives up only if its own probes still fail after an offer has stood for takeover_after. So
-// nothing moves while a server is down for all copies, or when it comes back.
+// The copies signal each other with advisory locks in PostgreSQL. The *holder*, which is the copy that runs the shard,
+// calls for help with one lock. A standby offers help with another. The holder gives up only if its own probes still
+// fail after an offer has stood for the option takeover_after of persist(). So nothing moves while a server is down for
+// all copies, or when it comes back.
 #pragma once
 
 #include <chrono>
@@ -54,7 +57,9 @@ class Handover {
   const detail::StateClaim& claim_;
   std::future<std::string> probe_;
   Clock::time_point probed_at_;
+  // Whether the running probe began before reset(), so that its result must be ignored.
   bool is_probe_stale_ = false;
+  // The key of the advisory lock that this copy has, as in signal().
   std::int64_t signal_ = 0;
   bool has_reached_ = false;
   bool has_warned_ = false;

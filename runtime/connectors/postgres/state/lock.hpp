@@ -1,13 +1,15 @@
-// Takes the lock of a state in PostgreSQL, keeps it, and takes it again after an outage. The lock decides which copy of
-// a program runs a shard, and which copies wait as standbys.
+// Makes sure that only one copy of a program runs each shard of a state in PostgreSQL. That copy, the *holder*, has the
+// shard's lock, and the other copies wait as standbys. This file takes the lock, keeps it, and takes it again after an
+// outage. The store of persist() (store.cpp) runs all its transactions through it.
 //
-// The lock is an advisory lock of the session. The server ends a session that is silent for takeover_after. So each
-// answer proves that no other copy can take over until that time after the statement was sent, and renews the Lease.
+// The lock is an advisory lock, which lasts as long as the session. The server ends a session that is silent for
+// takeover_after, an option of persist(). So each answer proves that no other copy can take over until that time after
+// the statement was sent. The answer therefore renews the *lease*, which is the copy's right to publish output.
 //
-// Each copy that takes the lock writes a random token into the row of the state. After an outage, the token tells
-// whether another copy has had the state in between. A restored backup may have the same token, but it has an earlier
-// snapshot or is a new table, which has other locks. So the holder watches its row, and nobody takes over until it has
-// left the old table.
+// Each copy that takes the lock writes a random *token* into the shard's row in penstock_states. After an outage, the
+// token tells whether another copy has had the shard in between. A restored backup may have the same token, but it has
+// an earlier snapshot or is a new table, which has other locks. So the holder watches its row, and no copy takes over
+// until the holder has left the old table.
 #pragma once
 
 #include <atomic>
@@ -41,21 +43,28 @@ class StateLock {
   StateLock& operator=(const StateLock&) = delete;
 
   const detail::StateClaim& claim() const { return claim_; }
+  // Returns the id of the shard's row in penstock_states.
   std::uint64_t id() const { return id_; }
   Shard shard() const { return {shard_, claim_.shards}; }
+  // Returns the flag that tells the graph to pause its sources, because the number of shards is about to change.
   const std::shared_ptr<detail::DrainOrder>& drain_order() const { return drain_order_; }
   const std::shared_ptr<detail::Lease>& lease() const { return lease_; }
+  // Returns the time at which the first of several shards began. It is known only if this shard had no snapshot when
+  // this copy took it.
   std::optional<std::chrono::system_clock::time_point> start_of_shards() const { return start_of_shards_; }
 
   // Runs `work` in a transaction. If the connection breaks, it waits for the lock and runs it again. Throws Error.
   void transact(Work work);
   // Runs `work` as transact() does, and records the snapshot with this number in the same transaction. It first checks
-  // that the shard's row still belongs to this copy.
+  // that the shard's row still belongs to this copy. `readiness` says whether new shards could continue from this
+  // snapshot.
   void commit(std::uint64_t number, const detail::SnapshotContent& snapshot,
               const std::function<detail::Readiness()>& readiness, Work work);
 
  private:
   void wait_as_standby();
+  // Takes the lock of a free shard, if there is one. `reconnected_at` is the server's time in seconds at the end of the
+  // last outage, or "0". Earlier holders get takeover_after from then on to come back.
   bool try_to_take(bool has_waited, const std::string& reconnected_at);
   bool is_reserved();
   void look_around();
@@ -65,9 +74,11 @@ class StateLock {
   void note_readiness();
   bool lose_if_replaced();
   void end_stalled_holders();
+  // Begins the work of a holder, after this copy has got the lock or has got it back.
   void hold();
   void keep();
   void take_again();
+  // After note_outage(), the lease is in doubt, and the copy tries to get the lock back. After lose(), it never does.
   void note_outage(const std::string& why);
   void lose(const std::string& why);
   bool is_out_of_patience();
@@ -100,8 +111,10 @@ class StateLock {
   bool may_reshard_ = true;  // the tables have format 2
   bool is_draining_ = false;
   bool has_own_number_ = false;  // the state had the claim's number of shards at the last look_around()
+  // Whether this copy has warned of a state with the same name in another schema.
   bool has_namesake_ = false;
   bool has_lock_ = false;
+  // The time from which is_out_of_patience() counts while the program is ending.
   Duration patient_since_ = detail::Lease::now();
   std::thread keeper_;
 };

@@ -16,15 +16,16 @@
 namespace penstock::postgres {
 namespace {
 
-// One COPY sends about this many bytes, because a statement must be much shorter than takeover_after.
+// One COPY sends about this many bytes. A statement must be much shorter than takeover_after, the time after which a
+// silent copy loses its shard.
 constexpr std::size_t kMailPerStatement = std::size_t{4} << 20;
 
 constexpr std::chrono::seconds kBetweenSizeChecks{5};
 constexpr std::uint64_t kLeastBloatedBytes = std::uint64_t{64} << 20;
 constexpr std::uint64_t kBloatFactor = 10;
 
-// This query returns a row only for the first shard. It has the size of the table, the unread mail of all streams, and
-// the process with an old transaction.
+// This query returns a row only for shard 0, so that only one copy warns. The row has the size of the table, the unread
+// mail of all streams, and the process with an old transaction.
 constexpr const char* kMailSizes = R"(
   SELECT pg_total_relation_size('penstock_mail'),
     (SELECT greatest(sum(out - came), 0) FROM penstock_exchanges, unnest(sent, taken) AS channel (out, came)),
@@ -127,8 +128,8 @@ class PostgresMailbox final : public detail::Mailbox {
   void cancel() override { is_cancelled_ = true; }
 
  private:
-  // Throws unless this copy holds the lease. To a copy that was replaced, the work of its successor would look like
-  // damage. The lock reports that loss itself.
+  // Throws unless this copy holds the lease, which is its right to run the shard. To a copy that was replaced, the work
+  // of its successor would look like damaged mail. StateLock reports the loss of the lease itself.
   void check_lease() const {
     if (lease_->is_held()) return;
     if (!lease_->loss().empty()) std::rethrow_exception(lease_->error());

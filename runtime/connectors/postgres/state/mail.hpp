@@ -1,5 +1,9 @@
-// Stores the mail that the exchanges of a stream send from shard to shard. The table penstock_mail has the letters,
-// each of which is a batch of mail. The table penstock_exchanges says how far each shard has sent and taken them.
+// Stores the *mail* of exchange() in PostgreSQL: the elements that the shards of a job send to each other. The store of
+// persist() writes the mail with each snapshot, and the exchanges read it through a Mailbox.
+//
+// The table penstock_mail has the *letters*, each of which is a batch of elements from one shard to one shard. A
+// *position* counts the bytes of the letters between two shards. The table penstock_exchanges says up to which position
+// each shard has *sent* letters, and up to which it has *taken* them, which means delivered them to its stream.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,7 @@
-// Notices a namesake, which is a state with the same name in another schema. "$user" in the search_path can give each
-// database user its own tables. Copies of one program that log in as different users then do not exclude each other.
+// Warns if two copies of a program believe that they share a state in PostgreSQL, but do not. "$user" in the
+// search_path can give each database user its own tables. Copies that log in as different users then do not exclude
+// each other, and process each element twice. So a copy that takes a shard looks for a *namesake*, which is a state
+// with the same name in another schema.
 #pragma once
 
 #include <cstddef>

@@ -15,7 +15,7 @@ constexpr unsigned kSlotBits = 12;
 constexpr std::uint64_t kPageSlots = std::uint64_t{1} << kSlotBits;
 constexpr unsigned kPageBits = detail::kKeyBits - kSlotBits;  // the bits that number a page within its node
 constexpr std::size_t kPagePieceBytes = std::size_t{64} << 10;
-// This limit exists because a statement must be much shorter than takeover_after.
+// A statement must be much shorter than takeover_after, the time after which a silent copy loses its shard.
 constexpr int kPiecesPerStatement = 64;
 // Reading one more row costs a restart about as much time as reading this many bytes.
 constexpr std::uint64_t kWeightOfPiece = 2048;

@@ -1,9 +1,13 @@
-// Reads and writes the snapshots of one shard in the table penstock_pages.
+// Reads and writes the snapshots of one shard in the table penstock_pages, for persist() with PostgreSQL.
 //
-// A row for each key would cost the server more time than the stream needs to change that key. So a page has up to
-// 4,096 keys, each in a slot, and a snapshot appends entries for the changed ones to it. A page is written again when
-// most of it is out of date. A page is stored as pieces of up to 64 KiB, one in each row. Page 0 has everything that is
-// not keyed.
+// A node saves its keyed state as numbered values (a snapshot calls them rows), and each snapshot has only the changed
+// ones. A table row for each value would cost the server more time than the stream needs to change that value. So the
+// values are grouped into *pages*:
+// - A page has 4,096 *slots*, each for one value of one node.
+// - A snapshot appends an *entry* to the page for each changed value. Only the last entry of a slot counts: it is the
+//   *present* one. A page is written again when most of it is out of date.
+// - A page is stored as *pieces* of up to 64 KiB, one in each table row.
+// - Page 0 has everything that is not keyed.
 #pragma once
 
 #include <cstdint>
@@ -23,11 +27,12 @@ namespace penstock::postgres {
 // must match the table. Use the class within transactions. Its functions throw Error, and it is not thread-safe.
 class StatePages {
  public:
+  // `state` is the id of the shard's row in penstock_states.
   explicit StatePages(std::uint64_t state) : state_(state) {}
 
   detail::StoredState read(StateSession& session);
   // Writes the changes of the snapshot with this number. It needs a read() first, and again after each write() that may
-  // not have been committed.
+  // not have been committed. `stored` has the indices of the nodes to write.
   void write(StateSession& session, std::uint64_t number, const detail::FileHeader& header,
              const detail::SnapshotContent& snapshot, const std::vector<std::size_t>& stored);
   std::uint64_t bytes() const;

@@ -1,8 +1,11 @@
-// Remembers the last letter (a batch of an exchange's mail) that a copy has read from each sender, to notice that the
-// server has lost it. A snapshot must not save the effects of mail that its sender no longer knows.
+// Notices that the server has lost mail which this copy has already read. *Mail* is the elements that shards send to
+// each other through exchange(), in batches called *letters*. After a failover to an asynchronous replica, a sender may
+// continue from an earlier snapshot and send its elements again. So a snapshot of the receiver must not save the
+// effects of the lost letters.
 //
-// After a failover to an asynchronous replica, the sender continues from an earlier snapshot, and may send other
-// letters to the same positions. So a letter is recognised by its checksum and by the transaction that has written it.
+// This file remembers the last letter from each sender, and checks that the server still has it. The sender may have
+// written another letter at the same position in its mail. So a letter is recognised by its checksum and by the
+// transaction that has written it.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +30,8 @@ class ReadLetters {
 
   // Notes a letter that was read. `transaction` is the xmin of the letter's row.
   void note(const std::string& node, const detail::Letter& letter, std::uint64_t transaction);
-  // Ends the copy and throws, unless the server has each noted letter, or a snapshot that has taken it.
+  // Checks that the server has each noted letter, or a snapshot of this shard that has delivered it. Otherwise it gives
+  // up the lease, so that this copy writes nothing more, and throws.
   void check(StateSession& session) const;
 
  private:

@@ -1,5 +1,7 @@
-// Provides the connection through which a state in PostgreSQL is read and written. The one session that has the lock of
-// a state also writes it, so a copy without the lock cannot commit.
+// Provides the connection through which persist() reads and writes a state in PostgreSQL. The one session that has the
+// lock of a state (lock.hpp) also writes it, so a copy without the lock cannot commit. That lock belongs to one process
+// of the server. So this file refuses a *pooler*, a proxy such as PgBouncer, if it shares those processes among
+// clients.
 #pragma once
 
 #include <chrono>
@@ -15,8 +17,9 @@ namespace penstock::postgres {
 
 std::uint64_t number_in_cell(const Result& result, int row, int column);
 
-// Wraps a Connection, and reports each answer of the server, with which StateLock renews its lease. It also gives up on
-// a statement that gets no answer for more than a minute. Its functions throw like those of Connection, and it is not
+// Wraps a Connection, and reports each answer of the server to a callback. An answer proves that the session still has
+// its lock, so StateLock renews the copy's lease (its right to publish output) there. The class also gives up on a
+// statement that gets no answer for more than a minute. Its functions throw like those of Connection, and it is not
 // thread-safe.
 class StateSession {
  public:
@@ -25,8 +28,8 @@ class StateSession {
 
   StateSession(const Address& address, std::function<bool()> is_cancelled, Answered answered);
 
-  // Makes a new connection. If the address has a lock_timeout, it refuses a pooler, and the server ends a silent
-  // session.
+  // Makes a new connection. An address with a lock_timeout is for a session that takes a lock. In that case, the
+  // function refuses a pooler that shares sessions, and tells the server to end the session after that much silence.
   void open();
   void close() { connection_.close(); }
   int socket() const { return connection_.socket(); }

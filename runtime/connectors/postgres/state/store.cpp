@@ -1,5 +1,11 @@
-// Implements StateStore and StateServer for PostgreSQL, so that persist() and the command `penstock state` can keep a
-// state there. They find this code through the weak symbol penstock_state_server(), so other programs need no libpq.
+// Lets persist() and the command `penstock state` keep a state in PostgreSQL, by implementing their interfaces
+// StateStore and StateServer. They find this code through the weak symbol penstock_state_server(), so other programs
+// need no libpq.
+//
+// This file combines three parts. The *lock* (lock.hpp) lets one copy at a time run a shard. The *pages* (pages.hpp)
+// have the bytes of the shard's snapshot. The *mail* (mail.hpp) has the elements that shards send to each other through
+// exchange(). After a change of the number of shards, the *former* shards stay in the tables with negative numbers,
+// until each new shard has a snapshot (generations.hpp).
 #include <memory>
 #include <utility>
 
@@ -39,6 +45,8 @@ class PostgresStore final : public detail::StateStore {
   }
 
  private:
+  // The lease is this copy's right to run the shard. The function waits while an outage leaves that right in doubt, and
+  // throws if it is lost.
   void check_owned() override {
     if (!lease()->wait()) std::rethrow_exception(lease()->error());
   }
@@ -73,8 +81,8 @@ struct StateViewer : StateSession {
   }
 };
 
-// These columns say whether the state `s` has an exchange, how many bytes of unread mail it has, and its next number of
-// shards.
+// These columns of list() need the tables for exchanges and reshards, which a database in format 1 lacks. They say
+// whether the state `s` has an exchange, how many bytes of unread mail it has, and its next number of shards.
 constexpr const char* kFactsOfFormat2 =
     "id IN (SELECT state FROM penstock_exchanges), "
     "(SELECT sum(length(bytes)) FROM penstock_mail JOIN penstock_states ON id = state WHERE name = s.name AND target = "

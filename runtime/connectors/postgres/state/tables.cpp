@@ -108,7 +108,8 @@ void register_state(StateSession& session, const detail::StateClaim& claim) {
     throw Error(session.message("there are " + std::to_string(claim.shards) + " shards, but the limit is " +
                                 std::to_string(detail::kMostShards)));
   }
-  session.run("BEGIN; SELECT pg_advisory_xact_lock(x'50656E73'::int, 0)");  // copies start at the same time
+  // Copies may start at the same time, so this lock lets only one of them create tables and rows.
+  session.run("BEGIN; SELECT pg_advisory_xact_lock(x'50656E73'::int, 0)");
   if (!has_state_tables(session)) create_state_tables(session);
   const Generations generations = generations_of(session, claim.name);
   check_number_of_shards(session, claim, generations);

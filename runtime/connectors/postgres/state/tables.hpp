@@ -1,5 +1,9 @@
 // Creates and checks the tables in which a database keeps the states of persist(), and has the SQL for their locks.
 // docs/state-file.md describes their format.
+//
+// The table penstock_states has a row for each shard of each state. The copy that runs a shard is its *holder*, and has
+// an advisory lock on the id of that row (lock.hpp). Format 1 has the tables for snapshots, and format 2 adds those for
+// exchanges and for changes of the number of shards.
 #pragma once
 
 #include <string>
@@ -34,7 +38,8 @@ bool has_format_2(StateSession& session);
 // Adds the tables of format 2, for exchanges and reshards, unless they exist. Call it in a transaction that has the
 // lock of register_state().
 void use_format_2(StateSession& session);
-// Throws Error unless the state has the claim's number of shards, or is about to get it.
+// Throws Error unless the state has the claim's number of shards, or is about to get it. The claim has the name and the
+// number of shards that the program asks for, and `now` has the numbers in the database.
 void check_number_of_shards(StateSession& session, const detail::StateClaim& claim, const Generations& now);
 // Creates the tables, and a row for each shard, unless they exist. Throws Error if the number of shards has changed.
 void register_state(StateSession& session, const detail::StateClaim& claim);

@@ -42,7 +42,10 @@
 
 namespace penstock::detail {
 
-// Both inputs wait for the watermark, and then are merged in the order of their times.
+// The node of as_of(). Side 0 is the left input, and side 1 the right one. The base calls take() for each element that
+// is not late, and the element waits in waiting_. When the watermark advances, close_until() goes through the elements
+// of both sides in the order of their times. A right element becomes the latest one of its key in latest_, and a left
+// element is paired with that.
 template <class A, class B, class KeyA, class KeyB>
 class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, std::optional<B>>, A, B, KeyA, KeyB> {
   using Base = EventJoinNode<AsOfNode, std::pair<A, std::optional<B>>, A, B, KeyA, KeyB>;

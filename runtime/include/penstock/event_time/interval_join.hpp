@@ -40,6 +40,9 @@
 
 namespace penstock::detail {
 
+// The node of interval_join(). Side 0 is the left input, and side 1 the right one. The base calls take() for each
+// element that is not late. take() pairs the element with the stored elements of the other side, and stores it too.
+// When the watermark advances, close_until() drops the elements that can get no more partners.
 template <class A, class B, class KeyA, class KeyB>
 class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>, std::pair<A, B>, A, B, KeyA, KeyB> {
   using Base = EventJoinNode<IntervalJoinNode, std::pair<A, B>, A, B, KeyA, KeyB>;
@@ -109,7 +112,8 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
     std::pair<A, B> pair;
     Stamp stamp;
   };
-  // Old pairs of such elements keep nothing alive, and their strings have room for the next ones.
+  // Whether both types consist only of plain data, such as numbers and strings. Their old pairs keep nothing else
+  // alive, so take() keeps a few in spare_, and reuses the memory of their strings for the next pairs.
   static constexpr bool kArePlain = insight_into<std::pair<A, B>>() != Insight::kNone;
   static constexpr std::size_t kMostSpare = 16;
 
@@ -128,6 +132,7 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
   std::pair<JoinBuffer<K, A>, JoinBuffer<K, B>> buffers_{std::piecewise_construct, std::forward_as_tuple(by_key_, 0U),
                                                          std::forward_as_tuple(by_key_, 1U)};
   std::vector<Match> spare_;
+  // Samples the keys, so that persist() can notice a key that occurs in several shards.
   PassingKeys passing_;
 };
 

@@ -104,7 +104,10 @@ class KeyContext {
 
 namespace detail {
 
-// Derived is a subclass with its own receive(), or void.
+// The node of keyed_process() with timers. Elements stay in waiting_ until the watermark has passed them. Each key has
+// a *slot* with its state and its timers, which is stored in a row of slots_. The application may read the states from
+// other threads, so the node has a Change, which keeps readers away, while it changes a slot. figures_ has the
+// watermark and the number of keys. Derived is a subclass with its own receive(), or void.
 template <class T, class Out, class Key, class State, class OnElement, class OnTimer, class Derived>
 class KeyedProcessNode
     : public Operator<std::conditional_t<std::is_void_v<Derived>,
@@ -207,6 +210,7 @@ class KeyedProcessNode
     return false;
   }
 
+  // Runs the waiting elements and the timers that the watermark has reached, in the order of their times.
   void run_until(EventNanos watermark, bool is_late, Delivery& delivery) {
     for (;;) {
       const bool has_element = waiting_.has_before(watermark);
@@ -220,6 +224,7 @@ class KeyedProcessNode
     }
   }
 
+  // Calls on_element for the earliest waiting element. If that throws, the element fails under the error policy.
   void process_first(bool is_late, Delivery& delivery) {
     auto first = waiting_.take_first();
     T& value = first.item.value;
@@ -248,6 +253,7 @@ class KeyedProcessNode
     });
   }
 
+  // Calls on_timer for a timer of this key.
   void wake(Row& slot, EventNanos time, bool has_ended, Delivery& delivery) {
     const WithStamp own(delivery, {{}, time});
     try {
@@ -276,6 +282,8 @@ class KeyedProcessNode
     return row;
   }
 
+  // Calls one of the user's functions with the state of a key. Its results wait in `due`, and the caller pushes them
+  // after the change is complete, because a function downstream may emit into this node again.
   template <class F>
   void call(Row& row, bool has_ended, Delivery& delivery, const F& function, DueResults<Out>& due) {
     Slot& slot = row.change();

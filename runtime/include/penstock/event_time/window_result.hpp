@@ -21,7 +21,7 @@ struct WindowResult {
   // The number of earlier results of this window. Each result replaces the earlier ones.
   std::size_t revision = 0;
 
-  // For a function that names the types with views, such as std::string_view for the value.
+  // Converts the result for a function whose parameter uses a view, such as std::string_view for the value.
   template <class Other>
     requires(detail::ConvertsBack<V, Other>)
   operator WindowResult<Other>() const {  // NOLINT(google-explicit-constructor)
@@ -40,7 +40,7 @@ struct KeyedWindowResult {
   // The number of earlier results of this window and key. Each result replaces the earlier ones.
   std::size_t revision = 0;
 
-  // For a function that names the types with views, such as std::string_view for the key.
+  // Converts the result for a function whose parameter uses views, such as std::string_view for the key.
   template <class OtherKey, class Other>
     requires(detail::ConvertsBack<std::pair<K, V>, std::pair<OtherKey, Other>>)
   operator KeyedWindowResult<OtherKey, Other>() const {  // NOLINT(google-explicit-constructor)

@@ -88,6 +88,8 @@ class EventWindows : public detail::FoldAggregates<EventWindows<T, Bounds, Key, 
   }
 
   // ---- for the library ----
+  // Returns the same windows with another `Where`. That object adds the node of an aggregate to the graph, and so
+  // decides whether workers or an exchange take part in computing it.
   template <class Other>
   auto placed(Other where) const {
     return EventWindows<T, Bounds, Key, Other>(stream_, bounds_, key_, std::move(where));
@@ -96,6 +98,7 @@ class EventWindows : public detail::FoldAggregates<EventWindows<T, Bounds, Key, 
  private:
   friend class detail::FoldAggregates<EventWindows, T>;
 
+  // Adds the node that computes the aggregate `measure`. FoldAggregates calls it for count(), sum() and the others.
   template <class Measure>
   auto make_node(Measure measure) const {
     if constexpr (detail::KeyCall<Key, T>::kFits) {

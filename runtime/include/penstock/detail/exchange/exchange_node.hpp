@@ -1,5 +1,9 @@
-// The node of exchange(), which routes each element to the shard of its key. With one shard, it passes its elements on
-// unchanged. With several, it leaves the mail between them to an Exchange: see runtime/exchange/exchange.hpp.
+// The node of exchange(). If a job has several shards, each reads a part of the input, but a window needs all elements
+// of a key in one shard. So this node routes each element to the shard of its key.
+//
+// With one shard, the node passes its elements on unchanged. With several, it encodes them and gives them to an
+// Exchange (runtime/exchange/exchange.hpp). The Exchange sends them through the database of persist() in batches called
+// *letters*, which together are the *mail*.
 #pragma once
 
 #include <cstddef>
@@ -35,6 +39,8 @@ class PartialResults {
   // Returns whether `node` is the window. The window may be destroyed before persist(), and all other functions require
   // that it exists.
   bool are_for(const NodeBase& node) const { return node.life()->id() == window_id_; }
+  // Returns whether partial results will not do, because the window needs single elements for a retry, for a
+  // dead-letter stream or for late().
   bool window_needs_elements() const { return window_.is_careful() || late_.are_wanted(); }
 
   // Folds the element into a partial result. Returns false if the element must travel itself.
@@ -57,8 +63,9 @@ class PartialResults {
   const std::uint64_t window_id_;
 };
 
-// The part of the node that does not depend on the type of its elements. The node is stateless until persist() finds
-// several shards and calls activate(). From then on, it has an Exchange and needs a loop.
+// The base of RoutingNode, through which persist() and the Exchange use the node without knowing the type of its
+// elements. The node is stateless until persist() finds several shards and calls activate(). From then on, it has an
+// Exchange and needs a loop.
 class ExchangeNode : public NodeBase {
  public:
   static constexpr const char* kKind = "exchange";
@@ -72,13 +79,13 @@ class ExchangeNode : public NodeBase {
   // Returns null unless the node is active.
   Exchange* exchange() const { return exchange_.get(); }
   Exchange& activate(std::size_t shards);
+  // Takes ownership of the aggregator for the next window. persist() decides later whether the exchange uses it.
   void offer(PartialResults* partials) { partials_.reset(partials); }
 
   // Makes the node record the hash of each element's key in the returned object from now on. This works only with one
-  // shard.
+  // shard. persist() uses these hashes to check whether the state after the node could be divided among more shards.
   std::shared_ptr<RoutedKeys> show_route();
-  // Returns the hash of a default key, as KeyHash needs it. Returns nothing if the key cannot be stored, such as a
-  // view.
+  // Returns the stable hash of a default-constructed key. Returns nothing if the key cannot be stored, such as a view.
   virtual std::optional<std::uint64_t> hash_of_empty_key() const = 0;
 
   // Returns the signature of the elements' type, or "?" if they have no encoding.
@@ -107,8 +114,10 @@ class ExchangeNode : public NodeBase {
     return may_fold_ && time >= watermark_ && time >= earlier_watermark_ && partials_->add(element, delivery);
   }
   void input_ends(Delivery& delivery);
+  // Warns once that keys which compare as equal have different hashes. See key_spellings.hpp.
   void warn_of_spellings();
 
+  // Calls `pass`, and meanwhile shows the hash of the element's key in the object of show_route().
   void pass_with_route(absl::FunctionRef<std::uint64_t()> hash, absl::FunctionRef<void()> pass);
 
   std::size_t shards_ = 1;
@@ -122,6 +131,7 @@ class ExchangeNode : public NodeBase {
   EventNanos earlier_watermark_ = kUntimed;  // the output's watermark in the last run, which may be ahead of the input
   bool may_fold_ = false;
   bool has_warned_ = false;
+  // Whether emit() must wait, because too much mail is uncommitted or unread.
   bool holds_emits_ = false;
   EventNanos watermark_ = kUntimed;  // the watermark of the input
   Owned<PartialResults> partials_;

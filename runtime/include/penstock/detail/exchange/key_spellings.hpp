@@ -1,5 +1,6 @@
-// Notices keys that compare as equal although their members differ, such as names that ignore case. An exchange hashes
-// the members, so it would divide such a key between shards.
+// Notices keys that compare as equal although their members differ, such as "Bob" and "BOB" in a type whose == ignores
+// case. These are two *spellings* of one key. An exchange() hashes the members to choose a shard, so it would divide
+// such a key between shards and split its results. The node of exchange() checks a sample of its keys here, and warns.
 #pragma once
 
 #include <concepts>
@@ -14,6 +15,8 @@
 
 namespace penstock::detail {
 
+// Selects the types of key that need the check, and that a map can store. With Insight::kFull, Penstock knows that the
+// type's < and == compare all of its parts, so each key has only one spelling.
 template <class K>
 concept MayHaveSpellings = !std::is_arithmetic_v<K> && (is_storable<K>()) && (insight_into<K>() != Insight::kFull) &&
                            std::copyable<K> && (Hashable<K> || Ordered<K>);
@@ -30,6 +33,7 @@ class KeySpellings<K> {
   // cost of a key.
   bool wants_next() { return ++elements_ <= kFirstElements || elements_ % kStride == 0; }
 
+  // Remembers the key, and returns whether an equal key had another hash.
   bool has_another(const K& key) {
     if constexpr (std::equality_comparable<K>) {
       if (!(key == key)) return false;  // the key contains a NaN

@@ -1,4 +1,7 @@
-// The partial results that shards send instead of elements.
+// Reduces the data that exchange() sends between shards if a window follows it. Each shard aggregates its own elements
+// first, and sends *partial results* instead. For example, with a count for each shop and hour, 1,000 sales of one shop
+// travel as one result with the count 1,000. The shard of that key merges the partial results of all shards into its
+// window.
 #pragma once
 
 #include <cstddef>
@@ -15,11 +18,16 @@
 
 namespace penstock::detail {
 
-// Connects a PartialAggregator with an exchange and the window after it. Node is a GridNode, a SessionNode or a
-// TotalNode.
+// Connects a PartialAggregator with an exchange and the window after it. Node is the window: a GridNode for tumbling
+// and hopping windows, a SessionNode, or a TotalNode. Bounds describes the times of its windows. Route is the key
+// function of the exchange, and Key is that of the window. The *fold* is the window's aggregate function.
 //
-// All elements of a group belong to one shard. In the mail, a partial result consists of its key, the bytes of its
-// PartialSpan and its state. PostgreSQL stores the mail, so this form must stay.
+// A *group* is one partial result while it is being computed, and all of its elements belong to one shard. A *lane* has
+// the groups, by key, of one *slice* of time, in which all times belong to the same windows. Sessions and totals have
+// only one lane.
+//
+// In the mail between the shards, a partial result consists of its key, the bytes of its PartialSpan (its oldest and
+// newest time, and its number of elements) and its state. PostgreSQL stores the mail, so this form must stay.
 template <class Node, class T, class Route, class Bounds, class Key>
 class PartialResultsOf final : public PartialResults {
   using F = typename Node::Fold;
@@ -125,6 +133,7 @@ class PartialResultsOf final : public PartialResults {
     return *recent_.lane;
   }
 
+  // Returns whether the time is too far from the group's times to belong to the same session.
   bool is_after_gap([[maybe_unused]] const PartialSpan& span, [[maybe_unused]] EventNanos time) const {
     if constexpr (kIsSession) {
       return time >= time_plus(span.newest, bounds_.length) || time_plus(time, bounds_.length) <= span.oldest;
@@ -159,16 +168,19 @@ class PartialResultsOf final : public PartialResults {
   Groups groups_;
   RecentLane recent_;
   RecentLane earlier_;
+  // The number of groups since the last send(). elements_ counts their elements, but only for states that may grow.
   std::size_t size_ = 0;
   std::size_t elements_ = 0;
 };
 
+// Whether the aggregate M is or contains collect(). That keeps all elements, so partial results would save nothing.
 template <class M>
 inline constexpr bool kCollects = std::is_same_v<M, CollectAll>;
 template <class... M>
 inline constexpr bool kCollects<std::tuple<M...>> = (kCollects<M> || ...);
 
-// Adds the node of a window after an exchange, and offers the exchange its partial results. Where is InThisProcess or
+// Adds the node of a window after an exchange, and gives the exchange a PartialResultsOf for that window if its
+// aggregate allows one. `measure` is that aggregate. Where says who computes the window, and is InThisProcess or
 // WithWorkers.
 template <class Route, class Where>
 struct AfterExchange {

@@ -1,4 +1,5 @@
-// Says whether a stream has ended with all of its input. Only then may its output replace a file.
+// Says whether a stream has ended with all of its input. A sink may replace an existing file only in that case, so that
+// a job which fails or is interrupted does not overwrite a complete result with a partial one.
 #pragma once
 
 #include <cstdint>
