@@ -1,5 +1,6 @@
 // Implements dead_letter_file() of penstock/formats/dead_letter_file.hpp: a sink that writes each failure as a line of
-// JSON, and the registry of the types whose elements it can write.
+// JSON, which is called a *letter*. A failure has its element in a std::any, which hides the type. So this file also
+// has a registry of KnownElement objects, each of which knows how to write one type.
 #include "penstock/formats/dead_letter_file.hpp"
 
 #include <algorithm>
@@ -47,7 +48,8 @@ void write_origin(const ElementOrigin& origin, std::string& line) {
           ",\"offset\":" + std::to_string(origin.offset);
 }
 
-// JSON replaces invalid UTF-8, but an element with binary data must be repairable from its letter.
+// Writes the element as JSON, and adds its texts that are not UTF-8 in Base64. JSON replaces their invalid bytes, so
+// the user could otherwise not recover binary data from the letter.
 void write_with_bytes(const Shape& shape, const void* element, std::string& line) {
   write_json(shape, element, line);
   std::string texts;
@@ -106,7 +108,7 @@ class DeadLetterSink : public Operator<DeadLetterSink, Failure, Nothing> {
   }
 
  private:
-  // A pipe may mix long lines that several threads write.
+  // All sinks share this mutex, because a pipe may mix long lines that several threads write at once.
   static Mutex& letters_mutex() {
     static auto& mutex = *new Mutex;
     return mutex;
@@ -164,7 +166,8 @@ void KnownElement::write(const std::any& element, std::string& out) {
 
 }  // namespace detail
 
-// Each node gets its own stream, because nodes may run on different loops.
+// Opens the file at once, so that it is truncated only once and a bad path throws here. Each node gets its own stream,
+// because nodes may run on different loops.
 ErrorPolicy dead_letter_file(const std::string& path, DeadLetterFileOptions options) {
   const auto opened = std::make_shared<const detail::RecordFile>(detail::letters_in(path, options.truncate));
   return ErrorPolicy::dead_letter_each([opened, path] {

@@ -1,5 +1,7 @@
-// The decompressors for gzip and zstd, which the runtime finds through the weak symbol penstock_new_decompressor. A
-// file may consist of several compressed parts, as `cat a.gz b.gz` makes it.
+// Lets file sources read files that are compressed with gzip or zstd. The core of the runtime links neither library. It
+// finds these decompressors through the weak symbol penstock_new_decompressor, if the program links this library of
+// formats. runtime/sources/text/decompressor.hpp explains the interface. A file may consist of several compressed
+// parts, as `cat a.gz b.gz` makes it.
 #define ZLIB_CONST
 #include <zlib.h>
 #include <zstd.h>
@@ -84,7 +86,7 @@ class Zstd final : public Decompressor {
   ZSTD_DStream* const stream_ = ZSTD_createDStream();
   Decompressed output_{};
   bool is_complete_ = false;
-  bool has_more_ = false;
+  bool has_more_ = false;  // the last call has filled output_, so the library may hold further bytes
 };
 
 }  // namespace

@@ -47,8 +47,9 @@ FolderValue::FolderValue(const MemberShape& member, std::string_view coded, cons
     mistake_ = "column " + quoted_start(member.name) + ": " + quoted_start(text_) + " in the name of its folder " + why;
 }
 
-// The options describe the cells, and folders often have another spelling. So day=20260304 is a date even if the cells
-// count seconds.
+// Parses text_ into bytes_. The user's options describe the cells, and folders often have another spelling. So it first
+// ignores the options decimal and time_unit, then time_format too, and applies all options only if that fails. Thus
+// day=20260304 is a date even if the cells count seconds.
 Refusal FolderValue::parse(const Spelling& given) {
   if (is_null_) return optional_ != nullptr ? nullptr : "means null. To allow that, make the member a std::optional";
   if (shape_->kind == Shape::Kind::kString) return nullptr;
@@ -86,6 +87,7 @@ FolderColumns::FolderColumns(const std::string& source, const std::string& file,
   if (file.find('=') == std::string::npos) return;
   std::vector<std::string> folders = names_in_path(file);
   folders.pop_back();
+  // `first` becomes the first folder that counts as a part of the dataset.
   auto first = std::ranges::mismatch(folders, names_in_path(source)).in1;
   while (first != folders.begin() && first[-1].find('=') != std::string::npos) --first;
   for (auto folder = folders.begin(); folder != folders.end(); ++folder) {

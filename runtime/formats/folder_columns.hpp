@@ -1,5 +1,6 @@
-// Reads the columns of a dataset that are in the names of its folders, as in "day=2026-03-04/country=DE/0.csv". This is
-// known as Hive partitioning.
+// Reads the columns of a dataset that are in the names of its folders. All rows of "day=2026-03-04/country=DE/0.csv"
+// have that day and that country, so the file itself need not have these columns. This is known as Hive partitioning.
+// The sources for CSV, JSON Lines and Parquet use it to fill the members that have no column.
 #pragma once
 
 #include <cstddef>
@@ -13,15 +14,17 @@
 
 namespace penstock::detail {
 
+// The value in the name of a folder that stands for null.
 inline constexpr std::string_view kNullInFolder = "__HIVE_DEFAULT_PARTITION__";
 
-// Decodes codes such as %2F, except those below `least`.
+// Decodes codes such as %2F, as in a URL. Codes of bytes below `least` stay as they are.
 std::string without_percent_codes(std::string_view text, unsigned least = 0);
 
 // The value of one member in all records of a file. It is parsed once, and fill() copies it into each record. Call
 // check() before fill().
 class FolderValue {
  public:
+  // `coded` is the text after the = in the folder's name. `spelling` has the options for numbers and times.
   FolderValue(const MemberShape& member, std::string_view coded, const Spelling& spelling);
 
   // Throws UnreadableFile, which begins with `subject`, if the value does not fit the member.
@@ -40,8 +43,9 @@ class FolderValue {
   std::string mistake_;
 };
 
-// The values that the path of one file has for the members of a struct. All folders below the path of the source count,
-// and so do the name=value folders at its end. The innermost one wins.
+// The values that the path of one file has for the members of a struct. All name=value folders below the path of the
+// source count. So do those with which that path ends: the source "in/year=2026" gives the member `year` its value. If
+// several folders have the same name, the innermost one wins.
 class FolderColumns {
  public:
   FolderColumns() = default;

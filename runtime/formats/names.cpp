@@ -87,7 +87,8 @@ std::string quoted_start(std::string_view text) {
   return "'" + printable(text.substr(0, size)) + "...'";
 }
 
-// The signature ends like "... value.Trip::fare)}]" with g++, and like "... value.fare}]" with clang.
+// Implements the function of member_names.hpp, which finds a member's name in the signature of a function template. The
+// signature ends like "... value.Trip::fare)}]" with g++, and like "... value.fare}]" with clang.
 std::string_view member_name_in(std::string_view signature) {
   const auto in_name = [](char c) {
     return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_' || (c & 0x80) != 0;

@@ -1,5 +1,6 @@
-// Compares the names of columns and members, so that "Unit Price" matches unit_price. It also quotes users' text for
-// messages.
+// Compares the names of columns with the names of members, so that a source can read the column "Unit Price" into the
+// member unit_price. The file also has quoted_start(), which shows such a name or another text of the user in a
+// message.
 #pragma once
 
 #include <array>

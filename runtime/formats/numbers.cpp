@@ -1,3 +1,6 @@
+// read_number() first tries the usual spelling. For other texts, it removes a unit or a currency sign, finds the
+// decimal mark, and checks the *groups*, which are the digits between thousands separators. The result is a Decimal,
+// which is then stored with a check of its range.
 #include "runtime/formats/numbers.hpp"
 
 #include <fast_float/fast_float.h>
@@ -16,7 +19,7 @@ namespace {
 constexpr char kOtherDecimal[] = "is not a number with the mark that the option decimal names";
 constexpr char kOtherCurrency[] =
     "has another currency than earlier cells of its column. To drop both signs, list them in the option units";
-constexpr char kGroupMark = '_';
+constexpr char kGroupMark = '_';  // replaces the spaces and apostrophes that separate thousands
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 bool are_digits(std::string_view text) { return std::ranges::all_of(text, is_digit); }
@@ -65,7 +68,8 @@ bool take_exponent(std::string_view& text, int& exponent) {
   return true;
 }
 
-// Returns the decimal mark that the number shows, which it need not contain, or '\0'.
+// Returns the decimal mark that the number suggests, or '\0'. That is its last point or comma, unless this character
+// occurs twice. So 1.234.567 suggests a comma, although it has none.
 char shown_mark(std::string_view number) {
   const std::size_t last = number.find_last_of(".,");
   if (last == std::string_view::npos) return '\0';
@@ -74,7 +78,7 @@ char shown_mark(std::string_view number) {
 }
 
 // Parses a number with any marks. `option` is the decimal mark of the options, or '\0'. Without that option, the
-// evidence decides about a text such as 1,234.
+// evidence decides about a text such as 1,234. `is_fraction` says that the member is a float or a double.
 Refusal parse_decimal(std::string_view given, char option, bool is_fraction, DialectEvidence& evidence, Decimal& out) {
   if (given.find(kGroupMark) != std::string_view::npos) return kNoNumber;
   const std::string plain = absl::StrReplaceAll(
@@ -179,8 +183,9 @@ bool drop_unit(std::string& text, const Spelling& spelling, DialectEvidence& evi
   return true;
 }
 
-// Writes the same as to_chars() for numbers like prices, but faster. Returns null for others. Two decimals with at most
-// 15 digits never are the same double, so no other text is as short.
+// Writes numbers with at most six decimals, such as prices, faster than to_chars(). Returns the end of the text, or
+// null for other numbers. The text is the same as that of to_chars(): two numbers with at most 15 digits never are the
+// same double, so no other text for this value is as short.
 char* write_short_real(double value, char* to) {
   constexpr std::uint32_t kScale = 1'000'000;
   const double size = std::abs(value);

@@ -1,5 +1,6 @@
-// Reads numbers in the spellings of many countries, such as 1,234.5 and 1.234,5, and writes them in one. It also stores
-// numbers in members of any size, with a check of their range.
+// Converts between the text of a cell and a numeric member, for CSV and JSON. It reads the spellings of many countries,
+// such as 1,234.5 and 1.234,5, and always writes 1234.5. A member is given as an address and a Shape, which tells its
+// kind and size. The functions that read or store return a Refusal: null, or the reason why the value does not fit.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +18,8 @@ inline constexpr char kNoNumber[] = "is not a number";
 inline constexpr char kNotWhole[] = "is not a whole number";
 inline constexpr char kOutOfRange[] = "is out of the range of its member";
 
-// These two functions take shapes of the kinds kSigned, kUnsigned and kFloat.
+// These two functions take shapes of the kinds kSigned, kUnsigned and kFloat. `spelling` has the user's options.
+// `evidence` has the facts from other cells that decide what 1,234 means, and gets the facts that this text shows.
 Refusal read_number(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
                     DialectEvidence& evidence);
 void write_number(const Shape& shape, const void* from, std::string& out);

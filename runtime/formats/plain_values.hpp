@@ -1,5 +1,6 @@
-// Quick ways to read the usual spellings of values, for the batches of CSV, JSON and Parquet. If a function returns
-// false, the general read_cell() decides.
+// Quick ways to read values in their *plain*, most usual spellings, such as -12, 3.25 and 2026-03-04T10:20:30Z. The
+// readers of CSV, JSON and Parquet try them first. A result of false is no error: the caller then gives the text to
+// read_cell() (cells.hpp), which knows all spellings. A time is returned in *ticks*, the unit of its member.
 #pragma once
 
 #include <array>
@@ -15,8 +16,8 @@
 
 namespace penstock::detail {
 
-// The functions of this file may read this number of bytes after a text. Fixed sizes avoid branches that the processor
-// cannot predict.
+// The functions of this file may read this number of bytes after a text, so callers must pad their buffers. The
+// functions can then copy a fixed size, which avoids branches that the processor cannot predict.
 inline constexpr std::size_t kPlainPadding = 15;
 
 // Stores a text of at most kPlainPadding bytes. Such a string needs no memory of its own, so its constructor does not
@@ -26,6 +27,7 @@ inline constexpr std::size_t kPlainPadding = 15;
   std::construct_at(member, text.data(), kPlainPadding)->erase(text.size());
 }
 
+// Stores the text in the std::string at `to`.
 inline void store_plain_text(std::string_view text, void* to) {
   auto* const member = static_cast<std::string*>(to);
   if (text.size() <= kPlainPadding) return store_short_text(text, member);
@@ -33,7 +35,8 @@ inline void store_plain_text(std::string_view text, void* to) {
   member->append(text);  // faster than assign()
 }
 
-// Holds one to eight characters in the bytes of a word, after leading zeros, to check and convert all digits at once.
+// Checks and converts up to eight digits at once. Each byte of a 64-bit word holds one character, as the value of its
+// digit. A shorter text gets leading zeros.
 class DigitWord {
  public:
   explicit DigitWord(std::string_view text) {
@@ -42,7 +45,8 @@ class DigitWord {
   }
 
   bool has_only_digits() const { return others() == 0; }
-  // If the first other character is a point, this removes it and returns the number of characters after it.
+  // If the first character that is no digit is a point, this removes it and returns the number of characters after it.
+  // Otherwise it returns 0.
   std::size_t remove_point() {
     if (has_only_digits()) return 0;
     const int shift = std::countr_zero(others()) - 7;
@@ -61,6 +65,7 @@ class DigitWord {
  private:
   static constexpr std::uint64_t kEach = 0x0101'0101'0101'0101;
 
+  // Returns the top bit of each byte that is no digit.
   std::uint64_t others() const { return ((word_ + kEach * (0x80 - 10)) | word_) & kEach * 0x80; }
 
   std::uint64_t word_ = 0;
@@ -87,7 +92,8 @@ inline bool read_plain_integer(std::string_view text, std::int64_t& value) {
 }
 
 // Reads a number of up to eight characters after its sign. The digits and the power of ten are exact, so their quotient
-// is rounded only once.
+// is rounded only once. `has_points` says that the point is known to be the decimal mark. Without it, only integers are
+// read.
 inline bool read_short_double(std::string_view text, bool has_points, double& value) {
   static constexpr std::array<double, 16> kDivisors{1,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,
                                                     -1, -1e1, -1e2, -1e3, -1e4, -1e5, -1e6, -1e7};
@@ -101,11 +107,13 @@ inline bool read_short_double(std::string_view text, bool has_points, double& va
   return digits.has_only_digits();
 }
 
+// Whether the member is a time point with 64 bits, which the following functions need.
 inline bool is_plain_time(const Shape& shape) {
   return shape.kind == Shape::Kind::kTime && shape.size == sizeof(std::int64_t);
 }
 
-// Converts a number in the option time_unit. It refuses a time before February 1970, which may need a warning.
+// Converts a time that counts the option time_unit since 1970. It refuses a time before February 1970, because that
+// suggests a wrong unit, of which the general code may warn.
 inline bool read_plain_count(std::int64_t count, const Shape& shape, const Spelling& spelling, std::int64_t& ticks) {
   std::int64_t nanoseconds = 0;
   if (__builtin_mul_overflow(count, spelling.time_unit.count(), &nanoseconds) ||

@@ -14,7 +14,8 @@ namespace {
 
 constexpr std::string_view kUtf8Mark = "\xEF\xBB\xBF";
 
-// Rows must not be appended below the names of other columns.
+// Throws Error unless `start`, the first bytes of the file, begins with the sink's header. Otherwise rows would be
+// appended below the names of other columns.
 void check_header(const RecordFile::Setup& setup, std::string_view start) {
   if (start.starts_with(kUtf8Mark)) start.remove_prefix(kUtf8Mark.size());
   if (start.starts_with(setup.header) &&
@@ -26,7 +27,8 @@ void check_header(const RecordFile::Setup& setup, std::string_view start) {
       ". Use another file, or {.truncate = true}. With persist(), also start afresh with PENSTOCK_START_AFRESH=1");
 }
 
-// Returns the text that must come before the first record.
+// Returns the text that must come before the first record. For an empty file, that is the byte order mark and the
+// header. For another file, it is a line end if the last line lacks one.
 std::string start_of(const RecordFile::Setup& setup, const std::string& path) {
   const auto status = path == "-" ? std::nullopt : FileStamp::of_regular(path);
   if (!status || status->size == 0) {
@@ -75,7 +77,9 @@ void RecordFile::saves(SavedState& saved) {
 }
 
 void RecordFile::write(const void* record, const Token& token, const Loop* loop) {
-  std::string line = std::move(line_);  // the token of an earlier line may emit when append() releases it
+  // The buffer leaves line_, because this function can be entered again: append() may release the token of an earlier
+  // line, and that may emit.
+  std::string line = std::move(line_);
   line.clear();
   setup_.format(record, line);
   file_->append(line, setup_.end_of_line, token, setup_.buffer_bytes, loop);

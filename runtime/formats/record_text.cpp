@@ -127,7 +127,7 @@ void RecordText::refuse_other_formats(std::string_view bytes) {
   }
 }
 
-// Erases the consumed text only if the rest is smaller, so that the total cost stays linear.
+// Appends decoded text. It erases the consumed text only if the rest is no larger, so that the total cost stays linear.
 void RecordText::add(std::string_view decoded) {
   if (consumed_ >= text_.size() - consumed_) {
     text_.erase(0, consumed_);
@@ -147,8 +147,9 @@ void RecordText::add(std::string_view decoded) {
   if (text_.capacity() < text_.size() + kPadding) text_.reserve(text_.size() + kPadding);
 }
 
-// Moves a run of bytes above ASCII to the text, and guesses the encoding from it. Western text can be valid UTF-8 by
-// chance, such as "é»". So once it is Western, only the usual accents count as UTF-8.
+// Moves a *run*, a sequence of bytes above ASCII, to the text. The first run decides the encoding: the file is Western
+// if that run is short and no valid UTF-8. Western text can be valid UTF-8 by chance, such as "é»". So in a Western
+// file, a short run counts as UTF-8 only if it begins with a character of Latin-1, such as the usual accents.
 void RecordText::add_run() {
   if (run_.empty()) return;
   const bool is_short = run_.size() <= kLongestWesternRun;

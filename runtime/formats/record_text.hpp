@@ -1,5 +1,6 @@
-// Collects the text of a CSV or JSON Lines file as UTF-8, whatever the encoding of the file is. It refuses files such
-// as Excel workbooks, with advice.
+// Gives the parsers of from_csv() and from_jsonl() their text as UTF-8, whatever the encoding of the file is. If the
+// user names no encoding, it recognises UTF-16. For CSV, it also guesses whether the text is *Western*, which means
+// Windows-1252. It refuses files that are no text, such as Excel workbooks, with advice on how to read them.
 #pragma once
 
 #include <iconv.h>
@@ -22,12 +23,14 @@ class RecordText {
   // This number of bytes after the text may be read. simdjson and PlainRows need that.
   static constexpr std::size_t kPadding = 128;
 
-  // With `checks`, it notices invalid UTF-8, and reads Western text as Windows-1252 unless there is an `encoding`.
-  // Throws Error if the encoding is unknown.
+  // `subject` begins messages, and `encoding` is the user's option, which may be empty. With `checks`, it notices
+  // invalid UTF-8, and reads Western text as Windows-1252 unless there is an `encoding`. Throws Error if the encoding
+  // is unknown.
   RecordText(std::string subject, const std::string& encoding, bool checks);
 
   // Throws UnreadableFile if the file is no text.
   void append(std::string_view bytes);
+  // Says that the file has ended, so that unread() also gets the bytes that were held back.
   void end();
 
   // Returns the text that has not been consumed. The view is valid until append() or end().
@@ -45,12 +48,14 @@ class RecordText {
   // The number of appended bytes that unread() lacks, because their encoding is not decided yet.
   std::size_t pending_bytes() const { return run_.size(); }
   bool is_known_as_utf8() const { return guess_ == Guess::kOther; }
-  // Returns a counter that grows when the encoding becomes clearer.
+  // Returns 0 while the encoding is undecided, and 1 afterwards.
   unsigned changes() const { return guess_ == Guess::kNone ? 0 : 1; }
   // Drops all text, to continue in the middle of a file that was not converted so far.
   void resume(bool is_known_as_utf8);
 
  private:
+  // kNone means that the text has been ASCII so far. kOther means that it is not Western: it is UTF-8, in an encoding
+  // that the user has named, or invalid.
   enum class Guess : std::uint8_t { kNone, kWestern, kOther };
   struct Close {
     void operator()(void* converter) const { iconv_close(converter); }
@@ -65,15 +70,15 @@ class RecordText {
 
   const std::string subject_;
   const bool checks_;
-  Converter given_;
+  Converter given_;  // converts from the option encoding, or is null
   Converter western_;
   TextDecoder decoder_;
   std::string start_;        // the first bytes of the file
   std::string unconverted_;  // an incomplete character
-  std::string run_;          // bytes above ASCII whose end has not arrived
+  std::string run_;          // consecutive bytes above ASCII, which wait until their end shows their encoding
   std::string text_;
   std::size_t consumed_ = 0;
-  std::uint64_t erased_ = 0;
+  std::uint64_t erased_ = 0;  // the consumed bytes that are not in text_
   Guess guess_ = Guess::kNone;
   bool is_at_end_ = false;
   bool has_invalid_bytes_ = false;

@@ -1,5 +1,6 @@
-// Encodes the arguments of the sources and sinks of records, such as from_csv(), so that a worker can make the same
-// parser or encoder.
+// Sends the arguments of a source or sink of records, such as from_csv() or to_csv(), to a worker. The worker needs
+// them to make the same parser or encoder for its blocks. The client calls SentSettings(out).all(path, options), and
+// the worker calls SentSettings(in).all(path, options).
 #pragma once
 
 #include <string>
@@ -13,7 +14,8 @@
 namespace penstock::detail {
 
 // Either encodes or decodes values, depending on its constructor. So one list of arguments serves both directions. The
-// structured bindings list all members of the options, so that a new option cannot be forgotten.
+// structured bindings below name all members of the options, also those that are not sent. So a new option causes a
+// compile error here, and cannot be forgotten.
 class SentSettings {
  public:
   explicit SentSettings(std::string& out) : out_(&out) {}
@@ -43,6 +45,7 @@ class SentSettings {
   bool one(Size& size) { return as<std::size_t>(size); }
   bool one(Interval& interval) { return as<Duration>(interval); }
 
+  // Sends a function as the build-id of its module and an offset.
   template <class Function>
   bool one(Function*& function) {
     if (out_ != nullptr) encode_code(reinterpret_cast<const void*>(function), *out_);

@@ -1,5 +1,7 @@
-// Describes how a file spells numbers and times. A Spelling has the user's options, and a DialectEvidence has the facts
-// that the cells of a column have shown. Together they decide what a text such as 1,234 or 03/04/2026 means.
+// Describes how a file *spells* numbers and times, for the readers of records. 1,234 may be a fraction or a thousand,
+// and 03/04/2026 may be in March or in April. A Spelling has the user's options about that. A DialectEvidence has the
+// facts that other cells of the column have shown: 25/11/2026 shows that the day comes first. Together they decide what
+// such a text means. The file also has Refusal, with which readers say why they cannot read a text.
 #pragma once
 
 #include <array>
@@ -27,19 +29,21 @@ struct DialectEvidence {
   static constexpr unsigned kMonthFirst = 8;
   static constexpr unsigned kPointGroups = 1 << 4;  // a point separates thousands
   static constexpr unsigned kCommaGroups = 1 << 5;
-  static constexpr unsigned kYearMayLead = 1 << 6;    // if assumed, 17.06.09 waits for a look at its column
+  // Dates such as 17.06.09 may begin with the year. While this bit is assumed, they count as ambiguous.
+  static constexpr unsigned kYearMayLead = 1 << 6;
   static constexpr unsigned kPointFraction = 1 << 7;  // a column of integers has had a fraction
   static constexpr unsigned kCommaFraction = 1 << 8;
 
   static constexpr unsigned kSearched = 1 << 9;  // the rows ahead were seen, so other columns may decide
-  // The first four bits are multiplied by this one if they were shown before a repeated header.
+  // After a repeated header, the first four bits are multiplied by this one, which keeps them as weaker evidence.
   static constexpr unsigned kEarlier = 1 << 10;
   // Each currency sign has a bit from here on. If this bit is assumed, such signs are allowed.
   static constexpr unsigned kFirstCurrency = 1 << 14;
 
-  unsigned shown = 0;                     // the bits that cells with only one meaning have shown
-  unsigned assumed = 0;                   // the bits that decide about ambiguous cells
-  std::array<std::uint8_t, 3> date = {};  // the parts of a date like 17/06/09; the third is 0 if it must be the year
+  unsigned shown = 0;    // the bits that cells with only one meaning have shown
+  unsigned assumed = 0;  // the bits that decide about ambiguous cells
+  // The three numbers of the last date like 17/06/09, for YearFinder. The third is 0 if it must be the year.
+  std::array<std::uint8_t, 3> date = {};
 };
 
 // The user's options for the numbers and times of one column, after their check. Copies share the flag that limits
@@ -82,8 +86,8 @@ struct Spelling {
   std::shared_ptr<Warning> warning_;
 };
 
-// While it exists, Spelling::warn() on this thread only notes that it has a warning. So a reader can try a record
-// before its turn.
+// While it exists, Spelling::warn() on this thread logs nothing, and only sets has_any(). The fast paths read records
+// ahead of time. They leave a record that would warn to the ordinary path, which logs the warning in order.
 class HeldWarnings {
  public:
   HeldWarnings();
@@ -98,12 +102,14 @@ class HeldWarnings {
   bool* const outer_;
 };
 
+// Whether the user has given this column options of its own.
 bool has_own_spelling(const CsvMember& member);
 
-// Throws Error. `subject` begins the message.
+// Throws Error unless `decimal` is '.' or ','. `subject` begins the message.
 void check_decimal(const std::string& subject, char decimal);
 
-// Why a text cannot be read, as the end of a sentence that begins with the text. Null if it can.
+// The reason why a text cannot be read, such as "is not a number". A message puts the text before it. It is null if the
+// text was read.
 using Refusal = const char*;
 
 inline constexpr char kAmbiguousNumber[] =

@@ -62,6 +62,7 @@ TimeFormat::TimeFormat(const std::string& subject, std::string_view format) {
     throw Error(subject + ": time_format has a week, but not its day, such as %w: " + quoted_start(format));
 }
 
+// Notes one field, and appends it to format_ in a form that Abseil reads correctly.
 void TimeFormat::add(char field, std::string_view written) {
   has_year_ = has_year_ || is_one_of(field, "YyFDcxs");
   has_date_ = has_date_ || is_one_of(field, "mbBhdejUW");
@@ -83,7 +84,8 @@ void TimeFormat::add(char field, std::string_view written) {
                                             : std::string(written);
 }
 
-// Abseil does not tell what a zone was, so each possible piece of the text takes the place of its field.
+// Abseil does not report the text that has matched %Z. So this function tries each word of the text: it puts the word
+// into the format instead of %Z, and the word with which the text parses is the name of the zone.
 std::optional<TimeFormat::Parts> TimeFormat::parse(std::string_view text) const {
   if (text.size() > kLongestTime) return std::nullopt;
   if (!has_zone_name_) return parse_as(format_, text);
@@ -102,6 +104,8 @@ std::optional<TimeFormat::Parts> TimeFormat::parse(std::string_view text) const 
   return std::nullopt;
 }
 
+// Abseil applies the offset of %z without reporting it. So this function parses the text again, with each possible
+// offset as a literal instead of %z. The difference between the two times is the offset.
 std::optional<TimeFormat::Parts> TimeFormat::parse_as(const std::string& format, std::string_view text) const {
   const std::optional<absl::Time> time = parse_clock(format, text);
   if (!time) return std::nullopt;
@@ -115,6 +119,7 @@ std::optional<TimeFormat::Parts> TimeFormat::parse_as(const std::string& format,
   return Parts{*time, absl::ZeroDuration()};
 }
 
+// Parses the text with Abseil, and adds the day of the year (%j), which Abseil ignores.
 std::optional<absl::Time> TimeFormat::parse_clock(const std::string& format, std::string_view text) const {
   // With %H, Abseil would ignore PM.
   std::optional<absl::Time> time =

@@ -1,5 +1,6 @@
-// Reads times in the notation of strptime(), for the option time_format. Abseil does the work, but alone it would
-// ignore some fields without a message.
+// Reads times in a format that the user has given with the option time_format, such as "%d/%m/%Y %Hh%M". The notation
+// is that of strptime(). absl::ParseTime() does most of the work, but it silently ignores some fields, such as %j and
+// %Z. This class applies such fields itself, or refuses the format. times.cpp uses it.
 #pragma once
 
 #include <optional>
@@ -13,6 +14,7 @@ namespace penstock::detail {
 // A checked format, translated for Abseil. It does not change after its construction, so threads may share it.
 class TimeFormat {
  public:
+  // The content of one text. The caller applies the offset or the zone to get the true time.
   struct Parts {
     absl::Time clock;  // the date and the time as they are written, as if they were in UTC
     std::optional<absl::Duration> offset = {};
@@ -40,8 +42,8 @@ class TimeFormat {
   bool has_day_of_month_ = false;
   bool has_day_of_year_ = false;
   bool has_zone_name_ = false;
-  bool has_half_days_ = false;
-  bool counts_seconds_ = false;
+  bool has_half_days_ = false;   // the format has AM or PM
+  bool counts_seconds_ = false;  // the format has %s, the seconds since 1970
 };
 
 }  // namespace penstock::detail

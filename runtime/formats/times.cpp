@@ -1,3 +1,6 @@
+// read_time() reads a text in one of three ways. With the option time_unit, a number counts from 1970. Otherwise the
+// option time_format applies, if it is set. Without that option, WrittenTime recognises the usual spellings. In this
+// file, the *clock* is the time of day, and a *mark* is a character between the parts of a date.
 #include "runtime/formats/times.hpp"
 
 #include <algorithm>
@@ -130,7 +133,7 @@ class WrittenTime {
   std::optional<std::int64_t> offset;  // in seconds
   unsigned shown = 0;
   Refusal ambiguity = nullptr;
-  std::array<std::uint8_t, 3> parts = {};
+  std::array<std::uint8_t, 3> parts = {};  // for DialectEvidence::date
   bool has_clock = false;
 
  private:
@@ -155,6 +158,7 @@ class WrittenTime {
     return true;
   }
 
+  // Splits a date such as 20260304, all of whose digits are in year_.
   bool compact_date() {
     day_ = year_ % 100;
     month_ = year_ / 100 % 100;
@@ -210,6 +214,7 @@ class WrittenTime {
     return known == DialectEvidence::kMonthFirst;
   }
 
+  // Takes the year at the end of a date, which has two or four digits.
   bool last_year() {
     const TimeScanner::Number year = in_.number(4);
     has_short_year_ = year.digits == 2;
@@ -297,7 +302,8 @@ std::optional<WideInteger> since_1970(std::string_view text, Duration unit) {
   return is_negative ? -time : time;
 }
 
-// A time of today in a larger unit, such as seconds that are read as milliseconds, falls into January 1970.
+// Stores a time that was written as a number, and checks whether the option time_unit is plausible. It warns of a time
+// in January 1970 that would be in our years with a larger unit, as when seconds are read as milliseconds.
 Refusal store_count(WideInteger time, const Shape& shape, void* to, const Spelling& spelling) {
   constexpr WideInteger kYear1 = WideInteger{-62'135'596'800} * kSecond;
   constexpr WideInteger kYear10000 = WideInteger{253'402'300'800} * kSecond;

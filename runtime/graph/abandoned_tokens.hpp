@@ -1,5 +1,6 @@
-// Keeps the elements of windows that were never emitted from counting as done. Otherwise a source could commit them,
-// although they are in no result.
+// A token tells a source that its element is done as soon as nothing holds the token any more. But a window may be
+// destroyed with results that it has never emitted. Its elements are then in no result, so a source such as Kafka must
+// not commit them. NodePtr (node_life.cpp) therefore destroys such a node within this scope. token.cpp implements it.
 #pragma once
 
 namespace penstock::detail {

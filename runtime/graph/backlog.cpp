@@ -1,3 +1,5 @@
+// Each waiting mark has a *turn*, like a number in a queue: the count of elements that must have left before the mark
+// may pass. left() increases that count, and passes the marks whose turn has come.
 #include "penstock/detail/graph/backlog.hpp"
 
 #include <algorithm>
@@ -29,7 +31,8 @@ Backlog::~Backlog() = default;
 
 bool Backlog::left(Pass pass) {
   const bool more = --size_ > 0;
-  const Flight last = more ? Flight() : std::move(flight_);  // drain() also waits for the results of watermarks
+  // The flight lasts until this function returns, so that drain() also waits for the results of the watermarks.
+  const Flight last = more ? Flight() : std::move(flight_);
   if (marks_) ++marks_->left;
   while (marks_) {
     Marks::Waiting& first = marks_->waiting.front();
@@ -38,6 +41,7 @@ bool Backlog::left(Pass pass) {
     marks_->waiting.pop_front();
     NodeBase& node = marks_->node;
     if (marks_->waiting.empty()) marks_.reset();
+    // No emit() waits for a watermark, so it gets a delivery of its own.
     if (next.mark.is_watermark()) {
       InputTimes::pass_detached(node, [&](Delivery& own) { pass(next.mark, own); });
     } else {
@@ -60,9 +64,11 @@ void Backlog::keep(NodeBase& node, Mark mark, Delivery& delivery) {
   if (!marks_) marks_.reset(new Marks(node));
   auto& waiting = marks_->waiting;
   const std::uint64_t turn = marks_->left + size_;
+  // A watermark replaces the previous one if no element is between them.
   if (mark.is_watermark() && !waiting.empty() && waiting.back().mark.is_watermark() && waiting.back().turn == turn)
     waiting.pop_back();
-  // The end may wait for later elements, which must not overtake a barrier.
+  // In a cycle, the end may wait for elements that enter after it. A barrier or a probe goes before such an end,
+  // because those elements would otherwise overtake it.
   const bool precedes_end = (mark.is_barrier() || mark.is_probe()) && !waiting.empty() && waiting.back().mark.is_end();
   waiting.insert(waiting.end() - (precedes_end ? 1 : 0),
                  {mark, mark.is_watermark() ? Delivery() : delivery.hold(), turn});

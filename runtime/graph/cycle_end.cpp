@@ -29,7 +29,8 @@ std::atomic<bool> has_any_cycle{false};
 // decides on the loop of the first head, if that has one.
 class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
  public:
-  // Returns null if the cycle may get further elements.
+  // Finds the cycle of `node`: the nodes that are both after it and before it. Returns null if there is none, or if the
+  // cycle may get further elements from outside.
   static std::shared_ptr<CycleEnd> of(NodeBase& node, const NodeBase* input) {
     const MutexLock lock(shape_mutex());
     const std::vector<NodeBase*> after = walk(neighbours_of(node, Direction::kDown), Direction::kDown);
@@ -66,7 +67,7 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
     return !self->heads_.empty() && (input == nullptr || is_fed_by_stream) ? self : nullptr;
   }
 
-  // Returns false if the cycle has ended before.
+  // Starts the first round, unless the cycle is ending already. Returns false if the cycle has ended before.
   bool begin(Delivery& delivery) {
     const NodePtr head = heads_.front().life->pin();
     if (!head) return false;
@@ -97,6 +98,7 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
     return node.as_outlet() == nullptr && std::ranges::all_of(node.inlets(), &Upstreams::is_over);
   }
 
+  // Counts the elements and barriers that have come back so far. A round that changes this count is repeated.
   std::uint64_t returns() const {
     std::uint64_t all = 0;
     for (const Entry& entry : entries_) {
@@ -106,7 +108,7 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
   }
 
   // Considers the node for the next flush. Windows in event time come last, because other nodes may still have elements
-  // for them.
+  // for them. The flush of such a window is *final*: all later elements are late.
   void note(NodeBase& node) {
     if ((storing_ && (!is_flush_final_ || node.has_final_flush())) || !node.awaits_flush()) return;
     storing_ = node.life();
@@ -133,6 +135,8 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
                        [loop = head->loop(), decide = std::move(decide)]() mutable { loop->post(std::move(decide)); }});
   }
 
+  // Ends a round. It probes again if something has come back. Otherwise it flushes the chosen node, or ends the cycle
+  // if no node stores elements.
   void decide(Delivery& delivery) {
     if (returns() != returns_before_) return look(Mark::probe(), delivery);
     const NodePtr node = storing_ ? storing_->pin() : nullptr;

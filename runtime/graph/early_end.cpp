@@ -12,13 +12,15 @@
 namespace penstock::detail {
 namespace {
 
+// Whether the node's stream has ended, or no node downstream needs its elements. Such a node is called *unheard*.
 bool has_no_listener(NodeBase& node) {
   const auto* const outlet = node.as_outlet();
   return outlet != nullptr && !outlet->downstreams().anybody_listens();
 }
 
-// Whether the nodes without a listener lead from a source to the ended node, and do not branch. A source that has
-// emitted all of its elements has nothing to stop, but it may still wait for their tokens.
+// Whether the unheard nodes lead from a source to the ended node, and do not branch. This counts like a stopped source.
+// It covers a source that has emitted all of its elements: that has nothing to stop, but may still wait for their
+// tokens.
 bool is_only_branch_of_source(const std::vector<NodeBase*>& unheard, const NodeBase& ended) {
   const auto is_source = [](NodeBase* node) { return node->as_source() != nullptr; };
   const auto branches = [&ended](NodeBase* node) {
@@ -45,8 +47,8 @@ std::vector<NodePtr> Cancellable::mark_before(NodeBase& ended, bool stops_source
   if (!ends_early(ended)) return marked;
   std::vector<NodeBase*> unheard = walk({&ended}, Direction::kUp, has_no_listener);
   stops_source = stops_source || is_only_branch_of_source(unheard, ended);
-  // While the source continues, an earlier join needs its elements, or it would never release the tokens of its last
-  // ones.
+  // If the source continues, the search stops at a join. That join still needs its inputs, or it would never release
+  // the tokens of the last elements that it has stored.
   const auto is_in_vain = [](NodeBase& node) { return has_no_listener(node) && node.facts().role != Role::kJoin; };
   if (!stops_source) unheard = walk({&ended}, Direction::kUp, is_in_vain);
   for (NodeBase* const node : unheard) {

@@ -1,4 +1,6 @@
-// Passes an element or a mark into the node at the end of an edge, after any wait in a Sequencer.
+// The last step of an element or a mark on an edge: it enters the node at the end. Snapshots and the monitor see an
+// element during this step. Usually the sending node takes the step directly. Before a join, a Sequencer
+// (sequence/sequencer.hpp) may delay it to restore the order of elements. Both call these functions.
 #pragma once
 
 #include "penstock/detail/graph/node.hpp"
@@ -11,9 +13,9 @@ namespace penstock::detail {
 
 // Says who must see the elements of an edge, besides its node.
 struct EdgeUse {
-  bool is_recorded = false;  // the snapshots see them
-  bool is_measured = false;
-  bool is_sampled = false;
+  bool is_recorded = false;  // the node's snapshotter sees them
+  bool is_measured = false;  // the node's meter measures their passage
+  bool is_sampled = false;   // the option show_elements takes samples of them
 };
 
 // An element without its type, and the functions that push, keep or free it.
@@ -24,6 +26,7 @@ struct ElementOnEdge {
   EdgeUse use;
 };
 
+// Pushes the element into the inlet. The snapshotter refuses it if another copy of the program has taken over.
 inline void enter_element(const NodeBase& from, Upstreams& inlet, const ElementOnEdge& element, Delivery& delivery) {
   NodeBase& to = inlet.node();
   if (element.use.is_recorded && !to.snapshotter()->element_enters(inlet, from, element.value, delivery)) return;
@@ -36,7 +39,8 @@ inline void enter_element(const NodeBase& from, Upstreams& inlet, const ElementO
 }
 
 // Passes the mark into the inlet. An end on an edge of dead letters does not enter, because a dead-letter stream does
-// not end with the nodes whose errors it gets.
+// not end with the nodes whose errors it gets. Such an end may begin the end of a cycle. Otherwise its edge only stops
+// holding the watermark back.
 inline void enter_mark(NodeBase& from, Upstreams& inlet, Mark mark, bool has_dead_letters, Delivery& delivery) {
   if (!has_dead_letters || !mark.is_end()) return inlet.pass(mark, from, delivery);
   if (!end_cycle(inlet.node(), &from, delivery)) inlet.stop_counting(from, delivery);

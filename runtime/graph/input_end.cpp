@@ -9,7 +9,8 @@
 
 namespace penstock::detail {
 
-// A live stream goes on after an outage, so only a persisted one has failed then.
+// Elements that were lost in an outage make a finite input fail. A live stream continues after an outage, so it counts
+// as failed only with persist(), where the coordinator reports that it is cut short.
 InputEnd input_end_of(NodeBase& node) {
   if (node.snapshotter() != nullptr && node.snapshotter()->coordinator().is_cut_short()) return InputEnd::kFailed;
   const bool is_finite = has_finite_input(node);

@@ -1,4 +1,9 @@
-// The files that nodes read and write. No source may read a file that any node of its graph writes.
+// A source that reads "data/*.csv" while a sink of its graph writes "data/out.csv" would read its own output. To refuse
+// that, sources and sinks *declare* their files, and the functions here compare them. A sink with rolled output has
+// many files, so it declares one example and a glob for the others, and checks each further path before it uses it.
+//
+// The declarations serve two more purposes: a source learns which of its files had a failure, and unused files of dead
+// letters get truncated.
 #pragma once
 
 #include <functional>
@@ -26,12 +31,14 @@ struct NodeFiles {
 
   // A source uses this member and the next four.
   std::shared_ptr<const DeclaredInput> input = {};
+  // Whether refuse_own_output() has run for this source. From then on, sinks check their paths against `input`.
   bool is_checked = false;
   std::vector<std::pair<std::string, std::string>> outputs_of_graph = {};  // each path, and the name of its sink
-  // Each glob and the name of its sink. They are kept until the source has warned.
+  // Each glob of a sink, and the name of that sink. The list is cleared after a warning, so the source warns only once.
   std::vector<std::pair<std::string, std::string>> globs_of_graph = {};
-  // Keeps the source from moving or removing this file. An empty path stands for all that no snapshot has yet. Returns
-  // whether it knows the file. It may run on any thread.
+  // Is set by a source that moves or removes its files when they are done. A call keeps it from doing that to this
+  // file. An empty path stands for all files that no snapshot has recorded yet. Returns whether the source knows the
+  // file. It may run on any thread.
   std::function<bool(const std::string& path)> keep_file = {};
   // A sink uses the last three members. It has its own list of the inputs, because a dataset still publishes files
   // while its graph is destroyed.
@@ -40,6 +47,7 @@ struct NodeFiles {
   Inputs inputs_of_graph = {};
 };
 
+// Declares the files of a source. A sink declares its file with declare_output().
 void declare_input(NodeBase& source, DeclaredInput input);
 
 // Declares a glob for all files of a sink whose paths depend on its rows. Call it after declare_output(). The glob is
@@ -57,8 +65,9 @@ std::optional<std::string> refusal_of_link(NodeBase& source, const std::string& 
 // emit() of the source has returned long ago, so only this call tells the source.
 void keep_file_of_failure(NodeBase& node, const ElementOrigin& origin);
 
-// Truncates the unwritten files of a dead-letter stream. Call it when a node with a dead-letter stream has ended. That
-// stream has no end, so a file with the option truncate that it has not written would keep the lines of an earlier run.
+// Call it when the node `ended`, whose failures go to the stream `letters`, has ended. It empties the files of that
+// stream that have the option truncate but have got no line. A dead-letter stream has no end, so those files would
+// otherwise keep the lines of an earlier run. It does nothing with persist(), or after an incomplete input.
 void truncate_dead_letter_files(NodeBase& ended, NodeBase& letters);
 
 // Throws Error if a source would read this further file of a sink whose paths depend on its rows.

@@ -37,6 +37,8 @@ bool is_null_mark(const CsvCell& cell, const FromCsvOptions& options) {
   return std::ranges::find(options.null_marks, cell.text) != options.null_marks.end();
 }
 
+// Binds the members to columns, and derives the rules for later rows: their least length, and the key names. The key
+// names are the name of the first member that must have a column, or all names if no member must have one.
 CsvColumns::CsvColumns(const CsvSettings& settings, const CsvDialect& dialect, const CsvRow* header)
     : settings_(&settings), members_(&settings.members), dialect_(dialect) {
   const CsvMembers& members = settings.members;
@@ -52,7 +54,8 @@ CsvColumns::CsvColumns(const CsvSettings& settings, const CsvDialect& dialect, c
     names_.push_back(member.name);
   }
   std::ranges::sort(bound_, {}, &Bound::column);
-  // Some programs leave out the empty cells at the end of a row.
+  // Some programs leave out the empty cells at the end of a row. So a row may lack the last columns if their members
+  // are optional, or if they have neither a member nor a name.
   for (least_cells_ = names_.size(); least_cells_ > 0; --least_cells_) {
     const auto bound = std::ranges::find(bound_, least_cells_ - 1, &Bound::column);
     if (bound != bound_.end() ? bound->optional == nullptr : !names_[least_cells_ - 1].empty()) break;
@@ -186,7 +189,8 @@ Refusal CsvColumns::read_member(Bound& bound, const CsvCell& cell, char* to) {
   return why;
 }
 
-// Reads the cell as if no other one had shown anything.
+// Parses the cell of this column only to learn whether it is valid, and which evidence it gives. The evidence of other
+// cells is not applied, and the value is dropped.
 Refusal CsvColumns::try_cell(const Bound& bound, const CsvRow& row, DialectEvidence& evidence) const {
   if (is_text(*bound.shape) || bound.column >= row.cells.size()) return nullptr;
   const CsvCell& cell = row.cells[bound.column];

@@ -1,4 +1,12 @@
-// Matches the columns of a CSV file with the members of a struct, and reads rows into it.
+// Matches the columns of a CSV file with the members of a struct, and reads rows into that struct. The parser of
+// from_csv() (from_csv.cpp) uses it. With the header "Unit Price,id", the member unit_price is *bound* to column 0.
+//
+// A cell such as 1,234 is *ambiguous*, because countries spell numbers and dates differently. So each column collects
+// *evidence* from its other cells: 7,5 shows that the comma is the decimal mark. If the evidence does not suffice, the
+// parser searches the rows ahead for more.
+//
+// A Shape describes the type of a member. A Refusal is the reason why a cell cannot be read, or null. A member without
+// a column may get its value from the name of a folder, such as day=2026-03-04 (folder_columns.hpp).
 #pragma once
 
 #include <cstddef>
@@ -18,6 +26,7 @@ namespace penstock::detail {
 // Returns the text of a cell, which may be in `scratch`. With `has_guards`, it removes the apostrophe or ="..." with
 // which to_csv() protects a text from spreadsheets.
 std::string_view text_of(const CsvCell& cell, const CsvDialect& dialect, bool has_guards, std::string& scratch);
+// Whether the option null_marks lists the text of the cell, which then means "no value".
 bool is_null_mark(const CsvCell& cell, const FromCsvOptions& options);
 
 // The columns of one header, each bound to its member. For each column it collects a DialectEvidence, which decides
@@ -41,9 +50,11 @@ class CsvColumns {
   // The number of members that have a column, which says how well the header fits.
   std::size_t matched() const { return bound_.size(); }
   std::size_t size() const { return names_.size(); }
+  // Whether some member has a column, and each required member has a column or a folder. A member is required if it is
+  // expected in the file and is no std::optional.
   bool is_complete() const { return matched() > 0 && missing(true).empty(); }
-  // Returns the first required member without a column, or null. If the header is complete, the name of a folder has
-  // the value of that member.
+  // Returns the first required member without a column, or null. If is_complete(), that member gets its value from the
+  // name of a folder.
   const CsvMember* first_unbound() const;
   // These three functions return names for a message, or an empty text: the members without a column, all columns, and
   // a member with several columns.
@@ -60,29 +71,31 @@ class CsvColumns {
 
   // Whether the row has exactly the names of these columns.
   bool is_header(const CsvRow& row) const;
-  // Applies a quick test that every complete header passes, if it has the same separator.
+  // Tests quickly whether the row could be a further header. It is true for every complete header with this separator.
   bool may_be_header(const CsvRow& row) const;
   // Whether the row has the right length, and no cell that fails in every spelling.
   bool could_read(const CsvRow& row) const;
+  // Whether all cells of the row are empty.
   bool is_empty(const CsvRow& row) const;
   // Returns nothing if the row has the right number of cells.
   std::optional<Mistake> check_length(const CsvRow& row) const;
   // Reads a row of the right length into the record, and returns its first mistake.
   std::optional<Mistake> read(const CsvRow& row, void* record);
 
-  // Reads one row into each record, up to the first row that needs read() or may be a header. Returns their number.
+  // The fast path, in plain_columns.cpp. It reads one row into each record, and stops before the first row that needs
+  // read() or may be a header. Returns the number of rows that it has read.
   std::size_t read_plain(const PlainRows& rows, RecordSpan records);
 
-  // Notes how the row spells numbers and dates.
+  // Collects the evidence of a row that lies ahead, without reading it into a record.
   void learn_from(const CsvRow& row);
-  // Says that learn_from() has seen the rows ahead. From now on, other columns may decide for this one.
+  // Call it when learn_from() has seen the rows ahead. If this column still lacks evidence, it then follows the others.
   void end_search(std::size_t column);
   // Begins the rows after a repeated header, which may come from a file with another spelling.
   void begin_part();
   // From now on, 1.234 is a fraction unless the file shows otherwise. Returns false if that changes nothing.
   bool expect_points();
 
-  // The spelling that the file has shown, for another run.
+  // The evidence so far. A parser that continues in the middle of the file needs it, after a restart or on a worker.
   struct Learned {
     std::map<std::uint32_t, std::uint32_t> shown;  // DialectEvidence::shown, by column
     bool expects_points = false;
@@ -128,7 +141,7 @@ class CsvColumns {
   std::vector<std::string> names_;
   std::vector<Bound> bound_;
   std::vector<const FolderValue*> folder_values_;  // the values of the members without a column
-  std::size_t least_cells_ = 0;
+  std::size_t least_cells_ = 0;                    // a row with fewer cells is too short
   std::string duplicate_;
   bool quotes_all_ = false;  // the header has quotes around all cells, so "" is an empty cell like any other
   bool expects_points_ = false;

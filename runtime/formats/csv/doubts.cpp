@@ -5,7 +5,9 @@
 
 namespace penstock::detail {
 
-// Without quoting, each line must be a row. Commas and semicolons are usual in a text, so they prove less than tabs.
+// Splits the text of the row again with quoting turned off. The quotes are doubtful only if each line then fits the
+// columns. A tab or | between quotes makes the doubt likely. A comma or semicolon makes it only possible, because those
+// are usual within a text.
 Doubt doubt_of_quotes(const CsvRow& row, const CsvDialect& dialect, const CsvColumns* columns) {
   const std::size_t length = columns != nullptr ? columns->size() : row.cells.size();
   const bool is_rare_in_text = dialect.separator == '\t' || dialect.separator == '|';

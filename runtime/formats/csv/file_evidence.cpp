@@ -1,3 +1,6 @@
+// The rules, from the strongest to the weakest: a column follows its own evidence, then its evidence from before a
+// repeated header, and then the other columns and the separator. The weaker rules apply only after the parser has
+// searched the rows ahead (kSearched). A *mark* is the decimal mark, and *groups* are thousands, as in 1,234,567.
 #include "runtime/formats/csv/file_evidence.hpp"
 
 #include <algorithm>
@@ -13,7 +16,7 @@ constexpr unsigned kOrders = DialectEvidence::kDayFirst | DialectEvidence::kMont
 // Returns the one bit of the pair `both` that was shown, or 0 if none or both were.
 unsigned one_of(unsigned both, unsigned shown) { return (shown & both) == both ? 0 : shown & both; }
 
-// Returns the evidence of the rows before a repeated header, unless later rows have shown their own.
+// Returns the decimal mark and the date order from before a repeated header, each only if later rows have shown none.
 unsigned earlier_evidence(unsigned shown) {
   return (shown / DialectEvidence::kEarlier) &
          (((shown & kMarks) == 0 ? kMarks : 0) | ((shown & kOrders) == 0 ? kOrders : 0));
@@ -26,8 +29,9 @@ unsigned groups_beside(unsigned mark) {
                                            : 0;
 }
 
-// An integer has no fraction, so 12,426 has thousands. But the member may have the wrong type. So the mark must not be
-// one that the file suggests for fractions: a comma between semicolons, or a point between others.
+// Decides for a column of integers that has shown no decimal mark. An integer has no fraction, so 12,426 should mean
+// 12426. But the program may have given the member the wrong type. So a character separates thousands only if the file
+// does not suggest it as the decimal mark. A file with semicolons suggests the comma, and others suggest the point.
 unsigned assumed_for_integers(unsigned shown, const FileEvidence& file) {
   unsigned mark = one_of(kMarks, file.shown);
   unsigned groups = mark != 0               ? groups_beside(mark)
@@ -40,7 +44,8 @@ unsigned assumed_for_integers(unsigned shown, const FileEvidence& file) {
   return mark | groups;
 }
 
-// A column of nothing but 48.137 and the like may have fractions, whatever other columns do.
+// Decides for a column of reals that has shown no decimal mark: it takes the mark of the other columns. But values such
+// as 48.137 may be fractions even if other columns have decimal commas. So a point never separates thousands here.
 unsigned assumed_for_reals(const FileEvidence& file) {
   if ((file.shown & kMarks) == 0) return file.expects_points ? DialectEvidence::kPoint : 0;
   const unsigned mark = one_of(kMarks, file.shown);
@@ -81,6 +86,7 @@ void YearFinder::add(const std::array<std::uint8_t, 3>& parts) {
 
 unsigned YearFinder::shown() const {
   if (is_year_last_ || last_.most == 0) return 0;
+  // `lead` is positive if the last part seems to be the year, and negative if the first part does.
   const int lead = by_first_.is_sorted() != by_last_.is_sorted()
                        ? (by_last_.is_sorted() ? 1 : -1)
                        : (first_.most - first_.least) - (last_.most - last_.least);

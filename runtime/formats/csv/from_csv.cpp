@@ -1,4 +1,5 @@
-// The parser of from_csv(). It finds the header and the separator, and reads each row into a record.
+// The parser of from_csv(): it finds the separator and the header of one file, and reads each row into a record.
+// FileParser (file_parser.hpp) explains the overridden functions, Place, Progress, and *notes* (the saved state).
 #include "penstock/formats/from_csv.hpp"
 
 #include <algorithm>
@@ -25,9 +26,9 @@ constexpr std::size_t kSeparatorSampleBytes = std::size_t{64} << 10;
 constexpr std::size_t kLookAheadBytes = std::size_t{4} << 20;
 constexpr std::size_t kNoEnd = std::string_view::npos;
 
-// First finds the layout, which is the separator and the header. Then usual rows take the fast path of PlainRows, and
-// all others go through read_record(), which alone makes their errors. That function looks ahead to decide about an
-// ambiguous cell, and recognises the headers of appended files. Not thread-safe.
+// First finds the *layout*: the separator and the header. Then usual rows take the fast path of PlainRows. All others
+// go through read_record(), which alone makes their errors. It also looks ahead for cells that show what an ambiguous
+// one such as 1,234 means, and recognises the headers of appended files. Not thread-safe.
 class CsvParser final : public FileParser {
  public:
   explicit CsvParser(std::shared_ptr<const CsvSettings> settings)
@@ -90,7 +91,7 @@ class CsvParser final : public FileParser {
   std::uint64_t next_line() const override { return line_; }
   std::string division() const override { return division_of(options_); }
 
-  // A byte after the notes says whether a row has had several lines.
+  // The notes get one more byte: + if a row has had several lines, or else -.
   std::optional<BlockStart> block_start() override {
     if (!has_layout_ || !unread().empty() || text_.unused_bytes() != 0U || is_overlong_ || follows_return_ ||
         skips_header_)
@@ -107,14 +108,14 @@ class CsvParser final : public FileParser {
     has_long_rows_ = notes.ends_with('+');
     resume(notes.substr(0, notes.size() - 1));
   }
-  // The result never repeats: the changes only grow, or else the number of headers does.
+  // The third value never repeats: `changes` only grows, except at a new header, which increases headers_.
   Progress progress() override {
     unread();
     const std::uint64_t changes = (columns_ ? columns_->changes() : 0) + text_.changes() + (has_long_rows_ ? 1 : 0);
     return {text_.unread().size() + text_.pending_bytes(), line_, (headers_ << 32) + changes};
   }
 
-  // The struct may have other members by now, so they are matched with the header again.
+  // A newer program may have other members in its struct, so this matches them with the saved header again.
   void resume(std::string_view bytes) override {
     CsvNotes notes{};
     if (!decode_error(bytes, notes).empty()) throw Error("its position cannot be decoded");
@@ -137,9 +138,9 @@ class CsvParser final : public FileParser {
   }
 
  private:
-  enum class Outcome : std::uint8_t { kRead, kSkipped, kWaits };
+  enum class Outcome : std::uint8_t { kRead, kSkipped, kWaits };  // kWaits means that more text is needed
 
-  bool may_wait() const { return !is_paused_ && !text_.is_at_end(); }
+  bool may_wait() const { return !is_paused_ && !text_.is_at_end(); }  // whether more text will come soon
   std::string notes(std::uint64_t line) const {
     std::string bytes;
     encode(CsvNotes{header_, dialect_.separator, line, follows_return_, is_overlong_, skips_header_,
@@ -157,7 +158,6 @@ class CsvParser final : public FileParser {
   }
 
   // ---- lines and rows
-
   // Returns the text from the start of the next line. It is empty while the rest of a long line is being skipped.
   std::string_view unread() {
     if (is_overlong_) consume_line(text_.unread());
@@ -168,7 +168,7 @@ class CsvParser final : public FileParser {
     return text_.unread();
   }
 
-  // Returns the line, or as much of it as has arrived.
+  // Consumes the first line of the text, or as much of it as has arrived, and returns it without its line end.
   std::string_view consume_line(std::string_view text) {
     const std::size_t size = size_of_line(text);
     is_overlong_ = size == kNoEnd && !text_.is_at_end();
@@ -249,7 +249,7 @@ class CsvParser final : public FileParser {
            (text_.is_at_end() || text.size() > options_.max_record_bytes || size_of_line(text) != kNoEnd);
   }
 
-  // Excel reads the separator from a first line such as "sep=;".
+  // Skips the lines of skip_rows, and Excel's first line "sep=;". Returns false if more text is needed.
   bool skip_first_lines() {
     for (std::string_view text; has_line(text = unread()); consume_line(text)) {
       if (line_ <= options_.skip_rows) continue;
@@ -301,7 +301,7 @@ class CsvParser final : public FileParser {
       if (found && (!best_ || fits_better(found->columns, *best_))) best_ = std::move(found->columns);
       if (candidates_ > kMostLinesAboveHeader) refuse_header(*best_, "the file");
     }
-    // A tail cannot wait for the end of the file.
+    // With the option tail, the file never ends. So a pause after several rows without a header is an error too.
     if (best_ && (text_.is_at_end() || (is_paused_ && candidates_ > 1 && best_->size() > 1)))
       refuse_header(*best_, "the file");
     if (has_open_quote_ && text_.is_at_end())
@@ -338,7 +338,7 @@ class CsvParser final : public FileParser {
                  : "Give from_csv() a list of columns, or set the option header, separator or skip_rows"));
   }
 
-  // Returns whether the row was a header. Later rows would be misread under the old one.
+  // Consumes row_ and returns true if it is the header of an appended file. `fails` says that it is no valid record.
   bool take_later_header(bool fails, void* record) {
     using Is = LaterHeader::Kind;
     if (!fails && row_.cells.size() > 1 && !columns_->may_be_header(row_)) return false;
@@ -373,7 +373,7 @@ class CsvParser final : public FileParser {
     }
   }
 
-  std::size_t split_plain(std::size_t most) {
+  std::size_t split_plain(std::size_t most) {  // returns the number of usual rows that the fast path can take
     if (!has_layout_ || !columns_ || skips_header_ || tried_bytes_ > 0 || text_.has_invalid_bytes()) return 0;
     const std::string_view text = unread();
     plain_start_ = text_.position();
@@ -381,7 +381,7 @@ class CsvParser final : public FileParser {
     return plain_.split(text, dialect_, {columns_->size(), most, options_.max_record_bytes});
   }
 
-  void check_quotes() {
+  void check_quotes() {  // warns or fails if the quotes of row_ seem to be misread
     if ((row_.has_text_after_quote && columns_) || has_escaped_quotes(row_, dialect_))
       fail_row({"", "text follows the closing quote of a cell. Write a quote in a cell as \"\""});
     const Doubt doubt =
@@ -392,7 +392,7 @@ class CsvParser final : public FileParser {
     doubt == Doubt::kLikely ? fail_row({"", why}) : warn_once("quotes", this_line() + ": " + why);
   }
 
-  // Many values begin with a hyphen, so the advice must not suggest it for the option comment.
+  // Warns or fails if row_ looks like a comment. The advice never suggests '-', with which many values begin.
   void check_comment() {
     const Doubt doubt = options_.comment ? Doubt::kNone : doubt_of_comment(row_, *columns_);
     if (doubt == Doubt::kNone) return;
@@ -468,26 +468,26 @@ class CsvParser final : public FileParser {
   CsvDialect dialect_;  // its separator is 0 until it is known
   PlainRows plain_;
   std::uint64_t plain_start_ = 0;  // the position of the text of plain_
-  std::size_t plain_passed_ = 0;
+  std::size_t plain_passed_ = 0;   // the rows of plain_ that advance() has consumed
   CsvRow row_;
   std::uint64_t line_ = 1;
   std::size_t tried_bytes_ = 0;  // the size of the text in which a row was incomplete
-  bool follows_return_ = false;
-  bool is_overlong_ = false;
+  bool follows_return_ = false;  // the last line has ended with \r, so a \n that follows is skipped
+  bool is_overlong_ = false;     // the rest of a line that is too long is being skipped
   bool is_paused_ = false;
   bool has_long_rows_ = false;  // a row has had line breaks in its cells
 
   bool has_layout_ = false;
-  bool skips_header_;
+  bool skips_header_;               // the records are vectors of cells, and the header has not been skipped yet
   std::optional<CsvColumns> best_;  // the row that resembles a header most
-  std::size_t candidates_ = 0;
-  bool has_open_quote_ = false;  // a line that may have been the header has an open quote
+  std::size_t candidates_ = 0;      // the rows that were tried as the header in vain
+  bool has_open_quote_ = false;     // a line that may have been the header has an open quote
 
   std::string header_;
-  std::uint64_t headers_ = 0;
+  std::uint64_t headers_ = 0;  // the number of headers that were accepted
   std::optional<CsvColumns> columns_;
-  std::uint64_t looked_to_ = 0;
-  std::set<std::string_view> warned_;
+  std::uint64_t looked_to_ = 0;        // the position up to which look_ahead() has searched
+  std::set<std::string_view> warned_;  // the kinds of warnings that were logged
 };
 
 }  // namespace

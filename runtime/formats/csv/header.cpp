@@ -14,7 +14,7 @@ namespace {
 
 using HeaderKind = LaterHeader::Kind;
 
-// Compares a row with the header before it.
+// Measures how much a row (`other`) looks like the present header (`current`), by the names that they share.
 struct Resemblance {
   Resemblance(const CsvColumns& other, const CsvColumns& current) {
     std::unordered_map<std::string, std::size_t> columns;
@@ -37,14 +37,16 @@ struct Resemblance {
     is_most = 2 * known >= std::min(other.size(), current.size()) || other.matched() >= current.matched();
   }
 
-  std::size_t known = 0;  // cells that are names of columns or members
-  bool has_moved = false;
+  std::size_t known = 0;   // cells that are names of columns or members
+  bool has_moved = false;  // a known name is in another column than before
+  // Whether the known names are at least half of the shorter row, or the row matches as many members as the header.
   bool is_most = false;
-  bool has_number = false;  // one of the cells that are no known names is a number
-  bool has_only_words = true;
+  bool has_number = false;     // one of the cells that are no known names is a number
+  bool has_only_words = true;  // none of those cells is empty, has a digit, or is a mark such as N/A
 };
 
-// `cat` puts a header at the end of a row if the file before it lacks its last line end.
+// Whether the line is a record that is directly followed by a header with another order. `cat` puts a header at the end
+// of a row if the file before it lacks its last line end.
 bool ends_with_other_header(const CsvColumns& current, const CsvRow& row, const Resemblance& like) {
   const std::vector<std::string>& names = current.names();
   if (names.size() < 2 || row.cells.size() != 2 * names.size() - 1 || like.known != names.size() - 1) return false;
@@ -54,7 +56,9 @@ bool ends_with_other_header(const CsvColumns& current, const CsvRow& row, const 
          std::ranges::any_of(names, [&](const std::string& name) { return is_same(rest.back(), name); });
 }
 
-// A single name may be a value, as in "Total,3". And a row that is a valid record is never certain to be a header.
+// Decides whether a row that differs from the present header is a new one. `fails` says that it is no valid record, and
+// `is_expected` that the option further_headers is true. A single known name proves little, because it may be a value,
+// as in "Total,3". Without the option, a valid record is never certain to be a header.
 HeaderKind kind_of(const CsvColumns& other, const Resemblance& like, bool fails, bool is_expected) {
   if (!like.is_most || like.has_number || like.known == 0) return HeaderKind::kNone;
   if (like.known == 1 && other.size() == 1)

@@ -1,5 +1,10 @@
-// The fast path of CsvColumns: reads plain rows (plain_rows.hpp) into a batch of records, one column after the other.
-// It stops before a cell that fails, warns or adds evidence, and leaves that row to CsvColumns::read().
+// The fast path of from_csv(), which implements CsvColumns::read_plain(). It reads *plain* rows, which are single lines
+// with the right number of cells (plain_rows.hpp), into a batch of records. It fills one member of all records before
+// the next, so it chooses a *shortcut* once per column: a small parser for the usual spelling of the member's type.
+//
+// Errors, warnings and *evidence* must arise in the order of the rows. Evidence is a fact about the spelling that
+// affects other cells, as 7,5 shows a decimal comma. So the batch ends before a cell that fails, warns or adds
+// evidence, and CsvColumns::read() handles that row.
 #include <fast_float/fast_float.h>
 
 #include <cmath>
@@ -21,6 +26,7 @@ bool store_plain(T value, void* to) {
   return true;
 }
 
+// Reads a finite real number with a decimal point, for the cases that read_short_double() does not take.
 template <class Real>
 [[gnu::noinline]] bool read_long_real(std::string_view text, void* to) {
   Real value = 0;
@@ -28,6 +34,7 @@ template <class Real>
   return end == text.end() && error == std::errc() && std::isfinite(value) && store_plain(value, to);
 }
 
+// Gives a std::optional member a default value, and returns the address of that value.
 void* emplace_in(const Shape& optional, void* member) {
   void* value = nullptr;
   optional.add(member, [&value](void*, void* item) { value = item; });
@@ -36,8 +43,8 @@ void* emplace_in(const Shape& optional, void* member) {
 
 }  // namespace
 
-// Reads a cell without a shortcut. Returns false if it fails, warns or shows how the file spells its values, because
-// such a cell must wait for its turn.
+// Reads a cell with the general code, but logs nothing and keeps no evidence. Returns false if the cell fails, would
+// warn or adds evidence.
 bool CsvColumns::read_quietly(Bound& bound, std::string_view raw, char* to) {
   const HeldWarnings warnings;
   const DialectEvidence before = bound.evidence;
@@ -45,8 +52,8 @@ bool CsvColumns::read_quietly(Bound& bound, std::string_view raw, char* to) {
   return std::exchange(bound.evidence, before).shown == before.shown && is_read && !warnings.has_any();
 }
 
-// Reads one column, and returns the number of rows that it has read. The shortcut gets the text without its outer
-// quotes, unless that text is empty.
+// Reads one column, and returns the number of rows that it has read. Each cell that is not empty goes to the shortcut,
+// without its outer quotes. Empty cells, and those for which the shortcut returns false, go to read_quietly().
 template <class Shortcut>
 std::size_t CsvColumns::read_cells(Bound& bound, PlainRows::Column cells, RecordSpan members, Shortcut shortcut) {
   const int quote = dialect_.quote;
@@ -61,6 +68,7 @@ std::size_t CsvColumns::read_cells(Bound& bound, PlainRows::Column cells, Record
   return members.count;
 }
 
+// Chooses the shortcut for the type of the member, and reads the column with it.
 std::size_t CsvColumns::read_column(Bound& bound, const PlainRows& rows, RecordSpan members) {
   using Is = Shape::Kind;
   const Shape& shape = *bound.shape;
@@ -104,6 +112,7 @@ std::size_t CsvColumns::read_column(Bound& bound, const PlainRows& rows, RecordS
 }
 
 std::size_t CsvColumns::read_plain(const PlainRows& rows, RecordSpan records) {
+  // If all members are texts, a further header would not fail. So the batch ends before any row that may be a header.
   for (std::size_t column = 0; has_only_text_ && !key_names_.empty() && column < size(); ++column) {
     for (std::size_t row = 0; row < records.count; ++row) {
       if (is_key_name(PlainRows::cell_of(rows.column(column)[row], dialect_).text)) records.count = row;

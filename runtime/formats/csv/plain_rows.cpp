@@ -1,3 +1,6 @@
+// The scan takes the text in *steps* of 64 bytes. For each special character, it makes a mask with one bit per byte.
+// Operations on these masks give the ends of the cells, and the *stops*: bytes that a plain row cannot have. The scan
+// records the ends before the first stop, and checks each row at its line end.
 #include "runtime/formats/csv/plain_rows.hpp"
 
 #ifdef __SSE2__
@@ -80,6 +83,8 @@ class QuoteTracker {
   ByteMask has_ended_ = 1;
 };
 
+// Returns false for a row that the general code must see. It may be empty or a comment, or begins with a space, Ctrl-Z
+// or a byte order mark.
 [[gnu::always_inline]] inline bool begins_plainly(std::string_view row, const CsvDialect& dialect) {
   if (row.empty() || row[0] == dialect.comment) return false;
   const auto is_content = [&dialect](char c) {
@@ -101,8 +106,8 @@ CsvScan& csv_scan() {
 
 template <class Bytes>
 std::size_t PlainRows::scan(std::string_view text, const CsvDialect dialect, const Limits limits) {
-  std::uint32_t* row = starts_.data();
-  std::uint32_t* last = row;
+  std::uint32_t* row = starts_.data();  // the first entry of the present row
+  std::uint32_t* last = row;            // the entry that was written last
   std::size_t rows = 0;
   *row = 0;
   QuoteTracker quotes;
@@ -137,7 +142,7 @@ std::size_t PlainRows::scan(std::string_view text, const CsvDialect dialect, con
 }
 
 std::size_t PlainRows::split(std::string_view text, const CsvDialect& dialect, const Limits& limits) {
-  // A first line such as "sep=;" may name any separator.
+  // The separator can equal the quote, because a first line such as "sep=;" may name any character.
   if (csv_scan() == CsvScan::kNone || dialect.separator == dialect.quote) return 0;
   text = text.substr(0, kMostScannedBytes);
   text_ = text.data();

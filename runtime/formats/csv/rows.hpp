@@ -1,5 +1,5 @@
-// Splits the text of a CSV file into rows and cells. This is the general way, which handles every row. plain_rows.hpp
-// has a faster way for the usual ones.
+// Splits the text of a CSV file into rows and cells, for from_csv(). This is the general way, which handles every row,
+// also those with escapes or with line breaks between quotes. plain_rows.hpp has a faster way for the usual ones.
 #pragma once
 
 #include <cstddef>
@@ -35,9 +35,10 @@ struct CsvDialect {
 struct CsvCell {
   std::string_view text;  // without the quotes around it
   bool is_quoted = false;
-  bool has_quotes = false;  // `text` contains "" for each quote or has escapes, or continues after the closing quote
+  // Whether `text` differs from the value: it has doubled quotes or escapes, or continues after the closing quote.
+  bool has_quotes = false;
 
-  // Returns the text without doubled quotes and escapes. It may be in `scratch`.
+  // Returns the text with its doubled quotes and escapes resolved. The result may refer to `scratch`.
   std::string_view plain(const CsvDialect& dialect, std::string& scratch) const {
     return has_quotes ? unquoted(dialect, scratch) : text;
   }
@@ -54,16 +55,16 @@ struct CsvRow {
     kOpenQuote,   // the text ends in quotes, or a quote in a later line does not end the cell
   };
 
-  // Splits the first row of the text. With `is_last`, the end of the text ends the row. It drops the marks that begin
-  // or end a file, because files may have been joined.
+  // Splits the first row of `all`. With `is_last`, the end of the text ends the row. It drops a byte order mark and
+  // Ctrl-Z before any row, because files may have been joined. It also drops Ctrl-Z at the end of the last text.
   End split(std::string_view all, const CsvDialect& dialect, bool is_last);
 
   // The following members are valid after split() has returned kWhole.
   std::vector<CsvCell> cells;
-  std::string_view text;        // without the line end
-  std::size_t size = 0;         // with the line end, but without the \n of \r\n
-  std::size_t line_breaks = 0;  // the line breaks within cells
-  bool has_text_after_quote = false;
+  std::string_view text;              // without the line end
+  std::size_t size = 0;               // with the line end, but without the \n of \r\n
+  std::size_t line_breaks = 0;        // the line breaks within cells
+  bool has_text_after_quote = false;  // a cell is like "a"b
 };
 
 // Returns the size of the first line including one \r or \n, or npos if it has no end.

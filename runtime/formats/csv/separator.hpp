@@ -1,5 +1,6 @@
-// Checks the separator and the other special characters that the options of CSV name, and finds the separator of a file
-// whose columns have no known names.
+// Chooses the characters that structure a CSV file. It checks the separator, quote, escape and comment that the user's
+// options name. It also guesses the separator from a sample of rows. from_csv() needs that guess if it cannot recognise
+// the separator by the names in a header: the file has no header, or the records are vectors of cells.
 #pragma once
 
 #include <string>
@@ -10,8 +11,8 @@
 
 namespace penstock::detail {
 
-// The usual separators, in the order in which they are preferred. A comma is also a decimal mark, so the others say
-// more.
+// The usual separators. If several fit a file equally well, the first one wins. The tab and the semicolon come before
+// the comma, because commas also occur as decimal marks.
 inline constexpr std::string_view kSeparators = "\t;,|";
 
 struct SeparatorGuess {

@@ -45,7 +45,8 @@ std::string division_of(const FromCsvOptions& options) {
 }
 
 // Implements the function that penstock/formats/from_csv.hpp declares. It checks the options, and makes a setup whose
-// parsers read CSV.
+// parsers read CSV. `unlisted` has the members of the struct under their own names, if the user has given a list of
+// columns. Those that the list lacks are added.
 FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMembers& unlisted,
                     const FromCsvOptions& options, void (*renew)(void* record)) {
   FileSetup setup{"from_csv", path, {}, options.tail, options.from_end, options.poll_interval, options.loop, true};

@@ -1,4 +1,5 @@
-// The arguments of from_csv(), which the parsers of all its files share.
+// Holds the arguments of one call of from_csv(), which the parsers of all its files need. settings.cpp checks these
+// arguments, and sends them to workers that parse blocks. from_csv.cpp has the parser.
 #pragma once
 
 #include <memory>
@@ -18,16 +19,18 @@ struct CsvSettings {
   // Returns the members as shapes, whose names refer to `members`.
   std::vector<MemberShape> shapes() const;
 
-  RecordOrigin origin;
-  CsvMembers members;  // empty if the records are vectors of cells
+  RecordOrigin origin;  // names the source and the file in messages
+  CsvMembers members;   // empty if the records are vectors of cells
   FromCsvOptions options;
   void (*renew)(void* record) = nullptr;  // replaces the record with a default one
-  std::vector<Spelling> spellings = {};   // one for each member
-  FolderColumns folders = {};
+  // Each member has a Spelling, which has the options for its numbers and times.
+  std::vector<Spelling> spellings = {};
+  FolderColumns folders = {};  // the values that members get from folders such as day=2026-03-04
 };
 
 std::unique_ptr<FileParser> make_csv_parser(std::shared_ptr<const CsvSettings> settings);
-// Describes the options that decide which lines are records: see FileParser::division().
+// Returns the options that decide which lines are records, as a text. A restart may find its position by counting
+// records, so these options must not change then. See FileParser::division().
 std::string division_of(const FromCsvOptions& options);
 
 }  // namespace penstock::detail

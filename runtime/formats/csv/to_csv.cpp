@@ -1,5 +1,7 @@
-// Formats the rows of to_csv(). Quotes and guards are chosen so that from_csv() reads the same values back, and a
-// spreadsheet runs no text as a formula.
+// Turns the records of to_csv() into lines of text, in the client or on a worker. from_csv() must read the same values
+// back, and a spreadsheet must not run a text as a formula. So a text such as =1+2 gets a *guard*, which is an
+// apostrophe before it. With the option keep_text, a text such as 007 is written as the formula ="007", so that a
+// spreadsheet keeps its zeros.
 #include "penstock/formats/to_csv.hpp"
 
 #include <algorithm>
@@ -33,15 +35,16 @@ bool looks_like_number(std::string_view text) {
           text.rfind('-') == 0);
 }
 
-// Records that are vectors of cells have their numbers as text too. Those need no quotes if a spreadsheet shows them as
-// they are.
+// Whether a spreadsheet shows this number unchanged: it has no leading zero, and not too many digits. Records that are
+// vectors of cells have their numbers as texts, and these need no quotes if they are plain.
 bool is_plain_number(std::string_view text) {
   if (text.starts_with('-')) text.remove_prefix(1);
   return text.size() <= kExactDigits && text.find_first_not_of("0123456789.") == std::string_view::npos &&
          (!text.starts_with('0') || text.size() == 1 || text[1] == '.');
 }
 
-// Spreadsheets also convert texts such as 3/4, MAR1 and true.
+// Whether the option keep_text writes this text as a formula. A spreadsheet might convert any text with a digit, such
+// as 3/4 or MAR1, and true and false. But a formula cannot hold a long text, a quote or a line break.
 bool may_be_converted(std::string_view text) {
   const absl::string_view word(text.data(), text.size());
   return (has_digit(text) || absl::EqualsIgnoreCase(word, "true") || absl::EqualsIgnoreCase(word, "false")) &&
@@ -89,7 +92,8 @@ class CsvWriter {
   }
 
  private:
-  // These bits are the classes of a byte in classes_.
+  // classes_ has these bits for each value of a byte. A text with a kQuoted byte needs quotes. A text needs the full
+  // rules of write_string() if it has a kRare byte, or begins with a kRareAtStart byte.
   static constexpr std::uint8_t kNotInNumber = 1;
   static constexpr std::uint8_t kQuoted = 2;
   static constexpr std::uint8_t kRare = 4;
@@ -138,7 +142,8 @@ class CsvWriter {
     return true;
   }
 
-  // A reader could take a # for a comment, and Ctrl-Z for the end of the file.
+  // Writes the cell of a text. `quotes_empty` writes an empty text as "", where an empty cell would mean no value or no
+  // row. A text gets quotes if a reader could take it for a number, a comment (#) or the end of the file (Ctrl-Z).
   void write_string(std::string_view text, bool quotes_empty, std::string& line) const {
     if (write_usual_string(text, line)) return;
     if (!is_utf8(text)) return write_string(valid_utf8(text), quotes_empty, line);
@@ -151,7 +156,8 @@ class CsvWriter {
     write_text(text, needs_quotes, line);
   }
 
-  // A text with any usual separator gets quotes, because a spreadsheet may split the row at another one than ours.
+  // Writes a text, with its guard and quotes if it needs them. A text with any usual separator gets quotes, because a
+  // spreadsheet may split the row at another separator than ours.
   void write_text(std::string_view text, bool needs_quotes, std::string& line) const {
     if (!is_utf8(text)) return write_text(valid_utf8(text), needs_quotes, line);
     const bool has_guard = options_.guard_formulas && needs_guard(text);
@@ -182,12 +188,14 @@ class CsvWriter {
   std::size_t begin_ = 0;  // the start of the present row, which may follow others in the output
 };
 
+// Encodes or decodes the arguments that a worker needs to make the same CsvWriter.
 bool send_csv_writer(SentSettings sent, CsvMembers& members, ToCsvOptions& options) {
   auto& [truncate, header, separator, decimal, guard_formulas, byte_order_mark, end_of_line, buffer_bytes, keep_text] =
       options;
   return sent.all(members, separator, decimal, guard_formulas, end_of_line, keep_text);
 }
 
+// Makes the encoder on a worker, from the bytes that `describe` of csv_file() has written.
 SinkEncoder read_csv_encoder(Decoder& in) {
   CsvMembers members;
   ToCsvOptions options;
@@ -197,6 +205,7 @@ SinkEncoder read_csv_encoder(Decoder& in) {
 
 }  // namespace
 
+// Implements the helper of csv_members_of() in penstock/formats/column.hpp.
 void add_csv_member(CsvMembers& members, const MemberShape& member, ShapeOf shape, bool is_expected) {
   members.push_back({std::string(member.name), shape, member.offset, is_expected});
 }

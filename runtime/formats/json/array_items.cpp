@@ -4,7 +4,8 @@
 
 namespace penstock::detail {
 
-// A log may begin with a line such as "[INFO] starting", which must fail alone.
+// A [ alone does not suffice: a { or ] must follow. A log may begin with a line such as "[INFO] starting", and then
+// only that line must fail.
 std::optional<bool> begins_with_array(std::string_view text, bool is_last) {
   constexpr std::size_t kLongestStart = 4096;
   constexpr std::string_view kSpaces = " \t\r\n";
@@ -29,7 +30,7 @@ std::size_t ArrayItems::skip_gap(std::string_view text) {
   return at;
 }
 
-// No valid string has a line break. So a missing quote affects only its own line.
+// A line break ends a string here, because no valid string has one. So a missing quote affects only its own line.
 std::size_t ArrayItems::scan(std::string_view text) {
   for (std::size_t at = 0; at < text.size(); ++at) {
     const char c = text[at];

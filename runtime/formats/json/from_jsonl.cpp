@@ -1,4 +1,6 @@
-// The parser of from_jsonl(). It divides a file into records, and passes each to a JsonReader.
+// Implements from_jsonl(). Its parser divides a file into records, and passes each to a JsonReader, which fills the
+// user's struct. FileParser (file_parser.hpp) explains the overridden functions, and their types Place, BlockStart and
+// Progress. The end of this file makes the FileSetup, with which the source and workers create such parsers.
 #include "penstock/formats/from_jsonl.hpp"
 
 #include <algorithm>
@@ -58,6 +60,8 @@ class JsonlParser final : public FileParser {
     return false;
   }
 
+  // The fast path. It does not run while missing_ watches the keys of the first records, because only next() reports
+  // them.
   std::size_t peek(RecordBatch& batch) override {
     const bool looks_at_keys = missing_.is_watching() && settings_->shape.kind == Shape::Kind::kStruct;
     if (items_ || line_end_ != '\n' || is_overlong_ || searched_ > 0 || looks_at_keys) return 0;
@@ -111,6 +115,7 @@ class JsonlParser final : public FileParser {
   }
 
  private:
+  // The state with which a restart continues in the middle of the file: line_, line_end_ and is_overlong_.
   using Notes = std::tuple<std::uint64_t, std::uint8_t, bool>;
   // In the notes of a Place, these characters replace the line end if the file has an array.
   static constexpr char kInArray = '[';
@@ -143,6 +148,7 @@ class JsonlParser final : public FileParser {
     text_.consume(text.size());
   }
 
+  // Consumes and returns the next item of the array. Returns nothing if more text is needed.
   std::optional<std::string_view> next_item() {
     for (;;) {
       consume_counting_lines(text_.unread().substr(0, items_->skip_gap(text_.unread())));
@@ -165,7 +171,8 @@ class JsonlParser final : public FileParser {
     return std::nullopt;
   }
 
-  // A \r is white space in JSON. So it ends lines only in a file whose first line it ends.
+  // Returns the position of the next line end, or npos. A \r is white space in JSON. So a lone \r ends lines only if it
+  // has ended the first line of the file.
   std::size_t find_end(std::string_view text) {
     if (line_end_ == '\0') {
       const std::size_t first = text.find_first_of("\r\n", searched_);
@@ -176,6 +183,7 @@ class JsonlParser final : public FileParser {
     return line_end_ == '\n' ? text.find('\n', searched_) : text.find_first_of("\r\n", searched_);
   }
 
+  // Consumes and returns the next line. Returns nothing if more text is needed.
   std::optional<std::string_view> take_line() {
     for (;;) {
       const std::string_view text = text_.unread();
@@ -199,13 +207,13 @@ class JsonlParser final : public FileParser {
   RecordText text_;
   PeekedLines lines_;
   JsonReader reader_;
-  MissingKeys missing_;
+  MissingKeys missing_;              // notices optional members that no record has a key for
   std::optional<ArrayItems> items_;  // is set if the file begins with an array
-  std::uint64_t item_line_ = 1;
-  std::uint64_t line_ = 0;
-  std::size_t searched_ = 0;  // no record ends before this position of the unread text
-  char line_end_ = '\0';
-  bool is_overlong_ = false;  // the rest of a line is being skipped
+  std::uint64_t item_line_ = 1;      // the line where the last item begins
+  std::uint64_t line_ = 0;           // the number of lines that were consumed
+  std::size_t searched_ = 0;         // no record ends before this position of the unread text
+  char line_end_ = '\0';             // '\n' or '\r', once the first line has ended
+  bool is_overlong_ = false;         // the rest of a line is being skipped
 };
 
 // Makes the setup on a worker, from the bytes of FileSetup::describe.

@@ -1,5 +1,6 @@
-// Applies the user's list of keys and options to the struct that JSON is read into, and notices keys that seem to be
-// misnamed.
+// Connects the keys of JSON objects with the members of the user's struct, for from_jsonl() and parse_json_with().
+// JsonKeys applies the user's list of other names, such as {{"@t", &Entry::time}}, and the options for numbers and
+// times. MissingKeys warns if the user seems to have forgotten such a name.
 #pragma once
 
 #include <cstddef>
@@ -18,6 +19,7 @@ namespace penstock::detail {
 class JsonKeys {
  public:
   JsonKeys() = default;
+  // `listed` is the user's list of keys, and `subject` begins messages. With `warns`, suspicious values are logged.
   // Throws Error for invalid options, or if `shape` is no struct with the listed members.
   template <class Options>
   JsonKeys(const std::string& subject, const Shape& shape, const CsvMembers& listed, const Options& options, bool warns)
@@ -28,12 +30,14 @@ class JsonKeys {
   JsonKeys(const JsonKeys&) = delete;
   JsonKeys& operator=(const JsonKeys&) = delete;
 
+  // Returns the options for numbers and times that apply to all members without options of their own.
   const Spelling& usual() const { return usual_; }
   // Returns the members of the struct under the names of their keys, without the member of the option file_name.
   std::span<const MemberShape> members(const Shape& shape) const {
     return members_.empty() ? shape.members() : members_;
   }
   const Spelling& spelling(std::size_t member) const { return spellings_.empty() ? usual_ : spellings_[member]; }
+  // Returns the values that the members get from folders such as day=2026-03-04 in the path of `file`.
   FolderColumns in_folders(const Shape& shape, const std::string& source, const std::string& file) const;
 
  private:
@@ -42,8 +46,8 @@ class JsonKeys {
   void rename(const std::string& subject, const Shape& shape, const CsvMember& key, Spelling spelling);
 
   Spelling usual_;
-  CsvMembers listed_;  // owns the names to which members_ refers
-  std::vector<MemberShape> members_;
+  CsvMembers listed_;                 // owns the names to which members_ refers
+  std::vector<MemberShape> members_;  // empty unless a member is renamed or left out
   std::vector<Spelling> spellings_;
 };
 
@@ -56,8 +60,9 @@ class MissingKeys {
   bool is_watching() const { return records_ < kWatchedRecords; }
   // Counts a record. `found` has a bit for each member that the record had.
   void add_record(std::uint64_t found);
+  // Notes a key that matches no member.
   void add_unused(std::string_view key);
-  // Returns a warning or an empty text, and stops watching.
+  // Stops watching. Returns a warning if some member was in no record and some key was unused, or else an empty text.
   std::string finish(std::span<const MemberShape> members);
 
  private:

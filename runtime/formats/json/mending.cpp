@@ -9,7 +9,8 @@ constexpr std::size_t kEscapeBytes = 6;
 constexpr unsigned kHighHalf = 0xD800;
 constexpr unsigned kLowHalf = 0xDC00;
 
-// Returns the upper six bits of the code in an escape such as \ud83d, or 0.
+// Returns the upper six bits of the code in an escape such as \ud83d, or 0 if the text begins with no such escape.
+// These bits tell whether the code is the high or the low half of a surrogate pair.
 unsigned block_of_escape(std::string_view text) {
   if (text.size() < kEscapeBytes || !text.starts_with("\\u")) return 0;
   unsigned code = 0;
@@ -17,6 +18,7 @@ unsigned block_of_escape(std::string_view text) {
   return std::from_chars(text.data() + 2, end, code, 16).ptr == end ? code & 0xFC00U : 0;
 }
 
+// Returns the word if the text begins with NaN or an infinity that is not used as a key, or else an empty text.
 std::string_view word_for_no_number(std::string_view text) {
   for (const std::string_view word : {"NaN", "Infinity", "-Infinity"}) {
     if (text.starts_with(word) && !text.substr(word.size()).starts_with(':')) return word;

@@ -1,8 +1,10 @@
-// Includes simdjson, apart from any other version of it in the program.
+// Includes the JSON parser simdjson so that it cannot clash with another version of simdjson in the user's program. The
+// JSON reader includes this header instead of <simdjson.h>.
 //
 // Some libraries, such as the libparquet of pyarrow, export their own simdjson. If a program links two versions, the
-// first replaces the functions of the second. So a shared simdjson is not linked, but loaded outside of the program's
-// scope. Its inline code gets another namespace.
+// first replaces the functions of the second. So if simdjson is a shared library, Penstock does not link it, but loads
+// it with dlopen() and keeps its symbols private. PENSTOCK_SHARED_SIMDJSON is then the path of that library. A macro
+// renames the namespace, so that the inline code does not clash either.
 #pragma once
 
 #define SIMDJSON_EXCEPTIONS 0  // exceptions would refer to data in the library

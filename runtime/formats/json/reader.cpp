@@ -1,3 +1,6 @@
+// simdjson first parses the whole text into a tree. ValueReader then walks that tree and the Shape together. If
+// simdjson refuses the text, mend_json() may repair it for a second attempt. That turns NaN and Infinity into *marked*
+// strings, which begin with kNotFiniteMark. This file also has read_json(), which parse_json() calls.
 #include "runtime/formats/json/reader.hpp"
 
 #include <algorithm>
@@ -96,12 +99,14 @@ class ValueReader {
   }
 
  private:
+  // Returns "NaN", "Infinity" or "-Infinity" if the value is a marked string, or else an empty text.
   std::string_view word_for_nan(dom::element value) const {
     std::string_view text;
     const bool is_marked = has_nan_ && value.get(text) == simdjson::SUCCESS && text.starts_with(kNotFiniteMark);
     return is_marked ? text.substr(kNotFiniteMark.size()) : std::string_view();
   }
 
+  // Returns the value as JSON for a member of type nlohmann::json. Marked strings become null.
   std::string whole_text_of(dom::element value) const {
     std::string text = simdjson::minify(value);
     if (!has_nan_) return text;
@@ -110,7 +115,8 @@ class ValueReader {
         text, {{start + "NaN\"", "null"}, {start + "Infinity\"", "null"}, {start + "-Infinity\"", "null"}});
   }
 
-  // pandas writes NaN for a missing value of any type.
+  // Whether the value leaves an optional empty. NaN does so too unless the item is a real number, because pandas writes
+  // NaN for a missing value of any type.
   bool is_nothing(dom::element value, const Shape& item) const {
     if (item.kind != Shape::Kind::kFloat && word_for_nan(value) == "NaN") return true;
     std::string_view text;
@@ -155,6 +161,7 @@ class ValueReader {
                             : "is neither true nor false";
   }
 
+  // Reads a JSON number into a member that is no number, such as a string or a time, by way of its text.
   template <class Number, class... Format>
   Refusal read_digits(Number number, const Shape& shape, void* to, Format... format) const {
     std::array<char, 40> text{};
@@ -204,7 +211,8 @@ class ValueReader {
     return {root != nullptr ? root->keys.spelling(member) : spelling_, has_nan_};
   }
 
-  // Returns a bit for each member that it has found.
+  // Fills the members from the keys with exactly their names, then from keys with similar names, and then from folders.
+  // Returns a bit for each member that has got a value. `root` is null in a nested struct.
   std::uint64_t read_struct(dom::object object, std::span<const MemberShape> members, char* to,
                             const JsonRoot* root) const {
     std::uint64_t found = 0;
@@ -299,7 +307,8 @@ class ValueReader {
   const bool has_nan_;
 };
 
-// Returns nothing unless the message begins as the serialisers of a schema registry write it.
+// Returns the id of the schema if the message has the prefix of Kafka's schema registries: a zero byte, and the id in
+// four bytes. Such a message is not JSON, and its error says why.
 std::optional<std::uint32_t> schema_id_of(std::string_view message) {
   constexpr std::size_t kFraming = 5;
   // UTF-16 also begins with a zero byte, but no registry has millions of schemas.

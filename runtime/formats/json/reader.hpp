@@ -1,5 +1,6 @@
-// Reads JSON into values of any Shape, for parse_json() and from_jsonl(). It uses the DOM interface of simdjson,
-// because the On-Demand interface does not validate the parts that it skips.
+// Reads JSON into the user's values, for parse_json() and from_jsonl(). It gets each value as a void* and a Shape,
+// which describes its type (shape.hpp). It uses the DOM interface of simdjson, because the On-Demand interface does not
+// validate the parts that it skips.
 #pragma once
 
 #include <cstdint>
@@ -26,9 +27,11 @@ class JsonReader {
   JsonReader();
   ~JsonReader();
 
-  // Reads the text into `to`, and tells `missing` which keys it had. Throws RecordError.
+  // Reads the text into `to`. `keys` has the user's names and options for the members. If `missing` is not null, it
+  // learns which keys the text had. Throws RecordError.
   void read(const Text& text, const Shape& shape, void* to, const JsonKeys& keys, MissingKeys* missing = nullptr);
-  // Reads the text for a batch. Returns false if read() would fail or have to mend the text.
+  // Reads the text for the fast path, which reports no errors. Returns false if read() would fail, or would first have
+  // to repair the text (mending.hpp).
   bool try_to_read(const Text& text, const Shape& shape, void* to, const JsonKeys& keys);
 
  private:

@@ -1,4 +1,6 @@
-// Writes values of any Shape as JSON, for to_json(), to_jsonl() and dead letters. It also implements json_start.hpp.
+// Writes the user's values as JSON, for to_json(), to_jsonl() and dead letters. It gets each value as a void* and a
+// Shape, which describes its type (shape.hpp), and recurses over that Shape. The file also has write_json_start(),
+// which writes only the start of a large value, and jsonl_file(), which sets up the sink of to_jsonl().
 #include <algorithm>
 #include <cmath>
 #include <string>
@@ -42,6 +44,7 @@ void close_with(char bracket, std::string& out) {
   out += bracket;
 }
 
+// Writes the items of a container or the members of a struct or tuple with kWrite, each followed by a comma.
 template <auto kWrite = &write_json>
 void write_parts(const Shape& shape, const void* value, std::string& out) {
   const auto* const bytes = static_cast<const char*>(value);
@@ -70,6 +73,8 @@ void write_parts(const Shape& shape, const void* value, std::string& out) {
 // Stops write_until_long(). It is an exception, because Shape::each has no other way to end its visit.
 struct JsonIsLong : std::exception {};
 
+// Writes like write_json(), but throws JsonIsLong once `out` has more than kLongestShownJson bytes. With kHidesViews,
+// it writes a placeholder for a std::string_view, whose text may have been freed.
 template <bool kHidesViews>
 void write_until_long(const Shape& shape, const void* value, std::string& out) {
   using Is = Shape::Kind;
@@ -91,6 +96,7 @@ void write_until_long(const Shape& shape, const void* value, std::string& out) {
   }
 }
 
+// Makes the encoder of to_jsonl() on a worker, from the bytes that `describe` of jsonl_file() has written.
 SinkEncoder read_jsonl_encoder(Decoder& in) {
   ShapeOf shape = nullptr;
   return SentSettings(in).all(shape) ? encoder_of_lines(jsonl_file("", shape, {}).format, "\n") : SinkEncoder();

@@ -22,11 +22,13 @@
 namespace penstock::detail::rolling {
 namespace {
 
-// The buffers grow with their number, so that chunks do not become tiny.
+// Rows wait in memory until they reach a limit. That limit grows with the number of parts that have such rows, so that
+// each part still writes a chunk of a useful size to the spool.
 constexpr std::size_t kLeastFlushBytes = std::size_t{256} << 10;
 constexpr std::size_t kFlushBytesPerPart = std::size_t{8} << 10;
 constexpr std::size_t kMostFlushBytes = std::size_t{16} << 20;
 
+// The next three constants limit one DiskWork.
 constexpr std::size_t kMostMoves = 1000;
 constexpr std::size_t kMostBuilds = 16;  // each file that is being built has a descriptor
 constexpr std::uint64_t kEnoughBytesToBuild = std::uint64_t{16} << 20;
@@ -44,6 +46,7 @@ RollOptions checked_options(const RolledTarget& target, RollOptions options) {
   return options;
 }
 
+// Saves or loads a part.
 void transfer_part(SavedState& saved, Part& part) {
   saved.text(part.name);
   saved.text(part.keys);
@@ -51,7 +54,7 @@ void transfer_part(SavedState& saved, Part& part) {
                 part.last.offset, part.is_closed, part.staged, part.number);
 }
 
-// Removes the spool that a shard had before a reshard. All files of such a shard are published.
+// Removes the spool that a shard had before the number of shards changed. All files of such a shard are published.
 void drop_former_spool(SavedState& saved, const std::filesystem::path& root) {
   Spool spool(root);
   spool.saves(saved);
@@ -112,7 +115,9 @@ void Dataset::add(RowRun run, const Token& token, const Loop& loop) {
 
 void Dataset::append(const Addition& rows, const RowLabel& label, const Token& token, const Loop& loop) {
   Part* part = open_.find(label);
-  bool is_alone = false;  // where the clocks go back over midnight, a row can be outside of its period
+  // Whether the new part cannot stay open, because its period has an open part already. find() misses that part if the
+  // row is outside of its own period, which can happen where the clocks go back over midnight.
+  bool is_alone = false;
   if (buffered_.size() == buffered_.capacity()) buffered_.reserve(2 * buffered_.size() + 1);
   if (part == nullptr) {
     std::vector<Rows> first;
@@ -227,7 +232,8 @@ void Dataset::on_watermark(EventNanos watermark) {
 
 void Dataset::on_time(Duration passed, const Loop& loop) {
   if (target_.is_whole_file) return;
-  // A source may wait for its tokens, so then the present period is no exception.
+  // The period of the present time usually stays open while no rows come. But the source may have stopped because it
+  // waits for the tokens in the open parts. Then that period must be closed too.
   const bool may_be_stalled = open_tokens_ > 0 && open_.is_quiet();
   const std::int64_t present = may_be_stalled ? INT64_MAX : std::chrono::system_clock::to_time_t(loop.wall_time());
   for (Part* const part : open_.on_time(passed, present)) close(*part);
@@ -312,6 +318,7 @@ void Dataset::stage(Part& part, WorkFile file, std::uint64_t save) {
   part.save = save;
 }
 
+// Drops a part that was published. The segments that only this part has needed are deleted after the snapshot `save`.
 void Dataset::forget(Part& part, std::uint64_t save) {
   std::ranges::move(part.tokens, std::back_inserter(published_tokens_));
   const WorkFile first = part.first_segment;
@@ -401,6 +408,7 @@ bool Dataset::remove_published(SavedState& old) {
   return knows_all;
 }
 
+// Checks the loaded parts, and puts each into the list for its state.
 void Dataset::resume(SavedState& saved, const std::string& saved_layout) {
   if (!parts_.empty() && saved_layout != layout_) {
     throw Error("it writes " + layout_ + ", but its incomplete files are " + saved_layout +
@@ -424,6 +432,7 @@ void Dataset::resume(SavedState& saved, const std::string& saved_layout) {
   }
 }
 
+// Runs at the first snapshot of a run. It plans to delete the files that earlier runs have left in the hidden folder.
 void Dataset::begin_run(SavedState& saved) {
   lease_ = context_of(saved).lease;
   if (saved.shard().count > 1) pattern_.set_shard(saved.shard().index);

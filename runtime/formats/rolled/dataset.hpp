@@ -1,9 +1,18 @@
-// Keeps the unpublished files of a sink with rolled output, and publishes each of them exactly once.
+// A sink with *rolled output* (penstock/formats/rolled.hpp) divides its rows among many files, which form a *dataset*.
+// Other programs must never see half a file, and each row must be in exactly one file, also after a crash. This class
+// keeps the unfinished files of one sink, and *publishes* each exactly once, by renaming it to its final path.
+// output.cpp connects it to the node.
 //
-// Each file is a Part. It is open while its rows go to the spool, then closed, and then staged: written completely in
-// the hidden folder. A staged file is renamed only when a snapshot with its name is durable. The rename is the commit:
-// after a restart, a staged file that is missing was published, wherever it is now. Its rows stay in the spool for one
-// more snapshot. So a hidden folder that was deleted is noticed.
+// Each file is a Part, which has three states before it is published:
+// - open: it takes rows. They wait in the *spool*, a log in the sink's hidden folder.
+// - closed: it has all its rows, and waits to be *built*, which means written from the spool.
+// - staged: its complete file is in the hidden folder. It is renamed when a snapshot with its name is durable.
+//
+// The rename is the commit: after a restart, a staged file that is missing counts as published, wherever it is now. The
+// rows stay in the spool for one more snapshot. So if the whole hidden folder was deleted, a restart misses the spool
+// and fails, instead of taking the files for published.
+//
+// A sink may also write a *single file* (RolledTarget::is_whole_file), which replaces an older one at the end.
 #pragma once
 
 #include <cstddef>
@@ -35,15 +44,20 @@ class Dataset {
 
   const RolledTarget& target() const { return target_; }
   const RollOptions& options() const { return options_; }
+  // Returns the right of this copy to publish files, or null if the program can have no standby.
   const Lease* lease() const { return lease_.get(); }
 
-  // Adds a row to its part, and holds the token until the file is published. Changes nothing if the row is at fault.
+  // Adds a row to its part, and holds the token until the file is published. If it throws because of the row, nothing
+  // has changed.
   void add(const void* row, const RowLabel& label, const Token& token, const Loop& loop);
+  // Does the same for rows of one file that a worker has encoded.
   void add(RowRun run, const Token& token, const Loop& loop);
+  // Whether so many rows wait in memory that flush() should be called.
   bool wants_flush() const;
   // Moves the buffers to the spool, or throws and keeps them.
   void flush();
 
+  // on_watermark() closes the parts whose period is over, and on_time() those that are idle or too old.
   void on_watermark(EventNanos watermark);
   void on_time(Duration passed, const Loop& loop);
   void close_all();
@@ -51,15 +65,19 @@ class Dataset {
   bool is_unused_file() const { return target_.is_whole_file && parts_.empty() && numbers_.empty(); }
   // Gives a single file its part if it has never had a row, so that an empty file is published.
   void add_empty_file();
-  // Makes a single file leave the older file at its path alone. Returns the path that it gets instead.
+  // Gives a single file another path, so that the result of an incomplete input does not replace the older file.
+  // Returns that path.
   std::string publish_as_incomplete();
 
-  // Only one DiskWork may exist at a time. Both functions may throw like flush().
+  // next_work() plans the files to delete and to publish, as far as their snapshots are durable. If there are none, it
+  // plans the files to build, if `may_build`. finish() applies the results, and the snapshot `next_save` will have
+  // them. Only one DiskWork may exist at a time. Both functions may throw like flush().
   DiskWork next_work(absl::FunctionRef<bool(std::uint64_t save)> is_durable, bool may_build);
   void finish(const DiskWork& work, std::uint64_t next_save);
   // Returns the tokens of the files that were published since the last call.
   std::vector<Token> take_tokens() { return std::exchange(published_tokens_, {}); }
   std::vector<Token> take_unpublished_tokens();
+  // Removes the hidden folder. Without `with_files`, it does that only if the folder is empty.
   void remove_folder(bool with_files) const;
 
   void saves(SavedState& saved);
@@ -88,6 +106,7 @@ class Dataset {
   Part& open_part(Period period, const std::string& name, const std::string& keys);
   void close(Part& part);
   void stage(Part& part, WorkFile file, std::uint64_t save);
+  // Whether the part with this number may overwrite an existing file.
   bool replaces(std::uint64_t number) const { return target_.is_whole_file && number == 1; }
   void forget(Part& part, std::uint64_t save);
   std::filesystem::path path_of(const Part& part) const;
@@ -100,7 +119,7 @@ class Dataset {
   const RolledTarget target_;
   const RollOptions options_;
   PathPattern pattern_;
-  const std::string layout_;
+  const std::string layout_;  // describes the pattern and the rows; must not change while files are incomplete
   Spool spool_;
   std::shared_ptr<Lease> lease_;
   PartNumbers numbers_;
@@ -109,16 +128,16 @@ class Dataset {
   OpenParts open_;
   std::deque<Part*> closed_;
   std::deque<Part*> staged_;
-  std::vector<Part*> buffered_;
+  std::vector<Part*> buffered_;  // the parts that have rows in memory
   std::string row_;
   std::string spare_;  // the memory of a flushed buffer
   // These files are to be deleted. Each has the first save that does not need it.
   std::deque<std::pair<std::uint64_t, WorkFile>> unused_;
   std::vector<Token> published_tokens_;
-  std::uint64_t all_bytes_ = 0;
+  std::uint64_t all_bytes_ = 0;  // the size of all rows so far
   std::uint64_t closed_bytes_ = 0;
   std::size_t buffered_bytes_ = 0;
-  std::size_t open_tokens_ = 0;
+  std::size_t open_tokens_ = 0;  // the number of tokens in open parts
   bool has_warned_ = false;
   bool is_incomplete_ = false;
 };

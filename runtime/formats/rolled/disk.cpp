@@ -15,7 +15,7 @@
 namespace penstock::detail::rolling {
 namespace {
 
-// A consumer may remove empty folders at any time.
+// A consumer may remove an empty folder just after its creation, so creating and renaming a file are retried.
 constexpr int kMostAttempts = 100;
 
 // The next three functions return errno or 0.
@@ -23,8 +23,9 @@ int rename_with(unsigned flags, const std::filesystem::path& from, const std::fi
   return ::renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), flags) == 0 ? 0 : errno;
 }
 
-// NFS lacks RENAME_NOREPLACE. link() is no substitute, because a crash after it would publish the file twice. So a lock
-// keeps other sinks from the name, if the file system has locks. Nobody waits for it, because its holder may be frozen.
+// Renames without overwriting on file systems that lack RENAME_NOREPLACE, such as NFS. link() is no substitute, because
+// a crash after it would publish the file twice. So a lock keeps other sinks from the name, if the file system has
+// locks. A locked name counts as taken: the holder of the lock may be frozen, so this function does not wait.
 int rename_under_lock(const std::filesystem::path& from, const std::filesystem::path& to) try {
   const std::string name = ".penstock-lock-" + std::to_string(Checksum().add(to.filename().native()).value());
   const DiskFile lock(to.parent_path() / name, O_WRONLY | O_CREAT);
@@ -76,7 +77,8 @@ bool is_taken(const std::filesystem::path& path) {
   return false;
 }
 
-// Linux compares the mounts before it refuses to rename ".". The numbers of the devices would not show a bind mount.
+// Tries to rename "." of the root to "." of the folder, or of its nearest existing parent. That always fails, but Linux
+// first compares the mounts, and reports EXDEV if they differ. Comparing device numbers would miss a bind mount.
 void check_same_mount(const std::filesystem::path& root, std::filesystem::path folder) {
   for (; folder.native().size() > root.native().size(); folder = folder.parent_path()) {
     const std::filesystem::path from = root / ".";

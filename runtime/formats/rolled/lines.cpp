@@ -1,5 +1,9 @@
-// The RolledFormat of CSV and JSON Lines, with its encoders for plain, gzip and zstd files. Packed rows are rows that a
-// worker has already compressed. The encoders copy them into the file.
+// Lets to_csv() and to_jsonl() write *rolled output*, which is many files (penstock/formats/rolled.hpp). rolled_lines()
+// returns their RolledFormat. Its encoders write a complete file as plain text, gzip or zstd, by the ending of the
+// path.
+//
+// *Packed* rows are rows that a worker has already compressed, with the same encoder classes. The sink copies them into
+// the file unchanged, so it does not spend its own time on compressing them.
 #include <zlib.h>
 #include <zstd.h>
 
@@ -34,8 +38,10 @@ class PlainEncoder final : public FileEncoder {
   const Write write_;
 };
 
-// Compresses a whole file, or without `is_file` the packed rows of a worker. A file has one gzip member, because some
-// readers silently stop after the first. So packed rows are bare deflate blocks, followed by a Trailer.
+// Compresses a whole file, or without `is_file` the packed rows of a worker. gzip allows several compressed streams
+// (members) in one file, but some readers silently stop after the first. So packed rows are bare deflate blocks, which
+// can be inserted into the file's only stream. They are followed by a Trailer, whose checksum is merged into the
+// file's.
 class GzipEncoder final : public FileEncoder {
  public:
   GzipEncoder(Write write, bool is_file) : write_(std::move(write)), is_file_(is_file), out_(kCompressorBytes, '\0') {
@@ -128,7 +134,7 @@ class ZstdEncoder final : public FileEncoder {
 
   const Write write_;
   std::string out_;
-  bool ends_with_frame_ = false;
+  bool ends_with_frame_ = false;  // the output ends with a complete frame, so finish() has nothing to do
   const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context_{ZSTD_createCCtx(), &ZSTD_freeCCtx};
 };
 
@@ -138,6 +144,8 @@ std::unique_ptr<FileEncoder> encoder_for_path(const std::string& path, FileEncod
   return std::make_unique<PlainEncoder>(std::move(write));
 }
 
+// Makes the encoder on a worker, from the bytes that `describe` of rolled_lines() has written. Its pack() appends
+// nothing if the rows should stay uncompressed.
 SinkEncoder read_compressing_encoder(Decoder& in) {
   std::string path;
   if (!in.read(path)) return {};

@@ -7,6 +7,8 @@
 namespace penstock::detail::rolling {
 namespace {
 
+// While rows arrive out of order, a period waits kDisorderMargin times as long as the longest recent pause after which
+// rows have returned. The next two constants limit the waits, as multiples of the option idle.
 constexpr int kDisorderMargin = 4;
 constexpr int kMostIdlesInDisorder = 120;
 constexpr int kMostIdlesAfterReopening = 12;
@@ -30,6 +32,7 @@ Part* OpenParts::find(const RowLabel& label) {
   return part == recent_->parts.end() ? nullptr : part->second;
 }
 
+// Notes that a row has returned to an earlier period than that of the row before it.
 void OpenParts::note_return(const OpenPeriod& to) {
   const Duration pause = clock_ - to.last_row;
   if (pause >= disorder_ / 2) disorder_seen_ = clock_;

@@ -1,5 +1,11 @@
-// Implements RolledOutput. It connects a Dataset to its node and to a CommitDriver, and handles tokens, back-pressure,
-// outages and the end of the stream.
+// The work of a sink with *rolled output*, which divides its rows among many files (penstock/formats/rolled.hpp). This
+// file implements RolledOutput, to which the node forwards its calls. A Dataset (dataset.hpp) keeps the files, and a
+// CommitDriver (commit_driver.hpp) supplies a thread, timers and snapshots. Output connects both to the graph: it
+// handles tokens, back-pressure, outages such as a full disk, and the end of the stream.
+//
+// A file is *open* while it takes rows, then *closed*, then *staged* when it is written in a hidden folder, and finally
+// *published* by a rename. A *single file* (is_whole_file) takes all rows, and replaces an older file at the end. A
+// *save* is the number of a snapshot in this run. The *last* barrier or snapshot is the one at the end of the input.
 #include <atomic>
 #include <deque>
 #include <memory>
@@ -24,8 +30,8 @@ namespace {
 // Beyond these limits, emit() waits for the thread that writes the files.
 constexpr std::uint64_t kMostClosedBytes = std::uint64_t{2} << 30;
 constexpr std::size_t kMostClosedParts = 1000;
-// This number of files and tokens begins a snapshot. emit() never waits for a snapshot, because the barrier may come
-// after that element.
+// When so many files and tokens wait for a snapshot, the sink asks for one. It does not make emit() wait for that
+// snapshot, because the barrier may be behind the element of that emit().
 constexpr std::size_t kEnoughForSnapshot = 50'000;
 // Beyond these limits, rows fail.
 constexpr std::size_t kMostWaiting = 4'000'000;
@@ -67,8 +73,8 @@ class Output final : public RolledOutput, CommittingSink {
     has_ended_ = true;
     const InputEnd input = input_end_of(node_);
     input == InputEnd::kComplete ? files_.add_empty_file() : keep_old_file(input);
-    // An early end, as of take_until(), is part of an emit, and the next barrier may wait for that emit. Then only
-    // drain() waits.
+    // The end waits until the files are published. An early end, as of take_until(), is the exception if persist() is
+    // used. It is part of an emit, and the barrier that the files need may wait for that emit. Then only drain() waits.
     ends_.push_back(is_persisted_ && !phase().has_seen_last() ? Delivery() : delivery.hold());
     driver_.step_soon();
   }
@@ -127,13 +133,15 @@ class Output final : public RolledOutput, CommittingSink {
            ((files_.closed_bytes() > kMostClosedBytes || files_.closed() > kMostClosedParts) && !is_interrupted());
   }
 
-  // A further snapshot would make the totals final. Without one, the next run adds its input to them, and replaces the
-  // file.
+  // Whether files must wait for a snapshot before they are published. The exception is a single file with totals, whose
+  // rows all come after the last snapshot. A further snapshot would make those totals final. Without one, the next run
+  // adds its input to them, and replaces the file.
   bool needs_snapshots() const {
     return is_persisted_ &&
            !(gets_all_rows_again_ && phase().is_after_last() && tokens_.empty() && !driver_.is_forbidden());
   }
 
+  // Calls `add` to put rows into the dataset. Then it applies back-pressure, and wakes the driver if there is work.
   template <class Add>
   void take(Delivery& delivery, Add add) {
     check_room();
@@ -155,12 +163,14 @@ class Output final : public RolledOutput, CommittingSink {
       throw Unavailable(title() + " has 4,000,000 files and tokens that wait for the disk or for a snapshot");
   }
 
-  // Rows after the last barrier come from incomplete batches and windows, which no later run can continue.
+  // Updates has_flushed_, and warns if an earlier run has set it. Rows after the last barrier come from incomplete
+  // batches and windows that the end has flushed. No later run can continue those.
   void note_flush() {
     has_flushed_ = phase().has_seen_last();
     if (!has_flushed_) driver_.warn_of_earlier_flush();
   }
 
+  // Removes the files of earlier runs for a fresh start. `old` is their saved state, or null.
   void remove_output(SavedState* old) {
     if (old != nullptr) old->flag(false);  // skips the saved has_flushed_
     if (old != nullptr && files_.remove_published(*old)) return;
@@ -200,7 +210,8 @@ class Output final : public RolledOutput, CommittingSink {
     return files;
   }
 
-  // An emit or a token that is released may emit again, so they are destroyed last.
+  // Releases the tokens, emits and ends that need not wait any more. Releasing one may cause a new emit into this sink.
+  // So they move into local variables, which are destroyed after all other changes.
   void settle() override {
     if (phase().is_halted()) return fail_ends();
     std::vector<Delivery> ends;
@@ -243,8 +254,8 @@ class Output final : public RolledOutput, CommittingSink {
     driver_.note_success();
   }
 
-  // Throws Unavailable only if waiting can help. A successor deletes the files of this copy, and that is no loss of
-  // data.
+  // Runs the action, and throws Unavailable only if waiting can help. After an error it first checks the lease, because
+  // a standby that has taken over deletes the files of this copy. That must not be reported as a loss of data.
   void run_and_find_cause(absl::FunctionRef<void()> action) const {
     try {
       action();
@@ -334,8 +345,8 @@ class Output final : public RolledOutput, CommittingSink {
   NodeBase& node_;
   Dataset files_;
   std::deque<std::pair<std::uint64_t, Token>> tokens_;  // each token with the save that it waits for
-  std::vector<Delivery> emits_;
-  std::vector<Delivery> ends_;
+  std::vector<Delivery> emits_;                         // the emits that back-pressure holds
+  std::vector<Delivery> ends_;             // the end of the stream and the exit of the program, while they wait
   std::optional<Flight> flight_;           // makes drain() wait for complete files
   std::optional<bool> has_finite_input_;   // known from the first row on
   std::atomic<bool> is_persisted_{false};  // describe_encoder() reads it on another thread

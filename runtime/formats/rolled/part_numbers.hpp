@@ -1,4 +1,6 @@
-// Counts the parts (files) of each name in a dataset, so that no path is used twice, even if its file was moved away.
+// Rolled output (penstock/formats/rolled.hpp) may write several files for one name, such as 13.csv and
+// 13.part000002.csv. These are the *parts* of that name. A look at the disk cannot tell the next free number, because
+// consumers may have moved files away. So the Dataset counts the parts of each name here, and no path is used twice.
 #pragma once
 
 #include <algorithm>
@@ -16,8 +18,9 @@
 
 namespace penstock::detail::rolling {
 
-// A saved table of the last number of each name. Beyond `most_names`, it forgets the names of the oldest periods. New
-// names that are as old then continue after the largest forgotten number. Not thread-safe.
+// A saved table of the last number of each name. Beyond `most_names`, it forgets the names of the oldest periods. An
+// unknown name whose period is no newer than a forgotten one may have been used before. So its numbers begin after the
+// largest forgotten number. Not thread-safe.
 class PartNumbers {
  public:
   explicit PartNumbers(std::size_t most_names = 100'000) : most_names_(most_names) {}
@@ -33,14 +36,16 @@ class PartNumbers {
     return ++names_.at(name).change().last;
   }
 
-  // Says that another job has the file with the last number of this name.
+  // Says that the path with the number that next() has last returned is taken by a *foreign* file, which this sink has
+  // not written.
   void note_foreign(const std::string& name) {
     if (!names_.contains(name)) return;
     Count& count = names_.at(name).change();
     count.foreign = count.last;
   }
 
-  // Calls visit(name, number) for the parts that only this sink can have written. Returns false if there may be others.
+  // Calls visit(name, number) for the parts that only this sink can have written, so that a fresh start can remove
+  // them. Returns false if the sink may have written others too.
   template <class Visit>
   bool each_own(const Visit& visit) const {
     for (const auto& [name, count] : names_) {
@@ -50,6 +55,7 @@ class PartNumbers {
            std::ranges::none_of(names_, [](const auto& each) { return each.second->foreign > 0; });
   }
 
+  // Saves or loads the table. After the number of shards has changed, it merges the tables of all former shards.
   void saves(SavedState& saved) {
     const std::int64_t earlier = forgotten_time_;
     saved.numbers(forgotten_time_);
@@ -74,9 +80,9 @@ class PartNumbers {
  private:
   struct Count {
     std::string name;
-    std::int64_t time = 0;
+    std::int64_t time = 0;  // the start of the name's period
     std::uint64_t last = 0;
-    std::uint64_t foreign = 0;  // the highest number that was taken already
+    std::uint64_t foreign = 0;  // the highest number whose file is foreign, or 0
   };
 
   void add(const Count& count) {
@@ -95,8 +101,8 @@ class PartNumbers {
   SavedTable<Count> table_;
   std::map<std::string, SavedTable<Count>::Row, std::less<>> names_;
   std::set<std::pair<std::int64_t, std::string_view>> by_time_;
-  std::int64_t forgotten_time_ = INT64_MIN;
-  std::uint64_t forgotten_number_ = 0;
+  std::int64_t forgotten_time_ = INT64_MIN;  // the newest period of a forgotten name
+  std::uint64_t forgotten_number_ = 0;       // the largest number of a forgotten name
 };
 
 }  // namespace penstock::detail::rolling

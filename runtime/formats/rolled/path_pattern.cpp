@@ -20,15 +20,16 @@ namespace {
 // Stands for a key that is null. No text has this encoding, because brackets get percent codes.
 constexpr std::string_view kNullInPath = "(null)";
 
-// Readers skip names that begin with a dot or an underscore. And a key must not look like a part of another key.
+// Whether this character of a key needs no percent code. A leading dot or underscore needs one, because readers of
+// datasets skip such names. So does the dot of ".part" and ".shard", or the path could equal one of another key.
 bool is_safe_in_path(std::string_view key, std::size_t at) {
   const char c = key[at];
   if (c == '.') return at > 0 && !key.substr(at).starts_with(".part") && !key.substr(at).starts_with(".shard");
   return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || (c == '_' && at > 0);
 }
 
-// Shortens a long name: a percent code takes three bytes for each byte of a letter. Other programs read such names
-// without the codes too.
+// Shortens a name that is too long, by decoding the percent codes of bytes above ASCII. Each such code takes three
+// bytes, and other programs also read names without them. The name stays as it is if the result would not be printable.
 std::string with_plain_letters(const std::string& name) {
   const std::string plain = without_percent_codes(name, 0x80);
   std::string visible = plain;
@@ -145,7 +146,8 @@ void PathPattern::add_named(std::string_view name) {
   pieces_.emplace_back();
 }
 
-// The number comes before the extension, so that *.csv.gz matches all parts.
+// Inserts the zero byte for the part's number into a pattern without {part}. The number comes before the extension, so
+// that *.csv.gz matches all parts.
 void PathPattern::reserve_number() {
   std::string& text = pieces_.back().text;
   const std::size_t end = text.ends_with(".gz") || text.ends_with(".zst") ? text.rfind('.') : text.size();

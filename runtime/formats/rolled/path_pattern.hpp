@@ -1,5 +1,7 @@
-// Turns the time and the keys of a row into the path of its file, by a pattern such as "out/shop={key}/%F.csv".
-// penstock/formats/rolled.hpp lists the fields.
+// Turns the time and the keys of a row into the path of its file, for rolled output. With the pattern
+// "out/shop={key}/%F.csv", a row of the shop 7 may go to "out/shop=7/2026-03-04.csv". {key} and %F are *fields*, which
+// penstock/formats/rolled.hpp lists. If one name needs several files, these are its *parts*, numbered from 1.
+// path_pattern.cpp also has the functions of RowLabel that encode a key for a path.
 #pragma once
 
 #include <cstddef>
@@ -37,7 +39,9 @@ class PathPattern {
   // byte for the part's number.
   Period period_of(std::int64_t seconds) const;
   std::string name_of(const RowLabel& label) const;
+  // Returns the absolute path of one part of a name from name_of().
   std::filesystem::path path_of(std::string name, std::uint64_t part) const;
+  // Returns a path that the pattern could give, for checks before any row has come.
   std::filesystem::path example() const;
   // Returns a pattern for fnmatch() with FNM_EXTMATCH. It matches the real paths of all files, also those of other
   // shards.
@@ -45,6 +49,7 @@ class PathPattern {
   // Whether later periods get the names of earlier ones, as with "%H.csv".
   bool repeats_names() const;
 
+  // Adds the index of the shard to all paths, so that shards do not compete for names.
   void set_shard(std::size_t index) { shard_ = ".shard" + std::to_string(index); }
 
  private:
@@ -65,10 +70,10 @@ class PathPattern {
   std::string subject_;
   std::filesystem::path root_;
   std::string below_root_;
-  std::vector<Piece> pieces_;  // the last one has no field
-  std::string times_;
-  std::vector<std::string> keys_;
-  bool has_part_ = false;
+  std::vector<Piece> pieces_;      // the last one has no field
+  std::string times_;              // the letters of the time fields, such as "Ymd"
+  std::vector<std::string> keys_;  // the names of the key fields
+  bool has_part_ = false;          // the pattern has the field {part}
   absl::TimeZone zone_;
   std::string shard_;
 };

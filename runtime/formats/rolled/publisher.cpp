@@ -13,8 +13,8 @@
 namespace penstock::detail::rolling {
 namespace {
 
-// The output of a FileEncoder. It joins small writes, and keeps an error away from the encoder's library until check()
-// throws it.
+// The output of a FileEncoder. It joins small writes. add() stores an error instead of throwing it, because an
+// exception must not pass through the encoder's library. check() throws it later.
 class EncodedBytes {
  public:
   explicit EncodedBytes(DiskFile& file) : file_(file) {}
@@ -118,7 +118,7 @@ void DiskWork::run(const RolledFormat& format, const std::atomic<bool>& is_cance
     error = std::current_exception();
     for (const Build& build : builds) ::unlink(path_in(folder, build.file).c_str());
   }
-  // The next snapshot relies on these entries.
+  // The renames must be durable even after an error, because the next snapshot relies on them.
   sync_together(*this, changed, &sync_folder);
   if (!moves.empty()) sync_folder(folder);
   has_synced = true;

@@ -1,4 +1,7 @@
-// The slow work of rolled output, for its thread: writing complete files, renaming them, and deleting the spool.
+// The slow work on the disk for rolled output (penstock/formats/rolled.hpp), which runs on a thread so that it does not
+// block the loop. Rows first wait in the *spool*, a log in the sink's hidden folder (spool.hpp). This code *builds* a
+// complete file from them in that folder. It later *publishes* the file, by renaming it to its final path. And it
+// deletes the files of the hidden folder that are no longer needed.
 #pragma once
 
 #include <atomic>
@@ -13,13 +16,14 @@
 namespace penstock::detail::rolling {
 
 // One round of that slow work, with its results. A Dataset plans it on the loop, a thread runs it, and the Dataset then
-// reads the results. It refers to no part, so the loop can take rows in the meantime. A Build writes a staged file from
-// the spool, and a Move publishes one.
+// reads the results. It refers to no data of the Dataset, so the loop can take rows in the meantime.
 struct DiskWork {
+  // Writes `file` in the hidden folder, from the chain of chunks in the spool that ends at `last`.
   struct Build {
     Chunk last;
     WorkFile file;
   };
+  // Publishes `file` as `to`. It overwrites an existing file only if `replaces` is set.
   struct Move {
     WorkFile file;
     std::filesystem::path to;
@@ -30,17 +34,19 @@ struct DiskWork {
   // Deletes, renames and builds the files, in this order. The results are valid even if it throws.
   void run(const RolledFormat& format, const std::atomic<bool>& is_cancelled);
 
-  std::filesystem::path folder;
-  std::vector<WorkFile> unused;
+  std::filesystem::path folder;  // the hidden folder
+  std::vector<WorkFile> unused;  // the files to delete
   std::vector<Move> moves;
   std::vector<Build> builds;
   bool may_start_threads = true;
-  std::shared_ptr<Lease> lease;  // null unless the program can have a standby
+  // The right of this copy to publish, which run() confirms before each rename. Null unless a standby is possible.
+  std::shared_ptr<Lease> lease;
 
+  // run() sets the following results.
   bool has_deleted = false;
   std::vector<Moved> moved;  // the results of the moves that were done
   bool has_built = false;
-  bool has_synced = false;  // without it, no snapshot may rely on the moves and builds
+  bool has_synced = false;  // the folders are synced; until then, no snapshot may rely on the moves and builds
 };
 
 }  // namespace penstock::detail::rolling

@@ -17,8 +17,8 @@
 namespace penstock::detail::rolling {
 namespace {
 
-// Rows of this size get the memory for a whole block. Each doubling would touch new pages, and unused ones cost
-// nothing.
+// Once the encoded rows have reached this size, their string reserves the memory for a whole block. Growing step by
+// step would touch new pages each time, while reserved pages that stay unused cost nothing.
 constexpr std::size_t kBytesOfLargeRun = std::size_t{256} << 10;
 
 // The pattern and the limits of the sink, as they are sent to a worker.
@@ -31,7 +31,8 @@ struct RunSettings {
   std::uint64_t max_bytes = 0;
 };
 
-// This head comes before each encoded row until pack(), unless all rows go to one file without limits.
+// add() writes this head before each row, so that pack() knows the row's file and size. It is left out if all rows go
+// to one file without limits.
 struct RowHead {
   std::uint32_t file = 0;
   std::uint32_t size = 0;
@@ -86,6 +87,7 @@ class RunEncoder {
     std::memcpy(&rows[begin - sizeof head], &head, sizeof head);
   }
 
+  // Returns the index in files_ of the row's file, which it adds if it is new.
   std::uint32_t file_of(const void* row) {
     label_.keys.clear();
     for (const LabelMember& member : members_) member.add(label_, static_cast<const char*>(row) + member.offset);
@@ -115,6 +117,8 @@ class RunEncoder {
     }
   }
 
+  // Appends one run in the form that RowRun::take_from() reads. If files have limits, a packed run also keeps its plain
+  // rows, because the sink may have to divide it.
   void write_run(const File& file, std::uint64_t count, std::string_view sizes, std::string_view rows,
                  std::string& out) const {
     const std::uint64_t bytes = rows.size();

@@ -1,5 +1,7 @@
-// Lets workers encode the rows of rolled output, and sort them by their files. The rows of one file form a run, which
-// the sink adds at once. A worker may also pack a run, which means to compress it.
+// Lets workers do most of the work of rolled output, a sink that divides rows among many files
+// (penstock/formats/rolled.hpp). A worker that parses a block also encodes its rows, and sorts them by their output
+// files. In this file, a *run* is the rows of one block that go to the same file. The sink adds a run at once, instead
+// of row by row. A worker may also *pack* a run, which means to compress it.
 #pragma once
 
 #include <cstddef>
@@ -19,18 +21,20 @@ struct RowRun {
   // Removes and returns the first row. `sizes` must not be empty.
   std::string_view take_row();
 
-  RowLabel label;  // the label of the first row
+  RowLabel label;  // the time and the keys of a row of this file
   Period period;
   std::uint64_t count = 0;
   std::uint64_t bytes = 0;  // the size before compression
   std::string_view packed;  // for FileEncoder::add_packed(), or empty
-  // This view has the size of each row. Without the sizes, the run cannot be divided at a limit of the file.
+  // The size of each row, as 32-bit numbers. If this view is empty, the sink cannot divide the run where a file reaches
+  // its limit.
   std::string_view sizes;
   std::string_view rows;  // empty if they are packed and have no sizes
 };
 
-// Describes a SinkEncoder whose results are runs. Returns false if only the client can find the files of the rows.
-// Unlimited options must be SIZE_MAX.
+// Appends the bytes from which a worker makes a SinkEncoder whose results are runs. Returns false if only the client
+// can find the files of the rows, because rolled_by() has got a function instead of a member. Unlimited options must be
+// SIZE_MAX.
 bool describe_runs(const RolledTarget& target, const RollOptions& options, bool is_persisted, std::string& out);
 
 }  // namespace penstock::detail::rolling

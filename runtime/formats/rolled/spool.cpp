@@ -19,7 +19,7 @@ constexpr std::size_t kMostUnsyncedSegments = 16;
 
 constexpr std::uint64_t kPackedFlag = std::uint64_t{1} << 63;  // marks packed rows in ChunkHead::rows
 
-// A release that does not know packed rows refuses them, because their checksum differs.
+// The checksum of packed rows is inverted. So an older release, which does not know packed rows, refuses them.
 std::uint32_t checksum_of(const Rows& rows) {
   const std::uint32_t sum = Checksum().add(rows.bytes).value();
   return rows.are_packed ? ~sum : sum;
@@ -45,6 +45,7 @@ std::filesystem::path path_in(const std::filesystem::path& folder, WorkFile file
   return folder / absl::StrCat(".", absl::Hex(file, absl::kZeroPad16));
 }
 
+// Follows the chain of heads backwards, and then reads the rows in their order.
 void read_chunks(const std::filesystem::path& folder, Chunk last, absl::FunctionRef<void(const Rows&)> use) {
   std::optional<DiskFile> file;
   WorkFile open = 0;

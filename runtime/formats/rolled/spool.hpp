@@ -1,8 +1,10 @@
-// The spool of a dataset: a log in the sink's hidden folder that has the rows of all unpublished files.
-// docs/rolled-state.md has its format.
+// Rolled output (penstock/formats/rolled.hpp) fills many files at once, and their rows must survive a crash. So the
+// rows of all unfinished files go to one log in the sink's hidden folder, the *spool*. One log needs one descriptor,
+// and one fsync() for each snapshot, however many files are incomplete. A Dataset owns it, and docs/rolled-state.md has
+// its format.
 //
-// One log needs one descriptor, and one fsync() for each snapshot, however many files are incomplete. Each run writes
-// only files with its own number. So a copy that has lost its lock cannot damage the data of its successor.
+// In this file, a *run* is one start of the program. Each run has a number, and writes only files with that number. So
+// a copy that a standby has replaced cannot damage the data of its successor.
 #pragma once
 
 #include <cstddef>
@@ -42,9 +44,9 @@ struct Rows {
 // Passes the chunks up to `last` to `use`, from the first on. Any thread may call it.
 void read_chunks(const std::filesystem::path& folder, Chunk last, absl::FunctionRef<void(const Rows& rows)> use);
 
-// Appends chunks to the log, which is divided into files called segments. Each unpublished part pins its first segment,
-// and the segments before the first pinned one can be deleted. Use the object on the node's loop. Only its Syncs also
-// run on the thread that commits a snapshot.
+// Appends chunks to the log, which is divided into files called *segments*. Each unfinished output file *pins* the
+// segment with its first chunk, and the segments before the first pinned one can be deleted. Use the object on the
+// node's loop. Only its Syncs also run on the thread that commits a snapshot.
 class Spool {
  public:
   explicit Spool(std::filesystem::path root);

@@ -1,4 +1,5 @@
-// Decides which unhandled errors of a graph are logged, so that a flood of them does not fill the log.
+// A graph logs the errors that no policy or handler takes. If each element fails, these lines would flood the log. So
+// the graph asks an ErrorLog before each line, which limits their rate.
 #pragma once
 
 #include <chrono>
@@ -16,7 +17,8 @@ class ErrorLog {
   static constexpr unsigned kMostLines = 10;  // the errors that are logged in each period
   static constexpr std::chrono::seconds kPeriod{10};
 
-  // Counts an error. If it should be logged, returns the text that follows its message. `now` must never decrease.
+  // Counts an error. Returns nothing if it should not be logged. Otherwise it returns a remark to append to the
+  // message, which tells of suppressed errors or is empty. `now` must never decrease.
   std::optional<std::string> admit(Clock::time_point now);
 
   // The number of errors since the last one that was logged.

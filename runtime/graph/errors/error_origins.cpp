@@ -23,6 +23,8 @@ std::uintptr_t address_of_exception(const std::exception_ptr& error) {
   return address;
 }
 
+// Estimates the memory of an exception. The mangled names of the types in std and penstock begin with "St" and
+// "N8penstock".
 std::size_t bytes_of_exception(const std::exception_ptr& error) {
   try {
     std::rethrow_exception(error);
@@ -44,7 +46,7 @@ struct ErrorOrigins {
     const NodeBase* node;
     ElementOrigin origin;
     std::size_t bytes;
-    bool is_passing = false;
+    bool is_passing = false;  // is set by note_passing_error()
   };
   using List = std::list<Entry>;
 

@@ -1,5 +1,7 @@
-// The functions of NodeBase for the error policies retry() and wait_out(). They decide whether a failed call is tried
-// again and after which pause, and end a pause for an outage early after a signal.
+// Implements the error policies retry() and wait_out(), as functions of NodeBase (node.hpp). retry() calls a failed
+// function again a limited number of times. wait_out() does that without a limit while the error is an *outage*, such
+// as a database that is down. Its pauses grow, and a signal such as Ctrl-C ends them. The functions here store the
+// policy, decide whether to try again, and wait for the pause.
 #include <algorithm>
 #include <chrono>
 #include <optional>
@@ -21,6 +23,8 @@ constexpr Duration kBetweenLooksForSignal = std::chrono::milliseconds{250};
 
 }  // namespace
 
+// Stores the policy in the node's Care, the extra state for policies that need the failed element. Throws Error if the
+// node cannot retry.
 void NodeBase::set_retry(ErrorPolicy::Retry retry) {
   const bool waits_out = retry.longest_outage_pause > Duration::zero();
   const bool retries = retry.times > 0 || waits_out;
@@ -50,6 +54,7 @@ bool may_retry(const NodeBase& node) {
   return retry.times > 0 || retry.longest_outage_pause > Duration::zero();
 }
 
+// Returns the pause before the next attempt, or nothing if the element must fail. `so_far` counts its attempts.
 std::optional<Duration> NodeBase::pause_before_retry(const std::exception_ptr& error, Retried& so_far) {
   const ErrorPolicy::Retry policy = retry();
   if (policy.longest_outage_pause == Duration::zero() || cause_of(error) != Cause::kOutage) {
@@ -64,11 +69,14 @@ std::optional<Duration> NodeBase::pause_before_retry(const std::exception_ptr& e
   return std::min(pause_after(kFirstOutagePause, ++so_far.outages), policy.longest_outage_pause);
 }
 
+// Returns how much of the pause to wait at once. wait_out() waits in short parts, so that it notices a signal soon.
+// After a signal, the result is 0.
 Duration NodeBase::next_part_of(Duration pause) const {
   if (retry().longest_outage_pause == Duration::zero()) return pause;
   return life_->is_interrupted() ? Duration::zero() : std::min(pause, kBetweenLooksForSignal);
 }
 
+// Calls `then` on the loop after all parts of the pause.
 void NodeBase::after_pause(Duration pause, Loop::Callback then) {
   const Duration part = next_part_of(pause);
   if (part != pause && part != Duration::zero())

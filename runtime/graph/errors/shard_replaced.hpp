@@ -1,4 +1,6 @@
-// The error with which a shard ends when the number of shards has changed.
+// The number of shards of a job can change while it runs. New shards then take over the state, and each old shard ends
+// with this error. It has a type of its own, so that the graph, exchange() and run() can tell this planned end from a
+// real failure.
 #pragma once
 
 #include <exception>
@@ -7,7 +9,7 @@
 
 namespace penstock::detail {
 
-// Other shards have taken the place of this one. The store logs that, so nobody else logs it as a failure or an outage.
+// The store of the snapshots has already logged the change, so other code must not log it as a failure or an outage.
 class ShardReplaced : public Unavailable {
  public:
   using Unavailable::Unavailable;

@@ -1,3 +1,5 @@
+// Besides the functions of shortage.hpp, this file has the error and the warnings of nodes that have reached a limit:
+// throw_queue_is_full(), warn_of_evicted_key() and warn_of_forgotten_key().
 #include "runtime/graph/errors/shortage.hpp"
 
 #include <unistd.h>

@@ -45,6 +45,7 @@ struct CsvMember {
 using CsvMembers = std::vector<CsvMember>;
 void add_csv_member(CsvMembers& members, const MemberShape& member, ShapeOf shape, bool is_expected);
 
+// Stops the compilation with a helpful message unless a member of type M fits into one cell.
 template <class M>
 consteval bool check_cell() {
   static_assert(kIsCell<M>,
@@ -82,7 +83,8 @@ namespace detail {
 template <class T>
 inline constexpr bool kIsRowOfCells = std::is_same_v<T, std::vector<std::string>>;
 
-// Returns the members of T that fit into a cell. With kAll, any other member is an error.
+// Returns the members of T that fit into a cell. With kAll, a member that does not fit is a compile error, and the file
+// is expected to have a column for each member.
 template <class T, bool kAll>
 CsvMembers csv_members_of() {
   CsvMembers members;

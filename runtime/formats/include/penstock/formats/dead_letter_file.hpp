@@ -55,6 +55,7 @@ struct ElementView;
 // type. Thread-safe.
 class KnownElement {
  public:
+  // Returns the address of the value in a std::any of this type.
   using Open = const void* (*)(const std::any& element);
 
   KnownElement(const std::type_info& type, ShapeOf shape, Open open);
@@ -62,9 +63,11 @@ class KnownElement {
   KnownElement(const KnownElement&) = delete;
   KnownElement& operator=(const KnownElement&) = delete;
 
+  // Appends the element as JSON. For a type that is not registered, it appends the name of the type.
   static void write(const std::any& element, std::string& out);
 
  private:
+  // Appends the start of an element as JSON, for the option show_elements. Returns false if its type is not registered.
   static bool write_start(const ElementView& element, std::string& out);
 
   const std::type_info& type_;
@@ -79,8 +82,8 @@ struct [[gnu::visibility("hidden")]] LearnedElement {
   inline static const KnownElement known{typeid(T), &shape_of<T, ShapeUse::kDescribe>, &open};
 };
 
-// Makes T known: see FailedElement. The return type is deduced, so that naming the function is enough to instantiate
-// it.
+// Registers T. A node names this function for the type of its elements: see FailedElement. The return type is deduced,
+// so that naming the function is enough to instantiate it.
 template <class T>
 auto learn_type(FailedElement<T>) {
   static_cast<void>(sizeof(Anchor<&LearnedElement<T>::known>));

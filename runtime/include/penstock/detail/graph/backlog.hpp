@@ -1,4 +1,7 @@
-// Makes marks, such as the end of the stream, wait for the elements that a node has stored.
+// A mark, such as the end of the stream, must not overtake the elements before it. So a node that queues elements must
+// also delay its marks, and a Backlog does that for it. The node calls entered() when it stores an element, left() when
+// that element has gone, and pass() for each mark. After entered(), entered() and pass(end), the second left() passes
+// the end on.
 #pragma once
 
 #include <cstdint>
@@ -54,15 +57,16 @@ class Backlog {
   // wait.
   void keep(NodeBase& node, Mark mark, Delivery& delivery);
 
-  // Works like pass(), but passes a barrier at once. It is for a node that saves its elements, so barriers may overtake
-  // them.
+  // Works like pass(), but passes a barrier at once. It is for a node that saves its stored elements in snapshots, so
+  // the barrier need not wait for them.
   void pass_or_overtake(NodeBase& node, Mark mark, Delivery& delivery);
-  // SavedState::backlog() saves and restores the watermarks that wait among such a node's `stored` elements. Each comes
-  // with the number of elements before it.
+  // Such a node must also save the watermarks that wait among its `stored` elements. SavedState::backlog() does that
+  // with these two functions. Each watermark comes with the number of elements before it.
   using Watermarks = std::vector<std::pair<std::uint64_t, EventNanos>>;
   Watermarks watermarks_among(std::size_t stored) const;
   void restore(NodeBase& node, std::size_t stored, const Watermarks& watermarks);
-  // Returns the delivery of the end, or of a probe that hurries like it, while that mark waits. Otherwise returns null.
+  // Returns the delivery of the end or of a Mark::hurrying_probe(), while that mark waits. Otherwise returns null. A
+  // node should then emit its elements without waiting for a timer.
   Delivery* waiting_end();
 
   // Releases the marks and drain(), for a node that was destroyed.
@@ -72,7 +76,7 @@ class Backlog {
   struct Marks;
   bool left_slowly(NodeBase& node);
 
-  Flight flight_;
+  Flight flight_;       // makes drain() wait
   Owned<Marks> marks_;  // null unless a mark waits
   std::uint32_t size_ = 0;
   const End end_;

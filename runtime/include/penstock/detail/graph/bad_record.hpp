@@ -1,4 +1,7 @@
-// The error of a source that cannot parse one record of its input.
+// The error of a source that cannot parse one record of its input, such as a row of a CSV file. No element exists then,
+// so the error carries the text of the record, and the source puts that text into the dead letter. The public
+// RecordError derives from this class. The base is in this layer, so that sources and graphs can recognise the error
+// without the library of formats.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,7 @@
-// The part of a text file that a WriteBurst needs. A *burst* lets the lines of one step of a loop share a system call:
-// see runtime/graph/write_burst.hpp.
+// A file sink would be slow if it made a system call for each line. So the lines of one step of a loop wait in a
+// buffer, and are written together. Such a step is a *burst*, and WriteBurst (runtime/graph/write_burst.hpp) writes the
+// buffers at its end. This base class gives WriteBurst access to the buffer of a TextFile, which belongs to a higher
+// layer.
 #pragma once
 
 #include <chrono>
@@ -28,7 +30,7 @@ class BufferedOutput {
   // Writes the waiting lines. If it throws, they stay in the buffer.
   virtual void write_lines_of_burst() = 0;
 
-  std::chrono::nanoseconds last_line_of_burst_{};
+  std::chrono::nanoseconds last_line_of_burst_{};  // when the last line came; lets WriteBurst notice a pause
 };
 
 }  // namespace penstock::detail

@@ -35,7 +35,8 @@ struct Mark {
   static Mark watermark(EventNanos time) { return {Kind::kWatermark, time}; }
   static Mark barrier(std::int64_t snapshot) { return {Kind::kBarrier, snapshot}; }
   static Mark probe() { return {Kind::kProbe, 0}; }
-  // Returns a probe for which nodes emit their elements as they do for the end, without waiting for a timer.
+  // Returns a probe that *hurries*: nodes emit their queued elements for it without waiting for a timer, as they do for
+  // the end. The end of a cycle begins with such a probe.
   static Mark hurrying_probe() { return {Kind::kProbe, 1}; }
   bool hurries() const { return is_end() || (is_probe() && time != 0); }
   bool is_probe() const { return kind == Kind::kProbe; }

@@ -1,4 +1,7 @@
-// The facts that a node declares about itself. Other code asks for these, and never compares the node's kind or name.
+// The facts that a node declares about itself. Snapshots, drawings, the monitor and the planner of blocks must know how
+// each node treats its elements. They ask for these facts, and never compare the node's kind or name, so a new node
+// needs no change in them. For example, if a node passes kFilteringNode to its base, the monitor counts the elements
+// that it drops as filtered.
 #pragma once
 
 #include <cstdint>
@@ -43,6 +46,7 @@ struct NodeFacts {
 };
 static_assert(sizeof(NodeFacts) <= 8, "each node stores its facts, and its constructor gets them in one register");
 
+// The facts of the usual kinds of nodes.
 inline constexpr NodeFacts kPassingNode{.elements = ElementUse::kPasses};
 inline constexpr NodeFacts kConsumingNode{.elements = ElementUse::kConsumes};
 inline constexpr NodeFacts kQueueingNode{.role = Role::kBuffer, .elements = ElementUse::kPasses, .queues = true};

@@ -1,4 +1,6 @@
-// The interfaces through which a graph shows its nodes and elements. The layer `monitor` implements them.
+// Lets the layer `monitor` watch a graph, although the graph may not include that higher layer. The graph calls these
+// interfaces, and `monitor` implements them. A GraphObserver equips each node, for example with a *meter*, which counts
+// the node's elements. An ElementObserver takes samples of the elements of one node, for the option show_elements.
 #pragma once
 
 #include <any>
@@ -50,13 +52,14 @@ class ElementObserver {
   virtual void failed(NodeBase& node, const std::exception_ptr& error, const std::any& element,
                       const Delivery& delivery) = 0;
 
-  // Counts so many elements for a key of this type.
+  // Adds `elements` to the number of elements that the node has got with this key. `type` describes the type of the
+  // key.
   virtual void count_key(const void* key, const StoredType& type, std::uint64_t elements) noexcept = 0;
-  // Counts so many elements for a key that is encoded already. If `signature` is null, the key is JSON.
+  // Does the same for a key that is encoded already. `signature` describes its type. If that is null, the key is JSON.
   virtual void count_encoded_key(std::string_view key, std::string (*signature)(), std::uint64_t elements) noexcept = 0;
 };
 
-// Returns null unless the node shows its elements. Thread-safe.
+// Returns the observer of the node, or null unless the node shows its elements. Thread-safe.
 ElementObserver* samples_of(const NodeBase& node);
 
 }  // namespace penstock::detail

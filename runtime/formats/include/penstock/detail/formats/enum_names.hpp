@@ -1,5 +1,6 @@
-// Finds the names of an enum's values, so that a cell can name one. The compiler prints them in the name of a function
-// template.
+// Finds the names of an enum's values, so that a cell with the text "buy" can be read as Side::kBuy. C++20 has no
+// reflection for that. But if a value is the argument of a function template, the compiler prints its name in
+// __PRETTY_FUNCTION__. shape.hpp uses this file to describe enums.
 #pragma once
 
 #include <array>
@@ -20,7 +21,8 @@ struct EnumName {
 inline constexpr int kLeastNamedValue = -1;
 inline constexpr int kNamedValues = 128;
 
-// The signature ends like "= Side::kBuy]", or like "= (Side)5]" for a value without a name.
+// Returns a name such as "kBuy", or an empty text if the value has none. The signature of this function ends like "=
+// Side::kBuy]", or like "= (Side)5]" for a value without a name.
 template <auto kValue>
 consteval auto name_of_value() {
   const std::string_view signature = __PRETTY_FUNCTION__;
@@ -30,7 +32,8 @@ consteval auto name_of_value() {
   return is_number ? std::string_view() : signature.substr(begin, end - begin);
 }
 
-// A static_cast would not be a constant for a value that an enum without a fixed type cannot have.
+// Returns the entry for the number kValue. It uses a bit cast, because a static_cast is no constant expression if the
+// number is outside the range of an enum without a fixed underlying type.
 template <class E, int kValue>
 consteval EnumName enum_name() {
   using Number = std::underlying_type_t<E>;

@@ -1,5 +1,7 @@
-// Finds the names of a struct's members, so that records need no macros. The compiler prints them in the name of a
-// function template whose argument is the address of a member.
+// Finds the names of a struct's members, so that users need no macros to read or write records. For `struct Trip {
+// double fare; }`, it finds "fare". C++20 has no reflection for that. But if the address of a member is the argument of
+// a function template, the compiler prints the member's name in __PRETTY_FUNCTION__. shape.hpp uses this file to
+// describe structs.
 #pragma once
 
 #include <cstddef>
@@ -30,13 +32,13 @@ struct SampleOf {
 template <class T>
 extern const SampleOf<T> kSampleOf;
 
-// clang 14 takes the address of a member as a template argument only inside a class.
+// Wraps the address of a member, because clang 14 takes such an address as a template argument only inside a class.
 template <class M>
 struct MemberAddress {
   const M* member;
 };
 
-// Returns the address of the field that follows those with these indexes.
+// A visitor that gets all fields of a struct, skips one field for each index, and returns the address of the next.
 template <class Indexes>
 struct AddressAfter;
 template <std::size_t... kIndex>
@@ -55,6 +57,7 @@ constexpr auto member_address() {
   return MemberAddress<std::remove_cvref_t<decltype(*member)>>{member};
 }
 
+// Returns a text that contains the name of the member at kAddress.
 template <class T, auto kAddress>
 consteval const char* signature_with() {
   return __PRETTY_FUNCTION__;
@@ -86,6 +89,7 @@ struct AnyMemberButUnion {
   operator M() const&;  // NOLINT
 };
 
+// Whether T can be initialised with one Value for each index.
 template <class T, class Value, std::size_t... kIndex>
 consteval bool takes(std::index_sequence<kIndex...>) {
   return requires { T{std::enable_if_t<kIndex + 1 != 0, Value>()...}; };
@@ -97,9 +101,10 @@ consteval bool has_addresses(std::index_sequence<kIndex...>) {
   return (requires { signature_with<T, member_address<T, kIndex>()>(); } && ...);
 }
 
-// Whether the names of all members can be found. The test never causes an error, because dead_letter_file() asks it for
-// the elements of all nodes. A struct takes more values than field_count() if it has a C array, or a member that cannot
-// be counted.
+// Whether the names of all members can be found. This test must never cause a compile error, because dead_letter_file()
+// applies it to the elements of all nodes. It refuses a struct that accepts more initialisers than field_count(), which
+// means that it has a C array or a member that cannot be counted. It also refuses members that are unions or have no
+// address.
 template <class T>
 concept HasMemberNames = PlainAggregate<T> && !takes<T, AnyMember>(std::make_index_sequence<field_count<T>() + 1>()) &&
                          takes<T, AnyMemberButUnion>(std::make_index_sequence<field_count<T>()>()) &&

@@ -1,5 +1,6 @@
-// Writes the single file of to_csv() and to_jsonl(). RecordSink is their node: it passes each record, or the lines that
-// a worker has encoded, to a RecordFile. That class is no template, so it is compiled only once.
+// Writes the single file of to_csv() and to_jsonl(). RecordSink is the node of both. It passes each record, or the
+// lines that a worker has already encoded, to a RecordFile, which does the writing. RecordFile is no template, so it is
+// compiled only once. dead_letter_file() uses it too.
 #pragma once
 
 #include <cstddef>
@@ -21,7 +22,7 @@ class RecordFile {
  public:
   // The options of the sink, and the functions that adapt it to its format.
   struct Setup {
-    const char* kind;
+    const char* kind;  // the name of the sink's function, such as "to_csv"
     std::string path;
     bool truncate = false;
     Size buffer_bytes = 0;
@@ -29,11 +30,14 @@ class RecordFile {
     std::string end_of_line = "\n";
     std::string header = {};  // the first line of the file, if it is not empty
     bool byte_order_mark = false;
-    std::string layout = {};                              // rows with another layout must not be in the same file
-    std::function<void(std::string& out)> describe = {};  // describes a SinkEncoder that makes the same lines
+    // Describes the columns and their spelling. Rolled output uses it to keep rows of two layouts out of one file.
+    std::string layout = {};
+    // Appends the bytes from which a worker makes a SinkEncoder that writes the same lines as `format`.
+    std::function<void(std::string& out)> describe = {};
   };
 
-  // Throws Error if the file cannot be opened, or has another header.
+  // Throws Error if the file cannot be opened, or has another header. With `truncate` and `has_finite_input`, a job
+  // without persist() replaces the old content only after it has read all of its input.
   explicit RecordFile(const Setup& setup, bool has_finite_input = false);
   ~RecordFile();
 
@@ -57,6 +61,7 @@ class RecordFile {
   std::string line_;
 };
 
+// As an EncodingSink, the node lets workers that parse blocks also encode its lines, unless its error policy retries.
 template <class T>
 class RecordSink : public Operator<RecordSink<T>, T, Nothing>, public EncodingSink {
  public:

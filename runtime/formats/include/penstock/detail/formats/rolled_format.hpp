@@ -1,7 +1,10 @@
-// The interface between rolled output, which writes the files of a dataset, and a file format.
+// *Rolled output* (penstock/formats/rolled.hpp) divides the rows of a stream among many files, such as one for each
+// day. This interface lets it write any format. CSV and JSON Lines implement it in rolled/lines.cpp, and Parquet in
+// to_parquet.cpp.
 //
-// Rows wait as bytes in the spool, a hidden log on the disk. When a file has all its rows, the format writes it in one
-// pass. So no format has to continue a file after a crash.
+// A format works in two steps. RolledFormat::encode turns each row into bytes, which wait in the *spool*, a hidden log
+// on the disk. When a file has all its rows, a FileEncoder writes it from those bytes in one pass. So no format has to
+// continue a file after a crash.
 #pragma once
 
 #include <cstddef>
@@ -29,17 +32,22 @@ class FileEncoder {
 // The functions with which rolled output writes one format, such as CSV or Parquet.
 struct RolledFormat {
   const char* kind;  // the kind of the node, as a string literal
-  // Describes the result of `encode`. A restart refuses spooled rows with another signature.
+  // Identifies the layout of the bytes of `encode`, such as their columns. A restart refuses spooled rows with another
+  // signature.
   std::string signature = {};
   // Appends one row. An exception fails only that row.
   std::function<void(const void* row, std::string& rows)> encode = {};
   // Makes the encoder of one file. An exception of the encoder stops the stream.
   std::function<std::unique_ptr<FileEncoder>(FileEncoder::Write write)> open = {};
-  // Describes a SinkEncoder whose add() is `encode`. Its pack() compresses the rows, or appends nothing if that does
-  // not pay. With persist(), every program with the same signature must be able to use the result.
+  // Appends the bytes from which a worker makes a SinkEncoder, so that the worker can encode rows for the sink. The
+  // encoder's add() is `encode`. Its pack() compresses the rows, or appends nothing if that does not pay. With
+  // persist(), packed rows may outlive the program in the spool, so every program with the same signature must be able
+  // to use them.
   std::function<void(bool is_persisted, std::string& out)> describe = {};
+  // Whether files consist of groups of rows, as in Parquet. The sink then asks for large blocks.
   bool has_row_groups = false;
-  // Gets the path of each new file below the fixed folder of the pattern. The function may be empty.
+  // Is called with the path of each new file, relative to the last folder before the first field of the pattern.
+  // Parquet warns there of folders that pandas cannot read. The function may be empty.
   std::function<void(std::string_view name)> note_name = {};
 };
 

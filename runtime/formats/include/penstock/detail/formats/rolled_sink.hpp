@@ -1,5 +1,6 @@
-// The node of rolled output, which writes a dataset. RolledSink finds the time and the keys of each row with the
-// functions of rolled_by(). It leaves the rest to RolledOutput, which is no template and is compiled only once.
+// The node of *rolled output*, which divides rows among many files by a pattern such as "out/shop={key}/%F.csv"
+// (penstock/formats/rolled.hpp). RolledSink calls the functions of rolled_by() to find the *label* of each row, which
+// is its time and its keys. It leaves the rest to RolledOutput, which is no template and is compiled only once.
 #pragma once
 
 #include <bit>
@@ -27,7 +28,7 @@ namespace penstock::detail {
 
 struct RowLabel;
 
-// A member of the row that is its time or one of its keys.
+// A member of the row that is its time or one of its keys. `add` puts the value of that member into a label.
 struct LabelMember {
   std::ptrdiff_t offset = 0;
   void (*add)(RowLabel& label, const void* member) = nullptr;
@@ -40,7 +41,8 @@ struct RolledTarget {
   bool is_whole_file = false;  // the sink writes one file, and the pattern is a plain path
   bool has_time = false;
   std::size_t keys = 0;
-  // Workers find the file of a row by these members. They get no function, because it may use the state of the program.
+  // Workers find the file of a row by these members. An argument of rolled_by() that is a function is not sent, because
+  // it may use the state of the program. Then only the client can find the files.
   std::vector<LabelMember> members = {};
 };
 
@@ -65,8 +67,9 @@ struct RowLabel {
   std::string keys;          // each is encoded for a path, and ends with a slash
 };
 
-// Does the work of a RolledSink, which forwards its own functions of the same names, and receive() as write().
-// runtime/formats/rolled/output.cpp implements it.
+// Does the work of a RolledSink. The sink forwards receive() to write(), end_now() to end(), and its other calls to the
+// functions of the same names. NodeBase and EncodingSink explain those. runtime/formats/rolled/output.cpp implements
+// this class.
 class RolledOutput {
  public:
   static RolledOutput* make(NodeBase& node, const RolledTarget& target, const RollOptions& options);
@@ -88,6 +91,7 @@ class RolledOutput {
 // only a single file has.
 RolledFormat rolled_lines(const RecordFile::Setup& setup);
 
+// `By` are the members or functions that the user has given to rolled_by() and by().
 template <class T, class... By>
 class RolledSink final : public Operator<RolledSink<T, By...>, T, Nothing>, public EncodingSink {
   static_assert((std::is_invocable_v<By&, const T&> && ...),
@@ -127,6 +131,7 @@ class RolledSink final : public Operator<RolledSink<T, By...>, T, Nothing>, publ
   NodeBase::Holdup holdup() const override { return output_->holdup(); }
 
  private:
+  // Adds an argument of rolled_by() to target.members if it is a pointer to a data member. Ignores any other argument.
   template <class F>
   static void note_member(const F& /*function*/, RolledTarget& /*target*/) {}
   template <class M, class Owner>

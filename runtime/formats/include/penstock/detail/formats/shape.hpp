@@ -1,5 +1,8 @@
-// Describes a C++ type to the readers and writers of CSV, JSON and Parquet. Templates only make this description. So
-// the code that parses and writes is compiled once, and programs include none of its libraries.
+// Describes a C++ type at run time, for the readers and writers of CSV, JSON and Parquet. For example, the Shape of
+// `struct Trip { double fare; }` says: a struct with one member "fare" at offset 0, which is a real number of 8 bytes.
+//
+// Templates only make this description. The code that parses and writes gets a Shape and a void*. So that code is
+// compiled once, and programs include no headers of its libraries.
 #pragma once
 
 #include <array>
@@ -74,11 +77,12 @@ struct Shape {
   Kind kind = Kind::kOther;
   std::size_t size = 0;    // in bytes: of a number, of the ticks of a time, or of an item of an array
   std::int64_t count = 0;  // the nanoseconds of a tick, or the items of an array
-  ShapeOf item = nullptr;
-  ShapeOf key = nullptr;
+  ShapeOf item = nullptr;  // the shape of the values in an optional, a list, an array or a map
+  ShapeOf key = nullptr;   // the shape of the keys of a map
   const MemberShape* (*first_member)() = nullptr;
   std::size_t member_count = 0;
-  // Optionals, lists and maps have these functions. Only a shape for reading has `clear` and `add`.
+  // Optionals, lists and maps have these functions. Only a shape for reading has `clear` and `add`. `add` makes a new
+  // item and lets `fill` set it, and `each` visits all items. The key is null except in a map.
   void (*clear)(void* all) = nullptr;
   void (*add)(void* all, Fill fill) = nullptr;
   void (*each)(const void* all, Visit visit) = nullptr;
@@ -91,8 +95,9 @@ struct Shape {
   bool is_window = false;  // the result of a window, whose first two members are the bounds
 };
 
-// Says what a shape is for. kDescribe is for dead letters: it accepts every type. kRead and kWriteNames also have the
-// names of enums, which cost time to compile.
+// Says what a shape is for, so that only the necessary code is compiled. kRead and kWrite refuse types that cannot be
+// read or written. kDescribe is for dead letters, and accepts every type. kWriteNames is like kWrite. Only kRead and
+// kWriteNames have the names of enums, which cost time to compile.
 enum class ShapeUse : std::uint8_t { kRead, kWrite, kDescribe, kWriteNames };
 
 template <class T, ShapeUse kUse>
@@ -102,6 +107,7 @@ template <class T>
 concept SystemTime =
     kIs<T, std::chrono::time_point> && std::same_as<typename T::clock, std::chrono::system_clock> &&
     std::signed_integral<typename T::rep> && std::ratio_divide<typename T::period, std::nano>::den == 1;
+// Recognises nlohmann::json without including its header.
 template <class T>
 concept JsonValue = requires(const T& value, std::string_view text) {
   T::error_handler_t::replace;
@@ -148,6 +154,7 @@ consteval Shape::Kind shape_kind() {
   }
 }
 
+// Whether a T fits into one cell of a CSV file.
 template <class T>
 inline constexpr bool kIsCell = shape_kind<T>() < Shape::Kind::kOptional;
 template <class T>
@@ -175,7 +182,8 @@ std::string_view name_of_member() {
   }
 }
 
-// Only the addresses of the sample are used, so it is not constructed.
+// Returns the array of the members of T. Their offsets come from their addresses in `sample`, which is never read and
+// so is not constructed.
 template <class T, ShapeUse kUse, std::size_t... kIndex>
 const MemberShape* members_of() {
   alignas(T) static char sample[sizeof(T)];
