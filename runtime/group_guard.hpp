@@ -1,4 +1,6 @@
-// Ends a process group when this program ends, even by a crash or SIGKILL.
+// Keeps the child processes of from_process() from outliving this program. No destructor runs after a crash or SIGKILL,
+// so the program cannot end them itself. Instead, a small *guard* process waits for the end of the program, and then
+// ends the child's process group. child_process.hpp owns the guard.
 #pragma once
 
 #include <sys/types.h>

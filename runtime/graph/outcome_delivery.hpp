@@ -1,5 +1,10 @@
-// Tells a scatter() whether an element is a result of an earlier one, or was emitted by a function that handles such a
-// result. The *outcome* of an element is its result or its error.
+// Prevents a deadlock when results flow back into scatter(). The *outcome* of an element is its result or its error,
+// and the element keeps its slot in the in-flight limit while that outcome is delivered. If a function that handles the
+// outcome emits into the same scatter(), the new element must not wait for a slot: it could wait for the one that its
+// own caller has.
+//
+// So a thread notes here which outcome it is delivering. The gate of scatter() and SequenceTracker look at that note
+// before they make an emit() wait.
 #pragma once
 
 #include <utility>

@@ -1,5 +1,6 @@
-// The state of an inlet for retries, watermarks and cycles. Most inlets never need it. Use it on the node's thread
-// only.
+// The state that an inlet needs only if its node retries elements, gets watermarks, or is part of a cycle. Most inlets
+// need none of that, so the class of inlets, Upstreams, stays small and creates this *Passage* on first use. Use it on
+// the node's thread only.
 #pragma once
 
 #include <cstddef>
@@ -30,18 +31,23 @@ struct InputTimes {
   // Notes the watermark of one feeder. Returns the smallest watermark of the feeders if it has advanced.
   std::optional<EventNanos> note(NodeBase& from, EventNanos watermark);
   EventNanos watermark_of(const NodeBase& from) const;
-  // Tells the node the smallest watermark of its inputs, and passes its answer on.
+  // Calls on_watermark() of the node with the smallest watermark of its inlets, and sends the watermark that this call
+  // returns downstream.
   void tell(NodeBase& node, Delivery& delivery) const;
-  // Passes a watermark that no emit() waits for. Until its results have been delivered, the next watermarks of the node
-  // make their emit() wait.
+  // Calls `pass` to pass a *detached* watermark, which is one that no emit() waits for. It may close windows, whose
+  // results may have to wait downstream. Until they have been delivered, further watermarks of the node make their
+  // emit() wait, which restores back-pressure.
   static void pass_detached(NodeBase& node, absl::FunctionRef<void(Delivery&)> pass);
 
-  EventNanos entered = kUntimed;  // the inlet's latest watermark, which may still wait for retries
+  // A watermark first *enters* the inlet, and *arrives* at the node when the retries of earlier elements are over.
+  // These two members have the latest watermark that has done so.
+  EventNanos entered = kUntimed;
   EventNanos arrived = kUntimed;
-  std::size_t detached = 0;
+  std::size_t detached = 0;       // the detached watermarks whose results have not been delivered yet
   std::vector<Delivery> waiting;  // the emits that wait for the detached watermarks
 
  private:
+  // Finds the feeders and the inputs again, after an edge has changed.
   void refresh(Upstreams& inlet);
 
   ShapeWatch shape_;
@@ -52,8 +58,10 @@ struct InputTimes {
 
 // The rarely needed state of an inlet, which Upstreams::passage() creates on demand.
 struct Upstreams::Passage {
+  // Says how far the end of a cycle through this inlet has got.
   enum class Cycle : std::uint8_t { kOpen, kEnding, kEnded };
 
+  // Whether the node is retrying an element now, so that marks must wait.
   bool retries() const { return attempts && attempts->busy(); }
 
   std::optional<Attempts> attempts;

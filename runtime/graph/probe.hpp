@@ -10,16 +10,16 @@
 
 namespace penstock::detail {
 
-// Describes one probe. It visits one node after the other, so each node must come after those that feed it. It waits in
-// each behind the queued elements.
+// Describes one probe. The probe visits `nodes` in their order, so each node must come after those that feed it. In
+// each node, it waits behind the queued elements. The *origin* is the node that sends the probe and wants the answer.
 struct Probe {
   NodeLives nodes;
   Mark mark = Mark::probe();
-  // Runs before the probe enters a node, on that node's loop if it has one. The probe also waits for holds of the
-  // delivery.
+  // Runs before the probe enters a node, on that node's loop if it has one. If the function holds the delivery, the
+  // probe waits until it is released.
   absl::AnyInvocable<void(NodeBase&, Delivery&)> visit;
-  // Runs after the last node, on the loop of the origin, unless that was destroyed. If nothing is queued, it may run
-  // inside send_probe().
+  // Runs after the last node, on the loop of the origin, unless the origin was destroyed. If nothing is queued, it may
+  // run inside send_probe().
   absl::AnyInvocable<void()> then;
 };
 

@@ -1,4 +1,7 @@
-// Rows that workers have encoded suit only one sink. So that sink gets a last chance to take them when it is destroyed.
+// Keeps rows from being lost when a program destroys or replaces a file sink while it runs. Workers may have encoded
+// rows for that sink already, for example as CSV text, and these may still wait in a queue. No other sink can use those
+// bytes. So their owner, a BlockOutput (client/blocks/block_output.hpp), registers here, and gives the sink its rows
+// before the sink is taken apart.
 #pragma once
 
 #include <memory>
@@ -7,16 +10,18 @@
 
 namespace penstock::detail {
 
-// The interface of an object that has such rows in flight for a sink.
+// The interface of an object that has encoded rows which have not reached their sink yet.
 class RowsInFlight {
  public:
   virtual ~RowsInFlight() = default;
 
-  // Called on the loop of the destroyed sink, in the order of note_rows_in_flight().
+  // Gives the sink its rows now. It is called on the loop of a sink that is being destroyed, before the sink's
+  // dismantle(). Several objects are called in the order in which they have registered.
   virtual void before_dismantle(const NodeBase& sink) const = 0;
 };
 
-// Registers rows for the sink. Check under the same lock that the sink has not been destroyed.
+// Registers rows for the sink. The caller must check that the sink has not been destroyed, and must not release
+// shape_mutex() between that check and this call.
 void note_rows_in_flight(const NodeLife& sink, std::weak_ptr<const RowsInFlight> rows) PENSTOCK_REQUIRES(shape_mutex());
 
 }  // namespace penstock::detail

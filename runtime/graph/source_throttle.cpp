@@ -14,7 +14,8 @@ std::shared_ptr<const TableVersion> SourceThrottle::table() {
   return table_;
 }
 
-// These functions release a delivery after the lock, because that wakes the source.
+// The next functions declare `released` before the lock, so that it is destroyed after the mutex is free. Releasing a
+// delivery wakes the source.
 
 void SourceThrottle::set_run(Run run) {
   Delivery released;

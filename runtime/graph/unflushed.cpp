@@ -13,7 +13,9 @@
 namespace penstock::detail {
 namespace {
 
-// Returns the nodes that come after an ended stream, and after no input that `is_live`. Feeders come first.
+// Returns the nodes that come after an ended stream, and that can get no further element. An element could still come
+// from a node without inputs for which `is_live` returns true, through nodes that have not ended. Each node in the
+// result comes after those that feed it.
 std::vector<NodePtr> beyond_the_end(const std::vector<NodePtr>& nodes, bool (*is_live)(NodeBase& input)) {
   const MutexLock lock(shape_mutex());
   std::vector<NodeBase*> ended;

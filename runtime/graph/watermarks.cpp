@@ -1,5 +1,14 @@
-// Passes marks into nodes. The watermark of an inlet is the smallest one of its upstreams, and that of a node is the
-// smallest one of its inlets. Streams that have ended, have no times or close a cycle do not count.
+// Takes marks from an edge into a node: watermarks, barriers, probes and the ends of streams. Several streams may lead
+// to one node, so their marks must be combined first. The file implements InputTimes (passage.hpp), and the functions
+// for marks of Upstreams, which is the class of inlets.
+//
+// A mark takes three steps:
+// - pass() combines it with those of the inlet's other streams. An end goes on when all of them have ended.
+// - pass_after_retries() makes it wait while the node retries an earlier element.
+// - arrive() notes it, and mark_now() gives it to the node.
+//
+// The watermark of an inlet is the smallest one of its streams, and that of a node is the smallest one of its inlets.
+// Streams that have ended, have no times or close a cycle do not count.
 #include <algorithm>
 #include <utility>
 
@@ -17,7 +26,8 @@
 namespace penstock::detail {
 namespace {
 
-// A run that has failed ends its inputs one by one. The watermark must not jump to that of the others meanwhile.
+// Whether the end of this node is part of the shutdown after a failure. Such a run ends its inputs one by one. An ended
+// input must then still hold the watermark back, or windows would close without its remaining elements.
 bool ends_failed_run(NodeBase& node) {
   return input_end_of(node) == InputEnd::kFailed && !any_source_runs(*node.graph());
 }
@@ -101,6 +111,7 @@ void InputTimes::pass_detached(NodeBase& node, absl::FunctionRef<void(Delivery&)
   });
 }
 
+// Tells the node its present watermark again, for example after an input has ended and no longer holds it back.
 void NodeBase::renew_watermark(Delivery& delivery) {
   for (Upstreams* const inlet : inlets()) {
     if (inlet->input_watermark() != kUntimed) return InputTimes::of(*inlet).tell(*this, delivery);
@@ -132,7 +143,8 @@ void Upstreams::pass(Mark mark, NodeBase& from, Delivery& delivery) {
   pass_after_retries(mark, delivery);
 }
 
-// The last input of a cycle keeps its watermark, because the elements that still go round would be late otherwise.
+// Counts the end of one stream, and passes the end to the node after the last one. An ended stream stops counting for
+// the watermark, unless it is the last input of a cycle: the elements that still go round would then be late.
 void Upstreams::upstream_ends(NodeBase& from, Delivery& delivery) {
   if (++ended_ != upstreams_) {
     if (!has_ended_early_ && !end_cycle(node(), &from, delivery)) stop_counting(from, delivery);
@@ -143,6 +155,7 @@ void Upstreams::upstream_ends(NodeBase& from, Delivery& delivery) {
   }
 }
 
+// Gives the node its end, although its streams in a cycle have not ended yet.
 void Upstreams::end_early(Delivery& delivery) {
   if (end_has_arrived_) return;
   has_ended_early_ = open();
@@ -159,6 +172,7 @@ void Upstreams::take_probe(Mark probe, Delivery& delivery) {
   sequencer != nullptr ? sequencer->after_waiting(pass, delivery) : pass(delivery);
 }
 
+// Keeps a stream from holding the watermark back, by passing the largest possible watermark in its name.
 void Upstreams::stop_counting(NodeBase& from, Delivery& delivery) {
   if (InputTimes::existing(*this) != nullptr && !ends_failed_run(from))
     pass(Mark::watermark(kEndOfTime), from, delivery);

@@ -1,7 +1,10 @@
-// Lets the lines that one step of a loop appends to a regular file share a system call.
+// Saves system calls in sinks that write lines to a regular file. Such a sink should write each line promptly, but one
+// write() for each line is slow. So code that is about to push many elements opens a *burst*, and the lines of these
+// elements are written together at its end.
 //
-// A file source opens a burst for each turn, gather() for its ready results, and each node for the end of its stream.
-// So no line waits for further input. The lines of several sinks for one file keep their order.
+// A file source opens a burst for the elements that it emits without a pause, gather() for its ready results, and each
+// node for the end of its stream. So no line waits for further input. The lines of several sinks for one file keep
+// their order.
 #pragma once
 
 #include <chrono>
@@ -27,11 +30,15 @@ class WriteBurst {
 
   // Writes the lines, and returns the first error, or null. Lines that could not be written stay in their sink.
   std::exception_ptr end();
-  // Writes the lines of all bursts of this thread. Returns an error, which its burst still reports.
+  // Writes the lines of all bursts of this thread. Returns an error of one of them, or null. That burst still reports
+  // the error when it ends.
   static std::exception_ptr write_all();
 
-  // Call it before a line is appended to `file` on `loop`. Returns whether the line may wait.
+  // Call it before a line is appended to `file` on `loop`. Returns true if the line may stay in the file's buffer,
+  // because a burst will write it. That never happens if `can_wait` is false. In any case, the waiting lines of other
+  // sinks for the same file are written first.
   static bool takes(BufferedOutput& file, const Loop* loop, bool can_wait);
+  // Removes a file that is being destroyed from all bursts of this thread.
   static void forget(const BufferedOutput& file);
 
  private:
@@ -51,7 +58,7 @@ class WriteBurst {
   std::chrono::nanoseconds began_{};
   std::vector<Waiting> waiting_;
   std::exception_ptr error_;
-  Waiting failed_;
+  Waiting failed_;  // the file that has caused `error_`
 };
 
 }  // namespace penstock::detail

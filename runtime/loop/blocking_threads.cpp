@@ -50,6 +50,7 @@ struct BlockingThreads::Pool : std::enable_shared_from_this<Pool> {
     return job;
   }
 
+  // Drops the jobs that have not started, and waits for the others. If a job has called it, its own thread is detached.
   void close() {
     detail::UniqueLock lock(mutex);
     is_closed = true;

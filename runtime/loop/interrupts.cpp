@@ -25,15 +25,16 @@ constexpr std::int64_t kSameSignalMs = 100;
 // The state that all Interrupts objects share with the signal handler, which uses only the atomic members.
 struct InterruptState {
   Mutex mutex;
-  int users PENSTOCK_GUARDED_BY(mutex) = 0;
+  int users PENSTOCK_GUARDED_BY(mutex) = 0;  // the number of Interrupts objects
   struct sigaction before_sigint {};
   struct sigaction before_sigterm {};
-  std::atomic<int> fd{-1};  // readable after a signal; never closed, because a handler may still be running
-  std::atomic<pid_t> owner{0};
-  std::atomic<int> first{0};
-  std::atomic<std::int64_t> first_ms{0};
+  std::atomic<int> fd{-1};      // readable after a signal; never closed, because a handler may still be running
+  std::atomic<pid_t> owner{0};  // the process that has created `fd`, which a forked child has not
+  std::atomic<int> first{0};    // the number of the first signal
+  std::atomic<std::int64_t> first_ms{0};  // the time of the first signal; 0 before it
 } interrupt_state;
 
+// Ends the process as if the signal had no handler.
 void die_of(int signal) {
   std::signal(signal, SIG_DFL);
   sigset_t only;

@@ -1,4 +1,5 @@
-// Catches SIGINT and SIGTERM for run(). A second signal ends the program.
+// Lets run() end a job in order after Ctrl-C (SIGINT) or SIGTERM. A signal handler may do almost nothing, so this class
+// passes the first signal to an ordinary thread, which calls a function. A second signal ends the program at once.
 #pragma once
 
 #include <chrono>
@@ -21,7 +22,7 @@ class Interrupts {
   Interrupts& operator=(const Interrupts&) = delete;
 
  private:
-  int over_fd_;
+  int over_fd_;  // an eventfd by which the destructor ends the thread
   std::thread thread_;
 };
 

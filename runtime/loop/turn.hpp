@@ -1,4 +1,6 @@
-// Limits how long slow callbacks or elements keep the timers of a loop waiting, such as that of the snapshots.
+// Keeps a busy event loop from starving its timers, such as the one that starts snapshots. A loop runs many callbacks
+// in a row, and a coroutine source emits many elements in a row, because that is faster. Such a stretch of work is a
+// *turn*. Both measure it with a LoopTurn, and let the timers run when it has lasted 10 ms.
 #pragma once
 
 #include <chrono>
@@ -6,7 +8,7 @@
 
 namespace penstock::detail {
 
-// Measures one *turn*: the time since its construction, in which a loop has not looked at its timers.
+// Measures one turn, which begins with the construction of the object.
 class LoopTurn {
  public:
   bool is_over() const { return now() - began_ > kLongest; }

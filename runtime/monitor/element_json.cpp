@@ -51,7 +51,8 @@ bool write_if_one_of(const ElementView& element, std::string& out) {
 }
 
 // Writes an encoded value as JSON, by following its signature (detail/codec/signature.hpp) through the bytes. It
-// consumes both from the front, and stops where the bytes end.
+// consumes both from the front, and stops where the bytes end. For example, the signature "{s;i4;}" stands for a struct
+// of a string and an int, and gives JSON such as ["ACME",7].
 class EncodedJson {
  public:
   EncodedJson(std::string_view signature, std::string_view bytes) : type_(signature), bytes_(bytes) {}
@@ -75,10 +76,12 @@ class EncodedJson {
            write_number<std::uint32_t>("u4", out) || write_number<std::uint64_t>("u8", out) ||
            write_number<float>("f4", out) || write_number<double>("f8", out);
   }
+  // Whether the bytes have ended within the value.
   bool is_cut() const { return is_cut_; }
   bool is_complete() const { return type_.empty() && bytes_.empty(); }
 
  private:
+  // Consumes `start` from the signature, if the signature begins with it.
   bool skip(std::string_view start) {
     if (!type_.starts_with(start)) return false;
     type_.remove_prefix(start.size());
@@ -169,7 +172,7 @@ class EncodedJson {
     return skip_type() && skip("]");
   }
 
-  std::string_view type_;
+  std::string_view type_;  // the rest of the signature
   std::string_view bytes_;
   bool is_skipping_ = false;
   bool is_cut_ = false;

@@ -1,4 +1,7 @@
-// Writes elements and keys as JSON for show_elements, with the descriptions of their types that a program has anyway.
+// Turns elements and keys of any type into JSON, so that the dashboard can show them. element_samples.hpp needs that
+// for the option show_elements. The program must not have to compile extra code for its types, so this file uses only
+// the descriptions that exist anyway: those of the library of formats for elements, and the signatures of codec.hpp for
+// keys. A *signature* is a text that describes the encoding of a type.
 #pragma once
 
 #include <any>
@@ -13,6 +16,7 @@ namespace penstock::detail {
 // Longer JSON is cut, and ends with an ellipsis.
 inline constexpr std::size_t kLongestShownJson = 1000;
 
+// Stands for a std::string_view whose text may no longer exist.
 inline constexpr std::string_view kHiddenView = R"("<std::string_view>")";
 
 // Refers to an element of any type without owning it. It has an address, a std::any, or neither if the element is not
@@ -23,12 +27,14 @@ struct ElementView {
   const std::type_info* type = &typeid(void);
   const void* address = nullptr;
   const std::any* any = nullptr;
-  // It is set after a user function has run, because that may have freed the text of a std::string_view.
+  // Makes a std::string_view appear as kHiddenView. It is set after a user function has run, because that function may
+  // have freed the text.
   bool hides_views = false;
 };
 
-// The library of formats installs such a writer. The writer returns false for an unknown type, and may stop after
-// kLongestShownJson bytes.
+// Appends the JSON of a type that is no plain number or text, such as a struct. The library of formats installs this
+// function in element_writer(), if the program links that library. The writer returns false for an unknown type, and
+// may stop after kLongestShownJson bytes.
 using ElementWriter = bool (*)(const ElementView& element, std::string& out);
 std::atomic<ElementWriter>& element_writer();
 

@@ -1,4 +1,6 @@
-// The last elements and the frequent keys of a node, for the option show_elements.
+// Lets the dashboard show which data passes a node, and not only how much. With the option show_elements, each node
+// keeps *samples*: its last few good, failed and late elements. It also counts its most frequent keys. The graph calls
+// this code through ElementObserver, and the samples become a part of the node's report.
 #pragma once
 
 #include <array>
@@ -27,7 +29,8 @@ class ElementSamples final : public ElementObserver {
 
   static constexpr std::size_t kMostElements = 5;  // It keeps this many elements of each category.
   static constexpr std::size_t kMostKeys = 10;
-  // Between two reports, it converts kMostWritten elements of each category to JSON, and then one of kSampled.
+  // Writing JSON is slow. So between two reports, only the first kMostWritten elements of each category are converted,
+  // and after these one in every kSampled.
   static constexpr std::uint64_t kMostWritten = 2000;
   static constexpr std::uint64_t kSampled = 251;
   // Keys are counted in this period and the one before it, so a key that has become frequent soon shows.
@@ -58,14 +61,17 @@ class ElementSamples final : public ElementObserver {
   std::optional<Sample> write(Category category, const ElementView& element, OriginId origin,
                               const std::exception_ptr& error = nullptr) noexcept;
   void keep(Category category, std::optional<Sample> sample) noexcept;
+  // Whether `mutex_` may never become free, because this process is a fork that was made while a thread had it.
   bool is_stuck();
   std::string report_of(Category category, bool has_origins) PENSTOCK_REQUIRES(shape_mutex(), mutex_);
   std::string report_of_keys() PENSTOCK_REQUIRES(mutex_);
 
+  // Counts the elements of each category since the last report.
   std::array<std::atomic<std::uint64_t>, 3> since_report_{};
   Mutex mutex_;
   // Each category has its newest sample first.
   std::array<std::deque<Sample>, 3> samples_ PENSTOCK_GUARDED_BY(mutex_);
+  // Describes the encoding of the keys. It is empty if the keys are counted as JSON.
   std::string signature_ PENSTOCK_GUARDED_BY(mutex_);
   FrequentKeys keys_ PENSTOCK_GUARDED_BY(mutex_);
   FrequentKeys earlier_keys_ PENSTOCK_GUARDED_BY(mutex_);

@@ -1,4 +1,6 @@
-// Finds the most frequent keys in limited memory, with the algorithm of Misra and Gries.
+// Finds the most frequent keys of a node, which the dashboard shows with the option show_elements
+// (element_samples.hpp). A stream may have millions of keys, so the algorithm of Misra and Gries keeps only a limited
+// number of counters.
 #pragma once
 
 #include <cstddef>
@@ -20,12 +22,15 @@ class FrequentKeys {
   struct Key {
     std::string start;  // These are the first bytes of the key.
     std::uint64_t count = 0;
-    std::uint64_t credit = 0;  // The key is dropped when its credit is used up.
+    // It grows like `count`, but each drop_rarer_half() subtracts the median credit of all keys. The key is dropped
+    // when its credit is used up.
+    std::uint64_t credit = 0;
   };
 
   void add(std::string_view key, std::uint64_t elements);
   void add(const FrequentKeys& other);
 
+  // Returns up to `most` keys, the most frequent first.
   std::vector<Key> top(std::size_t most) const;
   std::uint64_t elements() const { return elements_; }
   bool is_exact() const { return is_exact_; }

@@ -18,7 +18,9 @@
 namespace penstock::detail {
 namespace {
 
-// Each branch after a filter on workers counts its rows. The part that all of them have counted moves to the filter.
+// Credits filtered rows to the filter that has dropped them. If a filter runs on workers, the client learns of a
+// dropped row only in the nodes that take the results, and each branch counts it there. So this function goes upstream,
+// and moves the count that all branches of a node share to that node, until it reaches the filter.
 void move_counts_to_filters(const std::vector<NodeBase*>& nodes, GraphReport& report) {
   struct Step {
     NodeReport* node = nullptr;
@@ -56,6 +58,8 @@ RowCounts rows_of_run(NodeBase& node, const NodeReport& report, bool is_aside) {
   const NodeFacts facts = node.facts();
   const auto taken = static_cast<std::int64_t>(report.figures.taken);
   const auto emitted = static_cast<std::int64_t>(report.figures.emitted);
+  // A row must count only once. So the next lines leave out `rowless` errors, which belong to no element, and `raised`
+  // late elements, which have caused an error and count as failed.
   RowCounts rows{.failed = static_cast<std::int64_t>(report.figures.failed - report.figures.rowless)};
   if (report.time) rows.late = static_cast<std::int64_t>(report.time->late - report.time->raised);
   const std::int64_t accepted = taken - rows.failed - rows.late;
@@ -89,6 +93,8 @@ void count_rows(const std::vector<NodeBase*>& nodes, GraphReport& report) {
     const bool is_aside = aside.contains(nodes[i]);
     RowCounts rows = rows_of_run(*nodes[i], node, is_aside);
     if (const auto found = earlier.of_nodes.find(node.id); found != earlier.of_nodes.end()) rows += found->second;
+    // The node has taken these rows, but has not written or emitted them yet. They count as waiting, so they are taken
+    // out of the count that rows_of_run() has put them in.
     const auto unwritten = static_cast<std::int64_t>(node.figures.unwritten);
     if (!is_aside) {
       const NodeFacts facts = nodes[i]->facts();

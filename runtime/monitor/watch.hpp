@@ -1,4 +1,7 @@
-// Measures the nodes of a graph, and collects their figures in reports for the dashboard.
+// Gives the dashboard and the progress bar the figures of a graph. Measuring costs time, so a graph is measured only
+// after watch() has given each of its nodes a *meter*, which counts the node's elements. report() then collects the
+// figures of all meters. The file also lets reports cover two graphs that do not run: a standby, and a graph that was
+// destroyed.
 #pragma once
 
 #include <cstddef>
@@ -21,6 +24,7 @@ class StandbyMark {
   StandbyMark(const StandbyMark&) = delete;
   StandbyMark& operator=(const StandbyMark&) = delete;
 
+  // Makes the reports say that the standby is ready to take over.
   void set_ready() const;
 
  private:
@@ -30,10 +34,10 @@ class StandbyMark {
 // Measures the nodes of the graph from this call on. It is thread-safe.
 void watch(Graph& graph);
 
-// Receives the last reports of graphs that were destroyed, until a client sends them. They lack the figures of
-// NodeReport::rest.
+// Keeps the last reports of graphs that were destroyed, until a client sends them to the scheduler. They lack the
+// figures that NodeReport::rest adds to the report of a live node.
 struct LastReports {
-  // Further reports are dropped. Those with errors are dropped only beyond twice this number.
+  // Beyond this number, further reports are dropped. Reports with errors are dropped only beyond twice this number.
   static constexpr std::size_t kMost = 200;
   std::vector<GraphReport> reports PENSTOCK_GUARDED_BY(shape_mutex());
 };

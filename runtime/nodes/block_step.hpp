@@ -1,7 +1,10 @@
-// The step that a node supplies for the task of a block: see client/blocks/README.md.
+// Lets workers do the work of the nodes after scatter() for a whole block of a file, so that single elements need not
+// travel through the client. Each such node supplies a *step*, which tells the worker what to do with an element, and
+// later gives the worker's results to the node. For example, the step of a window makes the worker add up partial sums,
+// which the client merges. The *planner* (client/blocks/README.md) collects the steps of a task.
 //
 // These types belong to the runtime, because its file sinks supply steps too. The runtime only passes on the two types
-// of the client that they mention.
+// of the client that they mention, OutputCursor and TaskPort.
 #pragma once
 
 #include <cstddef>
@@ -25,6 +28,8 @@ class Decoder;
 
 namespace penstock::detail {
 
+// These two types belong to the client. An OutputCursor is the position of a block's results among the steps, and a
+// TaskPort submits tasks.
 struct OutputCursor;
 class TaskPort;
 
@@ -45,12 +50,12 @@ inline bool ends_branch(StepOperation operation) { return operation >= StepOpera
 // each step comes directly before its branches.
 struct SentStep {
   StepOperation operation = StepOperation::kPass;
-  std::uint64_t end = 0;         // This is the index after the step's last branch.
-  std::string description = {};  // A worker passes these bytes to made_from(), to make the object of the operation.
-  std::string rules = {};        // An aggregate after event_time() has the bytes of its IntervalRules here.
-  bool has_stage = false;
-  bool moves_argument = false;  // The function of the stage may change its input.
-  bool wants_large_blocks = false;
+  std::uint64_t end = 0;            // This is the index after the step's last branch.
+  std::string description = {};     // A worker passes these bytes to made_from(), to make the object of the operation.
+  std::string rules = {};           // An aggregate after event_time() has the bytes of its IntervalRules here.
+  bool has_stage = false;           // The step runs a function of the program.
+  bool moves_argument = false;      // The function of the stage may change its input.
+  bool wants_large_blocks = false;  // The step works best with many rows at once, as for a row group of Parquet.
 };
 
 // Precedes the results of one step in the output of a worker.
@@ -60,7 +65,8 @@ struct SectionHead {
   std::uint64_t bytes = 0;     // So many bytes follow the head.
 };
 
-// The results of one step for one part of a block, or for one watermark interval. The BlockOutput owns the bytes.
+// The results of one step for one part of a block, or for one watermark interval. The BlockOutput owns the bytes. A
+// *watermark interval* is the stretch of a block's elements between two watermarks.
 struct Section : SectionHead {
   std::string_view content;
   std::uint64_t filtered = 0;  // A step with a stage has only this number of the elements that it has filtered out.
@@ -86,7 +92,9 @@ struct PlanContext {
   std::vector<std::function<bool()>> awaited = {};
 };
 
-// The state of a search for a reason against the partial results of a watermark interval.
+// A worker may aggregate the elements of a watermark interval into partial results. The client may use those only if
+// single elements would have had the same effect. It asks the steps with accepts_interval(), and this struct carries
+// the findings from one step to the next.
 struct IntervalCheck {
   EventNanos behind_from;     // From this watermark on, an element of the interval is late or revises a window.
   std::size_t in_flight = 0;  // Up to so many further elements may wait in the nodes that the search has passed.

@@ -23,7 +23,7 @@ void KeyExpiry::saves(SavedState& saved) {
   if (is_on()) since_ = expire_.node->loop()->now();
 }
 
-// A huge interval would overflow, so the timer then only looks again.
+// A huge expire_after would overflow the clock. So the timer is at most a year away, and the node then sets it again.
 void KeyExpiry::watch(Duration used) {
   constexpr Duration kFarthest = std::chrono::hours{24 * 365};
   if (timer_ || !after_) return;

@@ -31,7 +31,8 @@ struct RowChoice::Candidates {
   // The last candidate is the chosen one, and only the first one can be plain.
   std::vector<One> all;
   RowOrigin newest = kPlainRow;
-  // This is set if the order of a result has decided between the candidates.
+  // This is set if one source has several of the candidates, so that their order in its result has decided. A *result*
+  // is one complete reading of the source's table.
   bool is_ordered = false;
 };
 
@@ -53,7 +54,7 @@ const void* RowChoice::add(const void* present, const void* row, RowOrigin origi
   }
   candidates_->add(row, origin, is_tombstone, calls);
   auto& all = candidates_->all;
-  // Only the end of the result shows whether an edited row is the last one of its key.
+  // The chosen row stays for now. Only the sweep at the end of the result shows whether the new row comes after it.
   if (candidates_->is_ordered && origin != origin_ && have_one_source(origin, origin_))
     std::swap(all.back(), all[all.size() - 2]);
   origin_ = all.back().origin;
@@ -61,7 +62,8 @@ const void* RowChoice::add(const void* present, const void* row, RowOrigin origi
   return chosen();
 }
 
-// The source whose row has come last counts, and of its rows the last one in its result.
+// Among several sources, the one whose row has arrived last wins. Among the rows of that source, the one that comes
+// last in its result wins.
 RowChoice::Verdict RowChoice::apply(const TableSweep& sweep) {
   if (!candidates_) return sweep.position_of(origin_) ? Verdict::kSame : Verdict::kGone;
   auto& all = candidates_->all;

@@ -1,3 +1,6 @@
+// A node and its first reader must not miss each other. The node stores `unlocked_` and then loads `lock_`, while the
+// reader stores `lock_` and then loads `unlocked_`. That needs a memory fence on both sides. To spare the node a fence
+// for each element, the reader forces one on all threads, once, with membarrier(2).
 #include "penstock/detail/nodes/state_access.hpp"
 
 #include <linux/membarrier.h>
@@ -25,6 +28,7 @@ void fence_all_threads() {
     std::this_thread::sleep_for(std::chrono::milliseconds{20});
 }
 
+// Waits until is_free() returns true. Throws Error after a timeout, because the wait is then probably a deadlock.
 void poll_for_states(absl::FunctionRef<bool()> is_free) {
   if (is_free()) return;
   const auto deadline = std::chrono::steady_clock::now() + patience.until_log.load();

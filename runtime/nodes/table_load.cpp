@@ -44,7 +44,8 @@ TableLoad::Sources& TableLoad::sources() {
   return *table_sources_;
 }
 
-// A row that arrives before any source has started was in flight at the last snapshot, which has not saved its origin.
+// A row that arrives before any source has started was in flight at the last snapshot. That snapshot has not saved the
+// row's origin, so it is unknown.
 RowOrigin TableLoad::origin_of(const Delivery& delivery) {
   if (may_be_restoring_) {
     watch_sources();
@@ -86,7 +87,8 @@ TableLoad::State TableLoad::state_for_reader() {
   return waits_ && std::ranges::any_of(sources_of_table(*inputs_[1]), has_pace) ? State::kLoading : State::kLoaded;
 }
 
-// If one source feeds both inputs, a wait for its end would store all of its elements.
+// If one source feeds both inputs, the table counts as loaded. A wait for the end of that source would store all of its
+// elements.
 TableLoad::State TableLoad::find_state() {
   if (!waits_ || share_a_source()) return State::kLoaded;
   bool has_sources = false;
@@ -105,7 +107,8 @@ TableLoad::State TableLoad::find_state() {
   return is_complete ? State::kLoaded : State::kLoading;
 }
 
-// The rows may still be in a queue or on a worker. So news of the sources count only after a probe has followed these.
+// Notes in a sweep how far the sources are now. Their rows may still be in a queue or on a worker, so the sweep is
+// applied only after a probe has followed those rows to the node.
 void TableLoad::follow_sources() {
   const bool have_arrived = own_loop() == nullptr || inputs_[1]->is_over();
   if (probe_ != Probing::kIdle && !have_arrived) return;
@@ -143,7 +146,8 @@ void TableLoad::warn_once(const std::string& text) {
   if (table_sources_->warnings.insert(text).second) log(LogLevel::kWarning, "stream", "'" + join_.name() + "' " + text);
 }
 
-// If the elements are results of a total too, they may come after the rows.
+// Warns if the table is a total, an aggregate of the whole stream, of the source that also feeds the elements. Its rows
+// then come after all elements. There is no warning if the elements are results of a total too.
 void TableLoad::warn_if_rows_come_last() {
   if (!input_of(*inputs_[1]).has_total || input_of(*inputs_[0]).has_total) return;
   warn_once(
@@ -161,8 +165,8 @@ const TableLoad::Source* TableLoad::stopped_source() {
   return nullptr;
 }
 
-// A program that ends stops its sources one after the other, and then delivers the elements in flight. That needs no
-// warning.
+// Warns if elements still come a second after a source of the table was stopped. The delay avoids a warning when a
+// program ends: it stops its sources one after the other, and then delivers the elements in flight.
 void TableLoad::log_stopped_source() {
   constexpr std::chrono::seconds kTimeToStopAll{1};
   const auto may_emit = [](const Source& source) {
@@ -193,7 +197,8 @@ void TableLoad::log_stale_rows() {
   }
 }
 
-// A source that is new may be about to start, because run() starts one after the other.
+// The elements' sources are paused while the table loads, unless a source of the table was stopped before it caught up.
+// A source that has never run does not count as stopped, because run() starts the sources one after the other.
 bool TableLoad::must_wait(std::size_t /*side*/) {
   return state_ == State::kLoading && std::ranges::none_of(sources_of(1), [](const Source& source) {
            return source.throttle && !source.throttle->has_caught_up() &&

@@ -1,4 +1,7 @@
-// Knows what the sources of a table had at one moment, and decides which rows of look_up() are gone.
+// Decides which rows look_up() must delete from its table. A *refreshing* source reads its whole table again and again,
+// and publishes after each reading which rows it has found (table_version.hpp). A table may have several sources, and
+// rows from the snapshot of an earlier run. A *sweep* combines the news of all sources. TableLoad makes it, and the
+// table then asks it about the origin (row_origin.hpp) of each row.
 #pragma once
 
 #include <cstddef>
@@ -20,16 +23,19 @@ class TableSweep {
   explicit TableSweep(const std::vector<TableSource>& sources);
   bool operator==(const TableSweep&) const = default;
 
+  // Whether all sources have read the input that they found at their start.
   bool has_caught_up() const { return has_caught_up_; }
+  // Whether any refreshing source has completed a reading.
   bool may_drop_rows() const { return !versions_.empty(); }
-  // Returns nothing if the row is gone. Of two rows of one source, the one with the greater position counts.
+  // Returns the position of the row in the last reading of its source, or nothing if the row is gone. A row that stays
+  // for another reason gets 0. If two rows of one source have the same key, the greater position wins.
   std::optional<std::size_t> position_of(RowOrigin origin) const;
 
  private:
   std::vector<std::shared_ptr<const TableVersion>> versions_;
   bool has_caught_up_ = false;
-  bool has_all_refreshes_ = false;
-  bool has_plain_source_ = false;
+  bool has_all_refreshes_ = false;  // Each refreshing source has completed a reading.
+  bool has_plain_source_ = false;   // A source does not refresh, or a node combines its rows.
 };
 
 }  // namespace penstock::detail

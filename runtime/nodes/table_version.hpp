@@ -1,4 +1,7 @@
-// The rows that a refreshing source has found in one reading of its table.
+// Tells look_up() which rows a source still has. A *refreshing* source, such as from_postgres() with the option
+// `refresh`, reads its whole table again and again. One such reading is a *result*. The source emits only new rows, so
+// look_up() cannot see a deletion in the stream. Instead, the source lists the *origins* of all rows of the result,
+// which are numbers that identify them (row_origin.hpp).
 #pragma once
 
 #include <algorithm>

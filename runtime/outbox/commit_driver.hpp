@@ -1,5 +1,7 @@
-// Connects a sink that commits after snapshots to its graph: to timers, a thread, snapshots, outages and errors. The
-// outbox and datasets share this code. The decisions are made by CommitPhase (commit_phase.hpp).
+// Does the work that all sinks share which commit their output only after a snapshot has it. Such a sink must ask for
+// snapshots, call its destination without blocking the loop, wait during outages, and stop the graph after an error.
+// CommitPhase (commit_phase.hpp) decides when, and the driver carries that out with a timer and a thread. The outbox
+// and the sinks of datasets use it.
 #pragma once
 
 #include <exception>
@@ -46,6 +48,7 @@ class CommitDriver {
   CommitDriver(NodeBase& node, CommittingSink& sink, const char* topic, ReconnectOptions reconnect);
 
   const CommitPhase& phase() const { return phase_; }
+  // CommitPhase explains these three questions.
   bool may_call() const { return phase_.may_call(moment()); }
   bool is_call_overdue() const { return phase_.is_call_overdue(moment()); }
   bool is_forbidden() const { return phase_.is_forbidden(moment()); }
@@ -54,15 +57,17 @@ class CommitDriver {
 
   // Takes one step. Call it between two elements, because it may begin a snapshot.
   void step();
+  // Posts a step to the loop, unless one is posted.
   void step_soon();
+  // Makes on_tick() and a step follow after kTick, unless the timer is set.
   void tick_later() {
     if (!is_ticking_) start_timer();
   }
 
   // Numbers this save, and takes a step when its snapshot is over. Call it in saves().
   void note_save(const SnapshotAccess& snapshot);
-  // Logs that batches and windows may be written in two parts. Call it if elements come although an earlier run has
-  // written rows after its last barrier.
+  // Logs that batches and windows may be written in two parts. Call it if new elements come after an earlier run has
+  // reached the end of its input, and has written its incomplete batches and windows there.
   void warn_of_earlier_flush() const;
 
   // Calls `work` on the thread. Then it calls `done` on the loop, and takes a step.
@@ -70,6 +75,7 @@ class CommitDriver {
   // Waits for the running call and ends the thread. No further call may follow.
   void join() { thread_.reset(); }
   bool has_joined() const { return !thread_; }
+  // Allows no call for this time.
   void pause(Duration time) { phase_.pause_until(now() + time); }
 
   // These functions record an event, on which the next step acts.
@@ -81,6 +87,7 @@ class CommitDriver {
 
   // Reports the error unless it is null, and stops the sources.
   void halt(const std::exception_ptr& error);
+  // Ends a halt, and starts the sources that it has stopped.
   void restart();
 
  private:

@@ -12,6 +12,7 @@ bool is_outbox_writing(const PeerOutbox* outbox) {
   return !outbox->batches().empty() && outbox->may_send() && outbox->commit_order().postponed().empty();
 }
 
+// Returns when the outbox has opened its second batch, or the largest time if it has none.
 std::uint64_t start_of_next_batch(const PeerOutbox& outbox) {
   const std::list<OutboxBatch>& batches = outbox.batches();
   return batches.size() > 1 ? std::next(batches.begin())->opened_at : UINT64_MAX;

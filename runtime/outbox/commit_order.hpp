@@ -1,9 +1,10 @@
-// Decides how long the postponed rows of an outbox wait for the other outboxes of its graph. Each sink has its own
-// transactions, so a row may reach a database before the row that it refers to. Its sink then *postpones* it.
+// Keeps foreign keys between several sinks working. Each sink has its own transactions, so an order may reach a
+// database before the customer that it refers to. The sink of the orders then *postpones* that row instead of failing
+// it. This file decides how long the postponed rows of an outbox wait for the other outboxes of its graph.
 //
 // Postponed rows wait for all rows that the other outboxes had at that moment. If outboxes wait for each other, each
-// commits the rows that it can. If none can commit a row, the one whose next batch is the oldest refuses its rows: all
-// rows before them have had their attempt.
+// commits the rows that it can. If none can commit a row, the one whose next batch is the oldest stops waiting, and
+// its rows fail if the database still refuses them. All rows before them have had their attempt by then.
 #pragma once
 
 #include <atomic>
@@ -24,8 +25,11 @@ class PeerOutbox : public Outbox {
  public:
   virtual const CommitOrder& commit_order() const = 0;
   virtual const std::list<OutboxBatch>& batches() const = 0;
+  // Whether the user has declared that no row of another sink refers to these rows.
   virtual bool is_independent() const = 0;
+  // Whether the outbox has stopped after an error.
   virtual bool is_halted() const = 0;
+  // Whether batches wait for a snapshot. That needs persist(), and excludes the option at_once.
   virtual bool uses_markers() const = 0;
   // Returns false while the first batch waits for a snapshot.
   virtual bool may_send() const = 0;
@@ -54,6 +58,7 @@ class CommitOrder {
   bool waits_for_snapshot() const;
   // Returns whether the attempt after kSend may postpone rows.
   Shipment::Patience patience() const { return turn_.patience; }
+  // Notes the indices of the rows that the last attempt has postponed.
   void postpone(std::vector<std::size_t> rows);
   const std::vector<std::size_t>& postponed() const { return turn_.postponed; }
   // Call it when another batch becomes the first.
@@ -68,10 +73,13 @@ class CommitOrder {
     std::optional<std::size_t> rows_left;  // the rows of those batches, before the last complete attempt
   };
 
+  // Returns the other outboxes of the graph that run on this loop and are not independent.
   std::vector<PeerOutbox*> others() const;
   bool can_wait_for(const PeerOutbox& other) const;
+  // Returns the outboxes that still have batches for which the postponed rows wait.
   std::vector<PeerOutbox*> awaited() const;
   std::size_t awaited_rows() const;
+  // Whether all rows of the batch are postponed, and the awaited rows have not changed since the last attempt.
   bool is_stuck() const;
   Step send_with(Shipment::Patience patience);
 

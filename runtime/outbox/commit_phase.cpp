@@ -58,7 +58,8 @@ void CommitPhase::on_dropped(std::uint64_t save, bool is_for_good, Time now) {
   next_snapshot_ = now + kAfterDropped;
 }
 
-// If the input was cut short, the flushed windows are incomplete.
+// Changes after the last snapshot come from windows that were flushed at the end. If the input was cut short, these
+// windows are incomplete, and must not be committed.
 bool CommitPhase::is_forbidden(const Moment& at) const {
   return is_refused_ || (has_seen_last_ && over_ == saves_ && at.is_cut_short);
 }

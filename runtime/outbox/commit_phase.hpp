@@ -7,6 +7,10 @@
 //
 // The code has no clock, thread or node, so tests can drive it directly. CommitDriver (commit_driver.hpp) carries its
 // decisions out.
+//
+// The *destination* is the database or folder that gets the output. An *outage* is an error that may pass, such as a
+// lost connection, so the call is repeated after a pause. A *signal* is SIGINT or SIGTERM, after which the program must
+// end soon. The *last snapshot* is the one at the end of the input.
 #pragma once
 
 #include <chrono>
@@ -39,18 +43,18 @@ class CommitPhase {
     kGoOn,
     kTakeSnapshot,
     // The remaining verdicts make the sink give up.
-    kFailed,
-    kSignalInOutage,
-    kSnapshotsFail,
-    kForbidden,  // another part of the graph has reported why
-    kOutOfTime,
+    kFailed,          // a call has failed with an error that is no outage
+    kSignalInOutage,  // the destination is still unavailable after a signal
+    kSnapshotsFail,   // many snapshots in a row were dropped, and the program is ending
+    kForbidden,       // see is_forbidden(); another part of the graph has reported why
+    kOutOfTime,       // the program exits, and no snapshot has come in time
   };
   // The time and the situation of the graph at one decision.
   struct Moment {
     Time now;
-    bool is_interrupted = false;
-    bool is_persisted = false;
-    bool is_cut_short = false;
+    bool is_interrupted = false;  // a signal has come
+    bool is_persisted = false;    // the graph has persist()
+    bool is_cut_short = false;    // the sources have stopped before the end of their input
   };
 
   // `after_signal` is the time that a call or the last snapshot gets after a signal.
@@ -62,6 +66,7 @@ class CommitPhase {
   // Notes a save, and returns its number. The saves of a run are numbered from 1.
   std::uint64_t on_save(bool is_last, Time now);
   void on_durable(std::uint64_t save);
+  // Notes that the snapshot of this save has failed. With `is_for_good`, further snapshots are refused too.
   void on_dropped(std::uint64_t save, bool is_for_good, Time now);
 
   // Returns the number of the save that will have a change that is made now.
@@ -85,17 +90,21 @@ class CommitPhase {
   bool on_success();
   void on_failure();
 
+  // Whether a call is running.
   bool is_busy() const { return patient_since_.has_value(); }
   bool is_pausing(Time now) const { return now < paused_until_; }
+  // Whether a call may begin: none is running, nothing has failed, and no pause lasts. A signal ends a pause.
   bool may_call(const Moment& at) const;
+  // Whether the running call has used up its time after a signal, and should be cancelled.
   bool is_call_overdue(const Moment& at) const;
   bool is_in_outage() const { return state_ == State::kOutage; }
   bool has_failed() const { return state_ >= State::kFailing; }
   bool is_halted() const { return state_ == State::kHalted; }
 
   // ---- the end ----
+  // Notes that the program is about to exit, and starts the time limit for kOutOfTime.
   void on_exit(Time now) { exit_deadline_ = now + patience_; }
-  // Gives the next snapshot the full time again.
+  // Notes that some output is done. After on_exit(), that starts the time limit again.
   void on_progress(Time now);
   void on_halt() { state_ = State::kHalted; }
   void on_restart();
@@ -107,9 +116,9 @@ class CommitPhase {
 
   const Span patience_;
   State state_ = State::kWorking;
-  std::uint64_t saves_ = 0;
-  std::uint64_t over_ = 0;
-  std::uint64_t durable_ = 0;
+  std::uint64_t saves_ = 0;    // the number of the latest save
+  std::uint64_t over_ = 0;     // the latest save that has become durable or was dropped
+  std::uint64_t durable_ = 0;  // the latest save that has become durable
   unsigned dropped_in_a_row_ = 0;
   bool awaits_barrier_ = false;
   bool has_seen_last_ = false;

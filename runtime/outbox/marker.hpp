@@ -20,6 +20,7 @@ namespace penstock::detail {
 // marker. Use the object on the node's loop.
 class Markers {
  public:
+  // `may_expire` says that the destination deletes old markers, so a missing marker need not be an error.
   explicit Markers(bool may_expire) : may_expire_(may_expire) {}
 
   // Returns the ID that begins each marker. It is empty until the first saves().
@@ -30,6 +31,7 @@ class Markers {
   static std::uint64_t time_in(std::string_view marker);
   static std::uint64_t number_in(std::string_view marker);
 
+  // Notes that the destination has committed the transaction with this marker.
   void has_arrived(std::string marker);
   const std::string& arrived() const { return arrived_; }
   // Returns how many of the waiting transactions have arrived, if the destination has the marker `found`. `is_in_doubt`
@@ -38,8 +40,8 @@ class Markers {
                       const std::string& node);
 
   void saves(SavedState& saved);
-  // Tells a reshard that new shards can continue from the snapshot as soon as this marker has arrived. The last call
-  // counts.
+  // A *reshard* changes the number of shards, and the new shards continue from a snapshot. This call, in saves(), makes
+  // them wait until this marker has arrived. The last call counts.
   void delay_reshard_until(SavedState& saved, const std::string& marker) const;
 
  private:
@@ -59,8 +61,8 @@ class Markers {
   std::string id_;
   std::uint64_t last_number_ = 0;
   std::string arrived_;
-  bool starts_afresh_ = false;
-  bool is_loaded_ = false;   // the state was loaded, and not yet compared with the destination
+  bool starts_afresh_ = false;  // the program has asked for a fresh start, and has been warned
+  bool is_loaded_ = false;      // the state was loaded, and not yet compared with the destination
   bool takes_over_ = false;  // accepts the marker of another state once, because the program has forgotten that state
 };
 

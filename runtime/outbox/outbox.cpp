@@ -30,7 +30,7 @@
 namespace penstock::detail {
 namespace {
 
-constexpr std::size_t kLetInEachTick = 1000;
+constexpr std::size_t kLetInEachTick = 1000;  // the elements that on_tick() lets into a full outbox
 
 // Keeps the batches of one sink, and sends them in order, one at a time. Only the last batch may take further elements.
 // Without persist(), or with at_once, batches have no marker and do not wait for a snapshot. After an error that
@@ -469,16 +469,16 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   std::shared_ptr<SourceWatcher> watcher_;
   std::vector<Delivery> ends_;  // the ends that wait for the first recover()
   std::exception_ptr halt_;     // while halted, the error for further elements
-  bool has_begun_ = false;
+  bool has_begun_ = false;      // see begin()
   bool has_source_run_ = false;
   bool has_ended_ = false;
-  bool wants_check_ = false;    // recover() is due, also without rows
-  bool is_awaited_ = false;     // a mark waits for the batches
-  bool omits_markers_ = false;  // set after the last snapshot of an idempotent sink
-  bool has_flushed_rows_ = false;
-  bool has_saved_flush_ = false;
-  bool warns_of_flush_ = false;
-  bool fails_emits_ = false;
+  bool wants_check_ = false;       // recover() is due, also without rows
+  bool is_awaited_ = false;        // a mark waits for the batches
+  bool omits_markers_ = false;     // set after the last snapshot of an idempotent sink
+  bool has_flushed_rows_ = false;  // the newest batch was opened after the last snapshot, at the end of the input
+  bool has_saved_flush_ = false;   // saved: the rows that the end of an input has flushed may have been written
+  bool warns_of_flush_ = false;    // an earlier run has set that flag, so the next batch logs a warning
+  bool fails_emits_ = false;       // while halted, elements fail, because they may come from emit()
   CommitDriver driver_;
   Sender sender_;  // destroyed first, which ends its call
 };

@@ -21,10 +21,14 @@ class OutboxRoom {
 
   // Throws NodeIsFull if too many elements were let in.
   void check() const;
+  // Counts a new row. If the outbox is then full, it holds the delivery, unless the element is let in.
   void add(Delivery& delivery);
+  // Counts rows for which no emit() waits, such as those from a snapshot.
   void add_loaded(std::size_t rows) { resize(size_ + rows); }
-  // Counts rows that this run will not write.
+  // Counts rows that this run will not write, because the outbox has stopped after an error. They take no room, but the
+  // dashboard shows them as unwritten.
   void add_abandoned(std::size_t rows);
+  // Frees the room of these rows, and releases the waiting emits if the outbox is no longer full.
   void remove(std::size_t rows);
   // Releases the emits that wait, and does not make the next `elements` wait.
   void let_in(std::size_t elements);
@@ -39,7 +43,7 @@ class OutboxRoom {
   const std::size_t limit_;
   std::size_t abandoned_ = 0;
   std::size_t size_ = 0;
-  std::size_t free_ = 0;
+  std::size_t free_ = 0;         // so many further elements are let in without waiting
   std::size_t above_limit_ = 0;  // elements that were let in
   std::vector<Delivery> waiting_;
 };

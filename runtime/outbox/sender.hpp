@@ -1,4 +1,7 @@
-// Calls the destination of an outbox, such as a database, on the thread of the CommitDriver, and cancels those calls.
+// Makes the calls of an outbox to its destination, such as a database. There are two: commit() writes a batch of rows
+// with its marker, and recover() asks for the last marker, which tells which batches have arrived. Both block, so they
+// run on the thread of the CommitDriver, and the outbox gets their results on its loop. A call is cancelled if it takes
+// too long after a signal, if another copy of the program has taken over, or if the sender is destroyed.
 #pragma once
 
 #include <exception>
@@ -34,7 +37,10 @@ class Sender {
   // Whether commit() may be called without recover().
   bool has_recovered() const { return has_recovered_; }
 
+  // Asks the destination for its last marker with this id, and calls use(marker) on the loop. `then` gets the error of
+  // either.
   void recover(std::string id, std::function<void(const std::string& marker)> use, Then then);
+  // Sends the rows. The destination notes in `shipment` which of them it refuses or postpones.
   void commit(std::shared_ptr<const OutboxRows> rows, const std::shared_ptr<Shipment>& shipment, Then then);
   // Warns if the destination refuses all rows for a long time. `are_all` says whether their batch has no other row.
   void note_failed_rows(const Shipment::Refusals& refused, bool are_all);

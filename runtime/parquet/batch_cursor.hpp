@@ -1,5 +1,5 @@
-// Reads some columns of a Parquet file, a few megabytes at a time, so that the memory does not grow with the size of a
-// row group.
+// Decodes a Parquet file for from_parquet(). Such a file stores its rows in *row groups*, each of which may be too
+// large for memory. So the cursor decodes only the wanted columns, in batches of a few megabytes.
 #pragma once
 
 #include <cstdint>
@@ -41,12 +41,14 @@ class BatchCursor {
 
   std::shared_ptr<arrow::io::RandomAccessFile> file_;
   std::unique_ptr<GroupReader> reader_;
-  std::unique_ptr<GroupReader> coarse_reader_;  // reads the INT96 columns again, in milliseconds
+  // INT96 is an old type of timestamp, whose nanoseconds Arrow truncates to 64 bits. So this reader reads those columns
+  // a second time, in milliseconds.
+  std::unique_ptr<GroupReader> coarse_reader_;
   std::vector<std::uint64_t> groups_;
-  std::vector<std::uint64_t> starts_ = {0};
+  std::vector<std::uint64_t> starts_ = {0};  // the first row of each group, and then the number of all rows
   BatchSize size_;
-  bool has_failed_ = false;
-  std::uint64_t next_ = 0;
+  bool has_failed_ = false;  // the last batch_with() has thrown, so its group must be opened again
+  std::uint64_t next_ = 0;   // the row after the last batch
   std::uint64_t group_begin_ = 0;
   std::uint64_t group_end_ = 0;
 };

@@ -1,4 +1,6 @@
-// Chooses how many rows of a row group are decoded at once, so that long texts and lists do not exhaust the memory.
+// Chooses how many rows of a Parquet file BatchCursor (batch_cursor.hpp) decodes at once. Many rows are faster, but
+// long texts and lists could then exhaust the memory. So a batch aims at 8 MiB of decoded data, and has at most 4,096
+// rows.
 #pragma once
 
 #include <arrow/array/data.h>
@@ -13,9 +15,12 @@ namespace penstock::detail {
 // corrects the size of the next. Not thread-safe.
 class BatchSize {
  public:
-  // Throws std::exception for a damaged file.
+  // Makes the first estimate for a row group, of which the columns with the indices `leaves` are read. Throws
+  // std::exception for a damaged file.
   void begin_group(parquet::arrow::FileReader& file, int group, const std::vector<int>& leaves);
+  // Corrects the estimate by the real size of a decoded batch.
   void learn_from(const arrow::ArrayData& batch);
+  // Returns the number of rows for the next batch.
   std::int64_t rows() const { return rows_; }
 
  private:

@@ -1,5 +1,11 @@
-// The ColumnReaders of numbers and texts, and cell_reader(), which chooses the reader for a type of column and a type
-// of member. The choice is made once for each file, so reading a value needs few decisions.
+// Converts the values of a Parquet column into a member of the user's struct, for from_parquet(). The two types may
+// differ: an INT32 column may fill an int64_t, a double or a std::string. Each pair of types has a ColumnReader
+// (column_reader.hpp). This file has those for booleans, numbers and texts, and the functions of column_reader.hpp that
+// they share. cell_reader(), at the end, chooses a reader, or returns null if the types do not fit. The choice is made
+// once for each file, so reading a value needs few decisions.
+//
+// A *cell* is a single value that has no parts. A Shape describes the type of a member, and a Spelling has the user's
+// options for the numbers and times of a column. A Refusal is the reason why a value does not fit its member, or null.
 #include <arrow/array.h>
 #include <arrow/extension_type.h>
 #include <arrow/util/binary_view_util.h>
@@ -87,7 +93,7 @@ class IntegerCellReader final : public FixedWidthReader {
   }
 };
 
-// Reads integers into a member that is no number, by parsing their digits like a cell.
+// Reads integers into a member that is no number, by parsing their digits like a cell of a CSV file.
 template <class T>
 class DigitsCellReader final : public FixedWidthReader {
   void read_value(std::int64_t index, void* to) override {

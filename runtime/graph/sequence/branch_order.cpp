@@ -9,14 +9,16 @@
 namespace penstock::detail {
 namespace {
 
-// Returns the rank of a new branch. The ranks are above any count of children. So the number of an element comes before
-// those of all its branches.
+// Returns the rank of a new branch, or 0 if the branch begins with a transparent node. A rank is inserted into a
+// sequence number before its last part, which counts children. Ranks start above any such count, so the number of an
+// element sorts before the numbers in all its branches.
 std::uint64_t rank_for(Upstreams& inlet) PENSTOCK_REQUIRES(shape_mutex()) {
   static std::uint64_t last = std::uint64_t{1} << 62U;
   return inlet.node().facts().is_transparent ? 0 : ++last;
 }
 
-// Adds the node and the transparent ones after it, and the ranks of their other branches in the order of the edges.
+// Adds the node and the transparent nodes after it to `members`. Adds the ranks of their other branches to `ranks`, in
+// the order in which an element visits these branches.
 void collect_fork(NodeBase& node, std::vector<NodeBase*>& members, std::vector<std::uint64_t>& ranks)
     PENSTOCK_REQUIRES(shape_mutex(), sequence_mutex()) {
   if (node.sequence() == nullptr || std::ranges::find(members, &node) != members.end()) return;

@@ -11,6 +11,9 @@
 // If the two orders differ, the node and these *transparent* ones, scatter() and gather(), form a *fork*. An element
 // gets one sequence number (sequence_tracker.hpp) for the whole fork. Each branch then adds its rank to that number,
 // whenever the element gets there.
+//
+// The *rank* of a branch says when it was connected: a, b and c above have increasing ranks. So a join after these
+// branches gets their results in the order a, b, c, as in the local graph.
 #pragma once
 
 #include <atomic>
@@ -24,7 +27,7 @@
 
 namespace penstock::detail {
 
-// The branches of a transparent node, or of the node before one.
+// The branches of one node, with their ranks. Only a transparent node and the node before it keep this list.
 struct BranchOrder {
   struct Branch {
     Upstreams* inlet;
@@ -64,7 +67,9 @@ class BranchVisit {
   void enter_next();
 
   BranchOrder* order_ = nullptr;
+  // The index of the branch that comes next.
   std::size_t next_ = 0;
+  // Only the first node of a fork sets this member, which owns the sequence numbers of the elements.
   std::optional<RunScope> numbers_;
   std::optional<BranchScope> branch_;
 };

@@ -1,5 +1,8 @@
-// The objects with which one node helps to keep the order of a local graph, although some elements wait for workers.
-// sequence_tracker.hpp explains the mechanism.
+// A join must get its elements in the order of a local graph, although some of them wait for workers. A node can help
+// with that in three ways, and a NodeSequence stores the object for each:
+// - A *tracker* numbers the elements in the node's queue. sequence_tracker.hpp explains the whole mechanism.
+// - A *sequencer* makes elements wait before a join until their number is the earliest (sequencer.hpp).
+// - A *branch order* remembers in which order the program has connected the node's branches (branch_order.hpp).
 #pragma once
 
 #include <atomic>

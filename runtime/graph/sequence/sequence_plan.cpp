@@ -15,15 +15,16 @@ namespace {
 
 using SequenceUse = SequenceTracker::Use;
 
-// Describes the queues before a node, and their use after it.
+// The findings of the planner about one node. A *queue* is a place where elements may wait out of the local order: a
+// node with a tracker, or an input of a sequencer. branch_order.hpp explains forks and ranks.
 struct PlannedNode {
-  std::vector<GraphEdge> edges;  // the edges that lead to the node and close no cycle
-  UpstreamQueues before_queue;   // the queues before the node, without its own
-  UpstreamQueues before_output;  // the queues before the node, with its own
-  UpstreamQueues before_fork;
+  std::vector<GraphEdge> edges;          // the edges that lead to the node and close no cycle
+  UpstreamQueues before_queue;           // the queues before the node, without its own
+  UpstreamQueues before_output;          // the queues before the node, with its own
+  UpstreamQueues before_fork;            // `before_output` without the tracker of the fork that begins here
   const NodeBase* last_queue = nullptr;  // the last node up to here in which elements may wait; null if there is none
-  bool joins_queues = false;
-  bool shares_queues = false;  // a queue before it also feeds another branch
+  bool joins_queues = false;             // its inputs come from different queues, so it needs a sequencer
+  bool shares_queues = false;            // a queue before it also feeds another branch
   bool is_in_fork = false;
   std::vector<NodeBase*> fork;              // the nodes of the fork that begins with this node
   SequenceUse use = SequenceUse::kNothing;  // the use of the node's output by later sequencers
@@ -90,6 +91,7 @@ class SequencePlanner {
     find_fork(node, planned);
   }
 
+  // If a fork begins with this node, marks the fork's nodes, and gives the fork a tracker.
   void find_fork(NodeBase& node, PlannedNode& planned) PENSTOCK_REQUIRES(shape_mutex()) {
     planned.fork = fork_at(node);
     for (NodeBase* const member : planned.fork) planned_[member].is_in_fork = true;
@@ -101,7 +103,8 @@ class SequencePlanner {
     add_trackers(planned.before_output.nearest, {tracker});  // dead letters and late elements do not pass the fork
   }
 
-  // Turns the ranks of a fork on or off. The first node comes last, because a thread may be pushing an element.
+  // Turns the ranks of a fork on or off. Another thread may be pushing an element, so the first node of the fork is
+  // switched last, when the others are ready.
   static void plan_fork(NodeBase& node, PlannedNode& planned) PENSTOCK_REQUIRES(shape_mutex()) {
     if (node.sequence() != nullptr && !planned.is_in_fork) node.sequence()->branch_order.is_ranked = false;
     if (planned.fork.empty()) return;
@@ -134,8 +137,8 @@ class SequencePlanner {
     }
   }
 
-  // Gives the node's sequencer its inputs, and returns whether it is needed. Before another join, it also keeps the
-  // barriers of its ended inputs in order.
+  // Gives the node's sequencer its inputs, and returns whether it is needed. That is so while several inputs are open.
+  // It is also so if another join follows, because the barriers of ended inputs must then stay in order.
   bool plan_sequencer(NodeBase& node, const PlannedNode& planned) PENSTOCK_REQUIRES(shape_mutex()) {
     Sequencer& sequencer = *sequencer_of(node);
     const std::vector<NodeBase*> after = has_cycles_ ? walk({&node}, Direction::kDown) : std::vector<NodeBase*>();
@@ -155,6 +158,7 @@ class SequencePlanner {
     return is_needed;
   }
 
+  // Whether the last queue before this edge feeds none of the node's other edges, which are in `all`.
   bool has_own_queue(const GraphEdge& edge, const std::vector<GraphEdge>& all) PENSTOCK_REQUIRES(shape_mutex()) {
     const NodeBase* const queue = planned_[&edge.from].last_queue;
     const SequenceTracker* const tracker =

@@ -12,6 +12,8 @@
 
 namespace penstock::detail {
 
+// Creates the sequencers that the graph needs. It also tells each *tracker*, which numbers the elements of one queue
+// (sequence_tracker.hpp), which queues come before it and whether any sequencer needs its numbers.
 void plan_sequences(Graph& graph) PENSTOCK_REQUIRES(shape_mutex());
 // Plans again if that is necessary. Call it after an edge that leads to this node was added or removed.
 void replan_sequences_at(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
@@ -22,7 +24,8 @@ NodeLives queues_before(NodeBase& node);
 // Whether two branches of this node meet at a join that puts their elements in order.
 bool forks_before_sequencer(NodeBase& node);
 
-// Calls the action when the node after `from` would get an element that `from` pushes now.
+// Calls the action in the turn that an element would have if `from` pushed it now. If the node after `from` has a
+// sequencer, the action may wait there. Otherwise it runs immediately.
 void run_in_sequence(NodeBase& from, Sequencer::Action action, Delivery& delivery);
 
 // Adds those trackers that the list lacks. Both lists are sorted by address.

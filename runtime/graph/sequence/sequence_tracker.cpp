@@ -14,7 +14,8 @@ constexpr std::size_t kMostSequenceNumbers = 65'536;
 constinit thread_local RunScope* current_run = nullptr;
 constinit thread_local BranchScope* current_branch = nullptr;
 
-// Returns the first part of a number for an element that has no queue before it, or only empty ones.
+// Returns the first part of a number for an element that has no queue before it, or only empty ones. Its low 16 bits
+// are the label of the queue, for label_of_first_queue().
 std::uint64_t next_root(const SequenceTracker& first_queue) PENSTOCK_REQUIRES(sequence_mutex()) {
   static std::uint64_t count = 0;
   return ++count << 16U | first_queue.label();
@@ -109,7 +110,8 @@ void SequenceTracker::notify_later(const std::shared_ptr<SequenceWaiter>& waiter
   if (std::ranges::find(waiters_, waiter) == waiters_.end()) waiters_.push_back(waiter);
 }
 
-// An element that comes back from the results must not wait, because the join may be waiting for what follows it.
+// Makes the emit() wait until the pause ends. An element that has gone round a cycle, or that is emitted while a result
+// is being delivered, must not wait. The join may be waiting for the elements behind it.
 void SequenceTracker::hold(Delivery& delivery) {
   if (delivery.came_round() || OutcomeDelivery::in_progress() != nullptr) return;
   const MutexLock lock(sequence_mutex());
@@ -127,7 +129,8 @@ void SequenceTracker::resume() {
 RunScope::RunScope(std::size_t elements, Reservation reservation)
     : outer_(std::exchange(current_run, this)), elements_(elements), reservation_(std::move(reservation)) {}
 
-// Until now, the common parent has stayed before all elements of the run, so that no join has taken any of them.
+// A run without numbers of its own counts as one child of its parent, but only now. Until now, the parent's number was
+// earlier than those of all elements of the run, so no join could take one before the run had visited all branches.
 RunScope::~RunScope() {
   current_run = outer_;
   if (!parent_tracker_) return;

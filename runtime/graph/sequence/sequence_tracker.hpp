@@ -1,5 +1,6 @@
-// Remembers when a local graph would have passed on the elements that wait for workers. A Sequencer restores that
-// order.
+// Lets a join get its elements in the order of a local graph, although some of them wait for workers. Each queue has a
+// *tracker*, which gives its elements *sequence numbers*. These say when a local graph would have passed the elements
+// on. A Sequencer (sequencer.hpp) before the join then passes elements in the order of their numbers.
 //
 // A local graph takes each element through all of its branches, depth first, before the next one. So its calls form a
 // tree, and a sequence number is a path in that tree. An element that enters a queue gets the next number below that of
@@ -38,7 +39,9 @@ class SequenceTracker;
 // Protects all trackers, so that a sequencer sees them at one moment. No other lock may be taken while it is held.
 Mutex& sequence_mutex();
 
-// Sequence numbers are compared like words in a dictionary. The last part counts the children.
+// Sequence numbers are compared part by part, like words in a dictionary. The last part counts the *children* of the
+// element so far: the elements that were made from it and have entered a later queue. So the first child of 7.0 gets
+// 7.0.0, and its parent becomes 7.1.
 using SequenceNumber = absl::InlinedVector<std::uint64_t, 6>;
 using SequenceTrackers = std::vector<Shared<SequenceTracker>>;
 
@@ -70,6 +73,7 @@ class SequenceTracker : public Counted {
 
   bool is_used() const { return use_.load(std::memory_order_relaxed) != Use::kNothing; }
   bool orders_watermarks() const { return use_.load(std::memory_order_relaxed) == Use::kResults; }
+  // Sets the results of the planner (sequence_plan.hpp): the use of the numbers, and the queues before this one.
   void plan(Use use, UpstreamQueues upstream) PENSTOCK_REQUIRES(sequence_mutex());
   const SequenceTrackers& upstream() const PENSTOCK_REQUIRES(sequence_mutex()) { return upstream_.all; }
 
@@ -107,7 +111,9 @@ class SequenceTracker : public Counted {
   friend class RunScope;
 
   SequenceNumber& at(std::uint64_t index) PENSTOCK_REQUIRES(sequence_mutex()) { return numbers_[index - first_]; }
+  // Returns the tracker whose earliest number is the parent of a new one, or null.
   SequenceTracker* find_parent() const PENSTOCK_REQUIRES(sequence_mutex());
+  // Appends the next child of `parent`, which is a number in the tracker `owner`.
   void add_child_of(const SequenceTracker* owner, SequenceNumber& parent) PENSTOCK_REQUIRES(sequence_mutex());
   void release(std::uint64_t first, std::uint64_t end);
   void hold(Delivery& delivery);
@@ -179,8 +185,9 @@ inline Reservation SequenceTracker::reserve(std::size_t count) {
   return reserve_locked(count);
 }
 
-// Exists while this thread pushes a run: consecutive elements that travel together. A run takes each branch as a whole.
-// It numbers the elements as if each had taken all branches before the next one.
+// Exists while this thread pushes a run: consecutive elements that travel together. The whole run takes one branch, and
+// then the next one. The scope still numbers the elements as in a local graph, where each element takes all branches
+// before the next element starts.
 class RunScope {
  public:
   // Without a reservation, the elements were made of the one that is being pushed, as in flatten().
@@ -195,6 +202,7 @@ class RunScope {
  private:
   friend class SequenceTracker;
 
+  // Adds a number for each element of the run to the tracker of a queue that the run enters.
   void number_branch(SequenceTracker& branch) PENSTOCK_REQUIRES(sequence_mutex());
 
   RunScope* const outer_;

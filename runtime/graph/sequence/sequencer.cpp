@@ -15,8 +15,9 @@
 namespace penstock::detail {
 namespace {
 
-// So many elements of an input may wait here. If the input has a queue of its own, that queue keeps the others, within
-// its in-flight limit. Any other sender also feeds the tasks for which the elements wait, so it must get ahead of them.
+// The limits of the entries that wait at one input. If a queue feeds only this input, a small limit is enough, because
+// further elements can stay in that queue. Any other sender also feeds the tasks for which the elements here wait. It
+// needs a large limit, so that it can start many tasks.
 constexpr std::size_t kMostWaitingAfterOwnQueue = 16;
 constexpr std::size_t kMostWaitingOtherwise = 1024;
 constexpr std::size_t kMostWaitingWithWatermarks = 65'536;
@@ -27,7 +28,8 @@ std::size_t largest_capacity(const SequenceTrackers& trackers) {
   return largest;
 }
 
-// Pauses the first queues before an input while it exists. Destroy it without sequence_mutex().
+// While it exists, emit() waits at the *first queues* before an input, which are those that have no queue before them.
+// Destroy it without sequence_mutex().
 class Pause {
  public:
   // With a label, only the first queue with that label is paused. If none has it, as for an element of a timer, all are
@@ -68,6 +70,7 @@ struct Sequencer::Entry {
   Reservation reservation = {};
   std::uint64_t arrival = 0;
 
+  // Whether the sender waits until the entry has passed.
   bool keeps_sender() const { return mark && !mark->is_watermark(); }
   bool is_end() const { return mark && mark->is_end(); }
 };
@@ -298,8 +301,8 @@ void Sequencer::take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, ab
 
 // ---- passing ------------------------------------------------------------------------------------
 
-// Passes all entries whose turn has come. It does not yield to the loop, because a block passes a look_up() directly as
-// soon as the table has ended.
+// Passes all entries whose turn has come. It does not yield to the loop in between: once the table of a look_up() has
+// ended, a block passes that node directly, and would overtake entries that were left here.
 void Sequencer::pump() {
   if (is_passing_ || waiting_ == 0) return;
   is_passing_ = true;

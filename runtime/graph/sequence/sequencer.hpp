@@ -59,6 +59,7 @@ class Sequencer {
   // Replaces the inputs. A sequencer that is not needed lets everything pass at once.
   void plan(std::vector<InputPlan> inputs, bool is_needed) PENSTOCK_REQUIRES(shape_mutex());
   bool is_needed() const { return is_needed_.load(std::memory_order_relaxed); }
+  // Whether the end of the stream `from` waits here.
   bool delays_end(const NodeBase& from, const Upstreams& inlet) const;
   // Takes back the end that waits at an edge which is being removed. Returns false if no end waits there.
   bool withdraw_end(const NodeBase& from, const Upstreams& inlet);
@@ -87,19 +88,23 @@ class Sequencer {
 
   void take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, absl::FunctionRef<Action()> later,
             Delivery& sender);
+  // Passes all entries whose turn has come. An *entry* is an element, a mark or an action.
   void pump();
   InputPtr next_input();
   void pass_first(const InputPtr& input);
   void deliver(const InputPtr& input, Stamp stamp, Delivery* sender, Pass pass);
   void note_end(const NodeBase& from, const Upstreams& inlet);
 
+  // Returns how many elements of the input may wait before their sender must wait too.
   std::size_t limit_of(const Input& input) const;
+  // Lets the senders and the paused queues of the input continue if it has enough room again.
   void regulate(Input& input) const;
   void count_unpaired(Input& input, std::uint16_t first_queue, bool is_new);
   void refuse_later();
 
   NodeBase& node_;
-  const bool has_ports_;  // only such a node makes an element wait for another one
+  // Whether the node has several inlets, as zip() has. Only such a node makes an element wait for a partner.
+  const bool has_ports_;
   const std::shared_ptr<SequenceWaiter> waiter_;
   std::atomic<bool> is_needed_{false};
   std::atomic<std::size_t> waiting_{0};  // the elements and marks that wait
@@ -108,10 +113,10 @@ class Sequencer {
   // The trackers of the inputs, and of all queues before them.
   SequenceTrackers trackers_ PENSTOCK_GUARDED_BY(sequence_mutex());
   std::vector<PendingAction> pending_actions_;
-  std::uint64_t arrivals_ = 0;
+  std::uint64_t arrivals_ = 0;  // counts the entries that have had to wait
   bool is_passing_ = false;
-  Loop::Timer refusal_;
-  Flight flight_;  // keeps drain() waiting while anything waits here
+  Loop::Timer refusal_;  // the timer of refuse_later(), which looks for a deadlock
+  Flight flight_;        // keeps drain() waiting while anything waits here
 };
 
 }  // namespace penstock::detail

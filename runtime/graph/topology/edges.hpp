@@ -1,4 +1,6 @@
-// The edges of a graph and their kinds, so that each search can say which edges it follows.
+// Describes the edges of a graph, for the searches of topology.hpp and walk.hpp. Not every edge counts for every
+// question. For example, a search for the sinks that get a node's results must not follow the edge that carries the
+// node's failed elements (its *dead letters*). So a search takes a `Without`, such as {.dead_letters = true}.
 #pragma once
 
 #include <vector>
@@ -11,7 +13,7 @@ namespace penstock::detail {
 struct GraphEdge {
   NodeBase& from;
   Upstreams& inlet;
-  bool has_dead_letters;
+  bool has_dead_letters;  // the edge carries the failed elements of `from`, not its results
 };
 
 // Names the kinds of edges that a search does not follow. By default, it follows all.
@@ -39,7 +41,8 @@ std::vector<Upstreams*> inlets_after(const NodeBase& node) PENSTOCK_REQUIRES(sha
 
 // Whether the node has passed the end of its stream on. It returns false for a sink.
 bool has_passed_end(NodeBase& node);
-// Whether a node that passes the end on has decided that itself, as slice() does, and not its input or close().
+// Whether the node ends its stream by its own decision, as slice() does: it was not closed, and an input is still open.
+// Call it when the node passes the end on.
 bool ends_early(NodeBase& node);
 
 }  // namespace penstock::detail

@@ -1,3 +1,5 @@
+// Implements TimingWalk (timing_walk.hpp), which finds out from the nodes upstream whether elements have event times.
+// The two functions of detail/graph/timing.hpp are at the end: each locks the graph and makes one such search.
 #include "runtime/graph/topology/timing_walk.hpp"
 
 #include <vector>
@@ -25,7 +27,8 @@ std::vector<NodeBase*> TimingWalk::feeders_of(Upstreams& inlet) {
   return feeders;
 }
 
-// This function uses no recursion, because a graph can be a very long chain.
+// This function uses no recursion, because a graph can be a very long chain. Each node is on the stack twice: first to
+// add its feeders, and then, with `has_inputs`, to combine their results.
 Timing TimingWalk::of_output(NodeBase& node) {
   std::vector<std::pair<NodeBase*, bool>> stack{{&node, false}};
   while (!stack.empty()) {
@@ -51,7 +54,8 @@ Timing TimingWalk::of_input(Upstreams& inlet) {
   return timing;
 }
 
-// The tuples of a join have a time if one of its inputs has.
+// A join gives its tuple a time if any part has one. So one input whose elements all have times is enough to clear
+// `some_untimed`.
 Timing TimingWalk::of_inputs(NodeBase& node) {
   const std::vector<Upstreams*> inlets = node.inlets();
   Timing timing{.some_untimed = inlets.empty()};

@@ -1,4 +1,7 @@
-// Computes from the shape of a graph which nodes have event times. detail/graph/timing.hpp describes the result.
+// The search that finds out whether elements have event times. It visits the nodes upstream first, and lets each node
+// change the Timing (detail/graph/timing.hpp) of its inputs into that of its output: event_time(), for example, adds
+// times. The functions of timing.hpp use it. So does watermarks.cpp, because a node must not wait for the watermark of
+// an input without times.
 #pragma once
 
 #include <unordered_map>
@@ -19,6 +22,7 @@ class TimingWalk {
   static std::vector<NodeBase*> feeders_of(Upstreams& inlet) PENSTOCK_REQUIRES(shape_mutex());
 
  private:
+  // Combines the inlets of a node whose feeders are all in `known_`.
   Timing of_inputs(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
 
   std::unordered_map<const NodeBase*, Timing> known_;

@@ -17,11 +17,12 @@
 
 namespace penstock::detail {
 
-// Refers to nodes that may be destroyed meanwhile.
+// Refers to nodes without keeping them alive. A NodeLife outlives its node, and its pin() returns null afterwards.
 using NodeLives = std::vector<Shared<NodeLife>>;
 NodeLives lives_of(const std::vector<NodeBase*>& nodes);
 
-// Describes a node together with all nodes that feed it.
+// Describes a node together with all nodes that feed it. A *total* is an aggregate of a whole stream, which is emitted
+// at the stream's end.
 struct InputFacts {
   NodeLives roots;           // the nodes to which no edge leads
   NodeLives sources;         // the roots that start() controls, the nearest first
@@ -76,8 +77,9 @@ std::vector<NodePtr> chain_before(NodeBase& node);
 // or if several streams meet before it.
 std::string nearest_name_before(Upstreams& inlet);
 
-// Whether a single source feeds the whole join, through nodes that pass elements on immediately. Without
-// `counts_workers`, the question is about the local graph, in which no element waits for a task.
+// Whether a single source feeds the whole join, through nodes that pass elements on immediately. If so, an emit() that
+// waits in the join for a partner blocks the only source of that partner. If `counts_workers` is false, the question is
+// about the local graph, in which no element waits for a task.
 bool is_fed_by_one_source(NodeBase& join, bool counts_workers) PENSTOCK_REQUIRES(shape_mutex());
 
 // Returns those of the nodes that get only dead letters or late elements.

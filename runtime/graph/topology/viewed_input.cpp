@@ -11,6 +11,8 @@ namespace penstock::detail {
 
 bool ViewedInput::is_stored_downstream(NodeBase& node) {
   if (!shape_.take_change()) return is_stored_;
+  // The search ends at a node that keeps no views. Any other node may store one, unless it is a map without a queue
+  // that stores no elements.
   const auto gets_views = [](NodeBase& each) { return !each.facts().keeps_no_views; };
   const auto stores = [](const NodeBase* each) {
     const NodeFacts facts = each->facts();

@@ -11,6 +11,7 @@
 
 namespace penstock::detail {
 
+// kUp leads toward the sources, and kDown toward the sinks.
 enum class Direction : std::uint8_t { kUp, kDown, kBoth };
 
 using EdgeChoice = absl::FunctionRef<bool(const GraphEdge&)>;
@@ -18,6 +19,7 @@ inline bool carries_elements(const GraphEdge& edge) { return !edge.has_dead_lett
 
 // Returns the nodes whose edges lead to the inlet. Of `skipped`, only `dead_letters` applies to these edges.
 std::vector<NodeBase*> feeders_of(Upstreams& inlet, Without skipped) PENSTOCK_REQUIRES(shape_mutex());
+// Returns the nodes that are one edge away. A node appears once for each such edge.
 std::vector<NodeBase*> neighbours_of(NodeBase& node, Direction direction) PENSTOCK_REQUIRES(shape_mutex());
 
 // Returns these nodes and all that can be reached from them, each once. It leaves out nodes that `enters` rejects.

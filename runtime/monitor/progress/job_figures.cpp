@@ -20,6 +20,7 @@ namespace {
 
 constexpr std::array kJobCounts = {&JobCounts::read, &JobCounts::written, &JobCounts::failed, &JobCounts::late};
 
+// Returns the counts of one node. `is_aside` says that it gets only dead letters or late elements.
 JobCounts job_counts_of(NodeBase& node, bool is_aside) PENSTOCK_REQUIRES(shape_mutex()) {
   watch(node);
   if (node.meter() == nullptr) return {};
@@ -33,7 +34,8 @@ JobCounts job_counts_of(NodeBase& node, bool is_aside) PENSTOCK_REQUIRES(shape_m
           .late = report.time ? report.time->late : 0};
 }
 
-// Each error counts, but a row that is written or late in several branches counts once.
+// Adds the counts of all nodes to `total`. Each error counts, but a row that is written or late in several branches
+// counts once.
 JobCounts total_of_job(const std::vector<NodeBase*>& nodes, const std::vector<JobCounts>& of_nodes, JobCounts total)
     PENSTOCK_REQUIRES(shape_mutex()) {
   const Description graph = describe(nodes);
@@ -56,7 +58,8 @@ JobCounts total_of_job(const std::vector<NodeBase*>& nodes, const std::vector<Jo
   return total;
 }
 
-// A source may have emitted all of its elements long before their tasks end.
+// Returns the fraction of the elements in the first scatter() after this source whose tasks have ended, or 1 without a
+// scatter(). The progress is scaled by it, because a source may have emitted everything long before the tasks end.
 long double share_that_has_returned(NodeBase& source) {
   NodeReport report{};
   {
@@ -110,7 +113,8 @@ JobCounts JobMeter::count() {
   return total_of_job(nodes, counts, destroyed_);
 }
 
-// Bytes and elements cannot be added, so the unit that is further from its end counts.
+// Adds up the progress of the sources. Bytes and elements cannot be added, so the unit that is further from its end
+// counts.
 std::optional<SourceProgress::Figures> JobMeter::input() const {
   std::map<ProgressUnit, SourceProgress::Figures> sums;
   bool has_unknown_rest = false;

@@ -1,4 +1,6 @@
-// Collects the figures that run({.progress = true}) shows.
+// Collects the figures that run({.progress = true}) shows: how many rows the job has read and written, and how much of
+// its input is done. It adds up the *meters* of the nodes, which count their elements, and the progress that the
+// sources report. JobProgress (job_progress.hpp) asks for the figures and prints them.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +24,8 @@ struct JobCounts {
 // The progress of a job at one moment.
 struct JobFigures {
   JobCounts counts;
-  // If the size of the input is known, its `total` is neither 0 nor below `done`.
+  // How much of the input is done. It is empty if the size of the input is unknown. Otherwise its `total` is neither 0
+  // nor below `done`.
   std::optional<SourceProgress::Figures> input = {};
 };
 

@@ -1,4 +1,6 @@
-// Prints the progress of run({.progress = true}).
+// Prints the progress of run({.progress = true}). On a terminal, it redraws a bar five times a second. Otherwise it
+// logs a line at intervals that grow from 2 s to a minute. job_figures.hpp supplies the numbers, and progress_text.hpp
+// the text.
 #pragma once
 
 #include <chrono>

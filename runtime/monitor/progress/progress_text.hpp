@@ -1,4 +1,5 @@
-// The lines that run({.progress = true}) prints. This code reads no clock.
+// Formats the lines that JobProgress (job_progress.hpp) prints for run({.progress = true}). This code reads no clock:
+// the caller passes the time.
 #pragma once
 
 #include <cstddef>
@@ -18,6 +19,7 @@ class ProgressText {
   std::string line(const JobFigures& figures, double seconds);
 
  private:
+  // The figures at one call of line(): the rows that were read, and the input that is done, in its own unit.
   struct Sample {
     double seconds = 0;
     double read = 0;

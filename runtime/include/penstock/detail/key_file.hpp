@@ -1,4 +1,5 @@
-// Checks who may read a file with a private key, so that Penstock can warn if the key is exposed.
+// Checks who may read a file with a private key, so that Penstock can warn if the key is exposed. The TLS connectors
+// and the access files of a cluster share this check.
 #pragma once
 
 #include <linux/magic.h>

@@ -51,7 +51,9 @@
 namespace penstock {
 namespace detail {
 
-// With kReturns, the function returns its output. Derived is a subclass with its own receive() and expire(), or void.
+// The node of keyed_process(). It keeps a state for each key, in the order of their last use, and calls the function
+// with it. One such call is a *step*. With kReturns, the function returns its output, and otherwise it calls
+// context.emit(). Derived is void, or the subclass for workers, which has its own receive() and expire().
 template <class T, class Out, bool kReturns, class Key, class State, class F, class Derived = void>
 class KeyedStepNode
     : public Operator<
@@ -115,11 +117,13 @@ class KeyedStepNode
   void on_restored(Delivery& /*delivery*/) override { expire(); }
 
  private:
+  // Clears `is_running_` at the end of a step, also after an exception.
   struct Running {
     ~Running() { is_running = false; }
     bool& is_running;
   };
 
+  // Finds or creates the state of the key, and calls the function. The Change keeps readers of states_of() out.
   auto step(const T& value, Duration now, Context& context) {
     if (std::exchange(is_running_, true)) refuse_nested_step(*this);
     const Running until_the_end{is_running_};
@@ -159,7 +163,7 @@ class KeyedStepNode
   RecentKeys<K, Slot> slots_;
   KeyExpiry expiry_;
   [[no_unique_address]] InputOf<Out> input_;
-  bool is_running_ = false;
+  bool is_running_ = false;  // a step is running, so the function must not emit into this node
 };
 
 // Returns the type of the output, or void after a compiler error.

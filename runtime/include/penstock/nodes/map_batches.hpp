@@ -36,6 +36,8 @@
 namespace penstock {
 namespace detail {
 
+// The node of a local map_batches(). It stores the elements and calls the function, while Batcher decides when and for
+// how many elements.
 template <class F, class T, class R>
 class MapBatchesNode : public Operator<MapBatchesNode<F, T, R>, T, R>, public Batcher {
  public:

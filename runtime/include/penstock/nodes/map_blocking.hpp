@@ -40,7 +40,8 @@
 namespace penstock {
 namespace detail {
 
-// A thread owns its element, because the loop may end before the call does.
+// Turns a blocking function into a coroutine that runs it on one of the threads. The element is moved into that call,
+// because the loop may end before the call does.
 template <class T, class R, class F>
 struct BlockingFunction {
   asio::awaitable<R> operator()(T&& value) const {
@@ -54,6 +55,7 @@ struct BlockingFunction {
   BlockingThreads threads;  // destroyed first
 };
 
+// The node of map_blocking(): a map_async() of a BlockingFunction, with twice as many elements in flight as threads.
 template <class T, class R>
 class MapBlockingNode final : public MapAsyncNode<T, R> {
  public:

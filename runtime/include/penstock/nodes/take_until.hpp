@@ -36,6 +36,7 @@
 namespace penstock {
 namespace detail {
 
+// The node of take_until(). Snapshots save whether it has found its last element, so the stream stays ended.
 template <class F, class T>
 class TakeUntilNode : public Operator<TakeUntilNode<F, T>, T, T> {
  public:
@@ -75,7 +76,9 @@ class TakeUntilNode : public Operator<TakeUntilNode<F, T>, T, T> {
 
   const F predicate_;
   bool has_found_ = false;
-  int passing_ = 0;  // more than 1 if a function downstream emits; the output ends after the last of them
+  // Counts the elements that are being pushed. It exceeds 1 if a function downstream emits into this node. The output
+  // ends only after the outermost push has returned.
+  int passing_ = 0;
 };
 
 }  // namespace detail

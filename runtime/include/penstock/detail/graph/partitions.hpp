@@ -1,5 +1,7 @@
-// The partitions of a source, such as those of a Kafka topic. Each has its own order, so event_time() needs a watermark
-// for each. The stamp of an element has the id of its partition.
+// Shares the partitions of a source, such as those of a Kafka topic, between that source and event_time(). Each
+// partition has its own order, so event_time() needs a watermark for each. It learns here which partitions exist, and
+// the stamp of each element has the id of its partition. In return, the source learns how far each partition is in
+// event time, so that it can pause those that are ahead (runtime/time/alignment.hpp).
 #pragma once
 
 #include <atomic>
@@ -16,26 +18,27 @@ namespace penstock::detail {
 // The progress of one partition, which its source and event_time() share. It lets a source pause the partitions that
 // are ahead of this one. Thread-safe.
 struct PartitionPace {
-  std::atomic<bool> has_backlog{false};  // set by the source if further elements are sure to come
-  // event_time() sets these two members: how many elements it has got, and the median of their latest times, which a
-  // wrong time does not move.
+  // The source sets this while further elements of the partition are sure to come.
+  std::atomic<bool> has_backlog{false};
+  // event_time() sets the next two members. `elements` counts the partition's elements that it has got. `time` is the
+  // median of the times of the last few, so a single wrong time does not move it.
   std::atomic<std::uint64_t> elements{0};
   std::atomic<std::int64_t> time{INT64_MIN};
 };
 
-// The list of the partitions that one source reads now. The source changes it, and event_time() reads it. A partition's
-// *backlog* is the input that it had at the start. Thread-safe.
+// The list of the partitions that one source reads now. The source changes it, and event_time() reads it. Thread-safe.
 class Partitions {
  public:
   struct Partition {
     std::string name;
-    bool is_caught_up = false;      // the source has read all that it has
-    bool has_read_backlog = false;  // it has read all that it had at the start
+    bool is_caught_up = false;      // the source has read all that the partition has now
+    bool has_read_backlog = false;  // the source has read all that the partition had at the start
     std::shared_ptr<PartitionPace> pace = {};
   };
   using ById = std::map<std::uint64_t, Partition>;
 
-  // The source keeps the list only if an event_time() wants it when the source starts.
+  // A user of the list, such as event_time(), calls want(). The source fills the list only if that has happened before
+  // it starts.
   void want() { is_wanted_ = true; }
   bool is_wanted() const { return is_wanted_; }
 
@@ -43,15 +46,19 @@ class Partitions {
   std::uint64_t add(std::string name);
   void remove(std::uint64_t id);
   void set_caught_up(std::uint64_t id, bool is_caught_up);
-  // Notes that the backlog was read, for a partition that may be too busy to catch up.
+  // Notes that the source has read all that the partition had at the start. set_caught_up() notes that too, but a busy
+  // partition may never catch up.
   void end_backlog(std::uint64_t id);
+  // Whether each partition has `has_read_backlog`.
   bool have_read_backlog() const;
 
   // Returns null for an unknown id.
   std::shared_ptr<PartitionPace> pace_of(std::uint64_t id) const;
+  // Whether further elements are sure to come from any partition. Unlike have_read_backlog(), this is about the
+  // present.
   bool has_backlog() const;
-  // Sets the function that wake() calls. Another source calls wake() when it has moved on. The function runs on any
-  // thread, and must not block.
+  // Sets the function that wake() calls. Another source calls wake() when it has advanced in event time, so that this
+  // source can resume its paused partitions. The function runs on any thread, and must not block.
   void when_woken(std::function<void()> function);
   void wake() const;
 

@@ -1,4 +1,6 @@
-// Remembers answers about the shape of a graph until an edge changes.
+// Spares a node a search of the graph for each element. A question such as "does a later node store my results?"
+// depends only on the *shape* of the graph, which is its nodes and edges. But a graph may change while it runs. So
+// these classes remember an answer until an edge is added or removed.
 //
 // The version of the shape is one number for the whole process, so a change in any graph makes all answers stale. That
 // costs only a new search, and graphs rarely change after their first element.

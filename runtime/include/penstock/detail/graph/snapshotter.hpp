@@ -1,6 +1,10 @@
 // The interface between the nodes of a persisted graph and its snapshots. The component `persist` implements it. A
 // snapshot sends a *barrier* from the sources through the graph, and each node saves its state when it passes the
 // barrier on.
+//
+// Nodes belong to a lower layer than `persist`, so they know only these two classes: a SnapshotCoordinator for the
+// whole graph, and a NodeSnapshotter for each node. The *last snapshot* is the one at the end of the input. It is taken
+// before nodes flush their open windows and batches, so that a later run can continue them.
 #pragma once
 
 #include <chrono>
@@ -47,8 +51,9 @@ class SnapshotCoordinator {
   ~SnapshotCoordinator() = default;
 };
 
-// The part that one node has in the snapshots of its graph. It sees the barriers, elements and watermarks that enter
-// the node, and saves the node's state when a barrier leaves. Call its functions on the thread where the node's
+// Follows the barriers through one node, and saves the node's state when a barrier leaves. Where streams meet, a copy
+// of the barrier comes along each edge, and the first one goes on to the node. The elements and watermarks of each
+// other edge are *recorded* for the snapshot until its copy arrives. Call the functions on the thread where the node's
 // elements pass.
 class NodeSnapshotter {
  public:
@@ -79,11 +84,12 @@ class NodeSnapshotter {
   // Aborts snapshots, because an element has bypassed the recording. `barrier` is the last barrier before that element.
   // The snapshots after it cannot be used, up to the last one that this node has passed on.
   virtual void abort_since(std::int64_t barrier, const std::string& why) = 0;
-  // An element has failed because of an outage.
+  // Tells the snapshots that an element has failed because of an outage. A restart must read that element again, so no
+  // snapshot may count it as done.
   virtual void element_is_lost(const std::exception_ptr& error) = 0;
-  // Says whether elements wait in the node for input that the sources have still to give, or that is in flight. If they
-  // do when the last source ends, the last snapshot waits for the end of this node. Otherwise each further run would
-  // emit them again.
+  // Says whether elements wait in the node for further input, as those of look_up() wait for its table. If they still
+  // do when the last source ends, the last snapshot waits for the end of this node. Otherwise it would save them as
+  // waiting, and each further run would emit them again.
   virtual void set_awaits_input(bool awaits) = 0;
 
   // ---- for sources ----

@@ -1,4 +1,6 @@
-// Shows joins and exchanges how far a source is, and lets them pause it.
+// Lets a join or an exchange pause a source, and see how far that source is. For example, orders.look_up(rates) would
+// have to store all orders until the rates are loaded. Instead, it pauses the source of the orders until that of the
+// rates has caught up. Both sources offer a SourceThrottle for that.
 #pragma once
 
 #include <atomic>
@@ -17,7 +19,9 @@ struct TableVersion;
 // Thread-safe.
 class SourceThrottle {
  public:
+  // kRange is from_iterable(). kFinite is another source that ends, such as a file. kLive may never end, like a topic.
   enum class Kind : std::uint8_t { kRange, kFinite, kLive };
+  // Says whether the source is running. kNew means that it was never started.
   enum class Run : std::uint8_t { kNew, kRunning, kStopped, kFailed };
 
   explicit SourceThrottle(Kind kind) : kind_(kind) {}
@@ -31,7 +35,8 @@ class SourceThrottle {
   }
   // Notes the state of the source. Only a running source waits, so any other state releases the held delivery.
   void set_run(Run run);
-  // A finite source has come to its end, or a live one to the end of its backlog. Returns false if it had before.
+  // Notes that the source has *caught up*: a finite source has come to its end, or a live one has read the input that
+  // it found at its start. Returns false if it had caught up before.
   bool catch_up() { return !has_caught_up_.exchange(true); }
   // Publishes the version of the table that the source reads: see runtime/sources/table_refresh.hpp.
   void set_table(std::shared_ptr<const TableVersion> table);

@@ -1,4 +1,6 @@
-// The data that travels with an element, besides its value.
+// The data that travels with an element besides its value, so that nodes need not know about it. For a Kafka message,
+// the *stamp* has a token that lets the source commit the offset, the event time that event_time() has assigned, and
+// the partition and the origin of the message.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +15,10 @@ using EventNanos = std::int64_t;
 inline constexpr EventNanos kUntimed = INT64_MIN;  // also the watermark before the first one
 inline constexpr EventNanos kEndOfTime = INT64_MAX;
 
-// Says where an element came from: see runtime/graph/errors/origins.hpp. It shares the word of the partition, so it
-// travels for free. That word then has this bit, below it the partition, and below that a number.
+// An *origin* says where an element came from, such as a file and a line: see runtime/graph/errors/origins.hpp. To keep
+// stamps small, it shares one 64-bit word with the partition. If the top two bits of that word are 01 (kOriginBit), the
+// next 18 bits are the partition, and the low 44 bits are the number of the origin. Otherwise the whole word is the
+// partition.
 using OriginId = std::uint64_t;
 inline constexpr OriginId kOriginBit = OriginId{1} << 62U;
 inline constexpr unsigned kOriginNumberBits = 44;
@@ -36,7 +40,8 @@ struct Stamp {
   Stamp(Token its_token, EventNanos its_time, std::uint64_t its_partition = 0)
       : token(std::move(its_token)), time(its_time), partition(its_partition) {}
 
-  // Adds the stamp of one more part, for an element that is made of several. The result has no origin.
+  // Adds the stamp of one more part, for an element that is made of several, such as a batch. The result has the tokens
+  // of all parts, the latest time, the first partition that is not 0, and no origin.
   void add(const Stamp& part) {
     if (part.token) token = Token::join(std::move(token), part.token);
     if (part.time > time) time = part.time;

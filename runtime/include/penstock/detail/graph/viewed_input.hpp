@@ -1,5 +1,7 @@
-// The result of a user's function may be a view of its input. If a later node stores that view, its token keeps the
-// input alive.
+// Keeps a view from dangling. The result of a user's function may be a *view* of its input: for example, map() may
+// return a std::string_view of a part of a line. That is safe while the next nodes run, but not if one of them, such as
+// buffer(), stores the view. In that case, the node calls the function with a copy of its input, which the token of the
+// result keeps alive. map() and keyed_process() are among the nodes that do so.
 #pragma once
 
 #include <cstdint>
@@ -38,6 +40,7 @@ class ViewedInput {
   static Token owners_in(const Token& token);
 
  private:
+  // Returns a token that keeps `holder`, and thus its captures, until the token's last copy is gone.
   static Token owner(absl::AnyInvocable<void()> holder);
   bool is_stored_downstream(NodeBase& node);
 
@@ -53,6 +56,7 @@ struct UnviewedInput {
   }
 };
 
+// The member that a node declares if its function returns this type.
 template <class Result>
 using InputOf = std::conditional_t<MayRefer<Result>, ViewedInput, UnviewedInput>;
 

@@ -1,4 +1,6 @@
-// Says which thread runs a loop, for code that is about to wait for one.
+// Helps a call that blocks, such as emit() or drain(), to wait for an event loop without a deadlock. The caller must
+// know whether its wait stops a loop on its own thread, and whether another thread runs the awaited loop or the caller
+// must run it. runtime/graph/waiter.cpp, run() and persist() ask here, and runtime/loop/loop.cpp has the answers.
 #pragma once
 
 #include "penstock/loop.hpp"

@@ -1,4 +1,6 @@
-// Reads the table of each kind of node, for key_states.hpp.
+// Implements states_of() (key_states.hpp), with which an application reads the state of a key while the graph runs. The
+// caller knows only the types of the key and the state, but each kind of node keeps them in another container, its
+// *table*. So a query locks the node, tries each kind of table for these types, and reads the one that fits.
 #pragma once
 
 #include <memory>
@@ -19,7 +21,8 @@
 
 namespace penstock::detail {
 
-// Keeps the node and its lock. Throws Error if the node has no states, and Unavailable if a source of its table has failed.
+// Keeps a node alive and its table locked during one read. The constructor throws Error if the node has no states, and
+// Unavailable if the node is a look_up() and a source of its table has failed.
 class StateReading {
  public:
   explicit StateReading(const NodeHandle& handle);
@@ -28,7 +31,9 @@ class StateReading {
   StateReading& operator=(const StateReading&) = delete;
 
   const StateAccess& access() const { return access_; }
+  // Returns false while a look_up() still waits for its table.
   bool is_loaded() const { return is_loaded_; }
+  // Throws the Error that says that the node has other types than the query.
   [[noreturn]] void refuse_types() const;
 
  private:
@@ -49,7 +54,8 @@ struct StateQuery {
     reading.refuse_types();
   }
 
-  // For a node whose key function returns this view of a text.
+  // Reads a node whose key function returns this view of a text. Such a node stores its keys as CopiedText, while the
+  // application asks with a std::string.
   template <class View>
   bool read_copies(const StateAccess& access) const {
     const CopiedText<View> key = only != nullptr ? *only : K();
@@ -91,6 +97,7 @@ struct StateQuery {
     return true;
   }
 
+  // Reads a node whose function runs on workers, and which therefore has its keys and states only as bytes.
   bool read_encoded(const EncodedStates& table) const {
     if (!table.has_types(stored_signature<K>(), stored_signature<State>())) return false;
     if (only != nullptr) {
@@ -111,8 +118,8 @@ struct StateQuery {
   }
 
   absl::FunctionRef<void(const K&, const State&)> visit;
-  const K* only = nullptr;
-  bool wants_all = false;  // with neither, it only checks the types
+  const K* only = nullptr;  // if it is set, the query visits only this key
+  bool wants_all = false;   // visits all keys; with neither member set, the query only checks the types
 };
 
 }  // namespace penstock::detail

@@ -1,4 +1,9 @@
-// Adapts an aggregate to the values of its projection: it skips empty optionals as SQL does, and keeps no views.
+// Lets windows use one aggregate for optional values and for views, without code for these in each aggregate. In
+// sum(&Order::price), the *projection* &Order::price selects a value from each element. The *aggregate* makes a
+// *partial result* of each value with of(), merges two of these with combine(), and finishes with result().
+//
+// adapted() wraps an aggregate where the values need it. Empty optionals are skipped, as SQL skips NULL. Views, such as
+// std::string_view, are copied, because a window keeps its partial results after their elements are gone.
 #pragma once
 
 #include <cstddef>
@@ -52,6 +57,7 @@ template <class A, class P, class T>
   }
 }
 
+// In these aliases, A is the aggregate, P the projection, T the element, and V the projected value.
 template <class A, class P, class T>
 using ValueFrom = decltype(detail::value_for<A>(std::declval<const P&>(), std::declval<const T&>()));
 template <class A, class P, class T>

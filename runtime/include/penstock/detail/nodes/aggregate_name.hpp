@@ -1,4 +1,6 @@
-// The names by which a state file knows the aggregate of a window. They must not change.
+// Gives each aggregate a name, which a window saves with its state. That lets a restart notice that the program has
+// changed the aggregate, for example from min() to max(), although the saved values have the same type. Existing state
+// files contain these names, so they must not change.
 #pragma once
 
 #include <string>

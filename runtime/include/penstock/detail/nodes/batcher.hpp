@@ -1,4 +1,7 @@
-// The part of a local map_batches() that does not depend on the element types.
+// Collects elements into batches for a local map_batches(), whose function takes many elements at once. A batch is
+// complete when it has options.size elements, when its first element has waited for options.timeout, or when a mark
+// other than a watermark comes. If the function throws for a batch of 8, it gets both halves of 4, and so on, so that
+// only the bad elements fail. This code needs no element types, so it is compiled only once.
 #pragma once
 
 #include <any>
@@ -26,6 +29,7 @@ class Batcher {
 
   // The node calls this after it has stored another element.
   void entered(Delivery& delivery);
+  // The node calls this for each mark, which then waits behind the stored elements.
   void pass_mark(Mark mark, Delivery& delivery);
 
  private:
@@ -37,14 +41,19 @@ class Batcher {
 
   // Replaces the oldest elements with their results. If it throws, the elements stay.
   virtual void call_with_oldest(std::size_t elements) = 0;
+  // Emits one of the results of the last call_with_oldest().
   virtual void push_result(std::size_t index, Delivery& delivery) = 0;
+  // Removes the oldest element, which has failed, and returns it for the error policy.
   virtual std::any take_oldest() = 0;
 
+  // Turns the open batch into a Part, and processes it unless a retry is being awaited.
   void close_batch(Delivery& delivery);
+  // Calls the function for one part after the other, until none is left or a retry needs a pause.
   void work(Delivery& delivery);
   void fail_oldest(const std::exception_ptr& error, Delivery* waiting);
   void pause(Duration time, Delivery& delivery);
   void resume();
+  // Closes the batch whose timeout has expired, as soon as the previous such batch has been delivered.
   void send_due();
 
   NodeBase& node_;
@@ -52,12 +61,12 @@ class Batcher {
   const Duration timeout_;
   std::deque<Stamp> stamps_;  // There is one for each stored element.
   std::deque<Part> parts_;    // They cover the oldest elements.
-  std::size_t open_ = 0;      // So many elements follow the parts.
+  std::size_t open_ = 0;      // So many elements follow the parts, and form the open batch.
   bool is_working_ = false;
   std::vector<Delivery> paused_;  // These emits wait for a retry.
   Backlog backlog_{Backlog::End::kInTurn};
   Loop::Timer timer_;
-  bool is_due_ = false;
+  bool is_due_ = false;  // The timeout of the open batch has expired.
   OneByOne due_batches_;
 };
 

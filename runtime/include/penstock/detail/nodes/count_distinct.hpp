@@ -1,4 +1,6 @@
-// The aggregate of count_distinct(), and its sliding window.
+// Implements count_distinct(), which counts the different values in a window: a, b, a gives 2. The count is exact, so
+// all different values are stored. CountDistinct is the aggregate, which keeps them in a set. A sliding window must
+// also remove its oldest value, so it uses DistinctWindow, which counts how often each value occurs.
 #pragma once
 
 #include <bit>
@@ -16,8 +18,8 @@
 
 namespace penstock::detail {
 
-// Returns the form in which a set stores a value. That must equal itself, so floating-point numbers become their bits,
-// with one form for all NaNs and one for both zeros.
+// Returns the form in which a set stores a value. A set needs values that equal themselves, which NaN does not. So
+// floating-point numbers become their bits, with one form for all NaNs and one for both zeros.
 template <class V>
 decltype(auto) distinct_form(const V& value) {
   if constexpr (std::is_same_v<V, float> || std::is_same_v<V, double>) {
@@ -36,7 +38,7 @@ decltype(auto) distinct_form(const V& value) {
 template <class V>
 using DistinctForm = std::remove_cvref_t<decltype(distinct_form(std::declval<const V&>()))>;
 
-// An empty optional is stored like a value, but does not count.
+// Returns the number of values in a set or a map. An empty optional is stored like a value, but does not count.
 template <class Form, class Table>
 std::size_t distinct_values_in(const Table& all) {
   if constexpr (kIs<Form, std::optional>) return all.size() - (all.contains(Form()) ? 1 : 0);
@@ -73,8 +75,9 @@ struct CountDistinct {
   }
 };
 
-// Counts the distinct values of a sliding window. It has the interface of TwoStacks, which would store a set for each
-// element. `counts_` says how often each value occurs in `values_`, and has no entry with 0.
+// Counts the distinct values of a sliding window. It replaces TwoStacks, the general container of sliding aggregates,
+// which would store a whole set for each element. `counts_` says how often each value occurs in `values_`, and has no
+// entry with 0.
 template <class V>
 class DistinctWindow {
  public:

@@ -1,4 +1,6 @@
-// The table of a node whose function runs on workers, as key_states.hpp reads it.
+// Lets states_of() (key_states.hpp) read the states of a keyed node whose function runs on workers. The client keeps
+// the keys and states of such a node only as encoded bytes. The node implements this interface, and StateQuery
+// (detail/monitor/state_reader.hpp) calls it.
 #pragma once
 
 #include <string>
@@ -8,7 +10,7 @@
 namespace penstock::detail {
 
 // An interface to keys and states that a node has only as bytes. The reader knows their types, so it compares the
-// signatures first, and then decodes the bytes itself.
+// signatures first, and then decodes the bytes itself. A *signature* is a text that describes the encoding of a type.
 class EncodedStates {
  public:
   // Returns whether the keys and the states have these signatures.

@@ -1,4 +1,7 @@
-// Lets the workers that read blocks of a file also encode and compress the results for a file sink.
+// Lets the workers that read blocks of a file also encode and compress the results for a file sink, so that the client
+// only has to write bytes. The sink derives from EncodingSink, and writes a *description* of its encoder: bytes that
+// name a function and its settings. A worker makes a SinkEncoder from that description, and encodes the rows of its
+// block. The sink then gets the result in write_encoded().
 #pragma once
 
 #include <cstddef>
@@ -19,8 +22,10 @@ class Delivery;
 
 // The half of a sink that runs on a worker. It keeps no rows between its calls, and it is not thread-safe.
 struct SinkEncoder {
-  // A description for made_from() begins with such a function, which reads the rest. Its result is empty if that fails.
+  // A description begins with the address of such a function. The worker calls it to read the rest of the description.
+  // Its result is empty if that fails.
   using Make = SinkEncoder (*)(Decoder& in);
+  // Begins a description with this function.
   static void describe(Make make, std::string& out);
   explicit operator bool() const { return add != nullptr; }
 
@@ -31,7 +36,8 @@ struct SinkEncoder {
   std::function<void(std::string_view rows, std::size_t count, std::string& out)> pack;
 };
 
-// Describes an encoder of lines, whose text this function appends.
+// For sinks that write one line for each element. An AppendText appends the text of an element, without the end of the
+// line. describe_lines() appends the description of such an encoder, and encoder_of_lines() makes the encoder itself.
 using AppendText = void (*)(const void* element, std::string& out);
 void describe_lines(AppendText append, const std::string& end_of_line, std::string& out);
 SinkEncoder encoder_of_lines(std::function<void(const void*, std::string&)> append, std::string end_of_line);

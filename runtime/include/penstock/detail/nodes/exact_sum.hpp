@@ -1,4 +1,6 @@
-// A sum of floating-point numbers that is rounded only once, so it does not depend on their order or grouping.
+// Makes sum() and mean() of floating-point numbers give the same result however the numbers are ordered or divided
+// among workers. Ordinary addition rounds at each step: (1e16 + 1) - 1e16 gives 0, but (1e16 - 1e16) + 1 gives 1. An
+// ExactSum keeps all rounding errors, and rounds only once, when its value is read.
 #pragma once
 
 #include <cstddef>
@@ -9,6 +11,7 @@
 
 namespace penstock::detail {
 
+// A number with as many digits as an exact sum needs. It is defined in exact_sum.cpp.
 class WideNumber;
 PENSTOCK_EXPORT WideNumber* copy_wide_number(const WideNumber& number);
 PENSTOCK_EXPORT void free_wide_number(WideNumber* number) noexcept;
@@ -95,9 +98,9 @@ class PENSTOCK_EXPORT ExactSum {
   R divide_slowly(R count) const;
   WideNumber& rest();
 
-  R sum_ = 0;
-  R lost_ = 0;
-  WideNumber* rest_ = nullptr;  // The sum owns it.
+  R sum_ = 0;                   // This is the rounded sum.
+  R lost_ = 0;                  // This is the sum of the rounding errors.
+  WideNumber* rest_ = nullptr;  // It has the part that fits into neither, and the sum owns it.
 };
 
 }  // namespace penstock::detail

@@ -1,4 +1,5 @@
-// Decides when keyed_process() forgets an idle key, by the time that the job has run.
+// Implements the option expire_after of keyed_process(), which forgets a key that has had no element for that long. The
+// age of a key is measured in the time for which the job has run, summed over its restarts.
 //
 // The time between two runs does not count. Otherwise an outage would remove the states of keys whose elements wait in
 // a backlog.
@@ -27,10 +28,12 @@ class KeyExpiry {
   // Throws Error for invalid options. The timer calls `expire`.
   KeyExpiry(Method expire, const KeyedProcessOptions& options);
 
+  // Whether expire_after is set.
   bool is_on() const { return after_.has_value(); }
   Duration now() const { return is_on() ? earlier_ + (expire_.node->loop()->now() - since_) : earlier_; }
+  // Whether a key whose last element came at the time `used` has expired.
   bool is_due(Duration used, Duration now) const { return after_ && now - used >= *after_; }
-  // Sets the timer for the oldest key, unless it is set.
+  // Sets the timer for the oldest key, whose last element came at the time `used`. It does nothing if the timer is set.
   void watch(Duration used);
   void stop();
   void saves(SavedState& saved);

@@ -1,4 +1,9 @@
-// The table of look_up(): the latest row of each key.
+// The table of look_up(), which has the latest row of each key.
+//
+// A *refreshing* source, such as from_postgres() with the option `refresh`, reads its whole table again and again. The
+// rows that it no longer finds must leave this table too. So each row has an *origin* that identifies it at its source
+// (row_origin.hpp), and a *sweep* says which origins are gone (runtime/nodes/table_sweep.hpp). A *tombstone* is a row
+// that says that its key has no value.
 #pragma once
 
 #include <cstddef>

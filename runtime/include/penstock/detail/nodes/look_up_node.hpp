@@ -1,4 +1,7 @@
-// The node of look_up(). See nodes/look_up.hpp.
+// The node of look_up(), which pairs each element, such as an order, with the latest row of a table that has its key,
+// such as an exchange rate. nodes/look_up.hpp describes the behaviour. The node stores the rows in LatestRows, and asks
+// TableLoad whether the table is complete. A *tombstone* is a row that deletes its key, and a *sweep* removes the rows
+// that a source no longer has.
 #pragma once
 
 #include <any>
@@ -43,6 +46,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
     if (&inlet == &this->template port<0>()) detail::count_key_of<K, T>(samples, key_, element);
   }
 
+  // Side 0 brings the elements, and side 1 the rows of the table.
   template <std::size_t kSide, class U>
   void receive(U&& value, Delivery& delivery) {
     if constexpr (kSide == 0) {
@@ -120,6 +124,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
     Stamp stamp;
   };
 
+  // TableLoad calls these two functions: when the table may have become complete, and when rows are gone.
   static void on_change(NodeBase& node, Delivery& delivery) { static_cast<LookUpNode&>(node).release(delivery); }
   static void on_sweep(NodeBase& node, const TableSweep& sweep) {
     auto& self = static_cast<LookUpNode&>(node);
@@ -128,6 +133,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
     gone = self.rows_.apply(sweep);
   }
 
+  // Whether a new element must wait for the table. Throws if a source of the table has failed.
   bool must_wait(Delivery& delivery) {
     const TableLoad::State state = release(delivery);
     if (state == TableLoad::State::kBroken) std::rethrow_exception(load_.error());
@@ -141,8 +147,8 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
                  {std::move(key), keep<T>(std::forward<U>(value)), delivery.stamp()});
   }
 
-  // Finds the row of an element that has waited. The stored key does not say whether its conversion was exact, so a
-  // converted key is computed again.
+  // Finds the row of an element that has waited. If its key has another type than those of the rows, it was converted,
+  // and `may_match` is false if that changed its value. The stored key lacks that flag, so the key is computed again.
   const typename LatestRows<K, Row>::Entry* row_for(const Waiting& element) const {
     if constexpr (kConvertsKeys) {
       bool may_match = true;
@@ -162,6 +168,8 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
     this->push_down(Out(std::forward<U>(value), found->row), delivery);
   }
 
+  // Updates and returns the state of the table. Unless it is still loading, the waiting elements are emitted, or fail
+  // if the table is broken. If the stream of elements has ended and none waits, the output ends.
   TableLoad::State release(Delivery& delivery) {
     const TableLoad::State state = load_.look();
     if (state != TableLoad::State::kLoading && waiting_.size() > 0) {
@@ -196,7 +204,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
   LatestRows<K, Row> rows_;
   // The time of each element here is the watermark that came before it.
   ByEventTime<Waiting> waiting_;
-  EventNanos passed_ = kUntimed;
+  EventNanos passed_ = kUntimed;  // the last watermark that release_first() has passed on
   TableLoad load_;
   bool has_ended_ = false;
   std::atomic<bool> has_final_table_{false};

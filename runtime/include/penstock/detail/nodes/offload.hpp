@@ -1,4 +1,7 @@
-// The interface through which a node lets workers do its work for the blocks of a file: see client/blocks/README.md.
+// Lets a node hand its work to the workers that read the blocks of a file, so that single elements need not come to the
+// client. For example, a window can let them compute partial sums. The node describes that work as a *step*
+// (runtime/nodes/block_step.hpp). The *planner* (client/blocks/README.md) asks each node after scatter() for its step
+// through this interface. A *module* is the program or a shared library, and is named by its build-id.
 #pragma once
 
 #include <memory>

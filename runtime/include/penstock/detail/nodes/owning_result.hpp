@@ -1,4 +1,6 @@
-// Copies the data behind the views that the function of a map() with a queue returns.
+// Keeps views from dangling in map_async(), map_blocking(), map_batches() and a map() of a coroutine. These nodes may
+// destroy an element before they emit its result. If the function returns a std::string_view of a part of the element,
+// that view would refer to freed memory. So the nodes wrap such a function, and emit a std::string instead.
 #pragma once
 
 #include <optional>
@@ -29,8 +31,9 @@ struct WithOwningResult {
   F function;
 };
 
-// This is true if a copy means the same as the view. A pointer or a std::reference_wrapper may stand for the object
-// itself.
+// Whether a result of type R can be replaced by a copy of its data without changing its meaning. That holds for views
+// of text, and for const references to types that are not polymorphic. It does not hold for a pointer or a
+// std::reference_wrapper, which may stand for the object itself.
 template <class R>
 inline constexpr bool kIsAsGoodAsCopy =
     IsOwning<R> ? !std::is_reference_v<R> ||
@@ -40,6 +43,7 @@ template <template <class...> class Whole, class... Part>
   requires(PairOrTuple<Whole<Part...>> || kIs<Whole<Part...>, std::optional> || kIsPlainVector<Whole<Part...>>)
 inline constexpr bool kIsAsGoodAsCopy<Whole<Part...>> = (kIsAsGoodAsCopy<Part> && ...);
 
+// Whether a node must wrap the function F, which takes a T and returns an R.
 template <class F, class T, class R>
 concept NeedsOwningResult =
     !IsOwning<R> && kIsAsGoodAsCopy<R> && kCopyable<Owning<R>> && ElementCall<F, T>::kFit == Fit::kConst;

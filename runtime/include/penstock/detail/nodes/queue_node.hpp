@@ -1,4 +1,6 @@
-// The node of buffer() and delay(): a queue that emit() waits for only while it is full.
+// The node of buffer() and delay(), which let a producer run ahead of the nodes after them. emit() returns as soon as
+// its element is in the queue, and waits only while the queue is full. delay() also keeps each element for a fixed
+// time.
 #pragma once
 
 #include <cstddef>
@@ -67,6 +69,7 @@ class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
     Delivery delivery;  // It belongs to the emit() that waits for a slot.
   };
 
+  // Makes the loop call pump(), as soon as the first element is due.
   void wake() {
     auto callback = this->while_alive(method<&QueueNode::pump>(this));
     if constexpr (kDelays) {
@@ -76,6 +79,8 @@ class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
     }
   }
 
+  // Delivers elements until the queue is empty, the next one is not due, or a node downstream holds the delivery. In
+  // the last case, delivered() continues later.
   void pump() {
     [[maybe_unused]] TimePoint now = TimePoint::min();
     do {
@@ -110,8 +115,8 @@ class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
   const Duration interval_;
   // The queue may exceed size_ by the number of emit() calls that wait.
   std::deque<Item> queue_;
-  InHand in_hand_;
-  Backlog backlog_;
+  InHand in_hand_;   // It recognizes an element that returns through a cycle, and must not wait for a slot.
+  Backlog backlog_;  // It keeps each mark until the elements before it have left.
 };
 
 }  // namespace penstock::detail

@@ -1,4 +1,7 @@
-// Says where a row of look_up() has come from, so that it can leave with the row of its source.
+// Lets look_up() delete a row when its source no longer has it. A *refreshing* source, such as from_postgres() with the
+// option `refresh`, reads its whole table again and again. It gives each distinct row a number, its *origin*, and
+// publishes after each reading which origins are left. look_up() stores the origin with each row, and compares. A
+// RowOrigin is not the origin that errors show (origin.hpp), although both travel in the partition of a stamp.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +11,8 @@ namespace penstock::detail {
 using RowOrigin = std::uint64_t;
 
 inline constexpr RowOrigin kPlainRow = 0;  // Its source does not refresh it.
-// These three are the origins of rows from an earlier run.
+// The numbers are valid only within one run of the program. So a row from a snapshot gets one of these three origins,
+// which say whether it was plain, was refreshed, or whether the snapshot does not tell.
 inline constexpr RowOrigin kEarlierPlainRow = 1;
 inline constexpr RowOrigin kEarlierRefreshedRow = 2;
 inline constexpr RowOrigin kEarlierUnknownRow = 3;
@@ -16,8 +20,8 @@ inline constexpr RowOrigin kEarlierUnknownRow = 3;
 // runtime/sources/table_refresh.hpp.
 inline constexpr RowOrigin kFirstRefreshedRow = RowOrigin{1} << 63U;
 inline constexpr unsigned kRowNumberBits = 44;
-// This is the partition of a row that was in flight at the last snapshot, which has not saved its origin. No other row
-// has it, because sources count their rows from 1.
+// A row that was in flight at the last snapshot has this value in its stamp, because that snapshot has not saved its
+// origin. No other row has it, because sources count their rows from 1.
 inline constexpr RowOrigin kRestoredRow = kFirstRefreshedRow;
 
 inline bool is_plain_row(RowOrigin origin) { return origin <= kEarlierPlainRow; }

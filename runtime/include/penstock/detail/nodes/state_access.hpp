@@ -1,4 +1,6 @@
-// Lets other threads read the states of a node with keys: see key_states.hpp.
+// Lets any thread read the states of a keyed node while the node runs, for states_of() (key_states.hpp).
+// keyed_accumulate(), keyed_process() and look_up() keep their states in a container, the *table*. A reader must not
+// see it in the middle of a change, but a node that nobody reads should not pay for a lock.
 #pragma once
 
 #include <atomic>
@@ -40,7 +42,8 @@ class StateAccess {
     bool is_locked_ = false;
   };
 
-  // `type` is that of the pointer to the table.
+  // `type` is that of the pointer to the table. Only look_up() passes `load`, which knows whether its table is
+  // complete.
   StateAccess(void* table, const std::type_info& type, TableLoad* load = nullptr)
       : table_(table), type_(type), load_(load) {}
   StateAccess(const StateAccess&) = delete;
@@ -56,7 +59,8 @@ class StateAccess {
   TableLoad* table_load() const { return load_; }
   // Creates the lock. Call it before the first lock().
   void share();
-  // Throws Error instead of a deadlock between the functions of two nodes.
+  // Waits until the node does not change its table. If the functions of two nodes read each other's states, it throws
+  // Error after a timeout instead of a deadlock.
   void lock();
   void unlock();
 

@@ -1,4 +1,9 @@
-// Decides whether the elements of look_up() must wait for its table, and when the rows that are gone leave it.
+// Keeps look_up() from answering out of an incomplete table. In orders.look_up(rates), an order that comes before its
+// rate would find no row. So the orders wait until the sources of the rates have *caught up*: a finite source has come
+// to its end, and a live one has read the input that it found at its start.
+//
+// This file also decides when rows leave the table. A source may read its table again and find that rows are gone. The
+// node then gets a *sweep* (runtime/nodes/table_sweep.hpp), which says which rows are left.
 #pragma once
 
 #include <atomic>
@@ -18,8 +23,9 @@ namespace penstock::detail {
 class TableSweep;
 
 // Follows the sources of the table of a look_up(). The table is loaded when these have caught up, and their rows have
-// arrived. Until then, the class pauses the sources of the elements. News of a source counts only after a probe has
-// followed the rows that it had emitted. Use it on the node's thread.
+// arrived. Until then, the class pauses the sources of the elements. Rows may still be in a queue when their source
+// catches up or completes a reading. So such an event counts only after a probe has followed the rows to the node. Use
+// the class on the node's thread.
 class TableLoad final : public JoinPause {
  public:
   enum class State : std::uint8_t {
@@ -38,23 +44,26 @@ class TableLoad final : public JoinPause {
   ~TableLoad() override;
 
   bool is_loaded() const { return state_ == State::kLoaded; }
+  // Checks the sources again, applies a sweep if one is due, and returns the new state.
   State look();
   // Returns the last answer of look(). Any thread may call it.
   State state_for_reader();
   // Returns the error with which elements fail while the state is kBroken.
   std::exception_ptr error() const;
-  // Call it for each element that need not wait.
+  // Call it for each element that need not wait. It warns if the table may be stale because a source was stopped.
   void before_look_up() {
     if (stopped_since_) [[unlikely]]
       log_stopped_source();
   }
-  // Call it for each row that arrives.
+  // Returns the origin (row_origin.hpp) under which the table stores an arriving row. Call it for each row.
   RowOrigin origin_of(const Delivery& delivery);
   using JoinPause::watch_sources;
 
-  // These throw Error at a limit. Call the first one before one more element waits.
+  // These two throw NodeIsFull at max_waiting and max_rows. Call them with the present count, before one more element
+  // waits or one more key is added.
   void admit_element(std::size_t waiting);
   void admit_row(std::size_t rows) const;
+  // Tells the snapshots and the dashboard whether any elements wait for the table.
   void set_elements_wait(bool do_wait);
 
  private:
@@ -77,7 +86,7 @@ class TableLoad final : public JoinPause {
 
   const std::size_t max_rows_;
   const std::size_t max_waiting_;
-  const bool waits_;
+  const bool waits_;  // This is the option wait_for_table.
   const bool keeps_missing_rows_;
   const Calls calls_;
   const Owned<Sources> table_sources_;
@@ -85,8 +94,9 @@ class TableLoad final : public JoinPause {
   std::atomic<bool> has_reader_{false};
   bool is_outdated_ = false;  // The table has broken after it was loaded.
   bool was_loaded_ = false;
-  bool may_be_restoring_ = true;
+  bool may_be_restoring_ = true;  // Arriving rows may still be those of a snapshot.
   std::string broken_source_;
+  // kSending lasts during send_probe(), within which a probe that need not wait already ends.
   enum class Probing : std::uint8_t { kIdle, kSending, kSent } probe_ = Probing::kIdle;
   std::optional<Loop::Timer> log_timer_;
   std::optional<TimePoint> stopped_since_;  // Since then, stopped_source() has found a source.

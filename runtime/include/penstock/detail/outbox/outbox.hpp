@@ -1,5 +1,8 @@
-// The parts of transactional() that do not depend on the type of the elements. The node keeps its rows in an *outbox*
-// until a snapshot has them, and then commits them to its destination. runtime/outbox/README.md explains why.
+// Lets transactional() write each element to a *destination*, such as a database, exactly once, also across crashes.
+// The node keeps its rows in an *outbox* until a snapshot has them. Then it commits them together with a *marker*, a
+// text by which a restart recognizes the transactions that have arrived. runtime/outbox/README.md explains why.
+//
+// This header has the interfaces between the node, which is a template, and the outbox, which is compiled only once.
 #pragma once
 
 #include <any>
@@ -38,6 +41,7 @@ class Destination {
   virtual std::string recover(const std::string& id) = 0;
   const char* kind() const { return kind_; }
   bool is_cancelled() const { return is_cancelled_; }
+  // Throws if another copy of the program has taken over, or may have.
   void check_in_charge() const;
   Shard shard() const { return shard_; }
   // Returns the id of the node in its state, also without markers. It is empty unless another copy can take over.
@@ -83,10 +87,12 @@ class OutboxRows {
  public:
   virtual ~OutboxRows() = default;
   virtual std::size_t size() const = 0;
+  // Calls commit() of the destination with these rows.
   virtual void send(Destination& to, Shipment& shipment) const = 0;
   // Takes the element out, for its Failure.
   virtual std::any take(std::size_t index) = 0;
   virtual void move_to(OutboxRows& other, absl::FunctionRef<bool(std::size_t)> is_chosen) = 0;
+  // Saves or loads the rows.
   virtual void transfer(SavedState& saved, std::size_t slot) = 0;
 };
 
@@ -101,14 +107,17 @@ class Outbox {
 
   // Returns the rows to which the node must add its element, or null if the element has failed.
   virtual OutboxRows* open_rows(Delivery& delivery) = 0;
+  // Call it after the element was added. It holds the delivery if the outbox is full.
   virtual void added(Delivery& delivery) = 0;
 
   virtual void start() = 0;
+  // Returns true if the outbox has taken the mark, and passes it on when the rows before it are committed.
   virtual bool keeps(Mark mark, Delivery& delivery) = 0;
   virtual void end(Delivery& delivery) = 0;
   virtual void before_exit(Delivery& delivery) = 0;
   virtual void saves(SavedState& saved, std::size_t slot) = 0;
   virtual void dismantle() = 0;
+  // Says what the outbox is waiting for, if anything.
   virtual NodeBase::Holdup holdup() const = 0;
 };
 

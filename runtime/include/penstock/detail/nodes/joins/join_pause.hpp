@@ -4,6 +4,9 @@
 // The other input may depend on the paused one in ways that the graph does not show, such as two pipes of one process.
 // So a pause ends when the other input has not moved for a second, and each such end doubles the number of elements
 // before the next pause.
+//
+// For example, look_up() pauses its elements until its table is loaded (table_load.hpp), and a join in event time
+// pauses the input that is ahead (detail/time/watermark_pause.hpp).
 #pragma once
 
 #include <array>
@@ -63,19 +66,23 @@ class JoinPause {
  private:
   class Watcher;
 
+  // Returns whether this input should be paused now.
   virtual bool must_wait(std::size_t side) = 0;
+  // Returns whether this source of a waiting input may be paused.
   virtual bool may_pause(const SourceThrottle& source) const = 0;
   virtual void on_sources_changed() { resume_unless_needed(); }
 
+  // Finds the sources of both inputs again if an edge has changed.
   void survey();
   void pause_if_needed(std::size_t side);
   void resume();
   std::uint64_t progress_of(std::size_t side);
+  // Sets the timer that ends the pause if the other input has not moved.
   void look_later();
 
   // These count the elements of each input since the last attempt to pause it.
   std::array<std::uint64_t, 2> counts_{};
-  std::uint64_t lead_ = 4096;
+  std::uint64_t lead_ = 4096;  // After so many elements of an input, the join tries to pause it.
   std::optional<std::size_t> paused_side_;
   std::vector<std::shared_ptr<SourceThrottle>> paused_;
   Loop::Timer timer_;

@@ -1,4 +1,6 @@
-// Knows which of the latest values of a join have not been in any tuple, so that the dashboard can count them.
+// Lets the dashboard account for each row at combine_latest() and zip_latest(), which keep only the latest value of an
+// input. A value is *unused* until it has been in an emitted tuple. An unused value counts as waiting, and as dropped
+// if a newer value replaces it.
 #pragma once
 
 #include <atomic>
@@ -20,6 +22,7 @@ class UnusedValues {
     if ((before & own) != 0) note_dropped(join);
     inputs_.store(before | own, std::memory_order_relaxed);
   }
+  // Call it when the join emits a tuple, which uses the values of all inputs.
   void note_tuple() { inputs_.store(0, std::memory_order_relaxed); }
 
   // Reports the unused values as waiting.
