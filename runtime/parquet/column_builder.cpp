@@ -64,6 +64,7 @@ const char* take_spooled(std::string_view& bytes, std::size_t size) {
   PARQUET_THROW_NOT_OK(values.Reserve(more));
 }
 
+// Moves `size` bytes to the column. The usual sizes are written as constants, so that the compiler can inline the copy.
 inline void move_spooled(std::string_view& bytes, std::size_t size, arrow::BufferBuilder& values) {
   const char* const from = take_spooled(bytes, size);
   const auto length = static_cast<std::int64_t>(size);
@@ -73,6 +74,7 @@ inline void move_spooled(std::string_view& bytes, std::size_t size, arrow::Buffe
               : values.UnsafeAppend(from, length);
 }
 
+// Packs one byte for each value into one bit, which is how Arrow stores booleans and marks nulls.
 std::shared_ptr<arrow::Buffer> bitmap_of(const std::uint8_t* bytes, std::int64_t count) {
   arrow::TypedBufferBuilder<bool> bits(arrow::system_memory_pool());
   PARQUET_THROW_NOT_OK(bits.Append(bytes, count));
@@ -119,7 +121,7 @@ void ColumnBuilder::take_items(std::string_view& bytes, std::uint32_t count) {
   for (; count > 0; --count) parts_[0].take_value(bytes);
 }
 
-// The members of a null struct need a value too, which nobody reads.
+// Arrow stores a placeholder for each null value, and also for each member of a null struct. Nobody reads these.
 void ColumnBuilder::add_null() {
   ++length_;
   if (layout_.optional != nullptr) present_.push_back(0);

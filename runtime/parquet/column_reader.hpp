@@ -1,5 +1,9 @@
-// The interface with which from_parquet() copies the values of Arrow's arrays into the members of a struct. A ReadPlan
-// makes a tree of such readers for each file.
+// Arrow decodes a Parquet file into one array for each column, but from_parquet() emits the program's structs. A
+// ColumnReader copies values from one such array into one member of these structs, and converts them: for example, from
+// a column of INT32 into a member `double price`.
+//
+// Readers are no templates of the struct. They get the address of a member, and a Shape that describes its type. For
+// each file, a ReadPlan (read_plan.hpp) makes a tree of readers that mirrors the nesting of the struct.
 #pragma once
 
 #include <arrow/array/data.h>
@@ -46,8 +50,9 @@ class ColumnReader {
         : read_null(to);
   }
 
-  // Reads one row into each member, and returns their number. It stops before a value that fails or warns, and after
-  // long texts.
+  // Reads consecutive rows, starting at `row`. `members` is the same member in each record of a batch. Returns the
+  // number of rows read. It stops before a value that fails or warns, because the source reads such a row alone. It
+  // also stops when it has copied much text, which limits the memory of a batch.
   std::size_t read_rows(std::int64_t row, RecordSpan members);
 
   // Reads a value that is not null. `index` counts from the start of the array's buffers.
@@ -57,6 +62,8 @@ class ColumnReader {
   // Whether the value leaves an optional empty, as "N/A" does for a number.
   virtual bool is_nothing(std::int64_t /*index*/) const { return false; }
 
+  // These members give the type of the member, the name of the column for messages, the option allow_rounding, and the
+  // options for numbers and times in strings.
   const Shape* shape = nullptr;
   std::string column;
   bool may_round = false;
@@ -76,7 +83,10 @@ class ColumnReader {
   }
 
  private:
+  // The bound array has one bit for each value here, which is 0 for null. The pointer is null if the array has no
+  // nulls.
   const std::uint8_t* present_ = nullptr;
+  // This is the index of the array's first row within its buffers.
   std::int64_t first_ = 0;
 };
 
@@ -112,7 +122,8 @@ class FixedWidthReader : public ColumnReader {
 inline constexpr char kWouldBeRounded[] =
     "is more precise than its member. Use a more precise type, or set the option allow_rounding";
 
-// Returns the type of the buffers, also for an extension type.
+// Returns the type in which the values are stored. That is `type` itself, unless it is an extension type of Arrow,
+// which wraps another one.
 const arrow::DataType& storage_of(const arrow::DataType& type);
 
 // Returns the reader for a column without parts, or null if the member cannot take its values.

@@ -24,7 +24,8 @@ std::string escaped_for_glob(std::string_view text) {
   return escaped;
 }
 
-// Replaces each field of a PathPattern with a star.
+// Turns the pattern of a sink (PathPattern) into a glob, by replacing each field such as %F or {part} with a star. A
+// doubled % or brace stands for that character itself.
 std::string glob_of_fields(std::string_view pattern) {
   std::string result;
   while (!pattern.empty()) {
@@ -53,6 +54,7 @@ arrow::FieldVector columns_if_readable(const std::string& path) {
 
 arrow::FieldVector earlier_columns(const std::filesystem::path& folder, const std::string& pattern) {
   const std::filesystem::path all = std::filesystem::path(escaped_for_glob(folder.native())) / glob_of_fields(pattern);
+  // The sink may put the number of a shard or of a part before the extension of a file.
   for (const char* const number : {"", ".shard*", ".part*"}) {
     const std::string names = (all.parent_path() / all.stem()).string() + number + all.extension().string();
     glob_t found{};

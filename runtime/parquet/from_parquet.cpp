@@ -1,5 +1,7 @@
-// Implements from_parquet(): the FileReader for Parquet, and the setup that makes one for each file, in the client or
-// on a worker.
+// Implements from_parquet(). The general source of files (detail/sources/file_source.hpp) finds the files and emits
+// their records, and this file supplies the format. ParquetRows reads the rows of one file into structs.
+// parquet_setup() checks the user's arguments, and returns a FileSetup that makes a ParquetRows for each file. The
+// setup can also encode these arguments, so that a worker can make the same reader.
 #include "penstock/parquet/from_parquet.hpp"
 
 #include <arrow/array.h>
@@ -102,6 +104,7 @@ class ParquetRows final : public FileReader {
     return (misfit.column.empty() ? "" : "column " + quoted_start(misfit.column) + ": ") + misfit.why;
   }
 
+  // Decodes the batch of rows that contains row_. Returns false at the end of the file.
   bool load() {
     batch_ = {};
     if (row_ == rows_) return false;
@@ -114,6 +117,7 @@ class ParquetRows final : public FileReader {
     return true;
   }
 
+  // Translates an error of Arrow into a reason for the user. An encrypted file begins and ends with "PARE".
   std::string cause_of(const std::exception& error) const {
     const auto* const reported = dynamic_cast<const parquet::ParquetStatusException*>(&error);
     const arrow::Status status = reported != nullptr ? reported->status() : arrow::Status::OK();
@@ -150,6 +154,7 @@ class ParquetRows final : public FileReader {
   }
 
   const std::shared_ptr<FollowedFile> file_;
+  // This was the status of the file when the reader was made.
   const FileStamp opened_;
   std::unique_ptr<BatchCursor> cursor_;  // null for an empty file
   ReadPlan plan_;
@@ -158,6 +163,7 @@ class ParquetRows final : public FileReader {
   std::uint64_t row_ = 0;  // the index of the next row
 };
 
+// Encodes the arguments for a worker, or decodes them there, depending on `sent`. One list serves both directions.
 bool transfer_arguments(SentSettings sent, std::string& path, ShapeOf& shape, FromParquetOptions& options,
                         CsvMembers& columns) {
   return sent.all(path, shape, options.allow_rounding, options.file_name.offset, columns, options.date_order,

@@ -15,8 +15,8 @@ namespace {
 
 constexpr std::int64_t kReadBytesOfColumn = std::int64_t{64} << 10;
 
-// FilteredGroup and FilteredFile only add a filter to each reader of pages, which Arrow's reader of arrays does not
-// offer. The filter skips the pages before Position::wanted.
+// Arrow can skip pages through a filter, but its reader of arrays offers no way to set one. So FilteredGroup and
+// FilteredFile wrap Arrow's own classes, only to add a filter that skips the pages before Position::wanted.
 class FilteredGroup final : public parquet::RowGroupReader::Contents {
  public:
   FilteredGroup(std::shared_ptr<parquet::RowGroupReader> group, const parquet::ReaderProperties& properties,
@@ -110,7 +110,8 @@ void GroupReader::open(int group, const std::vector<int>& leaves) {
   type_ = arrow::struct_(fields);
 }
 
-// At the end of a page, it decodes one row, because only that shows how many pages the filter skips.
+// Decodes and drops the rows before `row`, except in the pages that the filter skips. The filter runs only when Arrow
+// needs a new page. So at the end of a page, this function decodes just one row, and then sees how far it has come.
 void GroupReader::go_to(std::int64_t row, const BatchSize& size) {
   for (const Column& column : columns_) {
     Position& now = *column.position;
@@ -129,7 +130,8 @@ std::shared_ptr<arrow::ArrayData> GroupReader::read(std::int64_t rows) {
   return arrow::ArrayData::Make(type_, rows, {nullptr}, std::move(arrays), 0);
 }
 
-// Arrow looks at the size before each batch. It divides a batch where a dictionary changes.
+// Decodes the next rows of one column. Arrow reads the batch size again before each batch, so it can be set here. Arrow
+// divides a batch where a dictionary changes, so the rows may come in several parts.
 std::shared_ptr<arrow::ArrayData> GroupReader::decode(const Column& column, std::int64_t rows) {
   file_->set_batch_size(rows);
   arrow::ArrayVector parts;

@@ -1,5 +1,7 @@
-// Makes the footer of a Parquet file whose row groups were copied from several files. Workers compress their rows as
-// small Parquet files, and to_parquet() joins these without decoding them.
+// Lets to_parquet() join small Parquet files into one without decoding them. Workers compress their rows as such small
+// files, and the sink copies their row groups into its own file. The footer of a Parquet file lists the offsets of all
+// row groups, so the joined file needs a footer with corrected offsets. These functions cut a small file into its
+// groups and its footer, and add a copied group to the new footer.
 #pragma once
 
 #include <parquet/metadata.h>
@@ -9,7 +11,7 @@
 
 namespace penstock::detail {
 
-// The parts of a complete Parquet file without a page index.
+// The row groups and the footer of a complete Parquet file that a worker has made. That file has no page index.
 struct PackedGroups {
   // Throws if the bytes are no such file.
   static PackedGroups of(std::string_view file);

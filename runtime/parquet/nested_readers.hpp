@@ -1,4 +1,8 @@
-// The ColumnReaders of optionals, structs, lists and maps, which pass their parts to other readers.
+// The readers with which from_parquet() fills members that contain other values: optionals, structs, lists and maps.
+// Each of them handles only its own level, and calls further ColumnReaders for the values inside. For example, a
+// std::vector<std::optional<int>> gets a ListColumnReader, which has an OptionalColumnReader, which has a reader of
+// integers. read_plan.cpp builds these trees. In all readers, `to` is the address of the value to fill, and `shape`
+// describes its type.
 #pragma once
 
 #include <arrow/type.h>
@@ -20,7 +24,8 @@ class NullColumnReader final : public ColumnReader {
   void read_value(std::int64_t /*index*/, void* to) override { read_null(to); }
 };
 
-// Fills a std::optional with another reader, or leaves it empty if the value means nothing.
+// Fills a std::optional with another reader, or leaves it empty for a value such as "N/A". ColumnReader::read() has
+// already handled null.
 class OptionalColumnReader final : public ColumnReader {
  public:
   explicit OptionalColumnReader(std::unique_ptr<ColumnReader> item) : item_(std::move(item)) {}
@@ -40,6 +45,7 @@ class StructColumnReader final : public ColumnReader {
  public:
   struct Member {
     std::size_t child;  // the index among the array's children, which are only the columns that are read
+    // This is the offset of the member in its struct, in bytes.
     std::ptrdiff_t offset;
     std::unique_ptr<ColumnReader> reader;
   };
@@ -54,6 +60,7 @@ class StructColumnReader final : public ColumnReader {
     for (const Member& member : members) member.reader->read(index, static_cast<char*>(to) + member.offset);
     for (const auto& set : constants) set(static_cast<char*>(to));
   }
+  // Fills one member of all records before the next member. If a reader stops early, the batch ends there for all.
   std::size_t read_values(std::int64_t index, RecordSpan records) override {
     for (const Member& member : members) records.count = member.reader->read_rows(index, records.member(member.offset));
     for (const auto& set : constants) {
@@ -85,6 +92,7 @@ class ListColumnReader final : public ColumnReader {
       const std::int64_t size = static_cast<const arrow::FixedSizeListType*>(type_)->list_size();
       return {index * size, size};
     }
+    // Buffer 1 has the offsets of the lists. A list view also has their sizes, in buffer 2.
     const auto number = [&](int buffer, std::int64_t at) -> std::int64_t {
       const bool is_large = id == arrow::Type::LARGE_LIST || id == arrow::Type::LARGE_LIST_VIEW;
       return is_large ? array_->GetValues<std::int64_t>(buffer, 0)[at] : array_->GetValues<std::int32_t>(buffer, 0)[at];

@@ -1,5 +1,6 @@
-// Warns of a dataset that pandas cannot open. pandas guesses the type of a column from folders such as shop=7, and
-// refuses a dataset whose files have another type.
+// Warns the user of to_parquet() if pandas could not open the dataset that it writes. pandas takes a folder such as
+// shop=7 for a column, and guesses the type of that column from the names of the folders. It refuses the dataset if the
+// files have a column `shop` of another type.
 #pragma once
 
 #include <arrow/type_fwd.h>
@@ -16,7 +17,7 @@ namespace penstock::detail {
 // partitioning=None. Not thread-safe.
 class PandasFolders {
  public:
-  // `row` is a struct of the columns.
+  // `pattern` is the path of the sink, for the warning. `row` is a struct type that has the columns of the files.
   PandasFolders(std::string pattern, std::shared_ptr<arrow::DataType> row)
       : pattern_(std::move(pattern)), row_(std::move(row)) {}
 
@@ -24,11 +25,12 @@ class PandasFolders {
   void operator()(std::string_view name);
 
  private:
-  // Returns an empty text if pandas accepts the folder.
+  // Returns the end of the warning for the folder `column=value`, or an empty text if pandas accepts that folder.
   std::string problem_of(const std::string& column, std::string_view value);
 
   std::string pattern_;
   std::shared_ptr<arrow::DataType> row_;
+  // These columns have had a value that is no number, so pandas rightly takes them for strings.
   std::set<std::string> columns_with_text_;
   bool has_warned_ = false;
 };

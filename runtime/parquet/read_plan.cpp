@@ -87,6 +87,8 @@ struct ReadPlanner {
     return above;
   }
 
+  // Throws Misfit unless the member without a column is optional. If the file also has unused columns, the member may
+  // be misspelt, so the plan gets a warning. `listed` is a sentence that names all columns.
   void accept_absent(const MemberShape& member, const std::string& name, const std::string& listed,
                      bool has_unused_columns) {
     if (member.shape().kind != Shape::Kind::kOptional)
@@ -95,7 +97,8 @@ struct ReadPlanner {
       plan.warning = "the optional " + quoted_start(name) + " has no column, and stays empty. " + listed;
   }
 
-  // The type of a column without values is only its writer's guess.
+  // Returns the reader of a leaf, or null if its type does not fit. A column with only nulls is accepted with any type,
+  // because the writer of the file could only guess that type.
   std::unique_ptr<ColumnReader> of_leaf(int leaf, const arrow::DataType& type, const Shape& shape) {
     auto reader = cell_reader(type, *schema.Column(leaf), shape, *spelling);
     if (!reader && (type.id() == arrow::Type::NA || !file.has_values(leaf)))
@@ -105,6 +108,7 @@ struct ReadPlanner {
     return reader;
   }
 
+  // Returns the reader of any column, with its public members set. Throws Misfit if the type does not fit.
   std::unique_ptr<ColumnReader> of_column(const SchemaField& field, const Shape& shape, const std::string& column) {
     const arrow::DataType& type = storage_of(*field.field->type());
     std::unique_ptr<ColumnReader> reader = choose(field, type, shape, column);
@@ -122,6 +126,7 @@ struct ReadPlanner {
     return reader;
   }
 
+  // Makes the kind of reader that suits both the column and the member. Returns null if there is none.
   std::unique_ptr<ColumnReader> choose(const SchemaField& field, const arrow::DataType& type, const Shape& shape,
                                        const std::string& column) {
     using Is = Shape::Kind;

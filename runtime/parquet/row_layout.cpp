@@ -1,3 +1,5 @@
+// A row is encoded as its members in order, without names. Numbers and times have a fixed width, and are little-endian.
+// A text, list or map begins with its length in 4 bytes. An optional is the byte 0, or the byte 1 and its value.
 #include "runtime/parquet/row_layout.hpp"
 
 #include <array>
@@ -24,6 +26,7 @@ constexpr int kDeepestLayout = 32;
   throw Error("to_parquet(): " + (path.empty() ? "the row" : "the member " + quoted_start(path)) + " " + why);
 }
 
+// A time that counts whole days becomes a date. Any other becomes a timestamp in the coarsest unit that is exact.
 void lay_out_time(RowLayout& layout) {
   const std::int64_t tick = layout.shape->kind == Shape::Kind::kDate ? kNanosOfParquetDay : layout.shape->count;
   const bool is_date = tick % kNanosOfParquetDay == 0;
@@ -164,6 +167,7 @@ class RowBytes {
     if (!text.empty()) put(text.data(), text.size());
   }
 
+  // The number of items is known only after them. So it writes a placeholder first, and overwrites that at the end.
   void add_items(const RowLayout& layout, const void* value) {
     const Shape& shape = *layout.shape;
     const RowLayout& part = layout.parts[0];

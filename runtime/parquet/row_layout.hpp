@@ -1,5 +1,6 @@
-// Decides which columns to_parquet() makes of a struct, and encodes a row as the bytes that wait in the spool for its
-// file.
+// Decides which columns to_parquet() makes of a struct, and encodes each row as bytes. A Parquet file cannot be
+// continued after a crash, so the rows first wait in this encoding in the *spool*, a store on disk. When a file has all
+// its rows, a ColumnBuilder turns these bytes into columns.
 //
 // These bytes outlive the program, so their format is fixed: see docs/rolled-state.md.
 #pragma once
@@ -33,12 +34,16 @@ struct RowLayout {
 
   std::string name;
   std::string path;  // for messages
+  // This is the offset of the member in its struct, in bytes.
   std::ptrdiff_t offset = 0;
+  // If the member is a std::optional, this describes that optional. Otherwise it is null.
   const Shape* optional = nullptr;
   const Shape* shape = nullptr;  // the shape of the value, within the optional if there is one
   Type type = Type::kStruct;
   std::size_t width = 0;  // the bytes of a value, for the types before kText
   std::int64_t unit = 0;  // the unit of a date or timestamp, in nanoseconds
+  // One tick of the member's time has this many units. For a time in seconds, it is 1,000, because Parquet's coarsest
+  // timestamps count milliseconds.
   std::int64_t units_of_tick = 1;
   std::vector<RowLayout> parts;  // the members, or one item. The item of a map is a struct of key and value.
 };

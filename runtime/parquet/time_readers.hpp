@@ -1,4 +1,7 @@
-// The ColumnReaders of dates, timestamps and durations, which convert from the unit of a column to that of its member.
+// The readers with which from_parquet() fills members from columns of dates, timestamps and durations. A column and its
+// member often count in different units, such as microseconds and std::chrono::seconds. So each reader converts its
+// value to nanoseconds in a 128-bit WideInteger, and TickReader stores these in the member. A *tick* is the unit of the
+// member. cell_reader() of column_reader.hpp chooses among these readers.
 #pragma once
 
 #include <array>
@@ -53,6 +56,7 @@ class TickReader : public FixedWidthReader {
   }
 
  private:
+  // Returns null if the value was stored, and otherwise the reason why it does not fit.
   Refusal try_to_store(WideInteger nanoseconds, void* to) const {
     namespace chrono = std::chrono;
     const std::int64_t tick = tick_of_member(*shape);
@@ -81,6 +85,8 @@ class TimeCellReader final : public TickReader {
 
  private:
   void read_value(std::int64_t index, void* to) override { store(WideInteger{at<T>(index)} * unit_, to); }
+  // This shortcut needs one unit to be a multiple of the other. `is_finer` means that the member has the finer unit, or
+  // the same.
   std::size_t read_values(std::int64_t index, RecordSpan members) override {
     if (!is_plain_time(*shape)) return 0;
     const bool is_finer = unit_ % shape->count == 0;
@@ -116,7 +122,8 @@ class LocalTimeCellReader final : public TickReader {
 };
 
 // Reads the INT96 timestamps of Spark and Impala. Arrow truncates them to 64 bits without a check, so the column is
-// read twice. This reader is bound first to the milliseconds, and then to the low bits of the nanoseconds.
+// decoded twice. The milliseconds give the rough time, and the low 64 bits of the nanoseconds give the rest.
+// ReadPlan::bind() binds this reader to both arrays, in that order.
 class Int96CellReader final : public TickReader {
   void bind_values(const arrow::ArrayData& array) override {
     milliseconds_ = reinterpret_cast<const std::int64_t*>(bytes_);

@@ -1,6 +1,9 @@
-// Implements to_parquet() as a RolledFormat. Rows wait in the spool in the encoding of RowLayout, and a ParquetEncoder
-// writes each complete file in one pass. Workers may pack rows, which means to compress them as row groups that the
-// encoder only copies.
+// Implements to_parquet(). The general sink for series of files decides which rows belong to which file, and keeps them
+// on disk in its *spool* until that file is complete. This file supplies the format, as a RolledFormat. RowLayout
+// encodes each row for the spool, and a ParquetEncoder writes each complete file in one pass.
+//
+// Workers may *pack* rows, which means to compress them as Parquet row groups. The encoder then only copies these
+// groups, which saves the client that work.
 #include <arrow/array/util.h>
 #include <arrow/io/interfaces.h>
 #include <arrow/io/memory.h>
@@ -70,13 +73,16 @@ struct ParquetWriting {
   RowLayout layout;
   std::size_t group_rows = 0;
   std::shared_ptr<parquet::WriterProperties> properties;
+  // The sink warns only once of rounded times.
   mutable std::atomic<bool> has_warned = false;
   std::filesystem::path working_folder;
   std::once_flag has_types;
+  // String columns that also name a folder are marked as dictionaries, for pandas: see is_string_in_path().
   bool marks_categories = true;
 };
 
-// pandas reads a folder such as shop=a as a dictionary, and refuses a column `shop` of another type.
+// Whether the field is a string column that also names a folder of the path. pandas reads a folder such as shop=a as a
+// dictionary, and refuses a column `shop` of another type.
 bool is_string_in_path(const arrow::Field& field, const std::string& path) {
   return field.type()->id() == arrow::Type::STRING && ("/" + path).find("/" + field.name() + "=") != std::string::npos;
 }
@@ -120,7 +126,7 @@ class ParquetEncoder final : public FileEncoder {
         writer_, parquet::arrow::FileWriter::Open(arrow::Schema(fields), arrow::system_memory_pool(), output_,
                                                   writing_->properties, hints.build()));
   }
-  // The destructor of the writer would give an unfinished file a valid footer.
+  // Detaches the output, because the destructor of Arrow's writer would give an unfinished file a valid footer.
   ~ParquetEncoder() override { output_->detach(); }
 
   void add(std::string_view rows, std::size_t count) override {
@@ -132,7 +138,8 @@ class ParquetEncoder final : public FileEncoder {
     }
   }
 
-  // The writer asks the output for the position of each page, so other bytes may lie between its groups.
+  // Copies the row groups of a worker's file straight to the output, past Arrow's writer. The writer asks the output
+  // for the position of each page, so other bytes may lie between its groups.
   void add_packed(std::string_view file) override {
     if (rows_.length() > 0) write_group();
     const PackedGroups packed = PackedGroups::of(file);
@@ -239,18 +246,22 @@ bool has_window(const RowLayout& layout) {
   return (layout.shape != nullptr && layout.shape->is_window) || std::ranges::any_of(layout.parts, has_window);
 }
 
+// Whether an option decides the type of any column. That holds for times in nanoseconds (keep_nanoseconds) and for
+// lists of bytes (bytes_as_binary).
 bool has_types_by_option(const RowLayout& layout) {
   return layout.unit == 1 || layout.signature().ends_with("[u8]") ||
          std::ranges::any_of(layout.parts, has_types_by_option);
 }
 
-// Whether workers may compress row groups. The client must warn of rounded windows. And a later run may have options
-// that give the columns other types.
+// Whether workers may compress row groups. They may not if the user wants larger groups than the default. They may not
+// if the rows have a window, because the client must warn when it rounds its bounds. With persist(), they also may not
+// if an option decides a type, because a later run with other options could not use the packed groups.
 bool workers_may_pack(const ParquetWriting& writing, bool is_persisted) {
   return writing.group_rows <= ToParquetOptions().row_group_rows && !has_window(writing.layout) &&
          !(is_persisted && has_types_by_option(writing.layout));
 }
 
+// Encodes the settings for a worker, or decodes them there, depending on `sent`.
 bool send_parquet_writer(SentSettings sent, ShapeOf& shape, ToParquetOptions& options, bool& packs) {
   auto& [compression, row_group_rows, keep_nanoseconds, bytes_as_binary] = options;
   return sent.all(shape, compression, row_group_rows, keep_nanoseconds, bytes_as_binary, packs);

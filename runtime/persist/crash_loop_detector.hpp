@@ -1,4 +1,6 @@
-// Notices that a program crashes again and again at one snapshot, and finds out at which element.
+// Helps the user to find an element that crashes a persisted program. Each restart continues from the same snapshot,
+// reads that element again, and crashes again. This class notices the repetition, and counts how far each source gets.
+// The snapshot coordinator then logs a warning such as "The last one got as far as element 17 of 'orders'".
 #pragma once
 
 #include <array>
@@ -17,7 +19,8 @@ class CrashLoopDetector {
  public:
   static constexpr std::size_t kMostSources = 30;
 
-  // The run has loaded the snapshot with the number `loaded`, and has written it again as the next one.
+  // The run has loaded the snapshot with the number `loaded`, and has written it again as the next one. If `state_file`
+  // is empty, the detector does nothing.
   CrashLoopDetector(const std::string& state_file, std::uint64_t loaded);
   ~CrashLoopDetector();
   CrashLoopDetector(const CrashLoopDetector&) = delete;
@@ -27,7 +30,8 @@ class CrashLoopDetector {
   std::uint64_t crashes() const { return before_.starts; }
   // Returns how many elements the last crashed run has got from this source, or 0 if that is not known.
   std::uint64_t emitted_before(std::size_t source) const { return source < kMostSources ? before_.emitted[source] : 0; }
-  // Returns null unless the elements are to be counted. The counter is valid while this object exists.
+  // Returns the counter for the elements of a source, or null unless the last run has crashed. The counter is valid
+  // while this object exists.
   std::uint64_t* counter(std::size_t source) const {
     return mapped_ != nullptr && source < kMostSources ? &mapped_->emitted[source] : nullptr;
   }
@@ -35,7 +39,8 @@ class CrashLoopDetector {
   void clear();
 
  private:
-  // The content of the file.
+  // The content of the file: the snapshot from which the next run would start, the number of runs that have begun
+  // there, and the elements of each source in the last run.
   struct Page {
     std::uint64_t snapshot = 0;
     std::uint64_t starts = 0;
@@ -44,6 +49,7 @@ class CrashLoopDetector {
 
   // The path is empty if there is nothing to remove.
   std::string path_;
+  // This is the content that the last run has left, or zeros if it was for another snapshot.
   Page before_;
   Page* mapped_ = nullptr;
 };

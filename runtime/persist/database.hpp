@@ -1,4 +1,5 @@
-// The few calls of SQLite that the state file needs.
+// A thin wrapper of SQLite's C interface for StateFile, which keeps the snapshots of persist() in a SQLite file. It
+// frees connections and statements, and turns result codes into exceptions.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +17,8 @@ namespace penstock::detail {
 // An error of SQLite. Its kind lets StateFile choose the advice for the user.
 class DatabaseError : public Error {
  public:
+  // kBusy means that another connection has the lock. kForeign means that the file is no SQLite database, or that of
+  // another application. kSystem is an error of the operating system, such as a full disk.
   enum class Kind : std::uint8_t { kBusy, kForeign, kDamaged, kNoMemory, kSystem, kOther };
   DatabaseError(Kind kind, const std::string& text) : Error(text), kind_(kind) {}
   Kind kind() const { return kind_; }
@@ -63,7 +66,7 @@ class Database {
   Statement prepare(const char* sql) const { return {database_.get(), sql}; }
   // Returns the first column of the first row of a query, or 0 if there is no row.
   std::uint64_t number(const char* sql) const;
-  // From now on, closing moves the log into the file.
+  // Says that the file belongs to this program. From now on, closing moves SQLite's write-ahead log into the file.
   void adopt();
   // Does nothing outside of a transaction, and does not throw.
   void roll_back();

@@ -26,7 +26,8 @@ bool may_save_elements(const NodePlan* plan) {
          (use == ElementUse::kUnknown && plan->state.has_state);
 }
 
-// The first node that consumes a path is taken to read the file.
+// Refuses the source if a node may store its paths before their files are read. The first node that consumes a path,
+// such as a map(), is assumed to read the file.
 void refuse_saved_paths(NodePlan& source, const PlansByNode& plans) {
   const auto consumers =
       consumers_of(source, plans, [](NodeFacts facts) { return facts.elements == ElementUse::kConsumes; });
@@ -37,7 +38,8 @@ void refuse_saved_paths(NodePlan& source, const PlansByNode& plans) {
       "' may still store their paths then. Read the files before that node, for example with map()";
 }
 
-// After a node with several inputs, repeated rows could replace the newer ones of another source.
+// Whether all elements of the source become rows of tables, without passing a state or a node with several inputs.
+// After such a node, repeated rows could replace the newer ones of another source.
 bool only_fills_tables(const NodePlan& source, const PlansByNode& plans) {
   const auto consumers = consumers_of(source, plans, [](NodeFacts facts) -> bool { return facts.replaces_rows; });
   return !consumers.empty() && std::ranges::none_of(consumers, [](const NodePlan* plan) {

@@ -1,4 +1,10 @@
-// Finds out how the nodes after a source of files use its elements.
+// Answers two questions of persist() about a source, by looking at the nodes after it.
+//
+// May the source move or remove its files after a snapshot, as filenames() can? It may not if a node such as a batch
+// could still store a path then, because that file would be gone before anybody has read it.
+//
+// May the source repeat its elements? It may if they only fill tables of look_up(), where a repeated row replaces
+// itself.
 #pragma once
 
 #include <vector>
@@ -7,8 +13,8 @@
 
 namespace penstock::detail {
 
-// Sets StateContext::may_read_again, and refuses a source that would remove unread files. The nodes must have been
-// described.
+// Sets StateSpec::refusal for a source that would remove unread files, and sets StateContext::may_read_again. The
+// saves() of each node must already have described its state in the plans.
 void examine_file_consumers(std::vector<NodePlan>& plans);
 
 }  // namespace penstock::detail

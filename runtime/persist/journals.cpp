@@ -16,7 +16,8 @@ namespace {
 
 // The folder of a journal that exists beside the state file.
 struct FoundJournal {
-  // The state of a durable source begins with its id, as a text.
+  // Whether this saved state is that of the journal's source. Such a state begins with the id of its journal, after 8
+  // bytes for the length of that text. The folder is named after the id.
   bool belongs_to(std::string_view state) const {
     return state.size() >= sizeof(std::uint64_t) &&
            state.substr(sizeof(std::uint64_t)).starts_with(folder.filename().string());

@@ -1,4 +1,5 @@
-// Keeps the loops of a graph from running callbacks, so that another thread can use the nodes.
+// Keeps the loops of a graph from running callbacks, so that another thread can use the nodes. persist() needs that
+// while it loads them, and a standby while it forks.
 #pragma once
 
 #include <memory>
@@ -8,8 +9,9 @@
 
 namespace penstock::detail {
 
-// Blocks each loop of the nodes in a callback until the object is destroyed. A loop of the program may not run yet. So
-// after a short wait, it is enough that its next callback would block.
+// Posts a callback to each loop of the nodes, which blocks that loop until this object is destroyed. The constructor
+// waits for these callbacks to begin, but only for a limited time. A loop that the program runs itself may not run yet.
+// If it starts later, it blocks in that callback.
 class LoopPause {
  public:
   explicit LoopPause(const std::vector<NodePtr>& nodes);

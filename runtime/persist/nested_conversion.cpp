@@ -27,7 +27,8 @@ Transcode copying(std::size_t size) {
   return [size](Decoder& in, std::string& out) { return copy_bytes(size, in, out); };
 }
 
-// Count is the type of the length, or bool for an optional.
+// Returns a function that copies a count, and then applies `each` that many times. Count is the type of a length, or
+// bool for an optional.
 template <class Count>
 Transcode repeating(Transcode each) {
   if (!each) return nullptr;
@@ -40,7 +41,7 @@ Transcode repeating(Transcode each) {
   };
 }
 
-// A struct of two doubles may be an ExactSum.
+// Copies a struct of two doubles. That may be an ExactSum, in which NaN and kWideSumMark announce a further string.
 bool copy_two_doubles(Decoder& in, std::string& out) {
   std::pair<double, double> both;
   if (!in.read(both)) return false;
@@ -55,6 +56,7 @@ class SignatureWalk {
   SignatureWalk(std::string_view from, std::string_view to, const Conversion& part)
       : from_(from), to_(to), part_(part) {}
 
+  // Converts the whole type. Returns null also if the type has no part to convert.
   Transcode whole() {
     Transcode all = next();
     return has_converted_ && from_.empty() && to_.empty() ? std::move(all) : nullptr;
@@ -66,6 +68,7 @@ class SignatureWalk {
            std::string_view("];,").find(text[type.size()]) != text.npos;
   }
 
+  // Removes these prefixes from the old and the new signature. Returns false unless both begin with them.
   bool skip(std::string_view from, std::string_view to) {
     if (!from_.starts_with(from) || !to_.starts_with(to)) return false;
     from_.remove_prefix(from.size());
@@ -89,6 +92,7 @@ class SignatureWalk {
     };
   }
 
+  // Converts the members of a struct or tuple, up to the text `end`.
   Transcode fields(std::string_view separator, std::string_view end) {
     std::vector<Transcode> steps;
     while (!skip(end)) {
@@ -109,6 +113,7 @@ class SignatureWalk {
   Transcode next() {
     const std::string& from = part_.old_signature;
     const std::string& to = part_.new_signature;
+    // This is the state of collect(): a sequence of elements, and a sequence of 8-byte integers.
     if (skip("{[" + from + "];[i8];}", "{[" + to + "];[i8];}"))
       return in_turn({repeating<std::uint64_t>(converting()), repeating<std::uint64_t>(copying(8))});
     if (from != to && begins_with_type(from_, from) && begins_with_type(to_, to) && skip(from, to)) return converting();

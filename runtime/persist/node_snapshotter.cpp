@@ -20,7 +20,7 @@ namespace {
 // A node saves the watermarks of its inlets, and those of its edges by their labels.
 using SavedWatermarks = std::pair<std::vector<EventNanos>, std::map<std::string, EventNanos>>;
 
-// Ends are not saved, because sources end again.
+// The watermark of an ended input is saved as no watermark, because the source ends again in the next run.
 EventNanos unless_ended(EventNanos watermark) { return watermark == kEndOfTime ? kUntimed : watermark; }
 
 }  // namespace
@@ -99,8 +99,10 @@ bool NodeSnapshotterImpl::barrier_enters(Upstreams& inlet, const NodeBase& from,
   std::int64_t& last = edge_barriers_[edge_of(inlet, from)];
   // The barrier comes again if the same stream is connected twice.
   if (last == barrier.time) return false;
-  // The results of workers cannot be recorded. No row follows the end of a table, so the node can wait for the barrier
-  // of its elements. In a cycle, that barrier may have to come from this node.
+  // Usually the first copy of a barrier enters. The exception is a copy from a finished table that is sent to workers:
+  // the elements on the other input would have to be recorded, but the results of workers cannot be. No row follows the
+  // end of a table, so the node can safely wait for the barrier of its elements. It must not wait in a cycle, where
+  // that barrier may have to come from this node.
   const bool waits =
       plan_.node->facts().sends_table && &inlet != plan_.inlets.front() && inlet.is_over() && !is_in_cycle(*plan_.node);
   const bool is_first = !waits && enter(barrier.time);
@@ -139,6 +141,7 @@ bool NodeSnapshotterImpl::element_enters(Upstreams& inlet, const NodeBase& from,
       sender.counted_inlet_ == &inlet)
     ++*sender.counter_;
   if (plan_.has_several_inputs() && open_edges_ > 0) record(edge_of(inlet, from), delivery.event_time(), element);
+  // A sink gets an element only while this copy has the lease, which is the right to publish output.
   if (!plan_.is_fenced() || plan_.state.context.lease->is_held() || plan_.state.context.lease->wait()) return true;
   delivery.token().mark_not_done();
   if (!coordinator_->step_down()) delivery.fail(plan_.state.context.lease->error());
@@ -168,7 +171,8 @@ void NodeSnapshotterImpl::abort_since(std::int64_t barrier, const std::string& w
   for (std::int64_t open = barrier + 1; open <= left_; ++open) coordinator_->of(open)->abort(why);
 }
 
-// A source that reports a gap has nothing to deliver again.
+// Stops the job, so that the next run delivers the element again. That is useless for a source that only reports a gap
+// in its input, unless the cause is a lack of memory.
 void NodeSnapshotterImpl::element_is_lost(const std::exception_ptr& error) {
   if (!plan_.inlets.empty() || cause_of(error) == Cause::kNoMemory) coordinator_->give_up(plan_, error);
 }

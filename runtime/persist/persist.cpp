@@ -1,3 +1,7 @@
+// Implements persist(). PersistDoor::open() pauses the loops, and takes these steps: it asks the nodes what they save,
+// opens the state file or waits as a standby for the state in PostgreSQL, loads the nodes, and cuts the output files
+// back. Then it writes a first snapshot, and starts the coordinator that takes the further ones. The checks come before
+// any output is changed, so a refused program leaves its files alone.
 #include "penstock/persist.hpp"
 
 #include <cstdlib>
@@ -22,13 +26,14 @@
 #include "runtime/persist/snapshot_coordinator.hpp"
 #include "runtime/persist/snapshot_plan.hpp"
 
-// The runtime looks for this symbol, as runtime/state/may_persist.hpp describes.
+// The runtime looks for this symbol to learn that the program links persist(): see runtime/state/may_persist.hpp.
 extern "C" void penstock_may_persist() {}
 
 namespace penstock {
 namespace {
 
-// A state that exists only in the working directory stays in use, because a new one would repeat the output.
+// Puts a relative path into PENSTOCK_STATE_FOLDER, if that is set. A state that exists only in the working directory
+// stays in use, because a new one would repeat the output.
 std::string in_state_folder(const std::filesystem::path& path) {
   const char* const folder = std::getenv("PENSTOCK_STATE_FOLDER");  // NOLINT(concurrency-mt-unsafe): nothing sets it
   if (folder == nullptr || *folder == '\0' || path.empty() || path.is_absolute()) return path;

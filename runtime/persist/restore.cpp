@@ -61,8 +61,8 @@ void warn_of_old_lines(const NodePlan& plan, bool is_forgotten) {
   }
 }
 
-// `forget` leaves the other nodes as they are, so a source repeats its elements to them, and any other node misses
-// some.
+// Returns the advice that ends an error. `forget` leaves the other nodes as they are. So a forgotten source repeats its
+// elements to them, and any other forgotten node misses the earlier elements.
 std::string or_start_afresh() {
   return std::string("Forgetting one node can repeat or omit elements. To compute all results again, ") + kStartAfresh;
 }
@@ -126,7 +126,8 @@ Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const Pe
     if (plan.inlets.empty() ? plan.is_stored() && chosen == nullptr
                             : std::ranges::any_of(plan.edges, is_reading_again)) {
       reading_again.insert(plan.node);
-      // The program cannot forget such a node by its name, and the old watermark would make all elements late.
+      // An unnamed node after such a source starts empty too. The program cannot forget it by its name, and its old
+      // watermark would make all elements late.
       if (plan.state.spec.needs_no_name && !plan.is_named_by_user && plan.state.spec.files.empty()) chosen = nullptr;
     }
     plan.state.context.is_forgotten = starts_afresh || (chosen == nullptr && is_forgotten(plan.name));
@@ -356,7 +357,8 @@ void Restoration::load_recorded(NodePlan& plan, const StoredNode& stored, Restor
   }
 }
 
-// Without this snapshot, a crash before the first regular one would write the output twice.
+// The first snapshot saves the lengths of the output files before any element passes. Without it, a crash before the
+// first regular snapshot would write the output twice.
 std::shared_ptr<Snapshot> Restoration::accept() {
   for (const auto& change : when_accepted_) change();
   auto first = std::make_shared<Snapshot>(0, plans_.size(), 0, [] {});

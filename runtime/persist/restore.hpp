@@ -1,4 +1,9 @@
-// Matches the nodes of a graph with those of the state file, and loads them.
+// Lets persist() continue from the last snapshot, although the program may have changed since. It matches the nodes of
+// the graph with the stored ones by name, compares their types and settings, applies the user's upgrades, and loads the
+// nodes.
+//
+// A node declares each type or setting as a *slot*, and its *signature* has one line of text for each slot. A snapshot
+// may also have *recorded* elements, which were in flight to a node with several inputs. They are delivered again.
 #pragma once
 
 #include <cstddef>
@@ -35,6 +40,7 @@ struct RestoredNode {
   std::size_t index;
   std::vector<Entry> entries = {};
 };
+// The loaded nodes, which the coordinator resumes before the first new element.
 using Replay = std::vector<RestoredNode>;
 
 // Brings a graph back to a stored snapshot, in three steps. The constructor matches the nodes with the stored ones,
@@ -43,23 +49,29 @@ using Replay = std::vector<RestoredNode>;
 // Use it while the loops are paused. Its functions throw Error.
 class Restoration {
  public:
-  // Throws an Error that lists all nodes that do not fit the stored state.
+  // Throws an Error that lists all nodes that do not fit the stored state. `subject` begins its message.
   Restoration(std::string subject, SnapshotPlan& graph_plan, const PersistOptions& options, StoredState stored,
               bool starts_afresh = false);
-  // Changes the nodes, but no file. It loads all of them, unless `is_wanted` chooses.
+  // Changes the nodes, but no file. If `is_wanted` is given, it loads only the nodes for which that returns true.
   void load(bool (*is_wanted)(const NodePlan&) = nullptr);
   // Cuts the output files back, and returns the first snapshot of this run.
   std::shared_ptr<Snapshot> accept();
 
   const StoredState& stored() const { return stored_; }
+  // Returns the list of nodes that this run writes with each snapshot.
   const FileHeader& header() const { return header_; }
   Replay take_replay() { return std::move(replay_); }
 
  private:
   const StoredNode* stored_as(const std::string& name) const;
+  // Returns the stored node whose state this node takes, by its own name or through a rename, or else null.
   const StoredNode* choose_stored(const NodePlan& plan);
   std::string compare(NodePlan& plan, const StoredNode& stored);
+  // Returns the conversion from the signature `old` to that of the slot, if `offered` can do it directly or for nested
+  // values.
   const Conversion* conversion_for(const std::string& old, const StateSlot& slot, const Conversion& offered);
+  // Compares the slots with the stored signature, and gives them their upgrades. Returns the difference, or an empty
+  // text.
   std::string fit_slots(NodeState& state, const std::string& signature, const NodePlan& plan, const StoredNode& stored);
   void check_options();
   void make_header();
@@ -76,12 +88,14 @@ class Restoration {
   const bool starts_afresh_;
   // Each node of the plan has its stored node here, or null if it starts empty.
   std::vector<const StoredNode*> chosen_;
+  // This owns the conversions that conversion_for() has derived for nested values.
   std::deque<Conversion> nested_;
   std::string problems_;
   FileHeader header_;
   SharedByNodes shared_;
   // RestoreAccess::own_partitions() returns this set.
   std::set<std::string> own_partitions_;
+  // The nodes have left these changes of their files for accept().
   std::vector<std::function<void()>> when_accepted_;
   Replay replay_;
 };

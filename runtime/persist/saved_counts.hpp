@@ -1,4 +1,6 @@
-// Keeps the dashboard's counts of rows in each snapshot, so that a restart takes them back as far as the output.
+// The dashboard shows how many rows a job has read and written. After a crash, the job continues from its last snapshot
+// and processes some rows again, which must not count twice. So persist() saves these counts in each snapshot, and the
+// next run continues from them.
 #pragma once
 
 #include <cstddef>
@@ -17,8 +19,9 @@ namespace penstock::detail {
 
 // Reads the counts of each node when a barrier passes it, and adds those of earlier runs. The class is thread-safe.
 //
-// The counts are the state of one further stored node, after those of the plan. That node may vanish, so older programs
-// open the file too. Only a watched graph counts its rows. A state that has never had such a graph lacks the node.
+// The counts are stored as the state of one extra node, after those of the plan. That node has the flag kMayVanish, so
+// older programs that do not know it open the file too. A graph counts its rows only while it is monitored. If no run
+// was monitored, the state lacks the extra node.
 class SavedCounts {
  public:
   // Loads the counts, and adds their node to the header and to the first snapshot.
@@ -37,10 +40,12 @@ class SavedCounts {
   struct Node {
     NodeBase* node;
     std::string label;
+    // The node gets only dead letters or late elements.
     bool is_aside;
   };
   // The stored form of the counts.
   struct Content {
+    // Some rows were not counted, for example because a run was not monitored.
     bool is_partial = false;
     // The nodes that the program lacks share the empty label.
     std::map<std::string, RowCounts> by_label = {};
@@ -54,12 +59,14 @@ class SavedCounts {
     Content content;
   };
 
+  // Gives the loaded counts to the nodes with their labels, in earlier_.
   void assign(Content loaded);
   // Adds the counts of earlier runs, and returns the encoded sum.
   std::string with_earlier(Content content) const;
 
   std::vector<Node> nodes_;
   const std::shared_ptr<EarlierRows> earlier_ = std::make_shared<EarlierRows>();
+  // The first snapshot has the extra node, so the later ones must have it too.
   bool was_stored_ = false;
   Mutex mutex_;
   std::map<std::int64_t, OpenBarrier> open_ PENSTOCK_GUARDED_BY(mutex_);

@@ -8,6 +8,8 @@
 namespace penstock::detail {
 namespace {
 
+// Notes why the number of shards could not change at this snapshot: the node still holds elements, or it has keys that
+// belong to another shard. Throws Error for such keys if a reshard has already divided the state by key.
 void note_obstacles(const SavesCall& call) {
   const NodeState& state = call.state;
   ReshardObstacle& obstacle = call.changes->obstacle;
@@ -67,7 +69,9 @@ void Snapshot::save_node(NodePlan& plan, std::size_t index, SharedByNodes* share
   try {
     plan.node->saves(saved);
     note_obstacles(call);
-    // A step of the clock changes a saved time, which would look like an element in a shard that gets none.
+    // Shards compare their samples of keys, to find a key that is in two of them. A node without a key that works only
+    // in shard 0 gives no sample. A step of the clock changes its saved time, which would look like an element in a
+    // shard that gets none.
     if (plan.state.key_sample && !(plan.state.key_sample->has_no_key && plan.state.context.is_only_in_first_shard))
       nodes[index].key_sample = *plan.state.key_sample;
     for (std::size_t i = call.next_slot; i < plan.state.slots.size(); ++i) {

@@ -1,4 +1,6 @@
-// One snapshot, from its start until it is written.
+// A Snapshot collects the state of all nodes at one barrier, so that a restart can continue from there. The coordinator
+// begins it, each node adds its changes when the barrier passes, and the Writer commits it. An element that is in
+// flight to a node may be *recorded*, which means that the snapshot has it and a restart delivers it again.
 //
 // These rules make a snapshot consistent:
 // - A queue keeps the barrier behind its elements, so it saves nothing. A node that may keep elements for long saves
@@ -65,10 +67,12 @@ class Snapshot final : public OpenSnapshot, public SnapshotContent, public std::
   // `completed` is called when all parts are finished, on any thread.
   Snapshot(std::int64_t number, std::size_t node_count, std::size_t parts, std::function<void()> completed);
 
+  // `notice` learns whether the snapshot was committed.
   void add_notice(std::function<void(SnapshotResult)> notice) override;
   bool is_last() const override { return is_at_end; }
   void add_part() override { ++open_parts_; }
   void finish_part() override;
+  // abort() skips the snapshot, and fail() makes it an error: see Result. Each keeps its first reason.
   void abort(const std::string& why) override;
   void fail(std::exception_ptr error);
   bool is_complete() const { return open_parts_ == 0; }
@@ -82,6 +86,7 @@ class Snapshot final : public OpenSnapshot, public SnapshotContent, public std::
 
   // Calls `over` when the snapshot was committed or dropped, or at once if that has happened.
   void when_over(Over over);
+  // Calls the notices and the functions of when_over(). The argument says that no later snapshot will be committed.
   void set_over(bool are_later_ones_refused = false);
 
   const std::int64_t barrier;

@@ -40,6 +40,7 @@ struct SaveWait {
   std::atomic<State> state{kWaiting};
 };
 
+// Whether the node is a source that saves its position, so that the next run can emit its elements again.
 bool has_position(const NodePlan& plan) { return plan.is_named_by_user && plan.inlets.empty(); }
 
 // Returns whether the end of this node reaches a batch or a window without waiting for a table.
@@ -54,7 +55,7 @@ void on_thread_of(NodeBase& node, Loop::Callback action) {
   node.loop() != nullptr ? node.loop()->post(node.while_alive(std::move(action))) : action();
 }
 
-// Error handlers belong on the loop.
+// Returns a function that passes an error of the writer to the graph's error handler, on the node's loop if it has one.
 std::function<void(std::exception_ptr)> reporter_for(NodeBase& node) {
   return [graph = node.graph(), weak = std::weak_ptr(node.context().domain->shared_loop())](std::exception_ptr error) {
     const std::shared_ptr<Loop> loop = weak.lock();
@@ -210,7 +211,8 @@ bool SnapshotCoordinatorImpl::is_cut_short() const {
          });
 }
 
-// The elements before a barrier may wait in a join for those of a source that has stopped.
+// With a join, the wait is limited. The elements before the barrier may wait there forever for those of a source that
+// has stopped.
 void SnapshotCoordinatorImpl::save_before_exit() {
   const auto is_join = [](const NodePlan& plan) { return plan.inlets.size() > 1; };
   if (clock_ == nullptr || std::ranges::none_of(plans_, is_join)) return save();
@@ -286,7 +288,9 @@ void SnapshotCoordinatorImpl::input_ends(std::size_t node, Delivery* delivery) {
     } else if (!was_awaited) {
       return;
     }
-    // The end goes on meanwhile, so it must reach no batch or window before that one node has ended.
+    // If the last source only fills a table, and elements wait for it in one node, the last snapshot waits for the end
+    // of that node. The end mark travels on meanwhile, and must reach no batch or window before the snapshot. So this
+    // works only with exactly one such node.
     if (open_.empty() && !last_ && awaiting_input_.size() == 1 && plan.state.context.may_read_again)
       open_ = awaiting_input_;
     if (!open_.empty()) return;
@@ -303,7 +307,8 @@ void SnapshotCoordinatorImpl::input_ends(std::size_t node, Delivery* delivery) {
       });
 }
 
-// A later snapshot would skip the element for good. Without a position, only the program can emit it again.
+// A later snapshot would skip the lost element for good, so none may follow. If no source has a position, a restart
+// would not bring the element back, so the job continues. Only the program can emit it again then.
 void SnapshotCoordinatorImpl::give_up(const NodePlan& plan, const std::exception_ptr& error) {
   if (std::ranges::none_of(plans_, has_position) || has_given_up_.exchange(true)) return;
   const std::string text =
@@ -324,7 +329,7 @@ bool SnapshotCoordinatorImpl::stop_sources() {
   return are_all_sources;
 }
 
-// Without a loop, the next element or save() notices the loss.
+// Calls step_down() on a loop when the lease is lost. Without a loop, the next element or save() notices the loss.
 void SnapshotCoordinatorImpl::watch_lease() {
   const auto with_loop =
       std::ranges::find_if(plans_, [](const NodePlan& plan) { return plan.node->loop() != nullptr; });

@@ -35,6 +35,7 @@ NodePlan plan_with_edges(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
   return plan;
 }
 
+// Sorts the nodes so that each comes after those that feed it. Edges that close a cycle do not count.
 std::vector<NodePlan> upstream_first(std::vector<NodePlan> plans) {
   const PlanOf index = indices_of(plans);
   std::vector<std::size_t> unplaced(plans.size());
@@ -73,6 +74,7 @@ void choose_roots(std::vector<NodePlan>& plans) {
   }
 }
 
+// Calls `declare` in the mode that only learns the types and settings of a state, and notes these in `state`.
 template <class Declare>
 void describe_with(NodeBase& node, NodeState& state, Declare declare) {
   state.context.node = &node;
@@ -84,6 +86,7 @@ void describe_with(NodeBase& node, NodeState& state, Declare declare) {
       !ignored.state.bytes.empty() || call.next_rows > 0 || !std::ranges::all_of(state.slots, &StateSlot::is_setting);
 }
 
+// Learns what the node saves, and the types of the elements that may have to be recorded for it.
 void describe_node(NodePlan& plan) {
   try {
     describe_with(*plan.node, plan.state, [&](SavedState& saved) { plan.node->saves(saved); });
@@ -104,6 +107,7 @@ void describe_node(NodePlan& plan) {
   std::erase_if(plan.recorded.slots, [](const StateSlot& slot) { return slot.is_setting; });
 }
 
+// Returns the name that the user has given to the node, or to a following node whose name also stands for this one.
 std::optional<std::string> users_name_of(NodeBase& node) {
   if (node.life()->is_named()) return node.name();
   for (const NodePtr& next : downstreams_of(node)) {
@@ -112,7 +116,7 @@ std::optional<std::string> users_name_of(NodeBase& node) {
   return std::nullopt;
 }
 
-// Numbers the texts that occur again.
+// Returns "x" for the first x, and "x (2)" for the second.
 std::string made_unique(const std::string& text, std::map<std::string, int>& counts) {
   const int count = ++counts[text];
   return count == 1 ? text : text + " (" + std::to_string(count) + ")";

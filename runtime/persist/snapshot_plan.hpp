@@ -1,4 +1,6 @@
-// Finds out what each node of a graph saves, under which name, and where barriers start.
+// The first step of persist(): it finds out what each node of a graph saves, under which name, and where barriers
+// start. It refuses a graph that cannot be saved, for example because a node with a state has no name. All later steps
+// work with the resulting SnapshotPlan. `subject` is the start of an error message, such as "persist('state.db')".
 #pragma once
 
 #include <cstddef>
@@ -25,10 +27,12 @@ struct NodePlan {
     std::string label = {};
   };
 
-  // Returns whether a barrier comes more than once, so that elements have to be recorded.
+  // Returns whether each barrier reaches the node more than once. The snapshot must then record the elements that
+  // arrive between its first and its last copy (node_snapshotter.hpp).
   bool has_several_inputs() const { return edges.size() + (is_root ? 1 : 0) > 1; }
   bool is_stored() const { return !name.empty(); }
-  // Returns whether the node is a sink that must get no element while the lease is not held.
+  // Returns whether the node is a sink that must get no element while this copy lacks the lease, which is the right to
+  // publish output (state/lease.hpp).
   bool is_fenced() const { return state.context.lease && !state.spec.checks_lease && is_last; }
   // Returns the quoted name for messages.
   std::string title() const;
@@ -36,11 +40,12 @@ struct NodePlan {
   NodeBase* node;
   std::vector<Upstreams*> inlets = {};
   std::vector<Edge> edges = {};
-  // Barriers start at the roots.
+  // Barriers start at the roots. These are the nodes without inputs, and one node of each cycle that they do not reach.
   bool is_root = false;
+  // This has the types and settings that the node's saves() has declared.
   NodeState state = {};
-  // A node with several inputs has one slot for each inlet here. It has none if its elements are failures, which cannot
-  // be recorded.
+  // This has the types of the recorded elements. A node with several inputs has one slot for each inlet here. It has
+  // none if its elements are failures, which cannot be recorded.
   NodeState recorded = {};
   // The store knows the node by this name. It is empty if the node is not stored.
   std::string name = {};
@@ -61,7 +66,7 @@ struct SnapshotPlan {
 
   // Each node comes after those that feed it, except through a cycle.
   std::vector<NodePlan> nodes;
-  // The counts are null until the state is loaded.
+  // These are the dashboard's counts of rows. They are null until the state is loaded.
   std::shared_ptr<SavedCounts> counts;
 };
 

@@ -1,3 +1,7 @@
+// The table `snapshot` has one row with the number of the last snapshot, and `node` has a row for each stored node.
+// `entry` has the rows of the nodes with keys, so that a snapshot writes only the keys that have changed. The high bits
+// of an entry's `key` are the id of its node. Its `turn` is the order in which it is loaded, and a change with the turn
+// 0 erases it.
 #include "runtime/persist/state_file.hpp"
 
 #include <fcntl.h>
@@ -19,6 +23,7 @@ namespace {
 
 // These are the bytes of "Pens".
 constexpr std::uint64_t kApplicationId = 0x50656E73;
+// The loaded values are copied into blocks of this size, which saves an allocation for each.
 constexpr std::size_t kBlockBytes = std::size_t{1} << 20;
 
 constexpr const char* kTables =
@@ -60,7 +65,7 @@ StateFile::Claim::~Claim() {
   if (file_ >= 0) ::close(file_);
 }
 
-// SQLite does not lock the first byte.
+// The claim locks the first byte of the file, which SQLite's own locks leave free.
 bool StateFile::Claim::take(const std::string& path) {
   if (file_ < 0) file_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
   struct flock first_byte {};

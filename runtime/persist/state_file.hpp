@@ -1,4 +1,5 @@
-// Reads and writes the state file. docs/state-file.md describes its format.
+// Keeps the last snapshot of persist() in a SQLite file, and reads it after a restart. The command `penstock state`
+// reads such files too. docs/state-file.md describes the format.
 #pragma once
 
 #include <chrono>
@@ -27,7 +28,7 @@ class StateFile final : public StateStore {
   explicit StateFile(const std::string& path, const std::string& shown = "");
   StoredState read() override;
   std::uint64_t size() const override;
-  // Writes a savepoint. Throws Error.
+  // Writes a savepoint, which is a copy of the state that persist() can open. Throws Error.
   void copy_to(const std::string& path);
   // Lets `write` make a state file under another name, and moves it to `path`. Throws Error.
   static void replace(const std::string& path, const std::function<void(const std::string& partial)>& write);
@@ -57,8 +58,10 @@ class StateFile final : public StateStore {
   void check_owned() override;
   void commit(const FileHeader& header, const SnapshotContent& snapshot,
               const std::vector<std::size_t>& stored) override;
+  // Gives the free pages of the file back to the file system, if they are many.
   void shrink();
   void write_all(const FileHeader& header, const SnapshotContent& snapshot, const std::vector<std::size_t>& stored);
+  // Throws the error that tells the user what to do about this error of SQLite.
   [[noreturn]] void refuse(const DatabaseError& error) const;
 
   const std::string path_;
@@ -66,7 +69,9 @@ class StateFile final : public StateStore {
   // The claim outlives the database, because closing a descriptor ends SQLite's locks.
   Claim claim_;
   std::optional<Database> database_;
+  // The file has no tables yet.
   bool is_new_ = false;
+  // This object has committed a snapshot. Before that, it leaves the file as it has found it.
   bool is_adopted_ = false;
   // This many bytes were free when shrink() has last failed.
   std::uint64_t free_after_failure_ = 0;

@@ -35,14 +35,15 @@ class TemporaryFolder {
   std::string path_;
 };
 
-// SQLite writes a new header when it starts its log again.
+// Returns the header of SQLite's write-ahead log. SQLite writes a new header whenever it starts that log again.
 std::string header_of_log(const std::string& path) {
   std::string header(32, '\0');
   std::ifstream(path + "-wal", std::ios::binary).read(header.data(), static_cast<std::streamsize>(header.size()));
   return header;
 }
 
-// While the log keeps its header, it has every page that changes in the file. Returns false if it did not keep it.
+// Copies a file that a program may be writing, and then its log. While the log keeps its header, it has every page that
+// changes in the file, so the two copies fit together. Returns false if the header has changed meanwhile.
 bool copy_with_log(const std::string& path, const std::string& copy) {
   const std::string header = header_of_log(path);
   for (const std::string suffix : {"", "-wal"}) {

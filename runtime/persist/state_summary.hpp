@@ -1,4 +1,5 @@
-// Describes and copies states, for the command `penstock state`.
+// Does the work of the command `penstock state`, with which an operator looks at a saved state without the program that
+// wrote it. The functions describe a state, copy it between files and PostgreSQL, and change its number of shards.
 #pragma once
 
 #include <chrono>
@@ -40,7 +41,7 @@ struct StateSummary {
   bool is_former = false;
 };
 
-// Chooses among the states of a database.
+// Chooses among the states of a database, as the options --name and --shard do. An empty member matches all states.
 struct StateChoice {
   std::string name = {};
   std::optional<std::size_t> shard = {};
@@ -54,8 +55,9 @@ std::uint64_t copy_state(const std::string& from, const std::string& to, StateCh
 // Calls StateServer::reshard(). The name may be empty if the database has only one. Throws Error.
 ReshardResult reshard_state(const std::string& address, ReshardRequest request);
 
-// Reads a temporary copy, so that it neither needs the lock of a running program nor keeps one from starting. Throws
-// Error. Do not call it in that program: closing the file would release its lock.
+// Describes a state file. It reads a temporary copy, so that it neither needs the lock of a running program nor keeps
+// one from starting. Throws Error. Do not call it in the program that uses the file: closing the file would release
+// that program's lock.
 StateSummary summary_of_state_file(const std::string& path);
 
 }  // namespace penstock::detail

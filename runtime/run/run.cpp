@@ -36,8 +36,8 @@ class RunBell : public GraphWatcher {
     rung_.notify_all();
   }
 
-  // Blocks until is_over(). A loop without a thread runs here. It gives no notice when another thread posts to it, so
-  // it gets regular turns.
+  // Blocks until is_over(). `loops_in_calls` are the loops without a thread, which run only while somebody waits for
+  // them, so they run here. They give no notice when another thread posts to them, so they are polled.
   void wait(const std::vector<Loop*>& loops_in_calls, absl::FunctionRef<bool()> is_over) {
     constexpr std::chrono::milliseconds kTurn{1};
     while (!is_over()) {
@@ -155,6 +155,8 @@ class Runner {
   }
 
   static OutletBase& outlet_of(const Start& start) { return *start.node->as_outlet(); }
+  // Whether a finite source has stopped before its end, although nodes still listen to it. A source that has reached
+  // its end is closed, and then refuses() is true.
   static bool is_cut_short(const Start& source) {
     return source.control->is_finite() && !source.node->life()->refuses() &&
            outlet_of(source).downstreams().anybody_listens();
@@ -180,6 +182,7 @@ class Runner {
     bell_->wake();
   }
 
+  // Tells all nodes of the graphs whether a signal has arrived.
   void set_interrupted(bool is_interrupted) {
     const MutexLock lock(shape_mutex());
     for (const Start& source : sources_) {
@@ -218,6 +221,8 @@ class Runner {
     }
   }
 
+  // Returns a hint for the error message if the snapshots have moved past the failed element, so that no restart
+  // retries it.
   std::string advice_on_correction() const {
     const auto is_past_it = [](const Start& source) {
       return source.node->snapshotter() != nullptr && !source.node->snapshotter()->coordinator().is_cut_short();
@@ -247,6 +252,7 @@ class Runner {
     is_saved_ = true;
   }
 
+  // Calls before_exit() of each node that has a loop, and waits for these calls.
   static void tell_nodes_of_exit(const Start& source) {
     source.handle.run_blocking("run()", "start()", {}, [](const NodeLife& life, Delivery& delivery) {
       for (const NodePtr& node : life.graph()->nodes()) {
@@ -286,7 +292,7 @@ class Runner {
     });
   }
 
-  // Returns false if the action has thrown.
+  // Runs the action, and keeps its exception if that is the first error. Returns false if the action has thrown.
   bool attempt(absl::FunctionRef<void()> action) {
     try {
       action();
@@ -300,6 +306,7 @@ class Runner {
   std::vector<Start> sources_;
   std::vector<Start> streams_;
   std::exception_ptr error_;
+  // save_all() has run.
   bool is_saved_ = false;
   std::atomic<int> signal_{0};
   const std::shared_ptr<RunBell> bell_ = std::make_shared<RunBell>();

@@ -1,5 +1,7 @@
-// Tells whether the bytes of a file have changed after their records went into a saved total. Samples of the ends of
-// the file would miss a correction in the middle.
+// Lets a source of files notice that somebody has corrected a file after its records went into a saved total. The next
+// run would continue that total with the wrong records in it. Sources usually recognise a file by samples of its ends,
+// which miss a correction in the middle. So if feeds_totals() is true, they also save a *digest*, a checksum of all
+// bytes.
 #pragma once
 
 #include <array>

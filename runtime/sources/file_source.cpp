@@ -1,5 +1,8 @@
 // Implements FileSource (detail/sources/file_source.hpp): chooses the input for a path, and pushes its records and the
 // results of workers into the stream.
+//
+// To *settle* a delivery means to wait until the stream has finished with its element. That suspends the coroutine, so
+// the source does it only if a node holds the element, the element has failed, or the loop needs time for other work.
 #include "penstock/detail/sources/file_source.hpp"
 
 #include <any>
@@ -144,7 +147,8 @@ void FileSource::note_lag() {
     set_progress(bytes->done, bytes->total, ProgressUnit::kBytes);
 }
 
-// After a crash, persist() counts each element to find the one that has caused it.
+// Returns the executor with which workers read blocks, or null unless scatter() is the only next node. It also returns
+// null while persist() must see each element, as after a crash, when it counts them to find the one that has caused it.
 std::shared_ptr<BlockExecutor> FileSource::find_executor() {
   if (!executor_shape_.take_change()) return executor_;
   const std::vector<NodePtr> next = downstreams_of(*this);

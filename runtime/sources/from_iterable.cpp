@@ -1,5 +1,7 @@
-// The parts of from_iterable() that are no templates. After a restart, they check that the range still begins with the
-// elements that the snapshot has counted.
+// Checks that from_iterable() can continue after a restart. A snapshot has only the number of elements that the source
+// has emitted, and the next run skips that many. That is wrong if the program now passes a shorter range, or one that
+// begins with other elements. So the snapshot also has a RangeDigest, a hash of the emitted elements, which is compared
+// with that of the skipped ones. The templates in penstock/sources/from_iterable.hpp call these functions.
 #include "penstock/sources/from_iterable.hpp"
 
 #include <string>
@@ -11,6 +13,7 @@
 
 namespace penstock::detail {
 
+// Throws Error if the saved position `index` is beyond the end of the range.
 void check_index(std::uint64_t index, std::uint64_t size) {
   if (index <= size) return;
   throw Error("its range has " + std::to_string(size) + " elements, but the snapshot has recorded " +
@@ -19,6 +22,9 @@ void check_index(std::uint64_t index, std::uint64_t size) {
 
 void RangeDigest::add_bytes(std::string_view bytes) { add_number(Checksum().add(bytes).value()); }
 
+// Saves the digest, or compares it with the loaded one. `count` is the number of elements that it covers, and `kind`
+// names the way in which they were hashed. A state without a digest, or with one of another kind, is accepted. A
+// difference is an error, or only a warning if `may_vary` says that a function may compute other elements in each run.
 void RangeDigest::saves(SavedState& saved, const std::string& kind, std::uint64_t count, bool may_vary) {
   if (!saved.has_more()) return;
   const std::uint64_t own_kind = Checksum().add(kind).value();

@@ -53,6 +53,7 @@ class PerWorker {
  public:
   // An empty handle. Using it throws Error.
   PerWorker() = default;
+  // Keeps the arguments of T's constructor, and also their encoding if they have one.
   explicit PerWorker(std::tuple<Arguments...> arguments) {
     if constexpr ((Encodable<Arguments> && ...)) {
       std::string encoded;
@@ -78,6 +79,7 @@ class PerWorker {
   std::shared_ptr<detail::ObjectHandle> object_handle() const { return state(); }
 
  private:
+  // Constructs a T from the arguments.
   struct Make {
     std::remove_const_t<T>* operator()(const Arguments&... arguments) const {
       if constexpr (std::is_aggregate_v<T>) {
@@ -87,10 +89,12 @@ class PerWorker {
       }
     }
   };
-  // Hidden, because types of two shared libraries may differ although they have the same name.
+  // Identifies T, and says how to destroy its objects. The symbol is hidden, because types of two shared libraries may
+  // differ although they have the same name.
   [[gnu::visibility("hidden")]] static inline constinit detail::ObjectKind kind = {
       &typeid(T), kPerThread, [](void* object) { delete static_cast<T*>(object); }};
 
+  // The copies of a handle share this state, which has the arguments.
   struct State : detail::ObjectHandle {
     State(const std::string* encoded, std::tuple<Arguments...> given)
         : ObjectHandle(kind, encoded), values(std::move(given)) {}

@@ -121,6 +121,7 @@ class SavedState {
   void added_setting(std::string_view name, std::string_view text);
   void added_setting(std::string_view name, std::int64_t number);
 
+  // Saves or loads integers and enums.
   template <class... Integer>
   void numbers(Integer&... each) {
     ((each = static_cast<Integer>(number(static_cast<std::uint64_t>(each)))), ...);
@@ -131,6 +132,7 @@ class SavedState {
   void counter(std::uint64_t& counter);
   // Saves or loads the number of entries that follow, as number() does. Each entry must have at least one byte.
   std::size_t count(std::size_t now);
+  // Saves or loads a bool, as number() does.
   bool flag(bool now);
   // Returns whether the loaded state or row has more bytes, because earlier releases saved less. It returns true unless
   // it loads.
@@ -145,11 +147,12 @@ class SavedState {
   // Saves or loads the watermarks that wait among the node's `stored` elements. A loaded backlog has one more element
   // at its front, so on_restored() must call left().
   void backlog(detail::Backlog& backlog, std::size_t stored);
+  // Saves or loads one value. `slot` is the result of declare() for its type.
   void value(std::size_t slot, void* value);
   // Converts a loaded value of an encoded_type() if the program has an upgrade for it.
   std::string upgraded(std::size_t slot, std::string value) const;
 
-  // See SavedTable.
+  // Saves the rows of a table that have changed, or loads all rows. Nodes call it through SavedTable.
   void rows(detail::SavedRows& rows, std::size_t size, absl::FunctionRef<void(detail::SavedRow&)> write,
             absl::FunctionRef<void()> read, detail::EqualKeys equal);
   // Declares how the keys of the rows are hashed, as keys() does. Null says that they have no real key.
@@ -193,10 +196,12 @@ class SavedValues {
     }
   }
 
+  // Saves or loads an optional value.
   void maybe(std::optional<T>& value) const {
     if (!saved_.flag(value.has_value())) return;
     saved_.is_loading() ? static_cast<void>(value.emplace(read())) : write(*value);
   }
+  // Saves or loads all values of a container.
   template <class Sequence>
   void all(Sequence& values) const {
     std::size_t count = saved_.count(values.size());

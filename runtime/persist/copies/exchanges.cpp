@@ -18,24 +18,28 @@ namespace {
 
 // A Spread says how the elements of a stream are spread over the shards. A union may have several of these bits.
 using Spread = unsigned;
+// Each shard has all elements.
 constexpr Spread kInEachShard = 1;
+// Each shard has the elements that its own sources have read.
 constexpr Spread kAsRead = 2;
+// Each shard has the elements of its keys, after an exchange with a key.
 constexpr Spread kByKey = 4;
+// Shard 0 has all elements, after an exchange without a key.
 constexpr Spread kInFirstShard = 8;
 constexpr Spread kAfterExchange = kByKey | kInFirstShard;
 
+// Whether the elements of the node only fill tables, such as that of look_up(), and reach no sink.
 bool ends_only_in_tables(NodeBase& node) {
   return !output_of(node, {.dead_letters = true, .side_inputs = true}).has_last_node;
 }
 
-// An undivided source without a position, such as a server, gets other elements in each shard.
+// Returns the spread of a node at which elements enter the graph. An undivided source without a position, such as a
+// server, gets other elements in each shard.
 Spread spread_of_root(const NodePlan& plan) {
   const NodeState& state = plan.state;
   if (state.context.takes_shard || (state.spec.own_shard && state.spec.own_shard->count > 1)) return kAsRead;
   return state.has_state || ends_only_in_tables(*plan.node) ? kInEachShard : kAsRead;
 }
-
-// These return the end of a sentence that begins with the node's name, or nothing.
 
 // This function and the next return the end of a sentence that begins with the node's name, or an empty text.
 std::string problem_of_exchange(ExchangeNode& node, const SnapshotPlan& graph_plan) {
@@ -65,7 +69,8 @@ std::string problem_after_exchange(NodeBase& node, const std::vector<Spread>& in
   return "";
 }
 
-// This is only a warning, because the program may divide that input itself.
+// Warns of an exchange that gets the whole input in each shard. This is no error, because the program may divide that
+// input itself.
 void warn_of_whole_input(const NodeBase& node) {
   log(LogLevel::kWarning, "persist",
       "'" + node.name() +
@@ -73,6 +78,8 @@ void warn_of_whole_input(const NodeBase& node) {
           "Divide that source, or let it bypass the exchange");
 }
 
+// Makes the exchange send mail, and declares the settings that decide how its mail is read. If a single window follows,
+// the exchange may send that window's partial results instead of elements.
 void activate_exchange(NodePlan& plan, ExchangeNode& node, const SnapshotPlan& graph_plan, std::size_t shards) {
   Exchange& exchange = node.activate(shards);
   plan.state.has_state = true;
@@ -83,14 +90,16 @@ void activate_exchange(NodePlan& plan, ExchangeNode& node, const SnapshotPlan& g
     if (!window.has_several_inputs() && exchange.fold_for(*window.node, window.state.signature()))
       partials = window.state.signature();
   }
-  // If shards could change these one by one, no program could read all of their mail.
+  // These settings must not change between runs. If shards could change them one by one, no program could read all of
+  // their mail.
   for (std::string line : {"elements = " + node.element_signature(), "partial results = " + partials}) {
     std::ranges::replace(line, '\n', ';');
     plan.state.slots.push_back({.signature = std::move(line), .is_setting = true, .may_be_missing = true});
   }
 }
 
-// The mail of a stored exchange has elements that the sources will not emit again.
+// Throws Error unless the program still has the stored exchange, with the same types. Its mail has elements that the
+// sources will not emit again, so they would be lost.
 void check_mail_is_readable(const std::string& subject, const FileNodeHeader& stored, const SnapshotPlan& graph_plan,
                             const PersistOptions& options) {
   const auto reads_it = [&](const NodePlan& plan) {
@@ -190,7 +199,8 @@ void check_exchanges_continue(const std::string& subject, const SnapshotPlan& gr
   }
 }
 
-// The store waits for the end of an outage, and its lease tells when that has come.
+// If the server is unreachable, this function waits and tries again. The store reconnects by itself, and waiting for
+// its lease (state/lease.hpp) ends when it has succeeded.
 void open_exchanges(const SnapshotPlan& graph_plan, StateStore& store, const PersistOptions& options) {
   constexpr int kMostFailures = 20;
   std::shared_ptr<MailReader> reader;

@@ -1,4 +1,7 @@
-// Decides which exchanges of a graph send mail, and refuses the graphs in which that would give wrong results.
+// Prepares the exchange() nodes of a graph for persist(). With several shards, an exchange sends each element to the
+// shard that owns its key, or to shard 0 if it has no key. These elements are called *mail*, and travel through the
+// state in PostgreSQL. The functions here decide which exchanges must send mail, and refuse graphs in which mail would
+// give wrong results. In all of them, `subject` is the start of an error message.
 #pragma once
 
 #include <cstddef>
@@ -11,8 +14,8 @@
 
 namespace penstock::detail {
 
-// Activates the exchanges of a graph with several shards. Call it after the sources were divided. Returns a line for
-// each problem.
+// Activates the exchanges of a graph with several shards. Call it after the sources were divided (shards.hpp).
+// `is_on_server` says that the state is in PostgreSQL. Returns a line for each problem.
 std::string plan_exchanges(SnapshotPlan& graph_plan, std::size_t shards, bool is_on_server);
 // Does the first half of plan_exchanges(), which changes no node. It appends the exchanges that would send mail to
 // `exchanges`.

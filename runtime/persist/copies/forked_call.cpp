@@ -22,7 +22,8 @@
 namespace penstock::detail {
 namespace {
 
-// A descriptor that is inherited would share its position with the program, or keep a session and its locks alive.
+// Replaces each descriptor of the child: files are opened again only for reading, and all others become /dev/null. An
+// inherited descriptor would share its position with the program, or keep a session and its locks alive.
 void detach_descriptors() {
   const std::vector<std::filesystem::path> open(std::filesystem::directory_iterator("/proc/self/fd"), {});
   for (const std::filesystem::path& path : open) {

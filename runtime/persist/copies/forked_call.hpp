@@ -1,4 +1,6 @@
-// Runs a function in a forked child, so that its changes to the memory of the program do not last.
+// Runs a function in a forked child, so that its changes to the memory of the program do not last. A standby uses this
+// to test whether it could load the saved state (standby_check.hpp). A node can be loaded only once, so that test must
+// not touch the real nodes.
 #pragma once
 
 #include <sys/types.h>
@@ -15,19 +17,20 @@ namespace penstock::detail {
 // the program's open files. It ends with this object, or with the thread that has made it.
 class ForkedCall {
  public:
-  // Throws Unavailable if there can be no child.
+  // Forks, and runs `work` in the child. Throws Unavailable if no child can be started.
   explicit ForkedCall(absl::FunctionRef<void()> work);
   ~ForkedCall();
   ForkedCall(const ForkedCall&) = delete;
   ForkedCall& operator=(const ForkedCall&) = delete;
 
-  // Blocks until the child has ended. Returns why the function has not succeeded, or an empty text.
+  // Blocks until the child has ended, for at most 5 minutes or until `is_cancelled`. Returns why the function has not
+  // succeeded, or an empty text.
   std::string problem(const std::atomic<bool>& is_cancelled);
 
  private:
   struct Verdict;
 
-  // Both processes see the verdict.
+  // The verdict says whether the function has succeeded, or has its error. It is in memory that both processes share.
   std::shared_ptr<Verdict> verdict_;
   pid_t child_ = 0;
 };

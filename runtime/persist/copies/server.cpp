@@ -25,8 +25,8 @@ namespace {
 
 const StateServer* replaced_state_server = nullptr;
 
-// persist() can neither return without a state nor throw, which would abort most programs. Other threads still run, so
-// static objects must stay.
+// Exits the process when a signal reaches a standby. persist() can neither return without a state nor throw, which
+// would abort most programs. It uses quick_exit(), because other threads still use static objects.
 void end_standby(int /*signal*/) {
   log(LogLevel::kInfo, "persist", "a signal ends this standby");
   std::cout.flush();
@@ -36,7 +36,8 @@ void end_standby(int /*signal*/) {
 
 }  // namespace
 
-// Files may have names such as "host=7/state.db".
+// A connection string consists of words such as host=db. But a path such as "host=7/state.db" looks similar, so an
+// existing file wins, and the ending .db counts against a server.
 bool is_server_address(const std::string& location) {
   if (location.starts_with("postgresql://") || location.starts_with("postgres://")) return true;
   if (std::error_code unknown; std::filesystem::exists(location, unknown)) return false;

@@ -18,6 +18,7 @@ std::string text_of_shard(std::size_t index, std::size_t count) {
   return "shard " + std::to_string(index) + " of " + std::to_string(count);
 }
 
+// Whether the program has given this source a fixed shard, with the option .shard.
 bool has_own_shard(const NodePlan& plan) { return plan.state.spec.own_shard && plan.state.spec.own_shard->count > 1; }
 
 // Finds the nodes whose elements become output, and those that fill tables. Shards can divide the former, but each
@@ -61,6 +62,7 @@ class SourceRoles {
   Nodes feed_table_;
 };
 
+// Returns the fixed shard of the sources, if any has one. Throws Error if they contradict each other or `shards`.
 std::optional<Shard> shard_of_sources(const std::string& subject, const SnapshotPlan& graph_plan, std::size_t shards) {
   std::optional<Shard> found;
   for (const NodePlan& plan : graph_plan.nodes) {
@@ -111,9 +113,10 @@ bool drops_by_the_clock(const NodePlan& plan) {
   return facts.role == Role::kBuffer && facts.filters && plan.state.clock_offset.has_value();
 }
 
-// Gives a KeySample to each node whose keys must be in only one shard. All shards rightly have the keys of an input
-// that they read whole. And streams from the same sources may meet without a key, because the branches of an element
-// stay in its shard.
+// Gives a KeySample to each node whose keys must be in only one shard. The shards compare these samples, to warn if one
+// key is in two of them. Two kinds of node get none. The first has an input that is read whole, so all shards rightly
+// have its keys. The second has no key, and joins streams from the same sources. That is correct, because all branches
+// of an element stay in its shard.
 void choose_compared_nodes(SnapshotPlan& graph_plan) {
   using Sources = std::set<const NodeBase*>;
   // This map has the divided sources that feed each node.

@@ -1,4 +1,6 @@
-// Decides which sources of a graph read only a shard.
+// Divides the input of a job among its shards, for persist(). Each source must either read only the share of its shard,
+// or be meant to be read whole by all shards, like the table of a look_up(). Any other source would make each shard
+// repeat the same results, so the graph is refused. `subject` is the start of an error message.
 #pragma once
 
 #include <optional>
@@ -11,8 +13,9 @@
 
 namespace penstock::detail {
 
-// Returns the shard of the graph, or none if it takes any free one. Throws Error if shards would repeat or miss
-// elements.
+// Marks the sources that read a share, and plans the exchanges. Returns the shard that the options of the sources name,
+// or shard 0 of 1 for an undivided job. Returns no value if the copy may take any free shard. `is_on_server` says that
+// the state is in PostgreSQL. Throws Error if shards would repeat or miss elements.
 std::optional<Shard> divide_sources(const std::string& subject, SnapshotPlan& graph_plan, const PersistOptions& options,
                                     bool is_on_server);
 

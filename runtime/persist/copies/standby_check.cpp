@@ -19,8 +19,10 @@
 namespace penstock::detail {
 namespace {
 
-// The saves() of a program's own node or source may roll something back that the active copy still uses. That copy also
-// removes the local files of a snapshot. Encoded elements need the client, whose threads a child lacks.
+// Whether the child may load this node as a test. It skips three kinds of node. The saves() of a program's own node or
+// source may roll something back that the active copy still uses. A node with local files may miss them, because the
+// active copy removes those of old snapshots. And the encoded elements of a distributed stream need the client, whose
+// threads a child lacks. "N8penstock" begins the mangled name of each class in the namespace penstock.
 bool may_try_to_load(const NodePlan& plan) {
   const NodeBase& node = *plan.node;
   const NodeState& state = plan.state;
@@ -59,7 +61,8 @@ std::vector<std::size_t> StandbyCheck::check_all(const std::vector<StateEntry>& 
   return loaded;
 }
 
-// One failure proves little, because the active copy goes on, and its input files may be rotated.
+// Repeats a failed check after pauses that double, and warns at the second failure. One failure proves little, because
+// the active copy continues, and its input files may be rotated.
 void StandbyCheck::check_if_due(const StateEntry& state, Finding& finding) {
   using Clock = std::chrono::steady_clock;
   constexpr unsigned kMostDoublings = 6;
@@ -79,6 +82,8 @@ void StandbyCheck::check_if_due(const StateEntry& state, Finding& finding) {
           "', so a takeover would fail: " + finding.problem);
 }
 
+// Returns why the state cannot be loaded, or an empty text. The nodes get a lease that is already lost, so that they
+// have no right to publish output.
 std::string StandbyCheck::problem_of(const StateEntry& state, bool& is_misfit) try {
   is_misfit = false;
   StoredState stored = state_server().peek(address_, state, [this] { return is_cancelled_.load(); });

@@ -1,4 +1,6 @@
-// Finds out while a standby waits whether it could continue from the state.
+// A standby waits in persist() until the active copy fails. If it found out only then that it cannot load the state,
+// for example after a change of a type, the job would stand still. So wait_for_state() (server.hpp) lets it try that
+// while it waits. The standby reports that it is ready only when it could load all states.
 #pragma once
 
 #include <atomic>
@@ -30,18 +32,25 @@ class StandbyCheck {
   StandbyCheck(const StandbyCheck&) = delete;
   StandbyCheck& operator=(const StandbyCheck&) = delete;
 
-  // Implements StateClaim::while_waiting. Throws Error if the names, types or settings of the nodes fit none of the
-  // states. Any other problem may pass, so the standby then only warns, and does not become ready.
+  // Implements StateClaim::while_waiting, which the store calls regularly. It starts a round of checks of `states`
+  // unless one is running, and returns the shards that the last round could load. `has_reached` says that this copy has
+  // reached all servers that its nodes use.
+  //
+  // Throws Error if the names, types or settings of the nodes fit none of the states. Any other problem may be
+  // temporary, so the standby then only warns, and does not become ready.
   std::vector<std::size_t> look(std::vector<StateEntry> states, bool has_reached);
 
  private:
   // The result of checking one state, which is valid until another copy runs that state.
   struct Finding {
+    // This copy was running the state at the check.
     std::string holder;
     std::string problem = {};
+    // The problem is that the names, types or settings of the nodes differ from the stored ones.
     bool is_misfit = false;
     // This many checks in a row have failed.
     unsigned failures = 0;
+    // The state is checked again at this time.
     std::chrono::steady_clock::time_point due = {};
   };
 

@@ -1,5 +1,8 @@
-// The part of SnapshotCoordinatorImpl that brings a shard to rest, so that the number of shards can change.
-// runtime/state/reshard/readiness.hpp explains why that is enough.
+// Brings a running shard to rest, so that `penstock state reshard` can change the number of shards. New shards can
+// continue only from snapshots in which no element is in flight: see runtime/state/reshard/readiness.hpp.
+//
+// The store passes that request on as a DrainOrder. These functions of SnapshotCoordinatorImpl then *drain* the shard:
+// they pause its sources, and take snapshots in quick succession. If the order is withdrawn, the sources resume.
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -11,11 +14,13 @@
 namespace penstock::detail {
 namespace {
 
-// Each exchange and the outboxes need one more snapshot. Those without changes are not written.
+// The time between two snapshots while draining. It is short, because the elements need one more snapshot to pass each
+// exchange and the outboxes. Snapshots without changes are not written.
 constexpr Duration kPeriodOfDraining = std::chrono::milliseconds{20};
 
 }  // namespace
 
+// Calls set_draining() whenever the order changes. `clock_` is the node on whose loop the coordinator runs its timers.
 void SnapshotCoordinatorImpl::watch_drain_order() {
   if (!drain_order_ || clock_ == nullptr) return;
   const std::weak_ptr<Loop> weak = clock_->context().domain->shared_loop();
@@ -25,7 +30,8 @@ void SnapshotCoordinatorImpl::watch_drain_order() {
   });
 }
 
-// The source of a whole table goes on, because elements may wait for it.
+// Pauses or resumes the sources. The source of a table that each shard reads whole (ReshardMode::kCopy) is not paused,
+// because elements may wait for its rows.
 void SnapshotCoordinatorImpl::set_draining(bool is_draining) {
   is_draining_ = is_draining;
   for (const std::size_t root : roots_) {
@@ -36,6 +42,7 @@ void SnapshotCoordinatorImpl::set_draining(bool is_draining) {
   is_draining ? drain_further() : static_cast<void>(clock_->loop()->cancel(drain_timer_));
 }
 
+// Takes a snapshot unless one is open, and repeats that until the last snapshot has begun or the job has given up.
 void SnapshotCoordinatorImpl::drain_further() {
   {
     const MutexLock lock(mutex_);

@@ -9,6 +9,7 @@
 namespace penstock::detail {
 namespace {
 
+// Returns this node's state in each former shard. Throws Error if one lacks it.
 std::vector<const StoredNode*> former_nodes(const StoredState& state, const FileNodeHeader& header) {
   std::vector<const StoredNode*> nodes;
   for (const auto& shard : state.former) {

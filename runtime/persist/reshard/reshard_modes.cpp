@@ -16,8 +16,12 @@ namespace {
 
 // Says which shard gets the elements of a stream.
 struct Distribution {
+  // kToAll means that each shard has all elements, and kToFirst that shard 0 has them. With kToOwner, an exchange has
+  // sent each element to the shard of its key. kByInput means that each element stays in the shard that has read it, or
+  // that streams of different kinds were mixed.
   enum Kind : std::uint8_t { kUnknown, kToAll, kToFirst, kToOwner, kByInput };
 
+  // Merges the distribution of another stream into this one.
   void add(const Distribution& other) {
     if (other.kind == kUnknown) return;
     kind = kind == kUnknown || kind == other.kind ? other.kind : kByInput;
@@ -74,7 +78,10 @@ class Distributions {
   std::map<const NodeBase*, Distribution> outputs_;
 };
 
-// Chooses the mode kKeys if the exchanges before the node allow it. Returns the refusal, or an empty text.
+// Chooses the mode kKeys if the exchanges before the node allow it. Returns the refusal, or an empty text. The node can
+// be divided only if its keys are those of the exchanges. The graph does not prove that, so this function also sets up
+// a KeyPlacement, which checks it while elements pass. A *stray* key is one that the exchange would send to another
+// shard.
 std::string plan_keys(NodePlan& plan, const Distribution& input, const Readiness& last) {
   NodeState& state = plan.state;
   const ReshardSpec& reshard = state.spec.reshard;

@@ -21,8 +21,9 @@ const std::string& kernel_of_machine() {
 
 }  // namespace
 
-// glibc returns free memory to the kernel, and each page then costs a fault again. Its threshold for that follows the
-// largest allocation that was freed. Unlike mallopt(), this leaves the program's own settings alone.
+// glibc returns free memory to the kernel, and each page then costs a fault again. But it raises its threshold for that
+// to suit the largest allocation that was freed. So this function allocates and frees one large piece. Unlike
+// mallopt(), that leaves the program's own settings alone.
 void keep_memory_of_blocks() {
   static std::once_flag once;
   std::call_once(once, [] {
@@ -40,7 +41,8 @@ Split Split::before_position(const FollowedFile& file, std::uint64_t offset) {
           .last_bytes = file.last_bytes()};
 }
 
-// While the source has the file open, no other file of its machine has that inode. A network file system has another
+// On the source's machine, the same inode is enough, even if the file has grown: no other file can have that inode
+// while the source keeps the file open. Elsewhere, the whole stamp must be equal. A network file system has another
 // device number on each machine, but a copy of the file hardly ever has the same inode and time.
 std::shared_ptr<FollowedFile> Split::open(const std::string& folder) const {
   const bool is_held_here = !kernel.empty() && kernel == kernel_of_machine();

@@ -1,4 +1,7 @@
-// A block is a part of a file that a worker parses, and to whose records it applies the functions after scatter().
+// Parsing all records in the client would limit the speed of a job. So a source before scatter() lets workers read
+// *blocks*. A block is a part of a file that a worker parses, and to whose records it applies the functions after
+// scatter(). This file has the request for a block (BlockHead), the worker's answer (BlockReport), and the interfaces
+// through which the source runs such tasks in the client library (BlockExecutor, BlockTask).
 //
 // A block passes these stations:
 // - The task gets the parser, and the steps of the nodes after scatter() (client/blocks/pipeline.hpp).
@@ -47,11 +50,13 @@ struct Split {
 
   std::string path;  // The source has found the file under this path.
   FileStamp version = {};
+  // The range counts bytes or records: see BlockHead::notes.
   std::uint64_t first = 0;
   std::uint64_t count = kAll;
   bool is_sent = false;  // The task has the bytes of the split, after those of the earlier splits.
   // Only before_position() sets the next two members.
   std::string kernel = {};  // This id differs between machines and between their boots.
+  // These are the last bytes of the range, by which a worker checks that it sees the same content.
   std::string last_bytes = {};
 };
 
@@ -60,15 +65,16 @@ struct BlockHead {
   static BlockHead of(std::vector<Split> splits, std::optional<std::string> notes = {});
 
   std::vector<Split> splits;
-  // With the notes of FileParser::block_start(), the head has one split, which counts bytes. Otherwise the splits count
-  // records.
+  // The notes are the state in which the worker's parser must begin, from FileParser::block_start(). With them, the
+  // head has one split, which counts bytes. Without them, the splits count records.
   std::optional<std::string> notes;
   std::string folder;  // This is the working folder of the source.
 };
 
 // Tells the source which parts of a block a worker has done, and what that has cost.
 struct BlockReport {
-  // The worker leaves everything unusual to the source, such as a bad row, a header or a function that throws.
+  // Consecutive records that the worker has either all done, or all left to the source. It leaves everything unusual,
+  // such as a bad row, a header or a function that throws.
   struct Part {
     bool is_done = false;
     std::uint64_t bytes = 0;
@@ -87,6 +93,7 @@ struct BlockReport {
   bool is_unseen = false;               // The worker does not see the file.
 
   struct SplitEnd {
+    // The parts before this index belong to this split or to earlier ones.
     std::uint64_t end_of_parts = 0;
     bool ends_file = false;  // Nothing follows the parts of the split in its file.
   };
@@ -103,8 +110,9 @@ class BlockTask {
   virtual void when_ready(absl::AnyInvocable<void()> then) = 0;
   // The following functions require is_ready().
   virtual const BlockReport& report() = 0;
-  // Call it for the done parts in order, before the source moves past each. After true, push() must follow.
-  // After false the task is useless, for example because another thread has just destroyed a sink.
+  // Reserves the results of a part. Call it for the done parts in order, before the source moves past each. If it
+  // returns true, push() must follow. If it returns false, the task is useless, for example because another thread has
+  // just destroyed a sink.
   virtual bool claim(std::size_t part) = 0;
   // Passes the results of the claimed part on, after the elements that the source has emitted. `origin` is that of its
   // first line.
@@ -123,6 +131,7 @@ class BlockExecutor {
   virtual void withdraw() = 0;
   // Returns the number of threads of all workers.
   virtual std::size_t threads() const = 0;
+  // Starts a task. `bytes` is the content of the splits that have is_sent.
   virtual std::unique_ptr<BlockTask> submit(const BlockHead& head, const std::string& bytes) = 0;
 };
 

@@ -1,4 +1,7 @@
-// The tasks in which workers read ahead of a source.
+// A source before scatter() keeps the workers busy with tasks for blocks that it has not reached yet, and later emits
+// their results in the order of the file. ReadAhead keeps track of these tasks for TextBlocks and FileQueue. As in
+// block.hpp, a *split* is a range of a file that a task reads. The result of a task is a series of *parts*, each of
+// which the worker has either done or left to the source.
 #pragma once
 
 #include <chrono>
@@ -15,7 +18,8 @@
 
 namespace penstock::detail {
 
-// The next thing that a file has for its source.
+// The answer of a reader when its source asks for the next record: an element, the results of a worker, or a reason why
+// there is neither.
 struct Found {
   enum class Kind : std::uint8_t {
     kNothing,  // The source must read more bytes.
@@ -34,6 +38,7 @@ struct Found {
 
 // The sizes that steer blocks in this process. Tests change them while no source runs.
 struct BlockSizes {
+  // These are the smallest and the usual largest size of a block, in bytes.
   std::size_t least = std::size_t{32} << 10;
   std::size_t most = std::size_t{2} << 20;  // A block may be four times as large if its results gain from that.
   bool suit_all_streams = false;            // Streams get blocks however slow they seem.
@@ -67,7 +72,9 @@ class ReadAhead {
 
     std::shared_ptr<BlockExecutor> executor_;
     std::unique_ptr<BlockTask> work_;
+    // This is the size of the sent bytes and of the expected results.
     double bytes_ = 0;
+    // take_part() has returned this many parts.
     std::size_t taken_ = 0;
     bool is_reviewed_ = false;
   };
@@ -80,7 +87,8 @@ class ReadAhead {
   // Starts the task. `result_bytes` is the expected size of its results. If this throws, the task has no parts.
   void submit(const std::shared_ptr<Task>& task, const std::shared_ptr<BlockExecutor>& executor, const BlockHead& head,
               const std::string& content, double result_bytes);
-  // Returns kWait until the task is ready, and then calls `review` once. It drops the task if the graph has changed.
+  // Returns kWait until the task is ready. Then it returns no value, and calls `review` the first time, so that the
+  // owner can size its next tasks. It drops the task if the graph has changed.
   std::optional<Found> poll(Task& task, absl::FunctionRef<void()> review);
 
   bool is_idle() const { return tasks_.empty(); }

@@ -17,7 +17,8 @@ constexpr std::size_t kSearchedBytes = std::size_t{8} << 10;
 constexpr std::uint64_t kRecordsPerPart = 16;
 constexpr std::uint64_t kMostPausedBlocks = 8192;  // This counts blocks of the least size.
 
-// Returns the size of the records at the start of the bytes, or 0.
+// Returns the size of the complete records at the start of the bytes, or 0. If `quote` is set, an `end` between two
+// quotes ends no record.
 std::size_t size_of_records(std::string_view bytes, char end, std::optional<char> quote) {
   std::size_t size = bytes.rfind(end) + 1;
   if (!quote) return size;
@@ -31,7 +32,8 @@ std::size_t size_of_records(std::string_view bytes, char end, std::optional<char
 
 }  // namespace
 
-// A source that gets few bytes at a time keeps up, and must not delay them.
+// Only a large piece of input begins blocks. A source that gets few bytes at a time keeps up by itself, and must not
+// delay them until a block is full.
 void TextBlocks::append(std::string_view bytes) {
   if (is_open_) return static_cast<void>(open_.append(bytes));
   pause_bytes_ -= std::min<std::uint64_t>(pause_bytes_, bytes.size());
@@ -142,6 +144,7 @@ void TextBlocks::review(Block& block) {
   const BlockReport& report = block.task->report();
   std::uint64_t bytes = 0;
   std::uint64_t records = 0;
+  // A hole is a part that the worker has left to the source.
   std::uint64_t holes = 0;
   std::uint64_t results = 0;
   for (const BlockReport::Part& part : report.parts) {

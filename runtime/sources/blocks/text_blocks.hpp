@@ -1,4 +1,6 @@
-// Cuts the bytes of one file into blocks for the workers, before the parser has seen them.
+// Lets workers parse one large text file in parallel, such as a CSV file before scatter(). It cuts the bytes into
+// blocks at likely ends of records, before the source's own parser has seen them. A cut may be wrong, for example at a
+// line break within quotes.
 //
 // A worker reads a block as the parser would in its present state. Its results count only if the parser then reaches
 // that byte in exactly that state. Otherwise the parser gets the bytes, as it does those of all bad rows. So no result
@@ -31,12 +33,14 @@ class TextBlocks {
   // Makes a block of the next bytes of the file without reading them, and moves the file. Returns false if it cannot.
   bool skip_in(const std::shared_ptr<FollowedFile>& file);
 
-  // Call it when the parser needs more bytes. Returns no value if the parser has got some. Throws UnreadableFile.
+  // Call it when the parser needs more bytes. Returns the results of a worker, kWait for a task that is not ready, or
+  // kNothing if the source must read more of the file. Returns no value if it has given the parser bytes. Throws
+  // UnreadableFile.
   std::optional<Found> next();
   // Makes next() use all stored bytes before it asks for more. Returns false if no bytes are stored.
   bool drain();
 
-  // Returns whether the next bytes would wait for a block to fill.
+  // Returns whether append() collects bytes for blocks now, instead of giving them to the parser.
   bool is_open() const { return is_open_; }
   // Returns the number of bytes that the parser has not reached yet.
   std::uint64_t bytes() const;
@@ -48,6 +52,7 @@ class TextBlocks {
     std::string bytes;                   // This is empty if the block has a file.
     std::shared_ptr<FollowedFile> file;  // The block begins at `offset` of this file.
     std::uint64_t offset = 0;
+    // This is the state of the parser that the worker has assumed.
     std::string notes;
     std::shared_ptr<ReadAhead::Task> task = std::make_shared<ReadAhead::Task>();
     std::uint64_t setbacks = 0;   // This was the value of setbacks_ when the block was submitted.
@@ -61,11 +66,14 @@ class TextBlocks {
   };
 
   std::optional<Chance> chance();
+  // Submits the first collected bytes as a block. Returns false if no record ends in them.
   bool cut(const Chance& chance);
   void submit(Block block, const Chance& chance, Split split);
+  // Moves on in the first block: returns the results of its next part, or gives the parser the bytes of that part.
   std::optional<Found> use(Block& block);
   void review(Block& block);
   void set_back(const Block& block);
+  // Gives the parser the next bytes of the block.
   void feed_from(Block& block);
 
   const FileSetup& setup_;
@@ -76,8 +84,10 @@ class TextBlocks {
   std::string spare_;  // This keeps the memory of an earlier block.
   bool is_open_ = false;
   bool is_draining_ = false;
+  // The next block should have this size.
   std::size_t block_bytes_ = std::min(4 * block_sizes().least, block_sizes().most);
   std::size_t result_bytes_ = kMostResultBytesOfBlock;  // The next block will probably have such results.
+  // A setback is a block that has saved no work, and starts a pause without blocks. This counts the pauses.
   std::uint64_t setbacks_ = 0;
   std::uint64_t pause_bytes_ = 0;  // The parser gets so many bytes before the next block.
   std::uint64_t last_pause_ = 0;

@@ -1,4 +1,8 @@
-// Finds the files that the source of a folder has yet to read, and passes them on when they are complete.
+// Finds the files that a source such as from_csv("in/*.csv") has yet to read. With the option watch, it keeps looking
+// for new files, and passes each on when its writer has finished it. FolderInput uses it.
+//
+// The *version* of a file is its FileStamp, which has its inode, size and times. A file's *turn* comes when the source
+// is about to emit its records. That can be long after it was taken, because workers read files ahead.
 #pragma once
 
 #include <chrono>
@@ -30,8 +34,8 @@ class FileDiscovery final : private FileLister::Listener {
  public:
   // The pause between two listings grows with the folder.
   static constexpr Duration kPausePerEntry = std::chrono::microseconds{50};
-  // The pause is longer by this factor if the kernel reports changes. The listing then finds the changes behind
-  // symbolic links.
+  // The pause is longer by this factor if the kernel reports changes. Listings are then still needed for the changes
+  // behind symbolic links, which it does not report.
   static constexpr int kTrust = 50;
 
   // The references must outlive the object. Throws UnreadableFile if nothing matches, and nothing will.
@@ -59,6 +63,7 @@ class FileDiscovery final : private FileLister::Listener {
   std::uint64_t ready_bytes() const { return ready_bytes_; }
   // The size of the files that were finished before this object was made.
   std::uint64_t earlier_bytes() const { return earlier_bytes_; }
+  // Whether the name leads through a symbolic link.
   bool has_link(const std::string& name) const { return lister_.has_link(name); }
 
  private:
@@ -70,6 +75,7 @@ class FileDiscovery final : private FileLister::Listener {
   std::string real_name_of(const std::string& name) const;
   bool add_changes(SeenFiles& seen);
   bool is_second_name(const std::string& name, const FileStamp& version);
+  // Updates the positions with the files of one look, and makes those files ready that have settled.
   void note_all(SeenFiles& seen);
   void note(const std::string& name, const std::optional<FileStamp>& version);
   void add_ready(const std::string& name, const FileStamp& version);
@@ -89,8 +95,11 @@ class FileDiscovery final : private FileLister::Listener {
   std::vector<std::string> listed_;  // the names that the listing in progress has found
   std::size_t entries_ = 0;          // the number of entries that this listing has looked at
   std::set<std::string> changed_;    // files that the watch has just reported
+  // These flags say whether all folders are on local file systems, and whether the kernel reports changes in all of
+  // them.
   bool is_local_ = true;
   bool is_watched_ = true;
+  // The next listing is due at may_list_ if folders have changed, and otherwise at must_list_.
   TimePoint may_list_;
   TimePoint must_list_;
   bool lacks_folders_ = false;  // folders have changed since the last listing
@@ -98,6 +107,7 @@ class FileDiscovery final : private FileLister::Listener {
   SettlingFiles settling_;
   std::map<std::string, FileStamp> ready_;
   std::set<std::string> taken_;  // the files that are taken, and not yet confirmed
+  // An earlier run or attempt has read a part of this file, so take() returns it first.
   std::string begun_;
   std::uint64_t ready_bytes_ = 0;
   std::uint64_t earlier_bytes_ = 0;

@@ -17,6 +17,7 @@
 namespace penstock::detail {
 namespace {
 
+// Saves or loads one row. The last fields are omitted if they are empty.
 void transfer_position_row(SavedState& saved, FilePositions::File& file) {
   saved.text(file.name);
   saved.numbers(file.version.inode, file.version.size, file.version.modified, file.version.born, file.sample,
@@ -27,6 +28,7 @@ void transfer_position_row(SavedState& saved, FilePositions::File& file) {
   saved.require(file.stage <= FilePositions::Stage::kGone && file.place.records <= file.records);
 }
 
+// Whether the file still begins with its known bytes, as far as the sample can tell. It may have grown.
 bool begins_as_before(const FilePositions::File& known, const FollowedFile& file) {
   return file.status().size >= known.version.size && sample_of_ends(file, known.version.size) == known.sample;
 }
@@ -110,7 +112,8 @@ void FilePositions::note_absence(File file) {
   departures_.pop_front();
 }
 
-// The eviction from absent_ needs no warning itself, because most files never come back.
+// Warns once of a new file that is so old that it may be one that absent_ has evicted. The eviction itself needs no
+// warning, because most files never come back.
 void FilePositions::warn_if_maybe_forgotten(const File& file) {
   if (!newest_forgotten_ || file.version.modified > *newest_forgotten_ || std::exchange(has_warned_of_age_, true))
     return;
@@ -203,7 +206,8 @@ void FilePositions::keep_overwritten(const std::string& name, std::vector<std::s
   put(std::move(row));
 }
 
-// A file that comes back from a backup has another inode.
+// Warns if a new file has the content of one that is gone. It compares digests, because a file that comes back from a
+// backup has another inode.
 void FilePositions::warn_if_restored(const File& file) const {
   const auto same = gone_names_.find(file.digest);
   if (same == gone_names_.end()) return;
@@ -234,7 +238,8 @@ void FilePositions::warn_of_archives(const std::string& old, const SeenFiles& se
   }
 }
 
-// After a file was compressed, another one may have taken its name, and even its inode.
+// Moves the rows of changed files to their compressed forms, if these exist. After a file was compressed, another one
+// may have taken its name, and even its inode.
 void FilePositions::follow_replaced(const SeenFiles& seen) {
   for (const auto& [name, version] : seen) {
     const File* const known = find(name);
@@ -243,7 +248,8 @@ void FilePositions::follow_replaced(const SeenFiles& seen) {
   }
 }
 
-// A new file may get the inode of a deleted one, and within a tick of the clock also its times.
+// Whether the file at `name` is the known one. An equal inode is no proof: a new file may get the inode of a deleted
+// one, and within a tick of the clock also its times.
 bool FilePositions::was_renamed_to(const File& known, const std::string& name) const {
   const auto file = FollowedFile::open(pattern_.path_of(name), true);
   if (!file || (known.version.generation != 0 && generation_of_open(file->handle()) != known.version.generation))
@@ -367,8 +373,8 @@ bool FilePositions::has_news(File& known, const FollowedFile& file) const {
   return true;
 }
 
-// Most files that grow are logs. So without totals, only a finite job warns, and only of a file that has replaced the
-// old one.
+// Warns that a rewritten file without a digest may have corrections in the records that are not read again. Most files
+// that grow are logs. So without totals, only a finite job warns, and only of a file that has replaced the old one.
 void FilePositions::warn_if_maybe_corrected(const File& known, const FileStamp& now) const {
   if (known.digest != 0 || known.records == 0 || now.modified == known.version.modified) return;
   if (!is_added_up_ && (setup_.watch || now.inode == known.version.inode)) return;

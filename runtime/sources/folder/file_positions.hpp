@@ -1,6 +1,10 @@
-// The saved position of a source that reads a folder: one row for each file that it has read or begun. A last name
-// would not do, because files may arrive with earlier names. A row stays as long as its file exists or its records are
-// in a total. docs/state-file.md has the format.
+// Remembers what the source of a folder has read, so that neither a restart nor a renamed file makes it repeat or lose
+// records. It saves one row for each file that the source has read or begun. Saving only the last name would not do,
+// because files may arrive with earlier names. docs/state-file.md has the format.
+//
+// A row stays as long as its file exists, or its records are in a *total*: a result of the whole input that later runs
+// continue, such as a sum. A file that has left the folder is *lost* if it was not finished, *gone* if its records are
+// in a total, and otherwise *absent*. A *second name* is a link to a file that is read under another name.
 #pragma once
 
 #include <cstddef>
@@ -39,14 +43,17 @@ class FilePositions {
   static constexpr std::size_t kMostAbsent = 10'000;
 
   enum class Stage : std::uint8_t {
+    // The source has begun to read the file.
     kBegun = 0,
     kFinished = 1,
+    // The file has vanished before its end.
     kLost = 2,
     // A shard has begun the file before a reshard. That shard may have been ahead, so the file does not come first.
     kInherited = 3,
     kGone = 4,  // the file was finished and has left the folder, but its records are in a total
   };
-  // The saved row of one file. `sample` is the result of sample_of_ends() for the size in `version`.
+  // The saved row of one file. `version` has its inode, size and times. `sample` is a checksum of both its ends, from
+  // sample_of_ends() for the size in `version`.
   struct File {
     bool is_begun() const { return stage == Stage::kBegun || stage == Stage::kInherited; }
     bool is_finished() const { return stage == Stage::kFinished || stage == Stage::kGone; }
@@ -55,6 +62,7 @@ class FilePositions {
     FileStamp version;
     std::uint64_t sample = 0;
     Stage stage = Stage::kBegun;
+    // The division stands for the options that decide which lines are records, such as the separator.
     std::uint64_t division = 0;  // a checksum of FileParser::division()
     std::uint64_t records = 0;   // the number of records that were emitted
     FileReader::Place place;     // where a reader continues after the emitted records
@@ -94,9 +102,11 @@ class FilePositions {
   using Rows = std::unordered_map<std::string, std::unique_ptr<Row>>;
 
   std::string subject_of(const std::string& name) const { return setup_.subject_of(pattern_.path_of(name)); }
+  // Stores the row under its name, and updates the indexes.
   Row* put(std::unique_ptr<Row> row);
   void add_second_names(SeenFiles& seen);
   void follow_departures(const SeenFiles& seen);
+  // Remembers an absent file, and evicts the oldest one beyond kMostAbsent.
   void note_absence(File file);
   void warn_if_maybe_forgotten(const File& file);
   void follow_return(const std::string& name, const FileStamp& version);
@@ -131,6 +141,7 @@ class FilePositions {
   bool has_warned_of_age_ = false;
   bool has_loaded_ = false;
   bool is_added_up_ = false;  // a finite job keeps the records of earlier runs in totals or open windows
+  // This lists the files that were begun after the last snapshot. It is null without persist().
   std::shared_ptr<UnsavedFiles> unsaved_;
 };
 

@@ -8,7 +8,9 @@
 namespace penstock::detail {
 namespace {
 
+// A task gets further splits until it has this load.
 constexpr double kLoadOfBatch = 1.0 / 16;
+// While no task runs, each file lowers the estimated load per byte by this factor.
 constexpr double kFadingOfLoad = 0.9;
 constexpr std::size_t kMostSplitsInBatch = 256;
 constexpr std::size_t kMostQueuedFiles = 65'536;
@@ -41,11 +43,13 @@ void FileQueue::pop() {
   bytes_ -= files_.front().version.size;
   files_.pop_front();
   if (submitted_ > 0) --submitted_;
-  // After one slow task, all files may seem too large, and then no task would correct that.
+  // The estimate must fade. After one slow task, all files may seem too large for workers, and then no task would
+  // correct it.
   if (load_per_byte_ && ahead_.is_idle()) *load_per_byte_ *= kFadingOfLoad;
 }
 
-// The later results of a task may depend on the event times of the earlier ones.
+// It drops whole tasks, with their splits of other files, because the later results of a task may depend on the event
+// times of the earlier ones.
 void FileQueue::drop_splits() {
   for (const SubmittedSplit& split : std::exchange(files_.front().splits, {})) split.batch->drop();
 }

@@ -50,7 +50,8 @@ class FileQueue {
   void set_groups(const FileReader& reader) { set_groups(files_.front(), reader); }
 
  private:
-  // One task with its splits. A load of 1 is the most time or the most results that a task should have.
+  // One task with its splits. Its *load* estimates its work, where 1 is the most time or the most results that a task
+  // should have.
   struct Batch : ReadAhead::Task {
     std::vector<double> bytes;  // the estimated size of each split
     double load = 0;
@@ -74,6 +75,7 @@ class FileQueue {
 
   bool add_file();
   static void set_groups(File& file, const FileReader& reader);
+  // Cancels the tasks that have splits of the first file.
   void drop_splits();
   bool add_split(const std::shared_ptr<Batch>& batch, Work& work, bool is_untouched);
   std::optional<Split> next_split(File& file, bool is_untouched, std::string& content) const;
@@ -88,6 +90,7 @@ class FileQueue {
   std::size_t submitted_ = 0;  // the number of leading files that get no more splits
   std::uint64_t bytes_ = 0;
   ReadAhead ahead_{setup_};
+  // This is learned from finished tasks, and has no value before the first one.
   std::optional<double> load_per_byte_;
 };
 

@@ -43,6 +43,7 @@ class TextFileReader final : public FileReader {
   void allow_blocks() override { setup_.find_executor = source_.find_executor; }
 
  private:
+  // Place::notes encodes the offset of a bookmark in the file, and the notes of that bookmark.
   using Notes = std::tuple<std::uint64_t, std::string>;
 
   FileSetup setup_of_file() const {
@@ -52,6 +53,8 @@ class TextFileReader final : public FileReader {
     return setup;
   }
 
+  // Gives the content the next bytes of the file, or its end. If a worker can read the next block itself, it skips
+  // that.
   void feed() {
     if (content_.skip_in(file_)) return;
     if (file_->position() >= file_->status().size) {

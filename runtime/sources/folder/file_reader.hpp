@@ -1,5 +1,6 @@
-// Reads the records of one complete file, in the client or on a worker. The source of a folder knows formats only
-// through this interface.
+// The interface through which the source of a folder reads the records of one complete file, in the client or on a
+// worker. So that source needs to know no format. from_parquet() implements the interface itself, and file_reader.cpp
+// implements it for all text formats, such as CSV.
 #pragma once
 
 #include <cstdint>
@@ -32,14 +33,15 @@ class FileReader : public BatchReader {
 
   // ---- for files without groups, in which skip() is slow
 
-  // A position in the file. Another run continues with resume(notes), unless the notes are empty, and then
-  // skip(records).
+  // A position in the file. `notes` encodes a point at which the reader can resume, and `records` counts the records
+  // after that point. Another run continues with resume(notes) and then skip(records). With empty notes, it only skips.
   struct Place {
     std::string notes;
     std::uint64_t records = 0;
   };
   virtual std::optional<Place> place() { return std::nullopt; }
   virtual void resume(std::string_view /*notes*/) {}
+  // Returns how many bytes of the file were read, for reports of the progress.
   virtual std::uint64_t done_bytes() const { return 0; }
   // From now on, next() may also return the results of blocks.
   virtual void allow_blocks() {}

@@ -1,5 +1,6 @@
-// The input of a source that reads a folder or a pattern, or a format with random access such as Parquet. It reads
-// complete files, one after the other.
+// Gives a FileSource the records of many files, as for from_csv("in/*.csv"). It reads complete files, one after the
+// other, and with the option watch it then waits for new ones. A format with random access, such as Parquet, uses this
+// input even for one file.
 #pragma once
 
 #include <cstdint>
@@ -43,7 +44,9 @@ class FolderInput final : public FileInput {
     std::uint64_t records;  // the number of records that were emitted
     std::unique_ptr<FileReader> reader = {};
     std::uint64_t read = 0;  // the records before the reader's position
+    // After this many records, the workers are offered further tasks.
     std::uint64_t submits_at = 1;
+    // The reader may let workers read blocks of this file.
     bool has_blocks = false;
     OriginMaker origins = {};
   };
@@ -54,6 +57,7 @@ class FolderInput final : public FileInput {
   // Returns kNothing if no file is ready. Throws Error for one record. After UnreadableFile, the next call lists the
   // files again, and continues at the same record.
   Found next(void* element);
+  // Does one step of next(): begins a file, takes a result of a worker, reads a record, or finishes the file.
   Found step(void* element);
   bool begin_file();
   Found read(void* element);
@@ -68,7 +72,9 @@ class FolderInput final : public FileInput {
   std::optional<FileDiscovery> discovery_;
   std::optional<FileQueue> queue_;
   std::optional<Current> current_;
+  // This is the size of the finished files, including those of earlier runs.
   std::uint64_t done_bytes_ = 0;
+  // This limits the warnings that would repeat for each file.
   RepeatedWarnings warnings_;
 };
 

@@ -1,4 +1,6 @@
-// Holds new files back until they are complete, so that a source does not read a file that is still being written.
+// A source that watches a folder sees a new file as soon as it is created, when it may be only half written. This class
+// holds such files back until they are complete. The sources of folders and filenames() use it. The *version* of a file
+// is its FileStamp, which changes when the file is written.
 #pragma once
 
 #include <chrono>
@@ -21,21 +23,24 @@ namespace penstock::detail {
 // thread-safe.
 class SettlingFiles {
  public:
-  // A file that looks unfinished settles for this number of settle times. An incomplete file holds later names back for
-  // the same time.
+  // A file that looks unfinished must stay unchanged for this many settle times. Files are passed on in the order of
+  // their names, so an incomplete file holds later names back, but at most for the same time.
   static constexpr int kPatience = 5;
+  // A file has *stalled* if it is unchanged for this long, but still open for writing. That causes a warning.
   static constexpr Duration kStallWarning = std::chrono::minutes{1};
 
   struct Rules {
     const char* kind;  // the kind of the source, for warnings
     Duration settle_time;
+    // Judges by the content, for example whether the file ends within a line.
     std::function<bool(const std::shared_ptr<FollowedFile>&)> looks_unfinished;
   };
 
   // The pattern and the loop must outlive the object.
   SettlingFiles(Rules rules, const FilePattern& pattern, const Loop& loop);
 
-  // Says whether all folders are on local file systems. Only then are the times and the leases of files trusted.
+  // Says whether all folders are on local file systems. Only then does it trust the times of files, and the kernel's
+  // answer whether a file has a writer.
   void set_is_local(bool is_local) { is_local_ = is_local; }
 
   // Adds the file, or notes its present version. `now` is the time of the look that has found it.
@@ -49,7 +54,8 @@ class SettlingFiles {
   // Passes the complete files to `take` in the order of their names, and forgets them. It stops when `take` returns
   // false. A file that is gone, or is no regular file, counts as complete and has an empty version.
   void promote(TimePoint now, absl::FunctionRef<bool(const std::string& name, const FileStamp& version)> take);
-  // When the oldest file was found that will probably be complete soon, or TimePoint::max(). promote() sets it.
+  // Returns the time at which the oldest file was found that still holds others back, because it will probably be
+  // complete soon. Returns TimePoint::max() if there is none. promote() sets it.
   TimePoint held_from() const { return held_from_; }
 
   // Returns the first name in sorted order. There must be a file.
@@ -69,6 +75,7 @@ class SettlingFiles {
  private:
   struct File {
     FileStamp version;
+    // These are the times when the file was found, and when it has last changed.
     TimePoint seen;
     TimePoint changed;
     bool has_warned = false;

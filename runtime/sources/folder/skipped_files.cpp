@@ -1,3 +1,5 @@
+// FilePattern::States are the positions in the pattern that a path has reached. Stepping them with Entry::kAny tells
+// whether an entry would match if its name did not mark it as hidden or unfinished.
 #include "runtime/sources/folder/skipped_files.hpp"
 
 #include <algorithm>
@@ -22,6 +24,7 @@ constexpr std::array<TableLog, 4> kTableLogs{{{"_delta_log", "a Delta table"},
                                               {"_spark_metadata", "the output of a Spark stream"},
                                               {"metadata", "an Iceberg table", "*.metadata.json*"}}};
 
+// Whether the name is that of a file without data, which tools such as Spark leave beside their output.
 bool is_known_marker(std::string_view name) {
   constexpr std::array<std::string_view, 8> kStarts{
       "_SUCCESS", "_metadata", "_common_metadata", "_manifest", "_committed", "_started", "._", "~$"};
@@ -113,7 +116,8 @@ bool SkippedFiles::has_data(const std::string& folder, FilePattern::States state
   });
 }
 
-// Most hidden files belong to tools, so they count only if their ending or the pattern says otherwise.
+// Whether the file is not empty, and seems to be input. Most hidden files belong to tools. So if the pattern ends with
+// a star, a hidden file counts only with an ending such as .csv.
 bool SkippedFiles::is_data(const std::string& name, bool is_hidden) const {
   if (is_hidden && pattern_.parts().back().ends_with('*') && !has_ending_of_data(name)) return false;
   return FileStamp::of_regular(pattern_.path_of(name)).value_or(FileStamp()).size > 0;

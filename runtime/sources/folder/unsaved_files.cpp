@@ -18,7 +18,7 @@
 namespace penstock::detail {
 namespace {
 
-// Some network file systems lack RENAME_NOREPLACE.
+// Some network file systems lack RENAME_NOREPLACE. There it uses link() and unlink(), which replace no file either.
 bool move_without_replacing(const std::filesystem::path& from, const std::filesystem::path& to) {
   if (::renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), RENAME_NOREPLACE) == 0) return true;
   return (errno == EINVAL || errno == ENOSYS) && ::link(from.c_str(), to.c_str()) == 0 && ::unlink(from.c_str()) == 0;
@@ -75,7 +75,8 @@ bool UnsavedFiles::keep_failed(const std::string& path) {
   return is_known;
 }
 
-// The journal only serves a warning, so its errors do not stop the stream.
+// An entry has four decimal numbers, each followed by a space, and then the name and a null byte. The journal only
+// serves a warning, so its errors do not stop the stream.
 void UnsavedFiles::write_to_journal(const File& file) {
   if (journal_path_.empty()) return;
   if (journal_ < 0) journal_ = ::open(journal_path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);

@@ -1,5 +1,6 @@
-// Tracks the files that a source has emitted or begun, until a committed snapshot has them. For filenames(), it then
-// moves or removes them.
+// After a crash, a source reads the files since its last snapshot again, so these files must still exist. This class
+// tracks the files that a source has emitted or begun, until a committed snapshot has them. Only then does it move or
+// remove them, if the options of filenames() ask for that. FilePositions uses it only for the warnings below.
 //
 // It also lists the files in a journal beside the state file. So the next run can tell whether one has vanished too
 // early. A state on a server has no journal, so there this run warns of the first such file.
@@ -32,15 +33,18 @@ struct Disposal {
 // it, so a crash cannot lose its records. Thread-safe.
 class UnsavedFiles {
  public:
-  // While snapshots fail, further files stay in their folder until the next run.
+  // The queue has at most this many files, which matters while snapshots fail. Further files are not tracked, so they
+  // stay in their folder until the next run.
   static constexpr std::size_t kMostFiles = 1'000'000;
 
   struct File {
     std::uint64_t number = 0;  // counts the emitted files of all runs
     std::string name;          // relative to the folder
     FileStamp stamp;
+    // The file must not be moved or removed, for example because its element has failed.
     bool stays = false;
   };
+  // Gets the message if a file cannot be moved or removed.
   using Report = std::function<void(const std::string&)>;
 
   // Returns the path of the journal. It is empty if the state is not in a file.

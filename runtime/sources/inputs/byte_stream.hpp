@@ -1,4 +1,6 @@
-// Reads standard input, a pipe or a device without blocking the loop.
+// Reads standard input, a pipe or a device for a source such as from_csv("-"). Unlike a file, such an input may have no
+// bytes for a long time, and a plain read would then block the whole loop. So read() never waits, and the caller
+// (pipe_input.cpp) waits on the loop for the descriptor of new_watch().
 #pragma once
 
 #include <optional>
@@ -21,9 +23,10 @@ class ByteStream {
   ByteStream(const ByteStream&) = delete;
   ByteStream& operator=(const ByteStream&) = delete;
 
-  // Returns nothing if no bytes are available yet, and no bytes at the end. The view is valid until the next call.
+  // Returns the next bytes, which are valid until the next call. Returns no value if none are available yet, and an
+  // empty view at the end of the input.
   std::optional<std::string_view> read();
-  // Returns a new descriptor that is readable while read() has something to return.
+  // Returns a new descriptor that is readable while read() has something to return. The caller must close it.
   int new_watch() const;
 
  private:

@@ -1,4 +1,6 @@
-// Adds up a count of the nodes of a graph, so that a row that takes several branches counts once.
+// Turns the counts of single nodes into one total for a graph, such as the number of rows written. A plain sum would
+// count a row once for each branch that it takes. If a source feeds two sinks that have written 100 and 90 rows, the
+// total is 100, not 190.
 //
 // The counts do not tell which rows they mean, so the total follows the branch with the largest count. The scheduler
 // and the summary of run() share this header.
@@ -47,13 +49,14 @@ class RowTotals {
     }
   }
 
-  // Counts the rows of the sources up to their first window.
+  // Adds up the counts from the sources up to and including their first window. So it counts only rows of the input.
   std::uint64_t of_input(Counts counts) const { return along_largest_branches(counts, false); }
   // Counts the rows as of_input() does, and also the results of each window.
   std::uint64_t with_results(Counts counts) const { return along_largest_branches(counts, true); }
 
-  // Branches that meet again can still repeat a row, so this limits a total to the rows read. With `may_add_rows`, the
-  // counts of a single path may exceed those.
+  // Limits a total to `read`, the number of rows read, because branches that meet again can still count a row twice.
+  // `may_add_rows` says that nodes may make more rows than they get. The limit then rises to the largest sum of a
+  // single path.
   std::uint64_t limited(std::uint64_t total, Counts counts, std::uint64_t read, bool may_add_rows) const {
     if (!has_branches_) return total;
     if (may_add_rows) {
@@ -70,6 +73,7 @@ class RowTotals {
     Node node;
     std::vector<std::size_t> next = {};
     bool has_input = false;
+    // The search of sort_from() has reached the node, and it has finished the node, respectively.
     bool is_seen = false;
     bool is_sorted = false;
   };
@@ -109,6 +113,8 @@ class RowTotals {
     return paths;
   }
 
+  // Follows the largest branch from each source, and adds the count of each node that it reaches once. It continues
+  // after windows only with `has_results`.
   std::uint64_t along_largest_branches(Counts counts, bool has_results) const {
     const std::vector<std::uint64_t> paths = largest_paths(counts, false);
     std::vector<bool> is_reached(steps_.size());

@@ -31,6 +31,7 @@ struct Found;
 // The options of one source of files, and the functions that adapt it to its format. Each function such as from_csv()
 // fills one.
 struct FileSetup {
+  // This is the name of the function, such as "from_csv".
   const char* kind;
   std::string path;
   std::function<std::unique_ptr<FileParser>()> make_parser;  // makes the parser of each file
@@ -77,7 +78,7 @@ struct FileSetup {
   std::string subject_of(const std::string& file) const;
 };
 
-// The part of the node that does not depend on the type of the records. It fills a RecordBatch without moving the
+// Reads records from the input and emits them, whatever their type is. It fills a RecordBatch without moving the
 // position of its input, pushes the records one by one, and then moves the position past the pushed ones. So a stop or
 // a snapshot may fall within a batch. It reads on the loop of the source, and chooses its input at the first use.
 class FileSource : public CoroutineNode {
@@ -104,6 +105,7 @@ class FileSource : public CoroutineNode {
   void interrupt_reading();
 
  private:
+  // A turn is the short time for which the source emits before it lets the loop run other work.
   class Turn;
   struct Unread;
 
@@ -124,11 +126,12 @@ class FileSource : public CoroutineNode {
   FileSetup setup_;
   std::once_flag chosen_;
   std::shared_ptr<FileInput> input_;
-  // These three members count records of the batch.
+  // These three members count records of the batch: those that were read, pushed downstream, and passed.
   std::size_t filled_ = 0;
   std::size_t pushed_ = 0;
   std::size_t passed_ = 0;  // the records that the position of the input has passed
   OriginId origin_ = 0;     // the origin of the first record of the batch, or of a worker's results
+  // At this time, note_lag() next reports how much input is unread.
   TimePoint next_lag_;
   bool shows_progress_ = false;
   ShapeWatch executor_shape_;  // says when executor_ is stale
