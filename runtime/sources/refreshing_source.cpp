@@ -1,5 +1,8 @@
-// The functions of CoroutineNode with which a source refreshes a table: it reads all rows again, and emits only the new
-// ones. table_refresh.hpp explains how the rows are compared.
+// A source such as from_postgres() can keep the table of a look_up() up to date by reading all rows again and again.
+// One such reading is a *refresh*. The source calls begin_refresh(), then is_new_row() with a digest of each row, and
+// then end_refresh(). It emits only the new rows, and look_up() drops the rows that have vanished.
+//
+// This file has these functions of CoroutineNode. table_refresh.hpp explains how the rows are compared.
 #include <utility>
 
 #include "penstock/detail/sources/coroutine_source.hpp"
@@ -24,6 +27,7 @@ bool CoroutineNode::is_new_row(std::uint64_t digest) {
   if (!refresh_ || !refresh_->has_begun())
     throw Error("'" + name() + "' must call begin_refresh() before is_new_row()");
   const TableRefresh::Noted row = refresh_->note(digest);
+  // The next element carries the id of its row in place of a partition, if a look_up() needs that id.
   partition_ = stamps_rows_ ? row.origin : 0;
   return row.is_new;
 }
@@ -33,6 +37,7 @@ void CoroutineNode::end_refresh() {
     throw Error("'" + name() + "' must call begin_refresh() before end_refresh()");
   partition_ = 0;
   if (auto version = refresh_->end()) {
+    // look_up() reads from the throttle of the source which rows still exist.
     throttle_->set_table(std::move(version));
     graph()->announce(Graph::Change::kSources);
   }

@@ -8,6 +8,7 @@
 namespace penstock::detail {
 namespace {
 
+// Gives each source its own range of ids, because several sources may fill one table.
 RowOrigin origin_of_new_source() {
   static std::atomic<std::uint64_t> sources{0};
   return kFirstRefreshedRow | (sources++ << kRowNumberBits);
@@ -31,7 +32,8 @@ void TableRefresh::begin() {
   has_begun_ = true;
 }
 
-// A row that an incomplete result lacked may have changed twice, so it is new too.
+// A known row counts as new if the previous result lacked it, which happens if that result was not completed. Another
+// row with the same key may have replaced it in the table since, so it must be emitted again.
 TableRefresh::Noted TableRefresh::note(std::uint64_t digest) {
   if (rows_++ == 0) ++result_;
   const auto [entry, is_unknown] = by_digest_.try_emplace(digest, Known{{last_ + 1, true}, result_, rows_});

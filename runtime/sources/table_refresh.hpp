@@ -1,8 +1,11 @@
-// Compares the results of a source that reads a whole table again and again.
+// A source such as from_postgres() can fill the table of a look_up() by reading all rows again and again. TableRefresh
+// compares each reading, or *result*, with the one before. So the source emits no unchanged row again, and look_up()
+// learns which rows have vanished. refreshing_source.cpp connects it to the source.
 //
-// Each distinct row gets a RowOrigin, which travels as the partition in the stamp of its element. After a complete
-// result, the source publishes the origins that are left, and look_up() drops the other rows. So no unchanged row is
-// emitted again, and the source need not know the keys.
+// Each distinct row gets an id, its RowOrigin, which travels in the stamp of its element in place of a partition. After
+// a complete result, the source publishes a TableVersion with the ids that are left, and look_up() drops the other
+// rows. For example, if the rows A, B are followed by A, C, the source emits only C, and the version lists A and C. The
+// source need not know the keys of the table.
 #pragma once
 
 #include <cstddef>
@@ -36,6 +39,7 @@ class TableRefresh {
   void restart();
   void begin();
   bool has_begun() const { return has_begun_; }
+  // Adds a row to the present result. Returns its id, and whether the source must emit it.
   Noted note(std::uint64_t digest);
   // Ends the result, and returns the rows that the table has now. Returns null if the result equals the one before.
   std::shared_ptr<const TableVersion> end();
@@ -44,20 +48,20 @@ class TableRefresh {
   struct Known {
     Noted noted;
     std::uint64_t result;  // the number of the last result that had the row
-    std::size_t position;
+    std::size_t position;  // the row's position in that result, counted from 1
   };
 
   FlatMap<std::uint64_t, Known> by_digest_;
-  RowOrigin last_;
+  RowOrigin last_;            // the newest id that was given out
   std::uint64_t result_ = 0;  // counts the results that had rows
   std::size_t rows_ = 0;      // the number of rows in the present result
   std::size_t rows_before_ = 0;
   bool has_begun_ = false;
-  bool has_changed_ = true;
+  bool has_changed_ = true;  // a row is new or has moved since the last end()
 };
 
-// Says that the source emits its whole table in this run, before it has caught up. If all sources of a table do,
-// look_up() then drops the rows of earlier runs.
+// Says that the source will emit its whole table in this run, before it reports that it has caught up. If all sources
+// of a table say so, look_up() then drops the rows of earlier runs.
 void announce_whole_table(NodeBase& source);
 
 }  // namespace penstock::detail

@@ -1,5 +1,6 @@
-// Tells whether the user wants a persisted job to start from its beginning. runtime/persist/fresh_start.hpp carries
-// that out.
+// If a job cannot continue from its saved state, the user can *start afresh*: with PENSTOCK_START_AFRESH=1, persist()
+// drops the state and the output files, and the job begins again. This file has the test for that variable, and the
+// advice that error messages give. runtime/persist/fresh_start.hpp does the dropping.
 #pragma once
 
 #include <cstdlib>

@@ -1,4 +1,6 @@
-// Tells whether a connector reaches its server. A copy that does not gives its shard to a standby that does.
+// A copy of a program may lose its connection to a server, such as Kafka, while a standby on another machine still
+// reaches that server. The copy should then hand its shard over to the standby. A HealthProbe lets the store of the
+// state find out whether a connector of this process reaches its server.
 #pragma once
 
 #include <atomic>
@@ -19,13 +21,14 @@ class HealthProbe {
   // than kLongestProbe. It runs on any thread, also before the node starts and after it was destroyed.
   explicit HealthProbe(std::function<void()> probe) : probe_(std::move(probe)) {}
 
-  // Any outage may count, because the probes of both copies decide.
+  // The connector may report any outage, even one that affects all copies. The shard is handed over only if probe()
+  // fails in this copy and succeeds in the standby.
   void set_in_outage(bool is_in_outage) { is_in_outage_ = is_in_outage; }
   bool is_in_outage() const { return is_in_outage_; }
   void probe() const { probe_(); }
 
-  // Notes that this copy has lost its state. A sink then fails its elements with kAbandoned instead of reconnecting, so
-  // that the program ends.
+  // Notes that this copy no longer owns the saved state. A sink then fails its elements with kAbandoned instead of
+  // reconnecting, so that the program ends.
   void abandon() { is_abandoned_ = true; }
   bool is_abandoned() const { return is_abandoned_; }
   static constexpr const char* kAbandoned = "the server is unreachable, and this copy no longer runs the stream";

@@ -1,5 +1,7 @@
-// The location of the journals of durable sources. The connectors write them, and persist() looks for those without a
-// source.
+// A source with the option `durable` writes the messages that it receives to a *journal* on the disk, so that a crash
+// loses none. The connectors write the journals, and persist() looks for journals whose source is no longer in the
+// program. This file has the names on which both must agree. For example, the state file "job.db" keeps a journal in
+// "job.db-messages/0123456789abcdef/".
 #pragma once
 
 #include <cstddef>
@@ -10,8 +12,8 @@
 
 namespace penstock::detail {
 
-// This folder has one folder for each journal, which is named after its id. The saved state of the source has that id
-// too.
+// Returns the folder that has one subfolder for each journal. A subfolder is named after the id of its journal, and the
+// source saves that id in its state.
 inline std::string folder_of_journals(const std::string& state_file) { return state_file + "-messages"; }
 
 inline constexpr std::size_t kJournalIdLength = 16;

@@ -1,4 +1,6 @@
-// Notices that two shards have state for the same key, which means that the keys do not follow the partitions.
+// Warns if two shards have state for the same key. For example, both get sales of one shop because the program lacks an
+// exchange(), so each computes only a part of that shop's sum. The shards cannot compare all their keys, so each
+// publishes a small sample with its snapshots, and compares it with the samples of the others.
 //
 // A sample has the smallest hashes of the keys that a node has had in this run. All shards choose by the same rule, so
 // a key that is in two shards tends to be in both samples or in neither. Random samples would hardly ever meet.
@@ -34,10 +36,11 @@ struct KeySample {
   std::string node;
   // The hashes are sorted and distinct, and there are at most kMostHashes.
   std::vector<std::uint64_t> hashes;
-  bool has_no_key = false;
+  bool has_no_key = false;  // The node has one state for all of its elements.
   // The warning uses this text to name the exchanges before the node.
   std::string exchanges = {};
-  // PassingKeys calls this function with each key, so that KeyPlacement learns of it.
+  // PassingKeys calls this function with each key that passes the node. It lets KeyPlacement check that the key belongs
+  // to this shard.
   std::function<void(const void* key)> check_passing = {};
 };
 

@@ -1,4 +1,7 @@
-// The right of one copy of a program to publish output, while other copies wait for the same state.
+// With a state in PostgreSQL, one copy of a program runs a shard, and others wait as standbys. The running copy holds a
+// lock on the server. If that copy is cut off, a standby takes over, and the old copy must stop writing output although
+// nobody can tell it so. A Lease is the right to write output for a limited time. The store of the state renews it, and
+// sinks check it before they write.
 #pragma once
 
 #include <atomic>
@@ -16,9 +19,9 @@
 
 namespace penstock::detail {
 
-// A lease is held, in doubt, or lost. The store renews it while it has the lock on the server. Otherwise the lease
-// comes into doubt by itself, before the server gives the lock to another copy. A doubt can end, but a loss is final.
-// The class is thread-safe.
+// A lease is held, in doubt, or lost. The store renews it while it has the lock on the server. Without a renewal, the
+// lease expires and is in doubt, before the server gives the lock to another copy. A later renewal ends a doubt, but a
+// loss is final. The class is thread-safe.
 class Lease {
  public:
   Lease() = default;
@@ -42,6 +45,7 @@ class Lease {
   // ---- for persist() ----
   // Returns why the lease is not held, or an empty text.
   std::string problem() const;
+  // Returns the facts about the copies of the program that the store has passed to set_report().
   CopiesReport report() const;
   // `notice` runs in each lose(), and must not block.
   void when_lost(std::function<void()> notice);
@@ -55,8 +59,9 @@ class Lease {
   // ---- for the store ----
   // Reads a steady clock that may be 10 ms behind.
   static std::chrono::nanoseconds now();
-  // The lock lasts only while this socket is connected.
+  // Gives the lease the socket of the store's connection, because the lock lasts only while that socket is connected.
   void attach(int socket);
+  // Makes the lease held until this time of now(), unless it is lost.
   void renew(std::chrono::nanoseconds until);
   // Puts the lease in doubt, and releases the socket.
   void doubt(const std::string& why);
@@ -65,6 +70,7 @@ class Lease {
   void set_report(CopiesReport report);
 
  private:
+  // Returns whether the lease is held, and the server has not closed the socket.
   bool is_certain() const PENSTOCK_REQUIRES(mutex_);
 
   std::atomic<std::chrono::nanoseconds> until_{};

@@ -1,7 +1,9 @@
-// The mail between shards, as a store sees it.
+// exchange() sends each element to the shard that owns its key. The shards do not connect to each other. The sender
+// commits its elements to the store together with its snapshot, and the receiver reads them from there. These elements
+// are the *mail*. This file has the types in which runtime/exchange and the store pass mail to each other.
 //
-// Each exchange has a channel from each shard to each shard. A channel is a sequence of letters, and a position in it
-// counts bytes. So the difference of two positions tells how much mail waits.
+// Each exchange has a *channel* from each shard to each shard. A channel is a sequence of *letters*, which are pieces
+// of encoded mail. A position in a channel counts bytes, so the difference of two positions tells how much mail waits.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +14,7 @@
 
 namespace penstock::detail {
 
-// The number of letters grows with the square of the number of shards.
+// The limit is low, because the number of letters grows with the square of the number of shards.
 inline constexpr std::size_t kMostExchangingShards = 64;
 
 // A piece of one channel. The next letter of that channel begins at end().
@@ -29,14 +31,16 @@ struct Letter {
   std::string bytes;
 };
 
-// The positions of one shard in the channels of an exchange. Both lists have an entry for each shard.
+// How far one shard has written its channel to each shard (`sent`), and has read its channel from each shard (`taken`).
+// The number of the other shard is the index in both lists.
 struct MailPositions {
   std::vector<std::uint64_t> sent;
   std::vector<std::uint64_t> taken;
 };
 
-// The part of one exchange in a snapshot. A commit may be repeated, so the store adds only the letters that are not
-// before its last `sent`. It deletes the letters to this shard that are before `taken`.
+// The part of one exchange in a snapshot. `node` is the name of the exchange. A commit may be repeated, so the store
+// skips the letters before the `sent` that it has already stored. It deletes the letters to this shard that are before
+// `taken`.
 struct MailChanges {
   std::string node;
   MailPositions positions;

@@ -9,7 +9,8 @@
 namespace penstock::detail {
 namespace {
 
-// A gap belongs to the row of the byte before it. The rows are in the order of their offsets.
+// Inserts the deferred texts into the bytes, and corrects the offsets and sizes of the rows. A gap belongs to the row
+// of the byte before it. The rows must be in the order of their offsets.
 void fill_gaps(StateBytes& all, std::vector<RowChange>& rows) {
   if (all.gaps.empty()) return;
   std::string filled;
@@ -44,7 +45,8 @@ void keep_first_of_each(std::vector<RowChange>& rows) {
 
 }  // namespace
 
-// An id that was erased and used again has two rows, and the erasure has the lower turn.
+// An id that was erased and used again has two rows. The sort puts the higher turn first, so the new row stays, and the
+// erasure with its turn 0 is dropped.
 void NodeChanges::finish() {
   std::vector<RowChange> none;
   fill_gaps(state, none);

@@ -1,4 +1,8 @@
-// The part of one node in a snapshot.
+// When a barrier passes a node, the node's saves() writes into a NodeChanges. The store later commits the NodeChanges
+// of all nodes as one snapshot. This file has that struct and its parts.
+//
+// A node saves two kinds of data. Its *state* is one string of bytes, which each snapshot contains in full. Its *rows*
+// are the values of its SavedTables, such as one sum for each key. A snapshot contains only the rows that have changed.
 #pragma once
 
 #include <cstddef>
@@ -35,7 +39,8 @@ class OpenSnapshot {
   ~OpenSnapshot() = default;
 };
 
-// Encoded values, with gaps for the texts that DeferredBytes supply later. The gaps are in the order of their offsets.
+// Encoded values. A *gap* is an offset at which a text must still be inserted, because a DeferredBytes supplies it
+// later. The gaps are in the order of their offsets.
 struct StateBytes {
   struct Gap {
     std::size_t at;
@@ -45,7 +50,8 @@ struct StateBytes {
   std::vector<Gap> gaps;
 };
 
-// A row of a snapshot that a store has read. Its value points into StoredState::blocks.
+// A row of a snapshot that a store has read. RowChange explains its key and its turn. Its value points into
+// StoredState::blocks.
 struct LoadedRow {
   std::uint64_t key;
   std::uint64_t turn;
@@ -53,6 +59,9 @@ struct LoadedRow {
 };
 
 // A row that has changed or was erased since the last snapshot. Its value is a range of NodeChanges::values.
+//
+// The key identifies the row in the store, and is not the user's key. The *turn* is a counter that grows with each row
+// that its table saves.
 struct RowChange {
   static constexpr unsigned kIdBits = 32;
 
@@ -68,9 +77,9 @@ struct RowChange {
 struct ReshardObstacle {
   // KeyPlacement has found keys that do not follow the exchange.
   bool has_stray_keys = false;
-  // This reason will pass. It follows the name of the node in a message.
+  // A temporary reason, such as "holds elements", or an empty text. It follows the name of the node in a message.
   std::string delay = {};
-  // Any thread may ask here whether the reason has passed without a further snapshot.
+  // If this function is set, any thread may ask it whether the reason has ended without a further snapshot.
   std::function<bool()> is_over = {};
 };
 
@@ -96,19 +105,20 @@ struct NodeChanges {
   StateBytes values;
   // The node has this many rows, including those that have not changed.
   std::uint64_t keys = 0;
-  // Only people read the position.
+  // The position tells people how far the node has come, such as "a.csv, byte 120".
   std::string position;
   // The sample is empty without shards.
   KeySample key_sample;
   std::optional<MailChanges> mail;
   ReshardObstacle obstacle;
 
-  // SnapshotAccess::append_at_commit() sets this function.
+  // SnapshotAccess::append_at_commit() sets this function, whose result is appended to the state.
   std::function<std::string()> end_of_state;
   // The next two functions run on the writer's thread. Only the first may throw.
   std::function<void()> before_commit;
   std::function<void()> after_commit;
-  // SnapshotAccess::amendable_text() sets this function. It returns whether it has changed the state.
+  // SnapshotAccess::amendable_text() sets this function, which replaces a text in the state by a newer one. It returns
+  // whether it has changed the state.
   std::function<bool(std::string& state)> amend;
 };
 

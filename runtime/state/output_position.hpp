@@ -1,4 +1,6 @@
-// Keeps an output file in step with the snapshots.
+// After a crash, a job repeats its work since the last snapshot, so a file sink would write some lines twice. To
+// prevent that, each snapshot records the length of the output file, and a restart cuts the file back to that length.
+// TextFile writes through an OutputPosition, which does both.
 #pragma once
 
 #include <cstddef>
@@ -21,8 +23,8 @@ struct StateContext;
 
 // The length of an output file at each barrier. All sinks of the file share one object, which is thread-safe.
 //
-// A barrier reaches these sinks at different times. The length is taken at the first of them. The lines that the others
-// write until the barrier reaches them too are saved in the snapshot.
+// A barrier reaches these sinks at different times. The length is taken when it reaches the first of them. The other
+// sinks may still write lines that belong before the barrier, so the snapshot contains these lines themselves.
 //
 // A finite job with totals or any_order writes all of its lines after its last snapshot. So its restart cuts the file
 // back only when it has new lines, and a run that fails leaves the old results alone.
@@ -37,15 +39,17 @@ class OutputPosition : public std::enable_shared_from_this<OutputPosition> {
   OutputPosition(const OutputPosition&) = delete;
   OutputPosition& operator=(const OutputPosition&) = delete;
 
-  // Writes all bytes or none, for a sink that `last_barrier` has passed last. Throws DiskError.
+  // Writes all bytes or none. `last_barrier` is the last barrier that has passed the calling sink. Throws DiskError.
   void write(std::string_view bytes, std::int64_t last_barrier);
-  // Call it once for each sink and barrier.
+  // Saves the length of the file. Call it once for each sink and barrier.
   void save(SavedState& saved);
-  // Throws Error if the file does not fit. Returns false if the state is that of another file, which was empty.
+  // Loads the saved length. Throws Error if the file is shorter, or is not the one that was written. Returns false if
+  // the state is that of another file, which was empty.
   bool load(SavedState& saved);
   // Cuts the file back to the loaded snapshot, unless that was done.
   void roll_back();
-  // Lets roll_back() replace the content by this text. Returns false if the file must be truncated now.
+  // Postpones the truncation of the file until roll_back(). Without a loaded snapshot, the file then begins with
+  // `start`. Returns false if the caller must truncate the file now.
   bool truncate_later(SavedState& saved, std::string start);
   // Loads the state of a sink, and returns whether it belongs to the file that `path` leads to now.
   static bool is_state_of(SavedState& saved, const std::string& path);
@@ -89,9 +93,11 @@ class OutputPosition : public std::enable_shared_from_this<OutputPosition> {
   std::optional<DiskFile> reader_;
   Mutex mutex_;
   std::size_t sinks_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  // The keys are the barriers that have passed some of the sinks, but not all.
   std::map<std::int64_t, Extent> extents_ PENSTOCK_GUARDED_BY(mutex_);
-  // The loaded extent has no sinks once the file is cut back.
+  // roll_back() restores this extent. Its `sinks` is 0 if there is nothing to restore.
   Extent loaded_ PENSTOCK_GUARDED_BY(mutex_);
+  // All sinks get their elements only at the end of the input, so the file is cut back only before the first write.
   bool waits_for_lines_ PENSTOCK_GUARDED_BY(mutex_) = true;
   // The restart has cut off this many lines more than were written since.
   std::uint64_t owed_lines_ PENSTOCK_GUARDED_BY(mutex_) = 0;

@@ -1,4 +1,6 @@
-// Random ids, by which a state file recognises its journals and markers.
+// Makes random ids of hexadecimal digits. A job uses them for things that it keeps outside its state, such as the
+// journal of a durable source or the marker of an outbox. It saves the id in its state, so that a restart can tell its
+// own journal or marker from that of another job.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,6 @@
-// The operations of a node on the state that is being loaded, beyond reading its values.
+// Most nodes only read their values when persist() loads them. Some need more: a file sink, for example, must cut its
+// file back, but only if all other nodes can be loaded too. Such a node calls restore_of() in its saves(), and gets the
+// operations below.
 #pragma once
 
 #include <functional>
@@ -23,7 +25,8 @@ class RestoreAccess {
   Decoder peek() const;
   // Throws the Error that says that the saved state cannot be decoded.
   void reject() const;
-  // Returns the text that the node has given to SnapshotAccess::set_position(). Only StateSpec::remove_output gets it.
+  // Returns the text that the node has given to SnapshotAccess::set_position(). It is available only within
+  // StateSpec::remove_output.
   std::string_view position() const;
   // Calls `action` when all nodes were loaded. A later call in the same saves() replaces the action.
   void when_accepted(std::function<void()> action) const;
@@ -33,7 +36,8 @@ class RestoreAccess {
   // Returns a loaded watermark, or kUntimed if it is dropped. SavedState::watermark() does that by itself.
   EventNanos unless_too_late(EventNanos watermark) const;
 
-  // Returns whether no further former shard follows this one. Requires is_merging().
+  // After the number of shards has changed, saves() may run once for the state of each former shard: see is_merging().
+  // Returns whether this is the last of these calls. Requires is_merging().
   bool is_last_former_shard() const;
   // Returns the names of the partitions that the new shard reads. Sources add them, and event_time() reads them.
   // Requires is_merging().

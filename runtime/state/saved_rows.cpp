@@ -1,3 +1,8 @@
+// The store knows a row by a key that consists of its *group* and its id. The group is in the high bits, and says which
+// of the node's tables has the row. The id is given out at the row's first snapshot.
+//
+// Each saved row also gets a *turn* from a counter of its table. Rows are loaded in the order of their turns, so that a
+// queue keeps its order although ids are used again. The turn 0 tells the store to erase the row.
 #include "penstock/detail/state/saved_rows.hpp"
 
 #include <algorithm>
@@ -30,13 +35,15 @@ struct RowChanges {
     std::uint32_t last;
   };
 
-  // A changed row, with the hash by which an exchange has routed the element that changed it.
+  // A changed row, with the hash by which an exchange has routed the element that changed it. If the row's own key has
+  // another hash, the node and the exchange use different keys: see KeyPlacement.
   struct Routed {
     const SavedRow* row;
     std::uint64_t hash;
   };
   static constexpr std::size_t kMostRouted = 16;  // The limit applies to each snapshot.
 
+  // Removes the null pointers from `changed`, and tells the rows their new positions.
   void compact() {
     std::erase(changed, nullptr);
     for (std::size_t i = 0; i < changed.size(); ++i) changed[i]->change_ = static_cast<std::uint32_t>(i + 1);
@@ -106,6 +113,7 @@ struct RowChanges {
       call.in = &in;
       const std::size_t before = changed.size();
       read();
+      // A row that read() has created is at the end of `changed`. Otherwise read() has met a key that it knew already.
       const bool is_new = changed.size() > before && changed.back()->id_ == 0;
       if (!is_new && equal == EqualKeys::kRefuse)
         throw Error("an upgrade or another key function gives two of its states the same key. Keep the keys distinct");
@@ -150,10 +158,10 @@ struct RowChanges {
 
   std::shared_ptr<KeyPlacement> placement;
   std::vector<Routed> routed;
-  std::vector<SavedRow*> changed;  // An erased row leaves a null pointer.
-  std::size_t holes = 0;
-  std::vector<std::uint32_t> erased;
-  std::vector<std::uint32_t> free_ids;
+  std::vector<SavedRow*> changed;       // An erased row leaves a null pointer.
+  std::size_t holes = 0;                // This is the number of null pointers in `changed`.
+  std::vector<std::uint32_t> erased;    // The next snapshot erases these ids from the store.
+  std::vector<std::uint32_t> free_ids;  // New rows may take these ids.
   std::vector<Gap> gaps;
   std::uint32_t last_id = 0;
   std::uint64_t ids_in_use = 0;

@@ -1,3 +1,10 @@
+// persist() calls a node's saves() first to *describe* the state, then to load it, and then for each snapshot. So each
+// function of SavedState acts by the mode of its SavesCall (saves_call.hpp). The describing call records each type and
+// setting as a *slot*. Later calls must ask for the same slots in the same order, and pass values by the numbers of
+// their slots.
+//
+// This file also implements the small functions of state_spec.hpp, state_context.hpp, shard_keys.hpp and
+// key_samples.hpp that need the SavesCall.
 #include "penstock/saved_state.hpp"
 
 #include <algorithm>
@@ -15,6 +22,7 @@ namespace penstock {
 namespace detail {
 namespace {
 
+// Returns the node before this inlet if it delivers the encoded elements of a distributed stream, or else null.
 EncodedElements* encoded_elements_before(Upstreams& inlet) {
   const MutexLock lock(shape_mutex());
   const std::vector<OutletBase*> from = inlet.from();
@@ -37,6 +45,7 @@ std::size_t next_slot(SavesCall& call, const std::type_info* type) {
   return call.next_slot++;
 }
 
+// Saves or loads a value that needs no slot, such as a number or a text.
 template <class T>
 void transfer_plain(SavesCall& call, T& value) {
   if (call.is_describing()) call.state.has_state = true;
@@ -189,6 +198,7 @@ void SavedState::added_setting(std::string_view name, std::string_view text) {
   if (call_.is_describing()) call_.state.slots.back().may_be_missing = true;
 }
 
+// A new shard that merges the states of several former shards takes the smallest of their watermarks.
 void SavedState::watermark(detail::EventNanos& watermark) {
   if (call_.is_saving()) call_.changes->watermarks_in_state.push_back(call_.out->bytes.size());
   numbers(watermark);
@@ -225,8 +235,9 @@ void SavedState::index(std::uint64_t& index) {
 
 void SavedState::text(std::string& text) { detail::transfer_plain(call_, text); }
 
-// The same time gives the same bytes in each snapshot, unless the wall clock was set. Otherwise no stream would be
-// idle.
+// A time of the loop's clock means nothing in another process, so it is saved as a time of the wall clock. The offset
+// between both clocks is kept until it is wrong by more than kJitter. So an unchanged time gives the same bytes in each
+// snapshot, and the store can skip the snapshots of an idle stream.
 void SavedState::time(TimePoint& time) {
   constexpr Duration kFarthest = std::chrono::hours{24 * 365 * 100};
   constexpr Duration kJitter = std::chrono::milliseconds{50};

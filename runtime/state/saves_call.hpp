@@ -1,6 +1,9 @@
-// The machinery behind SavedState. Only runtime/state and runtime/persist may include this header.
+// The SavedState that a node gets in saves() is only a handle. This file has the data behind it: NodeState lasts for
+// the whole run, and SavesCall for one call. persist() makes three kinds of call: the first one *describes* the state
+// by declaring its types and settings, the next loads it, and each later one saves it for a snapshot.
 //
-// Nodes use state_spec.hpp, state_context.hpp, snapshot_access.hpp and restore_access.hpp instead.
+// Only runtime/state and runtime/persist may include this header. Nodes use state_spec.hpp, state_context.hpp,
+// snapshot_access.hpp and restore_access.hpp instead.
 #pragma once
 
 #include <cstddef>
@@ -23,7 +26,8 @@
 
 namespace penstock::detail {
 
-// A type or a setting that a node has declared. Each slot is one line of the node's signature in the store.
+// A type or a setting that a node has declared. Each slot is one line of the node's *signature*, the text by which a
+// restart checks that the stored state fits the node.
 struct StateSlot {
   std::string signature;
   StoredType type = {};
@@ -62,9 +66,10 @@ struct NodeState {
 
   // persist() chooses the mode only for a state on a server.
   ReshardMode reshard_mode = ReshardMode::kRefused;
-  // The placement is null unless the mode is kKeys.
+  // The placement checks that the node has the keys of the exchange before it. It is null unless the mode is kKeys.
   std::shared_ptr<KeyPlacement> placement;
-  // The sample has keys of this run. It is null unless the node gets only a share of each input.
+  // The sample lets shards notice keys that they have in common. It is null unless the node gets only a share of each
+  // input.
   std::shared_ptr<KeySample> key_sample;
 
   // SavedState::time() remembers here how far the wall clock is ahead of the clock of the loop.
@@ -73,8 +78,8 @@ struct NodeState {
   EventNanos latest_watermark = kEndOfTime;
 };
 
-// The progress of a node that loads the states of the former shards. Each of these states takes one call of saves(),
-// and the last call gets the rows of all.
+// After the number of shards has changed, a node loads the states of the former shards. This struct has its progress.
+// Each of these states takes one call of saves(), and the last call gets the rows of all.
 struct ReshardInput {
   // The node combines several states, instead of taking that of one shard.
   bool is_merging = false;
@@ -111,6 +116,7 @@ struct SavesCall {
   Mode mode;
   NodeState& state;
 
+  // `changes` is the node's part of the snapshot. `out` points to the bytes in it to which values are written now.
   NodeChanges* changes = nullptr;
   StateBytes* out = nullptr;
   std::shared_ptr<OpenSnapshot> snapshot = {};
@@ -127,14 +133,16 @@ struct SavesCall {
 
   // This is null after persist() has returned.
   SharedByNodes* shared = nullptr;
+  // These count the slots and the SavedTables that this call has used.
   std::size_t next_slot = 0;
   std::uint64_t next_rows = 0;
-  bool has_values = false;
+  bool has_values = false;  // The call has saved or loaded a value of a slot.
 
   // While a new shard is loaded, the rows come from here instead of `rows`.
   ReshardInput* reshard_input = nullptr;
   // The key of the present row has this hash.
   std::optional<std::uint64_t> row_hash = {};
+  // The row that is being loaded belongs to another of the new shards, so the node must skip it.
   bool is_foreign_row = false;
 };
 

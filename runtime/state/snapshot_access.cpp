@@ -64,8 +64,8 @@ void SnapshotAccess::delay_reshard_until(const char* why, std::function<bool()> 
 
 void SnapshotAccess::abort(const std::string& why) const { call_.snapshot->abort(why); }
 
-// The notice counts as in flight only from the end of the snapshot on, because the elements that hold a snapshot up may
-// wait for a drain().
+// The Flight begins only when the snapshot is over. If it began now, drain() would wait for the snapshot, while the
+// snapshot might wait for elements that in turn wait for that drain().
 void SnapshotAccess::when_over(std::function<void(SnapshotResult)> notice) const {
   NodeBase& node = call_.node();
   call_.snapshot->add_notice([life = node.life(), weak = std::weak_ptr(node.context().domain->shared_loop()),

@@ -1,4 +1,6 @@
-// The operations of a node on the snapshot that is being taken, beyond writing its values.
+// Most nodes only write their values into a snapshot. Some need more: for example, a value may still be on a worker, or
+// a source must learn when the snapshot was committed. Such a node calls snapshot_of() in its saves(), and gets the
+// operations below.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +18,7 @@ struct MailChanges;
 struct StateBytes;
 
 enum class SnapshotResult : std::uint8_t {
-  kDurable,
+  kDurable,  // The snapshot was committed.
   // The snapshot was not committed, but a later one may succeed.
   kDropped,
   // Neither this snapshot nor any later one is committed.
@@ -57,15 +59,16 @@ class SnapshotAccess {
   void set_position(std::string text) const;
   // Saves a text that is not known yet. SavedState::text() loads it. At least one byte must come before it in its row.
   DeferredBytes deferred_text() const;
-  // Saves a text that the node may replace if the run ends and this snapshot is still the newest. A further snapshot
-  // would also save what other nodes have flushed. `newer` runs on any thread, and may outlive the node.
+  // Saves a text that can be corrected at the end of the run, if this snapshot is still the newest. `newer` then
+  // returns the replacement, or nothing. Taking a further snapshot instead would also save the states of other nodes
+  // after their flush. `newer` runs on any thread, and may outlive the node.
   void amendable_text(const std::string& text, std::function<std::optional<std::string>()> newer) const;
   // Appends the result of `bytes` to the state. The writer's thread calls it when all nodes have been saved.
   void append_at_commit(std::function<std::string()> bytes) const;
   // Commits these changes of an exchange's mail in the same transaction as the snapshot.
   void set_mail(MailChanges mail) const;
-  // Does the same as delay_reshard(), for a reason that can pass without a further snapshot. Any thread may call
-  // `is_over` to find that out.
+  // Says that the number of shards cannot change with this snapshot, as delay_reshard() does, but for a reason that can
+  // end without a further snapshot. Any thread may call `is_over` to find out whether it has ended.
   void delay_reshard_until(const char* why, std::function<bool()> is_over) const;
 
   // Keeps the snapshot from being committed. Its changes join the next one.

@@ -1,4 +1,6 @@
-// The facts that persist() tells a node about its run.
+// Some nodes need to know more than their saved values: for example, where the state file is, or which shard this
+// process runs. They call context_of() in saves(), and read these facts from the StateContext. state_spec.hpp has the
+// other direction, in which a node tells persist() about itself.
 #pragma once
 
 #include <chrono>
@@ -21,7 +23,7 @@ struct StateContext {
 
   // The path is absolute. It is empty if the state is on a server.
   std::string state_file;
-  // The lease is null if the state is in a file.
+  // Sinks may write only while the lease is held: see lease.hpp. It is null if the state is in a file.
   std::shared_ptr<Lease> lease;
   // The node starts empty, because of PersistOptions::forget or a fresh start.
   bool is_forgotten = false;
@@ -38,7 +40,7 @@ struct StateContext {
   std::optional<std::chrono::system_clock::time_point> start_of_shards;
   // The elements of the source reach an exchange between several shards.
   bool is_exchanged = false;
-  // The elements of the node come from an exchange without a key.
+  // The elements of the node come from an exchange without a key, which sends all of them to shard 0.
   bool is_only_in_first_shard = false;
 };
 

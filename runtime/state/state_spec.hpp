@@ -1,4 +1,6 @@
-// The facts that a node declares about its state, beyond its types and settings.
+// persist() checks a graph before it loads anything: for example, that no file is both an input and an output. For that
+// it needs more facts about each node than the types that it saves. A node calls spec_of() in its saves(), and writes
+// these facts into its StateSpec. state_context.hpp has the other direction, in which persist() informs the node.
 #pragma once
 
 #include <functional>
@@ -34,7 +36,8 @@ struct StateSpec {
   // If this text is not empty, persist() refuses the node. The text follows the name of the node in the message.
   std::string refusal;
 
-  // A node that users cannot name is stored under this name. If several nodes have the same, the longest state counts.
+  // A node that users cannot name is stored under this name. If several nodes have the same name, the store keeps only
+  // the longest of their states.
   std::string shared_name;
   // If the program gives the node no name, persist() makes one up, and may drop its state without an error.
   bool needs_no_name = false;
@@ -47,7 +50,8 @@ struct StateSpec {
 
   // A connector lets a standby find out whether it reaches the server.
   std::shared_ptr<HealthProbe> health_probe;
-  // The sink checks the lease itself, so it also gets elements while the lease is in doubt.
+  // The sink checks by itself whether this copy may still write output (lease.hpp). So it also gets elements while the
+  // lease is in doubt.
   bool checks_lease = false;
 
   // A source that can read a share of its input has the value of its option here. SavedState::shard() sets it.
@@ -56,7 +60,8 @@ struct StateSpec {
   bool has_no_key = false;
   ReshardSpec reshard;
 
-  // A fresh start calls this function of a sink with the old state of that sink, or with null if there is none.
+  // If the user starts the job afresh (afresh.hpp), persist() calls this function of a sink to remove its output. `old`
+  // is the old state of that sink, or null if there is none.
   std::function<void(SavedState* old)> remove_output;
   // persist() calls this function if the run continues from a snapshot. A node without a state cannot tell otherwise.
   std::function<void()> when_continued;

@@ -9,7 +9,8 @@
 namespace penstock::detail {
 namespace {
 
-// The digest leaves out the rows, and the watermarks that the clock can move.
+// Returns a hash by which write() notices that nothing has changed since the last snapshot. It leaves out the rows,
+// which write() checks by itself. It also leaves out the watermarks, which the clock can move in an idle stream.
 std::size_t digest_of_snapshot(const SnapshotContent& snapshot) {
   std::size_t digest = 0;
   const auto add = [&digest](std::string_view bytes) {

@@ -1,4 +1,9 @@
-// The interface between persist() and the two stores of its snapshots: an SQLite file, and PostgreSQL.
+// persist() keeps its snapshots in a *store*, which is an SQLite file or a PostgreSQL server. Both implement
+// StateStore, so persist() has the same code for both. It writes a FileHeader with a SnapshotContent, and reads a
+// StoredState. Names that begin with "File" apply to both stores.
+//
+// A server holds the states of many jobs and shards, for which copies of a program compete. StateServer hands these
+// states out. node_changes.hpp explains the parts of a node's state, such as its rows and its recorded elements.
 #pragma once
 
 #include <chrono>
@@ -25,7 +30,8 @@ class Lease;
 inline constexpr unsigned kKeyBits = 40;
 inline constexpr std::size_t kMostShards = 1024;
 
-// The columns of a node that stay the same during a run.
+// The facts about a stored node that stay the same during a run. The first four constants are bits of `flags`, and the
+// bits from kReshardModeShift on have the ReshardMode.
 struct FileNodeHeader {
   // Penstock has named the node, so a program that lacks it may drop its state.
   static constexpr std::uint64_t kMayVanish = 1;
@@ -33,10 +39,11 @@ struct FileNodeHeader {
   static constexpr std::uint64_t kWasForgotten = 2;
   // This flag stores KeyPlacement::was_divided.
   static constexpr std::uint64_t kWasDivided = 4;
-  // The state is outside shard 0, and older than the exchange without a key before its node.
+  // The node has a state in a shard other than 0, but an exchange without a key was added before it later. All elements
+  // now go to shard 0, so this state is out of their reach.
   static constexpr std::uint64_t kIsStranded = 8;
   static constexpr unsigned kReshardModeShift = 8;
-  // The node of SavedCounts has this kind.
+  // SavedCounts saves the counts of rows for the dashboard as one further node, which has this kind.
   static constexpr const char* kRowCounts = "row counts";
 
   bool has_row_counts() const { return kind == kRowCounts; }
@@ -46,7 +53,8 @@ struct FileNodeHeader {
   std::uint64_t id = 0;
   std::string name;
   std::string kind;
-  // Both signatures have one line for each slot.
+  // A signature describes saved types and settings, one in each line. The first is for the node's state, and the second
+  // for the elements that a snapshot has recorded in flight to the node.
   std::string signature;
   std::string recorded_signature;
   std::uint64_t flags = 0;
@@ -59,9 +67,9 @@ struct FileHeader {
   // The first snapshot removes the nodes with these ids.
   std::vector<std::uint64_t> dropped;
   Shard shard = {};
-  // The limit is 0 unless a program keeps the state on a server.
+  // The job can have at most this many shards. The value is 0 unless a program keeps the state on a server.
   std::size_t most_shards = 0;
-  // Each reason follows a line break.
+  // The reasons why the number of shards cannot change. Each follows a line break.
   std::string refusal_to_reshard = {};
 };
 
@@ -99,7 +107,7 @@ struct SnapshotContent {
   // The nodes are in the order of the SnapshotPlan.
   std::vector<NodeChanges> nodes;
   std::chrono::system_clock::time_point taken_at = std::chrono::system_clock::now();
-  // Nobody has asked for this snapshot.
+  // The timer has started this snapshot, and nobody has asked for it.
   bool is_periodic = false;
   // The input has ended.
   bool is_at_end = false;
@@ -116,8 +124,8 @@ class StateStore {
   virtual ~StateStore() = default;
 
   virtual StoredState read() = 0;
-  // Synchronises the output files, and commits all changes or none. The nodes must be finished. Returns false if a
-  // periodic snapshot has no changes, so that nothing was written.
+  // Synchronises the output files, and commits all changes or none. NodeChanges::finish() must have run for all nodes.
+  // Returns false if a periodic snapshot has no changes, so that nothing was written.
   bool write(const FileHeader& header, const SnapshotContent& snapshot);
   // Writes a whole state into a store that has none.
   void fill(const StoredState& state);
@@ -185,6 +193,7 @@ struct StateClaim {
   // servers. A state that is being taken over has the number 0. The function returns the shards whose states the copy
   // could load. It must not block, and its Error ends the wait.
   std::function<std::vector<std::size_t>(std::vector<StateEntry>, bool has_reached)> while_waiting = {};
+  // These probes tell whether the copy reaches the servers of its connectors.
   std::vector<std::shared_ptr<HealthProbe>> servers = {};
   // Each source that cannot read its elements again has its probe here, or null if it has no server.
   std::vector<std::shared_ptr<HealthProbe>> servers_without_replay = {};

@@ -8,6 +8,7 @@ namespace penstock::detail {
 
 // Owns the values, by their numbers.
 struct NumberedListBase::Index : std::map<std::int64_t, Owned<NumberedValue>> {
+  // Returns the pointer that must lead to this entry: `first`, or the `next` of the value before it.
   NumberedValue*& link_to(iterator entry, NumberedValue*& first) {
     return entry == begin() ? first : std::prev(entry)->second->next;
   }

@@ -32,6 +32,7 @@ class BuildHash {
   std::uint64_t value_ = 0xcbf29ce484222325U;
 };
 
+// One line of /proc/self/maps: a range of addresses into which a file is mapped.
 struct LibraryMapping {
   std::uintptr_t begin = 0;
   std::string inode;
@@ -59,8 +60,8 @@ std::map<std::uintptr_t, LibraryMapping> library_mappings() {
   return mappings;
 }
 
-// Hashes the file of a library. Its memory would not do, because its variables change. A file that is gone equals only
-// itself.
+// Hashes the file of a library that has no build-id. A hash of its memory would change with its variables. If the file
+// is gone, the inode is hashed instead.
 std::string hash_of_library(const std::string& path, const std::string& inode) {
   BuildHash hash;
   std::ifstream file(path, std::ios::binary);
@@ -72,12 +73,13 @@ std::string hash_of_library(const std::string& path, const std::string& inode) {
   return hash.bytes();
 }
 
+// Returns whether a library is a runtime library of the compiler, or is in one of the system's folders.
 bool belongs_to_system(std::string_view soname, std::string_view path) {
   constexpr std::array kOfCompiler{"libstdc++.", "libgcc_s.", "libgomp."};
   if (std::ranges::any_of(kOfCompiler, [soname](const char* name) { return soname.starts_with(name); })) return true;
   if (path.starts_with("/usr/")) path.remove_prefix(std::string_view("/usr").size());
   if (!path.starts_with("/lib/")) return path.starts_with("/lib64/");
-  // A packaged application has a folder of its own there, beside x86_64-linux-gnu.
+  // /lib/x86_64-linux-gnu/ belongs to the system, but a folder such as /lib/myapp/ belongs to a packaged application.
   path.remove_prefix(std::string_view("/lib/").size());
   return path.find('/') == std::string_view::npos || path.find("-linux-") < path.find('/');
 }

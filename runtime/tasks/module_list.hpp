@@ -1,4 +1,5 @@
-// Lists the modules that the dynamic linker has loaded: the program and its shared libraries.
+// Lists the *modules* that the dynamic linker has loaded, which are the program and its shared libraries. module.cpp
+// implements the list, and libraries.cpp uses it to find the name, the version and the file of each library.
 #pragma once
 
 #include <cstdint>

@@ -38,7 +38,7 @@ class WorkerObject : public std::enable_shared_from_this<WorkerObject> {
 
   const ObjectKind& kind_;
   const std::string arguments_;
-  std::atomic<void*> only_{nullptr};
+  std::atomic<void*> only_{nullptr};  // the instance of per_worker(), which can be read without the lock
   Mutex mutex_;
   std::map<std::thread::id, Object> objects_ PENSTOCK_GUARDED_BY(mutex_);
 };

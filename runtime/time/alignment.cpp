@@ -34,7 +34,8 @@ void Alignment::look(TimePoint now, EventNanos wall, bool is_waiting) {
 }
 
 std::uint64_t Alignment::turn_of(const PartitionPace& partition) const {
-  // The others would never reach the time of a producer whose clock is wrong.
+  // A partition whose time is far in the future has a producer with a wrong clock. It does not wait, because the other
+  // partitions would never reach that time.
   constexpr Duration kUsualSkew = std::chrono::minutes{1};
   const EventNanos time = partition.time;
   const bool is_unreachable = slowest_ != kUntimed && slowest_ <= wall_ && time > wall_ + kUsualSkew.count();

@@ -1,4 +1,6 @@
-// Decides which partitions of a source must wait, so that windows and joins do not store a whole backlog.
+// When a Kafka source reads old messages, one partition may get hours ahead of another in event time. The watermark
+// follows the slowest partition, so windows and joins would have to store all elements of the faster ones. Alignment
+// tells the source which partitions must wait. Flink calls this watermark alignment.
 #pragma once
 
 #include <chrono>
@@ -14,11 +16,13 @@
 
 namespace penstock::detail {
 
-// Keeps the partitions of related sources close to each other in event time, which Flink calls watermark alignment. A
-// partition emits its elements in turns. It gets no turn while it is ahead of a partition that has a backlog. Each
-// partition has one time, so the slowest one never waits. But that one may be stuck, or a filter may drop its elements.
-// So all partitions get a turn if no backlog has moved for kPatience, and each such turn is twice as long as the one
-// before.
+// Keeps the partitions of related sources close to each other in event time. A partition emits its elements in *turns*,
+// which are batches of limited size. It gets no turn while it is ahead of a partition that has a *backlog*, which means
+// that further elements are sure to come.
+//
+// The slowest partition never waits. But it may be stuck, or a filter may drop its elements before they get a time. So
+// if no partition with a backlog has made progress for kPatience, all partitions get a *forced* turn. Each forced turn
+// is twice as long as the one before, until the slowest time moves.
 //
 // Use it on the source's thread. It reads no clock.
 class Alignment {
@@ -26,24 +30,27 @@ class Alignment {
   static constexpr std::uint64_t kTurn = 256;  // A usual turn has this many elements.
   static constexpr Duration kPatience = std::chrono::seconds{2};
 
-  // It takes the result of sources_in_step_with().
+  // `sources` has the partitions of this source, and of all sources whose watermarks meet its own in a window or a
+  // join. sources_in_step_with() returns that list.
   explicit Alignment(std::vector<std::shared_ptr<Partitions>> sources) : sources_(std::move(sources)) {}
 
   // Reads the progress of all partitions. `is_waiting` says that a partition of this source has elements, but no turn.
   void look(TimePoint now, EventNanos wall, bool is_waiting);
   // Returns how many elements the partition may emit, as of the last look().
   std::uint64_t turn_of(const PartitionPace& partition) const;
+  // Wakes the related sources, whose partitions may be waiting for the progress of this one.
   void wake_sources() const;
 
  private:
+  // Rebuilds all_ if the partitions of a source have changed.
   void follow_sources();
 
   const std::vector<std::shared_ptr<Partitions>> sources_;
-  std::uint64_t version_ = 0;
+  std::uint64_t version_ = 0;  // This is the sum of the versions of the sources, as of all_.
   std::vector<std::shared_ptr<PartitionPace>> all_;
-  EventNanos wall_ = kUntimed;
-  EventNanos slowest_ = kEndOfTime;
-  std::uint64_t progress_ = 0;
+  EventNanos wall_ = kUntimed;       // This is the time of the wall clock.
+  EventNanos slowest_ = kEndOfTime;  // This is the earliest time of a partition with a backlog.
+  std::uint64_t progress_ = 0;       // This counts the elements of the partitions with a backlog.
   std::optional<TimePoint> stuck_since_;
   std::uint64_t forced_turn_ = kTurn;
   bool is_forced_ = false;

@@ -1,3 +1,6 @@
+// A round has three steps. ask_sources() sends a probe that asks each source, on its own thread, whether it has emitted
+// its backlog. That repeats until all have. follow_elements() then sends a probe after the elements that are still in
+// flight. When that probe arrives, end_round() releases the watermark.
 #include "runtime/time/backlog_wait.hpp"
 
 #include <algorithm>

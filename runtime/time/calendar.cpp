@@ -48,8 +48,10 @@ struct MonthsAndRest {
   Duration rest;
 };
 
-// A sum such as months(3) + days(5) has a type that does not show the months. Its value does, because no number of
-// average months below 50 is a multiple of a quarter of an hour, and `unit` is one.
+// Splits a duration into whole months and a rest that is a multiple of `unit`, or returns nothing.
+//
+// std::chrono turns a sum such as months(3) + days(5) into seconds, with 30.436875 days for each month. The months can
+// be recovered, because `unit` is a multiple of a quarter of an hour, and no number of such months below 50 is.
 std::optional<MonthsAndRest> split_months(Duration time, Duration unit) {
   constexpr std::int64_t kAmbiguous = 50;
   const std::int64_t near = time / kAverageMonth;
@@ -83,7 +85,8 @@ MonthsAndRest offset_of_months(const std::string& call, Interval offset) {
               "months(3) + days(5) + 6h");
 }
 
-// Abseil also takes paths of files, and "localtime", which differs between machines and falls back to UTC.
+// Rejects names that Abseil would accept, but that are no zones: the paths of files, and "localtime", which differs
+// between machines and falls back to UTC.
 bool is_name_of_zone(std::string_view name) {
   constexpr std::string_view kAllowed = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/_+-";
   return name.find_first_not_of(kAllowed) == std::string_view::npos && !name.starts_with('/') && name != "localtime";
@@ -148,7 +151,8 @@ WideNanos CalendarGrid::utc_offset_at(WideNanos time) const {
   return WideNanos{zone_.At(absl::FromUnixSeconds(whole_seconds_of(time))).offset} * kSecondNanos;
 }
 
-// A repeated local time counts when it first occurs. A skipped one counts when the clock jumps over it.
+// Converts a local time to UTC. A repeated local time counts when it first occurs. A skipped one counts when the clock
+// jumps over it.
 WideNanos CalendarGrid::when_clock_reaches(WideNanos local) const {
   const std::int64_t seconds = whole_seconds_of(local);
   const absl::TimeZone::TimeInfo found = zone_.At(absl::CivilSecond(1970) + seconds);
@@ -209,7 +213,8 @@ void CalendarGrid::check_resolution(const char* kind, NodeBase& upstream) const 
     require_times(kind, upstream, {{"the size", Duration(size_)}, {"the step", Duration(step_)}});
   }
   require_times(kind, upstream, {{"offset", Duration(offset_nanos_)}});
-  // Most zones once had an offset with odd seconds. Windows of that time are emitted with the next watermark.
+  // Only the offsets from 2000 to 2040 are checked, because most zones once had an offset with odd seconds. Windows of
+  // that early time are emitted with the next watermark.
   std::set<int> offsets;
   for (absl::CivilMonth month(2000); month < absl::CivilMonth(2040); ++month)
     offsets.insert(zone_.At(absl::FromCivil(month, absl::UTCTimeZone())).offset);

@@ -1,4 +1,6 @@
-// The bounds of windows that follow the calendar or a time zone.
+// Months differ in their lengths, and so do the days of a time zone that changes its clocks. So Grid (grid.hpp) cannot
+// compute the bounds of such windows by multiplying, and asks a CalendarGrid instead. For example, with tumbling
+// windows of one month, window 0 is January 1970 and window 13 is February 1971.
 //
 // State files store the numbers of windows. So a number depends only on the date and time of its window, and not on how
 // often the zone has changed its clocks before.
@@ -13,6 +15,7 @@
 
 namespace penstock::detail {
 
+// An integer in which calculations with times and numbers of windows cannot overflow.
 __extension__ using WideNanos = __int128;
 
 // Converts between the numbers of windows and their bounds, for windows of months or in a time zone. Grid asks it
@@ -32,13 +35,13 @@ class CalendarGrid {
   WideNanos first_window_at(EventNanos time) const;
   WideNanos last_window_at(EventNanos time) const;
 
-  // Throws Error unless the watermarks of `upstream` can hit the bounds.
+  // Throws Error if the event times of `upstream` are too coarse to fall exactly on the bounds of the windows.
   void check_resolution(const char* kind, NodeBase& upstream) const;
   void saves(SavedState& saved) const;
 
  private:
   enum class Unit : std::uint8_t {
-    kMonths,
+    kMonths,       // The bounds are the starts of months on the local clock, plus the offset.
     kLocalTime,    // The bounds are times on the local clock, so a day can have 23 or 25 hours.
     kElapsedTime,  // The zone only aligns the windows, so a repeated hour has its own windows.
   };

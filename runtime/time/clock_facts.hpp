@@ -1,4 +1,6 @@
-// Tells windows and joins about the event_time() nodes that give them their times.
+// The warnings of windows and joins depend on the event_time() nodes before them. For example, a warning about late
+// elements tells the user which max_delay would have been enough. Each event_time() node, here called a *clock*,
+// therefore publishes its ClockFacts, and the nodes after it find them with clocks_before().
 #pragma once
 
 #include <atomic>
@@ -23,6 +25,7 @@ struct ClockFacts {
 };
 using Clocks = std::set<std::shared_ptr<const ClockFacts>>;
 
+// Returns the facts of the event_time() nodes that give the inputs of this node their times.
 Clocks clocks_before(const NodeBase& node);
 // Returns whether any_order holds a watermark back that comes to this node.
 bool awaits_backlog(const NodeBase& node);

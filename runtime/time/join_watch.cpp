@@ -13,7 +13,7 @@
 namespace penstock::detail {
 namespace {
 
-// When both inputs of a healthy join pause, one of them is a little behind.
+// An input may be this far behind without stalling, because the inputs of a healthy join rarely pause at the same time.
 constexpr Duration kUsualLead = std::chrono::seconds{5};
 constexpr Duration kBetweenStallLines = std::chrono::minutes{5};
 
@@ -32,7 +32,8 @@ std::optional<JoinWatch::Stall> JoinWatch::find_stall() const {
   const std::array<EventNanos, 2> progress{progress_of_input(*inputs_[0]), progress_of_input(*inputs_[1])};
   for (std::size_t ahead = 0; ahead < 2; ++ahead) {
     const EventNanos behind = progress[1 - ahead];
-    // After the end of an input, its elements no longer pile up.
+    // After the end of an input, its elements no longer pile up, so it causes no warning. The exception is the left
+    // input of a join with a table, whose results still wait for that table.
     const bool results_wait = right_is_table_ && ahead == 0;
     if (stored_[ahead] == 0 || (progress[ahead] == kEndOfTime && !results_wait)) continue;
     if (behind == kUntimed || time_plus(behind, kUsualLead.count()) < progress[ahead]) return Stall{1 - ahead, behind};
@@ -60,11 +61,12 @@ void JoinWatch::look(std::array<std::size_t, 2> stored, std::optional<std::size_
   const TimePoint time = now();
   if (is_new) stall_ = {found->side, found->watermark, time};
 
-  // A table that waits for the first request is no problem, unless it grows.
+  // If the right input is a table and the left one is silent, no result is overdue. That is a problem only if the table
+  // grows, so only a right element triggers the warning.
   const bool needs_element = right_is_table_ && stall_->side == 0;
   const TimePoint due = stall_->since + patience.until_log.load();
   if (time < due) {
-    // A timer keeps io_context::run() from returning, so none waits for the rate limit.
+    // A timer keeps io_context::run() from returning, so none is set for a warning that next_line_ would suppress.
     if (!needs_element && due >= next_line_) set_timer(due);
     return;
   }

@@ -144,7 +144,9 @@ class Stored {
   const std::size_t max_size_;
   detail::SavedTable<Entry> table_;
   std::deque<typename detail::SavedTable<Entry>::Row> rows_;
-  std::deque<detail::EventNanos> earliest_;  // the times that no later element undercuts
+  // The sliding minimum of the event times in the queue: it has the time of each element after which no element with an
+  // earlier time was added. So its front is the earliest time of all.
+  std::deque<detail::EventNanos> earliest_;
 };
 
 }  // namespace penstock

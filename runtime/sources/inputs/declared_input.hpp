@@ -1,5 +1,6 @@
-// Tells the graph which files a source of lines or records reads, so that it can compare them with the files of sinks:
-// see node_files.hpp.
+// A source must not read a file that a sink of its own graph writes, for example when it reads "*.csv" and the sink
+// writes "out.csv". A source of lines or records therefore calls declare_input() to tell the graph which files it
+// reads. node_files.hpp compares them with the files of the sinks.
 #pragma once
 
 #include <filesystem>
@@ -11,7 +12,8 @@
 
 namespace penstock::detail {
 
-// The pattern is made late, because the program may create the file or folder after the source.
+// Gives the graph a function that says whether the source would read a path. That function interprets the source's own
+// path at each call, because the program may create the file or folder after it has created the source.
 inline void declare_input(NodeBase& source, FileSetup setup) {
   setup.loop = {};  // the graph must not keep the loop alive
   const auto finds = [setup](const std::string& path) {

@@ -1,5 +1,6 @@
-// The interface between a FileSource and the four ways in which it gets its elements: from a whole file, a tail, a
-// pipe, or a folder (FolderInput).
+// FileSource is the node behind sources such as from_textfile(). Depending on its path and its options, it reads one
+// file to its end, follows a growing log (a *tail*), reads a pipe, or reads the files of a folder (FolderInput). Each
+// of these four ways is a FileInput, so the node itself need not tell them apart.
 #pragma once
 
 #include <cstdint>
@@ -20,14 +21,17 @@ class FileInput : public BatchReader {
   FileInput(FileSource& source, const FileSetup& setup) : source_(source), setup_(setup) {}
   virtual ~FileInput() = default;
 
-  // Runs in each start(), so that lines written after it, or a file rotated after it, are not missed.
+  // Opens the files. Each start() of the source calls it, so that the input misses neither the lines that are written
+  // after start() nor a file that is rotated after it.
   virtual void open() {}
+  // Emits elements until the input ends or the source is stopped.
   virtual asio::awaitable<void> emit() = 0;
   virtual void saves(SavedState& saved) = 0;
 
-  // Returns a test of whether the input that exists now has been emitted. The test `usual` waits until the source has
-  // caught up.
+  // Returns a test that says whether the source has emitted all the input that exists now. event_time() with the option
+  // any_order waits for that. `usual` is the default test, which passes when the source has caught up with its input.
   virtual PresentInput present_input(PresentInput usual) { return usual; }
+  // Updates the figure in the source's reports that says how much input is still unread.
   virtual void note_lag() {}
   // The progress of the source. Both figures count the files of earlier runs too.
   struct Bytes {
@@ -37,7 +41,8 @@ class FileInput : public BatchReader {
   virtual std::optional<Bytes> progress() const { return std::nullopt; }
   // Returns the path of the file that had the last element.
   virtual const std::string& path() const { return setup_.path; }
-  // Returns the origin of the first of `count` lines or rows, which begin at `line` of the file that path() names.
+  // Returns the origin of the first of `count` lines or rows, which begin at `line` of the file that path() names. An
+  // origin is a number that stands for a file and a line, so that error messages can say where an element came from.
   virtual OriginId origin_of(std::uint64_t line, std::uint64_t count) = 0;
 
  protected:

@@ -1,4 +1,5 @@
-// The input of a FileSource that reads standard input, a pipe or a device.
+// Lets a source such as from_textfile() read standard input, a pipe or a device. Unlike a file, these deliver each byte
+// only once, and may fall silent without having ended. FileSource gets this FileInput from make_pipe_input().
 #include <optional>
 #include <vector>
 
@@ -17,7 +18,9 @@ class PipeInput final : public FileInput {
  public:
   using FileInput::FileInput;
 
-  // The parser hears of a pause only after the poll interval, so that results do not depend on the speed of a pipe.
+  // Reads and emits until the writer closes the pipe. pause() makes a parser that looks ahead decide with the bytes
+  // that it has. So it is called only after the pipe has been silent for the poll interval. Otherwise the results would
+  // depend on the speed of the pipe.
   asio::awaitable<void> emit() override {
     if (!stream_) stream_.emplace(setup_.path);
     const auto loop = source_.context().domain->shared_loop();
@@ -27,6 +30,7 @@ class PipeInput final : public FileInput {
     while (!has_ended_) {
       co_await emit_content();
       if (const auto bytes = stream_->read()) {
+        // read() returns nothing while no bytes are available, and an empty text at the end.
         has_ended_ = bytes->empty();
         has_ended_ ? content_.end() : content_.append(*bytes);
         co_await yield_to(*loop);
@@ -59,8 +63,10 @@ class PipeInput final : public FileInput {
   }
 
  private:
+  // After a pause, one wait for new bytes lasts at most this long.
   static constexpr Duration kLongestWait = std::chrono::minutes{1};
 
+  // Emits all elements that the parser can make of the bytes that it has.
   asio::awaitable<void> emit_content() {
     const auto next = [this](void* element) { return content_.next(element); };
     co_await source_.emit_all(next);

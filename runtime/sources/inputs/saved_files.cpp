@@ -1,3 +1,9 @@
+// The saved state has the time of the snapshot (`saved_at`), the path of the source, and a SavedFile for each open
+// file. Two optional parts follow: the options of the parser (check_division()), and a digest of the content
+// (check_content()).
+//
+// `log` is the path of the source without symbolic links. The *samples* of a file are its first bytes, and the last
+// bytes that were read. A *table* is a file whose records only fill look_up(), so that reading it again does no harm.
 #include "runtime/sources/inputs/saved_files.hpp"
 
 #include <unistd.h>
@@ -47,9 +53,11 @@ bool looks_like_a_backup(const std::filesystem::path& path) {
   return ending == ".bak" || ending == ".orig" || ending == ".backup" || path.native().ends_with('~');
 }
 
-// Returns the saved file under its present name, or null. The same inode comes first, because logs may begin alike.
-// Then the content decides: the file may be the copy that a rotation has made. If the program has another path now, the
-// files of the old one do not count.
+// Returns the saved file under its present name, or null. It first tries the files with the saved inode, because
+// different logs may begin alike. Then it compares only the samples, because a rotation may have copied the file.
+//
+// `has_same_path` is false if the source has another path than at the snapshot. The files of the old path are then
+// ignored.
 std::shared_ptr<FollowedFile> find_again(const std::filesystem::path& log, const FollowedFile::Samples& saved,
                                          bool has_same_path) {
   const bool has_samples = !saved.first_bytes.empty();
@@ -59,6 +67,7 @@ std::shared_ptr<FollowedFile> find_again(const std::filesystem::path& log, const
   };
   if (has_same_path) add(saved.path);
   std::ranges::for_each(rotated_files_of(log), add);
+  // The candidates so far are related to the log by name. The rest of the folder counts only with the saved inode.
   const std::size_t related = candidates.size();
   std::error_code error;
   for (std::filesystem::directory_iterator it(log.parent_path(), error), end;
@@ -95,6 +104,7 @@ OpenFile resumed(const FileSetup& setup, std::shared_ptr<FollowedFile> file, con
   return {std::move(file), std::move(content)};
 }
 
+// Returns whether `path` leads to this open file now.
 bool is_at(const OpenFile& open, const std::filesystem::path& path) {
   const auto status = FileStamp::of_regular(path);
   return open.file && status && status->id() == open.file->status().id();
@@ -140,7 +150,8 @@ void add_later_files(const FileSetup& setup, const std::filesystem::path& log, b
   if (const auto unread = unread_rotations(log, loaded, saved_at); !unread.empty()) refuse_unread_file(unread.front());
 }
 
-// The order of rotated files follows from their times of change, which a copy of the folder may have reset.
+// Throws Error if the folder was created after the snapshot, and an unread rotated file is not older than the folder.
+// The folder is then a copy that has reset the times of its files, so these times no longer tell their order.
 void check_times_of_copy(const std::filesystem::path& log, std::chrono::nanoseconds saved_at,
                          const std::vector<std::shared_ptr<FollowedFile>>& unread) {
   const std::chrono::nanoseconds born(static_cast<std::int64_t>(stamp_of_target(log.parent_path()).born));
@@ -152,9 +163,11 @@ void check_times_of_copy(const std::filesystem::path& log, std::chrono::nanoseco
   }
 }
 
-// Opens the file of a look_up() table to read it again, or returns null if the source continues at its position.
-// `found` has the saved samples, but these miss an edit in the middle. The times miss an edit before the last snapshot.
-// So only a tail or a rotated file continues.
+// Opens the file of a table to read it again from its start. Returns null if the source continues at its position.
+//
+// `found` is the file that matches the saved samples, or null. A match does not prove that the file is unchanged: the
+// samples miss an edit in the middle, and the file's time misses an edit before the last snapshot. So the source
+// continues only if the file was rotated, or if it is a tail whose file shows no sign of an edit.
 std::shared_ptr<FollowedFile> reopen_table(const FileSetup& setup, const FollowedFile* found, std::uint64_t position,
                                            std::chrono::nanoseconds saved_at) {
   auto file = open_if_readable(setup.path);
@@ -172,8 +185,8 @@ std::shared_ptr<FollowedFile> reopen_table(const FileSetup& setup, const Followe
   return file;
 }
 
-// Refuses other options if the position counts elements, as in a compressed file. For other positions, the saved text
-// is empty.
+// In a compressed or converted file, the saved position is a count of elements. This function then throws Error if the
+// options that divide the text into elements have changed. For a position in bytes, the saved options are empty.
 void check_division(SavedState& saved, const FileSetup& setup) {
   if (!saved.has_more()) return;
   const std::string now = setup.make_parser()->division();
@@ -260,6 +273,7 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
     has_samples = !one.file.first_bytes.empty();
     read = bytes_before(one.bookmark);
     auto file = find_again(log, one.file, path == setup.path || real_path(path) == log);
+    // The last saved file, with left == 1, is the current one.
     if (context_of(saved).may_read_again && !setup.from_end && left == 1 && has_samples) {
       if (auto table = reopen_table(setup, file.get(), one.file.position, saved_at)) {
         file = std::move(table);

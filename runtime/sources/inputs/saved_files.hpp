@@ -1,5 +1,8 @@
-// Saves how far a source has read one file or one log, and finds these files again after a restart, even if they were
-// rotated in between. The sources of folders use FilePositions instead.
+// Lets a source that reads one file or one log continue after a restart. A snapshot saves how far the source has read,
+// and samples of the file's bytes. The next run finds the file by these, even if it was *rotated* in between: for
+// example, app.log has become app.log.1, and a new app.log has begun.
+//
+// whole_file_input.cpp and tail_input.cpp use these functions. The sources of folders use FilePositions instead.
 #pragma once
 
 #include <memory>
@@ -20,7 +23,9 @@ struct OpenFile {
 };
 
 // Saves the positions in the files. The last file is the current one. The others were rotated, and may still get lines.
-// `digest` is null unless the records are in a total.
+//
+// Pass a `digest` if the records are added up in a total that later runs continue. The snapshot then has a checksum of
+// all bytes that were read, so that the next run notices if they were edited.
 void save_files(SavedState& saved, const FileSetup& setup, const std::vector<OpenFile>& files,
                 ContentDigest* digest = nullptr);
 
@@ -32,8 +37,8 @@ struct LoadedFiles {
   std::vector<std::shared_ptr<FollowedFile>> later;
 };
 
-// Throws Error if the current file is gone, shorter or changed, or if a later one would be skipped. `setup` must
-// outlive the result.
+// Loads the state of save_files(), and opens the files. Throws Error if the current file is gone, shorter or changed,
+// or if a later file would be skipped. `setup` must outlive the result.
 LoadedFiles load_files(SavedState& saved, const FileSetup& setup);
 
 // Loads the state of save_files() for a source whose path has become a folder or a pattern. Throws Error if that state

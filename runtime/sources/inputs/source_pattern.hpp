@@ -1,4 +1,6 @@
-// Interprets the path of a source of lines or records as a single file, a folder or a pattern.
+// The path of a source of lines or records can name one file ("app.log"), a folder ("in/") or a pattern ("in/*.csv").
+// These functions decide which it is, from the path, the options and the files that exist now. FileSource chooses its
+// way of reading by the answer.
 #pragma once
 
 #include <filesystem>
@@ -10,8 +12,11 @@
 
 namespace penstock::detail {
 
-// Whether the path of the source is a folder or a pattern at the moment. A tail waits for a missing file, which may
-// have brackets in its name. It also waits until a folder has become a file.
+// Returns whether the path of the source stands for a folder or a pattern at the moment.
+//
+// An existing path does so only if it is a folder, and never with the option tail: a tail waits until a file replaces
+// the folder. For a missing path, the spelling and the option watch decide. With tail or from_end, only * and ? make a
+// pattern, because the source may be waiting for a file that has brackets in its name.
 inline bool means_many_files(const FileSetup& setup) {
   std::error_code missing;
   const auto status = std::filesystem::status(setup.path, missing);
@@ -20,7 +25,7 @@ inline bool means_many_files(const FileSetup& setup) {
   return setup.watch || setup.path.ends_with('/') || has_wildcards(setup.path);
 }
 
-// Throws Error if the path is an invalid pattern.
+// Returns the pattern that matches the files of the source. Throws Error if the path is an invalid pattern.
 inline FilePattern pattern_of(const FileSetup& setup) {
   using enum FilePattern::Content;
   const FilePattern::Content content = setup.make_reader ? kColumns : setup.has_records ? kRecords : kLines;

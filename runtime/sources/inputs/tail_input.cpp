@@ -1,4 +1,6 @@
-// The input of a FileSource with the option tail, which follows a log that grows and is rotated.
+// Lets a source such as from_textfile() follow a log that grows and is rotated, for the option tail. The class Tail of
+// tail.hpp reads the files, but does not wait for new lines. This file wraps it in a FileInput, which emits its
+// elements, waits for changes of the files, and saves the position.
 #include <mutex>
 #include <vector>
 
@@ -11,8 +13,9 @@
 namespace penstock::detail {
 namespace {
 
-// Takes the elements of a tail, and calls Tail::look() regularly while a slow stream delivers them, so that no rotation
-// is missed. A timer does that if the stream makes the source wait, and next() does it if the stream blocks the loop.
+// Calls Tail::look() once in each interval while the elements of a tail are being emitted. Otherwise a slow stream
+// could give the log time to be rotated and deleted unseen. If the stream makes the source wait, a timer makes the
+// call. If the stream blocks the loop, no timer can fire, so next() makes the call.
 class Lookout {
  public:
   Lookout(std::shared_ptr<Loop> loop, Tail& tail, Duration interval)
@@ -68,9 +71,11 @@ class TailInput final : public FileInput {
         const auto looking = [&lookout](void* element) { return lookout.next(element); };
         co_await source_.emit_all(looking);
       }
+      // While the tail switches files, its position does not fit the emitted elements, so no snapshot may save it.
       source_.set_position_is_pending(false);
       const auto idle = tail_->read(loop->now());
       source_.set_position_is_pending(tail_->is_switching());
+      // `idle` is the longest time to wait, and is set only if there was nothing to read.
       if (idle) {
         tail_->pause();
         co_await source_.emit_all(without_looking);
@@ -92,7 +97,8 @@ class TailInput final : public FileInput {
     save_files(saved, setup_, tail_ ? tail_->files() : std::vector<OpenFile>());
   }
 
-  // A busy log may never be read to its end, so the sizes of its files count too.
+  // The usual test passes when the source has caught up, which may never happen with a busy log. So this test also
+  // passes when the bytes that the files have now were emitted.
   PresentInput present_input(PresentInput usual) override {
     if (!tail_) return usual;
     return {[has_caught_up = std::move(usual.is_read), are_read = tail_->present_bytes()] {

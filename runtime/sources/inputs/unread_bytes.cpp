@@ -15,7 +15,8 @@
 namespace penstock::detail {
 namespace {
 
-// Does not ask the server of a network file system, because the thread of a report also sends heartbeats.
+// Returns the size that the kernel has cached. It does not ask the server of a network file system, which may be slow
+// to answer. The thread that makes the reports also sends heartbeats, so it must not block.
 std::optional<std::uint64_t> cached_size_of(const FollowedFile& file) {
   struct statx status {};
   if (::statx(file.handle(), "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_SIZE, &status) != 0) return std::nullopt;

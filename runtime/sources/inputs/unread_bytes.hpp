@@ -1,4 +1,6 @@
-// Measures the lag and the progress of a source that reads one file or one log, in bytes, for its reports.
+// The reports of a source show its *lag*, which is the input that it has not read yet, and its progress. These
+// functions measure both in bytes, for a source that reads one file or one log. whole_file_input.cpp and tail_input.cpp
+// call them.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,5 @@
-// The input of a FileSource that reads one file to its end.
+// Lets a source such as from_textfile("a.txt") read one regular file to its end. This is the FileInput that a
+// FileSource uses unless it reads a tail, a pipe or a folder.
 #include <deque>
 #include <mutex>
 #include <vector>
@@ -40,6 +41,7 @@ class WholeFileInput final : public FileInput {
       co_await emit_to_end();
     }
     source_.show_progress();
+    // With persist(), the file stays open, because later snapshots save its position.
     if (source_.snapshotter() == nullptr) file_.reset();
   }
 
@@ -71,6 +73,7 @@ class WholeFileInput final : public FileInput {
     return files;
   }
 
+  // Takes over the files that a restart has found again. open() then does nothing.
   void continue_with(LoadedFiles loaded) {
     std::call_once(opened_, [] {});
     if (!loaded.current.file) return;
@@ -84,6 +87,7 @@ class WholeFileInput final : public FileInput {
     if (skipped_ > 0) content_->skip_to(*file_, skipped_);
   }
 
+  // Emits all elements that the parser can make of the bytes that it has.
   asio::awaitable<void> emit_content() {
     const auto next = [this](void* element) { return content_->next(element); };
     co_await source_.emit_all(next);
@@ -92,6 +96,7 @@ class WholeFileInput final : public FileInput {
   asio::awaitable<void> emit_to_end() {
     for (;;) {
       co_await emit_content();
+      // If a worker reads the next block from the file itself, this process need not read it.
       if (content_->skip_in(file_)) continue;
       const auto bytes = file_->read();
       if (bytes.empty() && !content_->reads_ahead()) break;
@@ -116,8 +121,10 @@ class WholeFileInput final : public FileInput {
   std::shared_ptr<FileContent> content_ = std::make_shared<FileContent>(setup_);
   std::deque<std::shared_ptr<FollowedFile>> later_;  // the files that rotations have made between two runs
   std::shared_ptr<FollowedFile> file_;
-  std::uint64_t skipped_ = 0;
+  std::uint64_t skipped_ = 0;        // the bytes at the start that the option from_end leaves out
   std::uint64_t earlier_bytes_ = 0;  // the size of the files before file_
+  // Whether the records reach a total that later runs continue. Snapshots then contain a digest of the bytes that were
+  // read, so that the next run notices if they were edited.
   bool is_added_up_ = false;
   ContentDigest digest_;  // the digest of file_
 };

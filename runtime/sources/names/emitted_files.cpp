@@ -38,6 +38,7 @@ std::uint64_t sample_of(const fs::path& path, std::uint64_t size) {
   return sum.value();
 }
 
+// Saves or loads one row. The rows of an earlier release end before `stays`.
 void transfer_file(SavedState& saved, EmittedFiles::File& file) {
   saved.text(file.name);
   file.stamp.saves_identity(saved);
@@ -98,7 +99,7 @@ void EmittedFiles::note_failure(Row* row) {
   if (unsaved_) unsaved_->keep(count_);
 }
 
-// A folder that is missing may not be mounted yet, so its files are kept.
+// A file is forgotten only if its folder exists, because a missing folder may just not be mounted yet.
 void EmittedFiles::drop_restored() {
   std::erase_if(restored_, [this](const auto& file) {
     const fs::path path = split_->folder() / file.first;
@@ -132,7 +133,8 @@ void EmittedFiles::saves(SavedState& saved) {
     saved.numbers(count_);
   }
   if (!saved.is_loading()) return;
-  // The files that are still there include those that have failed on a worker.
+  // save() appends this flag if an element has failed late, for example on a worker. Any of the files that are still
+  // there may be the failed one, so all of them must stay.
   if (saved.has_more() && saved.flag(false)) {
     for (const std::unique_ptr<Row>& row : loaded) row->change().stays = true;
   }
@@ -167,7 +169,8 @@ void EmittedFiles::save(SavedState& saved) {
   saved.after_commit([unsaved = unsaved_, count = count_] { unsaved->committed(count); });
 }
 
-// `before` is where the file was emitted, and `path` is the same name in the present folder.
+// Compares an emitted file with the file that has its name now. `before` is the path at which the file was emitted, and
+// `path` is the same name in the present folder.
 EmittedFiles::Likeness EmittedFiles::compare(const File& file, const fs::path& before, const fs::path& path) const {
   const auto now = FileStamp::of(path);
   if (!now) return Likeness::kOther;
@@ -185,6 +188,7 @@ EmittedFiles::Likeness EmittedFiles::compare(const File& file, const fs::path& b
 // Finds the loaded files in the present folder, which may have been moved or copied since the snapshot.
 void EmittedFiles::load(SavedState& saved, std::vector<std::unique_ptr<Row>> rows) {
   const fs::path folder = real_path(split_->folder());
+  // The state of an earlier release has no folder, and its names are whole paths.
   const bool is_old_state = folder_.path.empty();
   const bool is_same_folder = !is_old_state && stamp_of_target(folder).is_same_file(folder_.stamp);
   std::vector<fs::path> copies;
@@ -194,6 +198,7 @@ void EmittedFiles::load(SavedState& saved, std::vector<std::unique_ptr<Row>> row
       const fs::path before = !is_old_state ? folder_.path / name : real_path(name.parent_path()) / name.filename();
       const fs::path inside = before.lexically_relative(folder);
       const bool is_inside = !inside.empty() && inside != "." && *inside.begin() != "..";
+      // The file would have this name in the present folder.
       const fs::path guess = is_inside ? inside : last_parts_of(before, split_->parts().size());
       // A file with an absolute name had no copy in the folder of the last run.
       const bool may_have_moved = is_old_state || name.is_relative();

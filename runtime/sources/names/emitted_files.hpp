@@ -24,16 +24,18 @@ namespace penstock::detail {
 class EmittedFiles {
  public:
   struct File {
-    std::string name;    // absolute if it is not in the folder
-    FileStamp stamp;     // taken when the file was emitted
-    bool stays = false;  // the file must not be moved or removed
-    bool has_sample = false;
+    std::string name;         // absolute if it is not in the folder
+    FileStamp stamp;          // taken when the file was emitted
+    bool stays = false;       // move_to and remove must spare the file, for example after a failure
+    bool has_sample = false;  // whether the next two members are set; they recognise a copy
     std::uint64_t sampled_size = 0;
     std::uint64_t sample = 0;  // a checksum of both ends of the first `sampled_size` bytes
   };
   // The file is forgotten when its row is destroyed.
   using Row = SavedTable<File>::Row;
 
+  // `disposal` has the options move_to and remove of filenames(). They move or remove a file after a committed snapshot
+  // has recorded it.
   EmittedFiles(std::filesystem::path pattern, Disposal disposal);
 
   // Returns the row of this file if an earlier run has emitted it, or null.
@@ -55,8 +57,11 @@ class EmittedFiles {
     std::string path;
     FileStamp stamp;
   };
+  // Says how a file in the present folder relates to the emitted file with its name: it is the same file, a copy of it,
+  // or another file, or there is no way to tell.
   enum class Likeness : std::uint8_t { kSame, kCopy, kOther, kUnknown };
 
+  // Returns the name under which a file is saved. It is empty without persist().
   std::string name_of(const std::filesystem::path& path) const;
   Likeness compare(const File& file, const std::filesystem::path& before, const std::filesystem::path& path) const;
   void load(SavedState& saved, std::vector<std::unique_ptr<Row>> rows);
@@ -71,6 +76,7 @@ class EmittedFiles {
   SavedTable<File> rows_;
   // These rows of earlier runs have not been handed out by take_restored().
   std::unordered_map<std::string, std::unique_ptr<Row>> restored_;
+  // Tracks the emitted files that no committed snapshot has yet, and moves or removes them after the commit.
   std::shared_ptr<UnsavedFiles> unsaved_;
 };
 

@@ -1,3 +1,6 @@
+// FileLister reports names to note_listing() and note_change(). note_name() drops the names of files that were emitted.
+// The other names wait in settling_ if there is a settle time, and then in found_, from which next() takes them in
+// sorted order.
 #include "runtime/sources/names/name_finder.hpp"
 
 #include <system_error>
@@ -34,6 +37,8 @@ void NameFinder::look(const Loop& loop) {
   }
 }
 
+// Lists the files for a finder that does not watch. An empty result is an error, unless the folder exists and an
+// earlier run has emitted files.
 void NameFinder::list_once() {
   listed_ = 0;
   lister_.list();
@@ -49,7 +54,8 @@ void NameFinder::list_once() {
   takes_new_files_ = false;
 }
 
-// Whether found_ has a name. It takes one complete file at a time from settling_, so each file is checked at its turn.
+// Returns whether found_ has a name. If found_ is empty, it moves one complete file there from settling_. It moves only
+// one, so that each file is checked just before it is emitted.
 bool NameFinder::has_found() {
   if (!found_.empty() || !settling_) return !found_.empty();
   const RepeatedWarnings::Scope limited(warnings_);
@@ -66,7 +72,7 @@ bool NameFinder::has_found() {
   return !found_.empty();
 }
 
-// The stamp is taken here, so a file that is replaced while it waits is emitted once.
+// A file's identity is read only here. So if a file is replaced while its name waits, that name is emitted only once.
 std::optional<std::string> NameFinder::next() {
   while (has_found()) {
     const std::string folder = found_.begin()->first;
@@ -88,8 +94,8 @@ std::optional<std::string> NameFinder::next() {
   return std::nullopt;
 }
 
-// A pattern that names a folder stands for all files in it. That stays so while the folder is missing.
-// Returns whether the root has changed.
+// The path may name a file, or a folder, which stands for all files in it. If the one has replaced the other on the
+// disk, this function builds the pattern again and returns true. A missing path keeps its last meaning.
 bool NameFinder::choose_root() {
   std::error_code ignored;
   const auto status = std::filesystem::status(path_, ignored);

@@ -1,4 +1,7 @@
-// Finds the paths that filenames() emits: the files that match a pattern, each file once.
+// filenames("in/*.csv") emits the path of each matching file once, and can watch for new files. NameFinder does that
+// work for it: it lists the folders, follows their changes, and remembers which files were emitted.
+//
+// With the option settle_time, a new file first *settles*: SettlingFiles holds it back until it seems complete.
 #pragma once
 
 #include <cstddef>
@@ -24,9 +27,9 @@ namespace penstock::detail {
 class NameFinder final : private FileLister::Listener {
  public:
   struct Options {
-    Disposal disposal;
+    Disposal disposal;  // the options move_to and remove
     std::optional<Duration> settle_time;
-    bool watches = true;
+    bool watches = true;  // whether to look for new files after the first listing
   };
 
   NameFinder(std::filesystem::path pattern, Options options);
@@ -59,7 +62,7 @@ class NameFinder final : private FileLister::Listener {
   using ByName = std::unordered_map<std::string, std::unique_ptr<EmittedFiles::Row>>;
 
   struct Folder {
-    bool complained = false;
+    bool complained = false;  // the last listing has failed, and a warning was logged
     ByName emitted = {};
   };
 
@@ -81,13 +84,13 @@ class NameFinder final : private FileLister::Listener {
   EmittedFiles emitted_;
   EmittedFiles::Row* last_ = nullptr;  // the row of the last next(), until the next look()
   bool has_dropped_restored_ = false;
-  std::string passed_;  // the incomplete file of the last warning
+  std::string passed_;  // the incomplete file that later names have overtaken, as of the last warning
   std::map<std::string, Folder> folders_;
   std::map<std::filesystem::path, std::set<std::string>> found_;  // the names that next() has not returned, by folder
   std::size_t found_count_ = 0;
   std::optional<SettlingFiles> settling_;  // with a settle time, names are here before they are in found_
   TimePoint now_;
-  bool takes_new_files_ = true;
+  bool takes_new_files_ = true;  // false after the only listing of a finder that does not watch
   std::size_t listed_ = 0;
   RepeatedWarnings warnings_;
   FileLister lister_{pattern_, options_.watches || options_.settle_time ? &watch_ : nullptr, *this,

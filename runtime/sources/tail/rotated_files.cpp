@@ -12,13 +12,14 @@ namespace {
 
 namespace fs = std::filesystem;
 
+// A file in the folder of the log whose name begins like that of the log.
 struct Sibling {
   fs::path path;
   FileStamp status;
 };
 
-// Times of change have steps of some milliseconds, so the names may have to decide. Counters such as app.log.2 grow
-// with the age, and dates fall.
+// Orders files by their modification times. These have steps of some milliseconds, so the names decide between equal
+// times. A higher counter means an older file (app.log.2 before app.log.1), and a higher date means a newer one.
 bool is_rotated_earlier(const Sibling& a, const Sibling& b) {
   const auto order = [](const Sibling& of) {
     const std::string name = of.path.filename();
@@ -43,7 +44,8 @@ std::vector<Sibling> siblings_of(const fs::path& log) {
   return siblings;
 }
 
-// Replaces each number after the stem of the log with a 0.
+// Returns the part of a name after the stem of the log, with each number replaced by 0. So app.log.1 and app.log.12
+// both give ".log.0".
 std::string naming_scheme(const fs::path& log, const fs::path& path) {
   std::string scheme;
   for (const char letter : path.filename().native().substr(log.stem().native().size())) {

@@ -1,5 +1,6 @@
-// Searches the folder of a log for the files that its rotation has made. A tail needs them if it has missed a rotation,
-// for example between two runs.
+// A log is *rotated* when a tool renames it or copies and truncates it, so that the lines of app.log end up in
+// app.log.1. A source that has missed a rotation, for example between two runs, must still read these lines. These
+// functions search the folder of the log for such files. Tail, Rotations and saved_files.cpp call them.
 #pragma once
 
 #include <chrono>

@@ -31,10 +31,11 @@ void Rotations::continue_after(std::shared_ptr<FollowedFile> newest) {
   newest_name_ = target();
 }
 
-// A rename between the last change and open() would give the wrong file. So an attempt counts only if no change has
-// touched its files.
+// Each attempt makes a *plan*, which is the list of files to open, and opens them. If a file is renamed between these
+// two steps, its name leads to the wrong file. So the attempt is repeated if a change has touched the plan or the path.
 Rotations::Update Rotations::update(std::size_t most) {
   const auto now = std::chrono::steady_clock::now();
+  // After a long time without an update, whole files may have come and gone unnoticed.
   const bool late = now - updated_ > poll_interval_ + std::chrono::seconds{1};
   take_changes({});
   for (int attempt = 0; attempt < kMaxOpenAttempts && most > 0; ++attempt) {
@@ -124,7 +125,8 @@ void Rotations::follow_links() {
 
 bool Rotations::is_followed(const fs::path& path) const { return std::ranges::find(names_, path) != names_.end(); }
 
-// Finds the new files without the changes of the folder.
+// Makes a plan from the files that the folder has now. update() uses it if the watch has reported no new file, or has
+// lost reports.
 std::vector<Rotations::Arrival> Rotations::search(bool late, Update& update) const {
   std::vector<Arrival> plan;
   std::error_code error;

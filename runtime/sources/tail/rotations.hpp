@@ -1,5 +1,6 @@
-// Finds all files that the path of a log leads to, one after the other, so that a tail misses none when the log is
-// rotated.
+// When a log is rotated, its path leads to a new file: app.log becomes app.log.1, and a new app.log begins. That may
+// happen several times while the reader is busy. Rotations finds and opens each file that the path has led to, in
+// order, so that Tail misses none.
 #pragma once
 
 #include <chrono>
@@ -16,11 +17,11 @@
 namespace penstock::detail {
 
 // Watches the folders of one path, and opens its new files in their order. A file may have been renamed several times
-// before update() is called. The changes of the folder tell its present name. Where changes are missing, the names and
-// times of the files in the folder tell it. Not thread-safe.
+// before update() is called, so the class follows the renames that the kernel reports. If such reports are missing, it
+// deduces the order from the names and times of the files in the folder. Not thread-safe.
 class Rotations {
  public:
-  // The most files that are followed by name only. With more, the folder is searched instead.
+  // The most files that wait to be opened, and whose renames are followed. With more, the folder is searched instead.
   static constexpr std::size_t kMaxArrivals = 1024;
 
   struct Update {
@@ -45,7 +46,7 @@ class Rotations {
   // A file that the path has led to, and that is not open yet.
   struct Arrival {
     std::filesystem::path path;  // empty if the file is gone, or in the middle of a rename
-    std::uint32_t rename = 0;
+    std::uint32_t rename = 0;    // in the middle of a rename, the number that pairs its two reports
   };
 
   bool take_changes(const std::vector<Arrival>& plan);
@@ -64,7 +65,8 @@ class Rotations {
   std::vector<Arrival> arrivals_;
   std::shared_ptr<FollowedFile> newest_;  // stays open, so that no other file gets its id
   std::filesystem::path newest_name_;     // the result of target() when newest_ was opened
-  bool overflowed_ = false;
+  bool overflowed_ = false;  // reports were lost or there were too many arrivals, so the folder must be searched
+  // The time of the last successful update().
   std::chrono::steady_clock::time_point updated_ = std::chrono::steady_clock::now();
 };
 

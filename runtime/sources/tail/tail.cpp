@@ -117,6 +117,7 @@ void Tail::watch_files() {
   rotations_.watch().note_files(files);
 }
 
+// Notes the sizes of the files, so that a later truncation shows how many bytes were lost.
 void Tail::check_sizes() {
   const auto check = [](const Part& part) {
     try {
@@ -156,7 +157,7 @@ bool Tail::read_rotated(TimePoint now) {
   return false;
 }
 
-// Returns false at the end of a file that may still grow.
+// Reads one chunk of the current file. Returns false at the end of a file that may still grow.
 bool Tail::read_current(TimePoint now) {
   std::optional<std::string_view> bytes;
   try {
@@ -195,7 +196,9 @@ bool Tail::append(Part& part, std::string_view bytes, TimePoint now) {
   return true;
 }
 
-// The lines that were not read before the truncation are in the copy, if there is one.
+// Handles a rotation that copies the log and then truncates it. The unread lines are in the copy, if there is one. So
+// the tail finishes the copy, reads any later copies, and then reads the log from its start. `caught_up` says that the
+// tail was at the end of the file shortly before.
 void Tail::continue_after_truncation(bool caught_up) {
   const auto file = current_->file;
   std::vector<Part> parts;
@@ -237,8 +240,9 @@ void Tail::continue_after_truncation(bool caught_up) {
   current_->is_copy = true;
 }
 
-// Decides at the end of the current file whether the next one gets its turn, or else returns the time to wait. An empty
-// new file says nothing: the writer may use the old one until it gets a signal.
+// Runs at the end of the current file. It either moves that file to rotated_, so that the next one can begin, or
+// returns the time to wait. An empty new file is no reason to switch, because the writer may use the old file until it
+// gets a signal. If several files with content are waiting, the tail is behind and switches at once.
 std::optional<Duration> Tail::hand_over(TimePoint now) {
   const auto filled = std::ranges::count_if(waiting_, [](const Part& part) { return part.file->status().size > 0; });
   const bool behind = filled > 1 || waiting_.size() >= kMaxWaiting;
@@ -273,12 +277,14 @@ void Tail::begin_next() {
   handover_.reset();
 }
 
+// Makes next() return the remaining lines of a file, including an unfinished last one.
 void Tail::end_lines(const Part& part) {
   is_switching_ = true;
   part.lines->end();
   lines_ = part.lines;
 }
 
+// Queues an error about lost lines, which next() throws.
 void Tail::report_gap(const std::string& text) {
   errors_.push_back(std::make_exception_ptr(Unavailable(setup_.subject() + ": " + text)));
 }

@@ -1,4 +1,7 @@
-// Reads the elements of a log that grows and is rotated, for the option tail. tail_input.cpp drives it.
+// With the option tail, a source follows a log like `tail -F`. When the log is rotated (app.log becomes app.log.1, and
+// a new app.log begins), the source must finish the old file before it reads the new one. Tail does that, and reports
+// the lines that a rotation has made it lose. It does not wait for new lines: tail_input.cpp calls it, and does the
+// waiting.
 #pragma once
 
 #include <chrono>
@@ -17,17 +20,19 @@
 
 namespace penstock::detail {
 
-// Keeps the files of one log open, each with its own parser. A file first waits for its turn, then is the current one,
-// and then is rotated. A rotated file stays open for writers that have not switched yet.
+// Keeps the files of one log open, each with its own parser. A file is first *waiting* while older files are read, then
+// it is the *current* one, and then it is *rotated*. A rotated file is still read, because some writers may not have
+// switched to the new file yet.
 //
 // Call next() until it finds nothing, then read(). Not thread-safe.
 class Tail {
  public:
-  static constexpr std::size_t kMaxWaiting = 64;  // open files; further ones are followed by name
-  static constexpr std::size_t kMaxRotated = 4;
+  static constexpr std::size_t kMaxWaiting = 64;  // open files; Rotations keeps only the names of further ones
+  static constexpr std::size_t kMaxRotated = 4;   // with more, the one that was quiet longest is closed
   // A rotated file that was deleted is closed after this time without new bytes, to free its disk space.
   static constexpr Duration kKeepDeleted = std::chrono::seconds{5};
-  // The next file gets its turn when the current one has been quiet for the poll interval, or for this time.
+  // The next file becomes current when the current one has been quiet for the poll interval or for this time, whichever
+  // is shorter.
   static constexpr Duration kLongestQuiet = std::chrono::seconds{1};
   // After this time, the next file gets its turn even if the current one is still written.
   static constexpr Duration kLongestHandover = std::chrono::seconds{5};
@@ -69,8 +74,8 @@ class Tail {
   bool is_switching() const { return is_switching_; }
   // Whether a newer file has lines, which wait until the rotated one is quiet.
   bool has_unread_files() const;
-  // Returns a function that says when next() has returned all elements that the files have now. The function may miss
-  // the end of the input.
+  // Returns a function that says whether next() has returned all elements that the files have now. The function may
+  // still return false at the end of the input, so the caller also needs a test of whether the source has caught up.
   std::function<bool()> present_bytes() const;
 
  private:
@@ -78,7 +83,7 @@ class Tail {
   struct Part {
     std::shared_ptr<FollowedFile> file;
     std::shared_ptr<FileContent> lines = {};  // null while the file waits
-    bool is_copy = false;                     // a copy does not grow
+    bool is_copy = false;                     // a rotation has copied the log to this file, which cannot grow
     bool needs_pause = false;                 // the file has got bytes since its parser was last told to pause
     TimePoint last_read = {};
     std::optional<TimePoint> at_end = {};  // the time of the last read, if that found nothing
@@ -105,10 +110,10 @@ class Tail {
   std::optional<TimePoint> handover_;   // since when a waiting file has content
   std::optional<FileStamp> skipped_;    // the file whose existing lines the option from_end has yet to skip
   std::deque<std::exception_ptr> errors_;
-  std::size_t missed_ = 0;
-  bool maybe_missed_ = false;
-  std::string complaint_;
-  bool complained_ = false;
+  std::size_t missed_ = 0;     // files that could not be opened; next() reports them
+  bool maybe_missed_ = false;  // files may have come and gone unnoticed; next() reports that
+  std::string complaint_;      // why the file at the path cannot be opened
+  bool complained_ = false;    // next() has thrown complaint_
   bool is_switching_ = false;
 };
 

@@ -1,5 +1,6 @@
-// Decompresses a file that arrives in chunks. The component `formats` implements it, so that the runtime needs neither
-// zlib nor zstd.
+// Lets sources read files that are compressed with gzip or zstd. FileContent passes the chunks of such a file through a
+// Decompressor before it parses them. The library penstock::formats implements the interface, so that the runtime needs
+// neither zlib nor zstd.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +14,8 @@ enum class Compression : std::uint8_t { kGzip, kZstd };
 class Decompressor {
  public:
   virtual ~Decompressor() = default;
-  // Takes bytes from the start of `input`, and returns at most 64 KiB, which are valid until the next call. If it does
-  // neither, it needs more input. Throws Error if the data is damaged.
+  // Removes bytes from the start of `input`, and returns at most 64 KiB of output, which are valid until the next call.
+  // If it neither removes nor returns any byte, it needs more input. Throws Error if the data is damaged.
   virtual std::string_view take(std::string_view& input) = 0;
   // Whether the file may end here.
   virtual bool is_complete() const = 0;

@@ -1,3 +1,9 @@
+// Appended bytes wait in input_. feed() passes them through the decompressor, if there is one, and through ahead_ to
+// the parser.
+//
+// Elements are left out in two ways. *Skipping* leaves out all elements before an offset in the file, for the option
+// from_end. *Dropping* leaves out a number of elements, for example after a restart in a compressed file, where parsing
+// cannot begin at an offset.
 #include "runtime/sources/text/file_content.hpp"
 
 #include <algorithm>
@@ -26,7 +32,7 @@ const Magic* magic_of(std::string_view start) {
 
 }  // namespace
 
-// A zero is a part of a line end in UTF-16.
+// A zero byte counts as a line end too, because line ends in UTF-16 contain one.
 bool is_within_a_line(const FileSetup& setup, const FollowedFile& file, std::uint64_t position) {
   if (position == 0 || !setup.make_parser) return false;
   const std::string around = file.bytes_at(position - 1, 2);
@@ -121,7 +127,8 @@ Found FileContent::next(void* element) {
   }
 }
 
-// Elements that are dropped are parsed too, because the parser may learn from them.
+// Fills `element` with the next element that is not dropped. Returns false if the parser needs more bytes. Dropped
+// elements are parsed too, because they may change how the parser reads later ones.
 bool FileContent::take(void* element) {
   for (;; --to_drop_, setup_.renew(element)) {
     try {
@@ -130,7 +137,8 @@ bool FileContent::take(void* element) {
       ++bookmark_.taken;
       return true;
     } catch (const UnreadableFile&) {
-      // If the position were a count of elements, the next run would refuse the option that the error asks for.
+      // kRefused keeps the position in bytes. The error may ask the user to change an option, and the next run would
+      // refuse that change if the saved position were a count of elements.
       if (!parser_->division().empty()) form_ = Form::kRefused;
       throw;
     } catch (const Error&) {

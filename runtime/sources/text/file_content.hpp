@@ -1,5 +1,6 @@
-// Passes the bytes of one file to its parser. It decompresses them, skips those that the option from_end leaves out,
-// and lets workers parse blocks of them. So no parser has to know about these things.
+// Stands between a source that reads a file and the parser of its format, and does the work that all formats share. It
+// decompresses the bytes, skips those that the option from_end leaves out, lets workers parse blocks of them, and keeps
+// the position for snapshots. Whole files, tails, pipes and folders all use one FileContent for each file.
 #pragma once
 
 #include <cstddef>
@@ -30,6 +31,8 @@ class FileContent {
   // unfinished at this position is returned once the writer has continued it.
   void skip_to(FollowedFile& file, std::uint64_t position);
 
+  // The next functions work like those of FileParser and BatchReader. next() may also return the results of a block
+  // that a worker has processed.
   void append(std::string_view bytes);
   void pause() { is_paused_ = true; }
   void end() { is_ending_ = true; }
@@ -44,7 +47,8 @@ class FileContent {
     parser_->advance(records);
     bookmark_.taken += records;
   }
-  // Whether bytes wait until they fill a block for a worker. Then flush() makes next() continue without more bytes.
+  // Whether appended bytes are waiting for more bytes to fill a block for a worker. If no more bytes are available,
+  // call flush(), so that next() continues without them.
   bool reads_ahead() const { return ahead_.is_open(); }
   void flush() { is_flushing_ = true; }
   // Gives a worker the next bytes of the file without reading them, instead of append(). Returns false if it cannot.
@@ -52,8 +56,9 @@ class FileContent {
   bool skip_in(const std::shared_ptr<FollowedFile>& file) {
     return !decompressor_ && used_ == input_.size() && form_ == Form::kKnown && ahead_.skip_in(file);
   }
-  // The number of appended bytes that are not yet part of an element. For a compressed or converted file, the number
-  // lacks those that the parser has.
+  // The number of appended bytes that are not yet part of an element. For a compressed or converted file, it does not
+  // include the bytes that the parser has already got. A file is *converted* if its text is not UTF-8, but for example
+  // UTF-16.
   std::uint64_t unparsed_bytes() const;
 
   // A position for another run, which starts to parse at `offset`, and drops `taken` elements. `taken` is 0 unless the
@@ -87,21 +92,21 @@ class FileContent {
 
   const FileSetup& setup_;
   const std::unique_ptr<FileParser> parser_;
-  TextBlocks ahead_{setup_, *parser_};
+  TextBlocks ahead_{setup_, *parser_};  // passes the bytes to the parser, or in blocks to workers
   std::unique_ptr<Decompressor> decompressor_;
-  std::exception_ptr corruption_;  // is thrown after the bytes that were read ahead
+  std::exception_ptr corruption_;  // an error of decompression; thrown after the bytes before it were parsed
   Form form_ = Form::kUnknown;
   std::string input_;
   std::size_t used_ = 0;       // the bytes of input_ that were passed on
   std::uint64_t to_skip_ = 0;  // the bytes of the file that are still to be skipped
   bool is_skipping_ = false;
-  bool only_skipped_ = false;
+  bool only_skipped_ = false;  // the parser has got only skipped bytes, so its unfinished element must not be emitted
   bool is_paused_ = false;
   bool is_flushing_ = false;
   bool is_ending_ = false;
   Bookmark bookmark_;
   OriginMaker origins_;
-  std::uint64_t to_drop_ = 0;
+  std::uint64_t to_drop_ = 0;  // the elements that are still to be parsed and dropped
 };
 
 // Whether the file is plain text, and has no line end just before or after this position.

@@ -21,7 +21,7 @@ QuietParsing::~QuietParsing() { counted_warnings = nullptr; }
 RepeatedWarnings::Scope::Scope(RepeatedWarnings& warnings) { repeated_warnings = &warnings; }
 RepeatedWarnings::Scope::~Scope() { repeated_warnings = nullptr; }
 
-// The kind of a warning is its start, without the path and without numbers.
+// Warnings are of the same kind if they begin alike, once the path and all digits are removed.
 void RepeatedWarnings::warn(const std::string& text) {
   constexpr std::size_t kBytesOfKind = 60;
   if (const auto now = std::chrono::steady_clock::now(); now >= until_) {

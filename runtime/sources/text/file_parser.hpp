@@ -1,5 +1,8 @@
-// The interface of a text format, such as lines, CSV or JSON Lines: a parser makes elements of the bytes of one file.
-// This file also has the functions with which parsers and sources warn of their input.
+// Sources read all text formats, such as lines, CSV and JSON Lines, with the same code. Each format only implements a
+// FileParser, which makes elements of the bytes of one file. FileContent owns the parser and feeds it.
+//
+// This file also has warn_of_input(), with which parsers and sources log warnings, and two classes that limit these
+// warnings.
 #pragma once
 
 #include <chrono>
@@ -24,8 +27,11 @@ class UnreadableFile : public Error {
   bool is_outage() const override { return true; }
 };
 
-// Gets the decompressed bytes of one file in chunks of any size. After each other call, call next() until it returns
-// false. Its notes are the state with which another parser continues in the middle of the file. Not thread-safe.
+// Gets the decompressed bytes of one file in chunks of any size. After each call of append(), pause() or end(), call
+// next() until it returns false. Not thread-safe.
+//
+// The *notes* of a parser are a text with the state that another parser needs to continue in the middle of the file,
+// such as the number of the line.
 class FileParser : public BatchReader {
  public:
   virtual ~FileParser() = default;
@@ -76,7 +82,7 @@ class FileParser : public BatchReader {
 
   // Prepares a new parser for a block, with the notes of block_start().
   virtual void begin_block(std::string_view notes) { resume(notes); }
-  // How far the parser of a block has come.
+  // How far the parser of a block has come: the appended bytes that it has not used yet, and its count of lines.
   struct Progress {
     std::size_t unused_bytes;
     std::uint64_t lines;

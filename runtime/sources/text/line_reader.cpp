@@ -1,3 +1,5 @@
+// The notes with which another parser continues (see FileParser) are "line N", where N is the number of the next line.
+// They are "skips" while the reader is discarding the rest of a line.
 #include "runtime/sources/text/line_reader.hpp"
 
 #include <utility>
@@ -17,6 +19,7 @@ bool LineReader::skip_to(FollowedFile& file, std::uint64_t size) {
   file.go_to(0);
   if (size > kLookBackBytes + TextDecoder::kStartBytes) {
     if (decoder_) {
+      // Only the first bytes of the file show its encoding, so the decoder gets them before the jump.
       decoder_->decode(file.read(TextDecoder::kStartBytes));
       decoder_->drop_pending();
     }

@@ -57,13 +57,13 @@ class LineReader final : public FileParser {
   void drop_lines();
   void count_lines(std::uint64_t lines) { line_ += line_ > 0 ? lines : 0; }
 
-  std::optional<TextDecoder> decoder_;
+  std::optional<TextDecoder> decoder_;  // empty if the format has a delimiter
   LineSplitter splitter_;
   PeekedLines lines_;
-  std::optional<char> record_end_;
-  std::uint64_t line_ = 1;  // 0 after it has skipped lines without counting them
-  bool ending_ = false;
-  bool only_skipped_ = false;  // whether all bytes came from skip_to()
+  std::optional<char> record_end_;  // the delimiter, if it is a single byte
+  std::uint64_t line_ = 1;          // the number of the next line, or 0 after lines were skipped without counting
+  bool ending_ = false;             // end() was called, so next() also returns an unfinished line
+  bool only_skipped_ = false;       // whether all bytes came from skip_to()
 };
 
 }  // namespace penstock::detail

@@ -1,4 +1,6 @@
-// Finds the lines of a RecordBatch, for a parser whose records are lines.
+// BatchReader::peek() fills many records at once without consuming them, and advance() later consumes some of them. A
+// parser with one record in each line must remember between these two calls where the lines end. The parsers of
+// from_textfile() and from_jsonl() use PeekedLines for that.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +13,8 @@ namespace penstock::detail {
 // are used. Not thread-safe.
 class PeekedLines {
  public:
-  // Finds the first complete lines, and returns their number. It stops before a line of more than `max_bytes`.
+  // Finds up to `most` complete lines at the start of the text, and returns their number. Each ends with the byte
+  // `end`. It stops before a line of more than `max_bytes`.
   std::size_t find(std::string_view text, char end, std::size_t max_bytes, std::size_t most) {
     text_ = text.substr(0, kMostBytes);
     starts_.assign(1, 0);
@@ -29,7 +32,7 @@ class PeekedLines {
     return {text_.data() + starts_[line], starts_[line + 1] - starts_[line] - 1};
   }
 
-  // Passes this number of further lines, and returns their size in bytes.
+  // Marks this number of further lines as consumed, and returns their size in bytes.
   std::size_t pass(std::size_t lines) {
     passed_ += lines;
     return starts_[passed_] - starts_[passed_ - lines];
@@ -40,7 +43,7 @@ class PeekedLines {
   static constexpr std::size_t kMostBytes = std::size_t{64} << 10;
 
   std::string_view text_;
-  std::vector<std::size_t> starts_ = {0};
+  std::vector<std::size_t> starts_ = {0};  // the offset of each line, and the offset after the last one
   std::size_t passed_ = 0;
 };
 

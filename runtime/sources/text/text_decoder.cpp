@@ -26,6 +26,8 @@ constexpr std::array<ByteOrderMark, 5> kByteOrderMarks{{{{"\xEF\xBB\xBF", 3}, 1,
 
 enum class Resembles : std::uint8_t { kNo, kSoFar, kYes };
 
+// Says whether a text without a byte order mark begins like UTF-16, with a zero in every second byte. kSoFar means that
+// the text is too short to tell.
 Resembles resembles_utf16(std::string_view start, bool big_endian) {
   if (start == "\n") return Resembles::kNo;  // a tail must not hold back an empty first line
   const std::size_t high = big_endian ? 0 : 1;

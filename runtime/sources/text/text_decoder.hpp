@@ -1,4 +1,5 @@
-// Converts the bytes of a text file, which arrive in chunks, to UTF-8.
+// The parsers of text formats understand only UTF-8, but a file may be in UTF-16 or UTF-32. They pass its chunks
+// through a TextDecoder, which detects the encoding and converts the text to UTF-8.
 #pragma once
 
 #include <cstddef>
@@ -28,6 +29,7 @@ class TextDecoder {
   void drop_pending() { pending_.clear(); }
   // Whether it passes all further bytes on unchanged.
   bool is_plain() const { return encoding_ && encoding_->unit_bytes == 1; }
+  // Turns the detection and the conversion off, for a parser that continues in the middle of a UTF-8 file.
   void set_plain() {
     encoding_ = Encoding{1, false};
     pending_.clear();
@@ -35,7 +37,7 @@ class TextDecoder {
 
  private:
   struct Encoding {
-    std::size_t unit_bytes;
+    std::size_t unit_bytes;  // 1 for UTF-8, 2 for UTF-16, and 4 for UTF-32
     bool big_endian;
   };
 
@@ -44,7 +46,7 @@ class TextDecoder {
   char32_t unit_at(std::size_t at) const;
 
   std::optional<Encoding> encoding_;
-  std::string pending_;
+  std::string pending_;  // the input that is not converted yet
   std::string text_;
 };
 

@@ -14,7 +14,8 @@ namespace {
 
 constexpr std::array<std::string_view, 5> kWordsOfReadiness{"unknown", "refused", "waiting", "ready", "paused"};
 
-// A new shard reads all former states with the types of the first one.
+// Returns a checksum of the names and types of the stored nodes. All shards must have the same one, because a new shard
+// reads the states of all former shards with the types of the first.
 std::string checksum_of_nodes(const FileHeader& header) {
   std::uint64_t sum = 0;
   for (const FileNodeHeader& node : header.nodes) {
@@ -25,7 +26,7 @@ std::string checksum_of_nodes(const FileHeader& header) {
   return std::to_string(sum);
 }
 
-// The result follows the words "shard N" in a message.
+// Returns why a shard delays the change, or an empty text. The result follows the words "shard N" in a message.
 std::string delay_of_shard(const ShardStanding& shard) {
   if (shard.readiness.kind == Readiness::Kind::kWaiting) return ": " + shard.readiness.detail;
   if (shard.has_mail) return " has mail to read";

@@ -1,8 +1,11 @@
-// Decides when the number of shards can change.
+// `penstock state reshard` changes the number of shards of a job, and the new shards continue from the last snapshots
+// of the old ones. This file decides when that is safe. Each shard saves its Readiness with each snapshot, and the
+// store in PostgreSQL passes the readiness of all shards to judge_shards().
 //
-// Mail leaves and arrives in the transactions of snapshots. So while there is no mail, the last snapshots of all shards
-// are one consistent state, whatever their copies do next. If no node in them holds elements, new shards can continue
-// from them. The copies pause their sources only to reach that moment, so each of them may die at any time.
+// Mail, the elements that exchange() sends between shards, leaves and arrives in the transactions of snapshots. So
+// while there is no mail, the last snapshots of all shards are one consistent state, whatever their copies do next. If
+// no node in them holds elements, new shards can continue from them. The copies pause their sources only to reach that
+// moment, so each of them may die at any time.
 #pragma once
 
 #include <chrono>
@@ -24,10 +27,10 @@ struct SnapshotContent;
 // each snapshot.
 struct Readiness {
   enum class Kind : std::uint8_t {
-    kUnknown,
-    kRefused,
-    kWaiting,
-    kReady,
+    kUnknown,  // No program has saved an answer.
+    kRefused,  // The graph has a lasting obstacle.
+    kWaiting,  // The snapshot has a temporary obstacle, such as elements in flight.
+    kReady,    // New shards could continue from the snapshot, but the sources still run.
     // The snapshot is ready, and the sources are paused.
     kPaused,
   };
@@ -37,15 +40,16 @@ struct Readiness {
   static Readiness of_text(std::string_view text);
 
   Kind kind = Kind::kUnknown;
-  std::size_t most_shards = 0;
+  std::size_t most_shards = 0;  // The job can have at most this many shards.
   // The detail is the reason for a refusal or a wait, and otherwise a checksum of the nodes.
   std::string detail = {};
 };
 
-// Returns a function, because the answer can improve when the rows of the snapshot's outboxes have arrived. Any thread
-// may call that function.
+// Judges a snapshot. The result is a function, because the answer can improve later, when the rows of the snapshot's
+// outboxes have arrived. Any thread may call that function.
 std::function<Readiness()> readiness_of(const FileHeader& header, const SnapshotContent& snapshot);
-// Returns a message that begins with the quoted name of the node.
+// Returns the refusal for a node whose keys are not those of the exchange before it. It begins with the quoted name of
+// the node.
 std::string refusal_of_stray_keys(const std::string& node);
 
 // The facts about one shard that decide whether the number of shards can change.
@@ -55,7 +59,8 @@ struct ShardStanding {
   // The shard has mail that it has not read.
   bool has_mail = false;
 };
-// The decision about all shards. The change can happen now if both texts are empty.
+// The decision about all shards. A refusal says why the change is impossible, and a delay says why it must wait. The
+// change can happen now if both texts are empty.
 struct ReshardVerdict {
   std::string refusal = {};
   std::string delay = {};
@@ -71,17 +76,18 @@ struct ReshardRequest {
   bool is_forced = false;
   // With the timeout 0, the command returns at once and leaves the rest to the copies.
   std::chrono::nanoseconds timeout = {};
+  // While the command waits, it calls this function with the reason.
   std::function<void(const std::string& delay)> tell = {};
 };
 // The result of `penstock state reshard`.
 struct ReshardResult {
   // The state has this many shards now.
   std::size_t shards;
-  bool is_pending = false;
+  bool is_pending = false;  // A requested change has not happened yet.
 };
 
-// A store tells its graph here that a change of the number of shards waits for it. The store may set the order before
-// the graph watches it, and may withdraw it. The class is thread-safe.
+// Through this object, a store asks its graph to *drain*: to pause its sources, so that the number of shards can
+// change. The store may set the order before the graph watches it, and may withdraw it. The class is thread-safe.
 class DrainOrder {
  public:
   void set(bool must_drain);

@@ -1,3 +1,5 @@
+// Besides reshard_spec.hpp, this file implements the functions of SavedState, SavesCall and shard_keys.hpp that concern
+// a change of the number of shards.
 #include "runtime/state/reshard/reshard_spec.hpp"
 
 #include <algorithm>
@@ -29,7 +31,7 @@ void KeyPlacement::note_changed(std::uint64_t hash) {
   is_in_doubt = false;
 }
 
-// If one exchange feeds another, both may be delivering.
+// If one exchange feeds another, both may be delivering at once. The hash is then ambiguous, so none is returned.
 std::optional<std::uint64_t> KeyPlacement::route() const {
   const auto delivers = [](const auto& each) { return each->hash.has_value(); };
   if (!is_direct || std::ranges::count_if(routes, delivers) != 1) return std::nullopt;
@@ -55,6 +57,8 @@ void delay_reshard(SavedState& saved, const char* why) {
   if (saved.is_saving()) SavesCall::of(saved).changes->obstacle.delay = why;
 }
 
+// During a reshard, a key of another shard marks its row as foreign, so that the node skips it. At any other time, such
+// a key is stray.
 void SavesCall::note_row_key(std::uint64_t hash) {
   row_hash = hash;
   if (in != nullptr) state.placement->note_loaded(hash);
@@ -70,7 +74,8 @@ void SavedState::divides_by(detail::KeyHash hash) {
   if (call_.is_describing()) call_.state.spec.reshard.key_hash = hash;
 }
 
-// An element whose key function throws will fail, and must do so in only one shard.
+// If the key function throws, the row has no hash. Its element will fail later, and must fail in only one shard, so
+// shard 0 takes the row.
 void SavedState::row_key(absl::FunctionRef<std::uint64_t()> hash) {
   if (!call_.state.placement) return;
   try {

@@ -1,4 +1,9 @@
-// Describes how the state of one node gets from the former shards to the new ones, when their number changes.
+// A *reshard* changes the number of shards of a job, so the states of the former shards must be divided among the new
+// ones. Each node says in saves() how that can be done for its state (ReshardMode). A node with keys, for example, lets
+// each new shard take the rows whose keys hash to it.
+//
+// That works only if the exchange() before the node routes the elements by the same key. KeyPlacement checks this while
+// the job runs. A key that the exchange would not have sent to this node is a *stray* key.
 #pragma once
 
 #include <atomic>
@@ -15,7 +20,7 @@ namespace penstock::detail {
 
 // The flags of a stored node have these numbers, so the order must not change.
 enum class ReshardMode : std::uint8_t {
-  kRefused,
+  kRefused,  // The state cannot be divided.
   // The node runs empty before the change, and starts empty after it.
   kNothing,
   // Each shard takes the rows of its keys.
@@ -28,8 +33,8 @@ enum class ReshardMode : std::uint8_t {
   kOnlyFirst
 };
 
-// The keys that have passed an exchange in a graph with one shard. It may wrongly report a key as seen, but never
-// forgets one.
+// The keys that have passed an exchange in a graph with one shard, as a set of bits like a Bloom filter. It may wrongly
+// report a key as seen, but never forgets one.
 struct RoutedKeys {
   static constexpr std::size_t kWordsOfSeen = std::size_t{1} << 18;
 
@@ -45,24 +50,27 @@ struct RoutedKeys {
 
 // Finds out whether the keys of a node are those of the exchange before it. Use it on the node's thread.
 //
-// With several shards, a key that belongs to another shard proves that they are not. One shard has all keys, so it
-// compares the keys of some rows with those of the elements that have changed them. After a queue or another state, it
-// can only tell whether most of its keys have passed the exchange. The others may be of elements that an earlier run
-// has left in between.
+// With several shards, any key that belongs to another shard is stray. With one shard, all keys belong to it, so it
+// needs other tests. If the exchange delivers directly to the node, the keys of some changed rows are compared with the
+// keys of the elements that have changed them. If a node in between stores elements, the class can only tell whether
+// most keys of the node have passed the exchange. It tolerates the others, which may be from elements that an earlier
+// run has left in between.
 struct KeyPlacement {
   // Returns the hash of the element that an exchange is delivering to the node.
   std::optional<std::uint64_t> route() const;
+  // These take the hash of the key of a row that is loaded, or that has changed.
   void note_loaded(std::uint64_t hash);
   void note_changed(std::uint64_t hash);
   bool is_wrong() const { return has_stray_key || is_in_doubt || seen_minus_unseen < 0; }
 
-  // Only a graph with one shard has routes.
+  // There is one entry for each exchange before the node, but only in a graph with one shard.
   std::vector<std::shared_ptr<RoutedKeys>> routes;
   // No node between the exchanges and this one stores elements.
   bool is_direct = false;
+  // The number of rows whose keys have passed an exchange, minus the number of the other rows.
   std::int64_t seen_minus_unseen = 0;
   bool has_stray_key = false;
-  // No run has found the loaded keys right, and this one has not compared any key yet.
+  // No earlier run has confirmed the loaded keys, and this run has not compared any key yet.
   bool is_in_doubt = false;
   // A reshard has divided the rows by their keys, so the elements of a stray key would miss their state.
   bool was_divided = false;

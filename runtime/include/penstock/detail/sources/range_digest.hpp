@@ -1,4 +1,9 @@
-// A checksum of the elements that from_iterable() has emitted, so that a restart notices another range.
+// With persist(), from_iterable() saves how many elements it has emitted, and the next run skips that many. That is
+// right only if the range still begins with the same elements. So the source also saves a checksum of them, the
+// *digest*, and the next run compares it with its own range.
+//
+// If a range computes its elements, they may be costly and very many. Its digest is then *sampled*: it covers only the
+// elements at the indexes 0 to 16, 32, 64, 128 and so on.
 #pragma once
 
 #include <bit>
@@ -12,18 +17,18 @@
 
 namespace penstock::detail {
 
-// Returns the first index from this one on that is small or a power of two. A sampled digest has only the elements at
-// such indexes.
+// Returns the first index from this one on that a sampled digest covers.
 constexpr std::uint64_t next_sample(std::uint64_t index) {
   return index <= 16 || index > std::uint64_t{1} << 63U ? index : std::bit_ceil(index);
 }
 
+// This is true for std::views::iota, which computes the same elements in each run.
 template <class Range>
 inline constexpr bool kIsIota = false;
 template <class First, class Bound>
 inline constexpr bool kIsIota<std::ranges::iota_view<First, Bound>> = true;
 
-// Hashes elements in their order, and ignores those that it cannot read or encode. The state file has its value, so the
+// Hashes elements in their order, and ignores those that it cannot read or encode. State files contain the hash, so the
 // arithmetic must not change. Not thread-safe.
 class RangeDigest {
  public:
@@ -65,8 +70,8 @@ class RangeDigest {
     }
   }
 
-  // Saves or checks the digest. Before loading, add the first `count` elements again. Throws Error if they differ from
-  // the saved ones. If they `may_vary`, it only logs that.
+  // Saves the digest, or compares it with the saved one. Before loading, add the first `count` elements again. If they
+  // differ from the saved ones, it throws Error. With `may_vary`, it only logs the difference.
   void saves(SavedState& saved, const std::string& kind, std::uint64_t count, bool may_vary);
 
  private:

@@ -1,5 +1,8 @@
-// Lets a reader of files fill many records in one call, which is faster than one call for each. BatchReader at the end
-// of this file is the interface of such a reader.
+// Lets a reader of files fill many records in one call, which is faster than one call for each. The source owns a
+// RecordBatch, and the parser implements BatchReader, at the end of this file. The source calls peek() to fill the
+// batch, and advance() for the records that it has used.
+//
+// This fast path handles only ordinary records. It stops before an *unusual* one, such as a record that fails or warns.
 #pragma once
 
 #include <algorithm>
@@ -41,8 +44,8 @@ class RecordBatch {
   // ---- for readers
 
   void set_first_line(std::uint64_t line) { first_line_ = line; }
-  // The number of records that a reader should try. It shrinks if many are unusual, because the work after such a
-  // record is lost.
+  // The number of records that a reader should try. It shrinks if unusual records often cut the batch, because the work
+  // on the records after the cut is wasted. It grows again while batches are filled completely.
   std::size_t room() const { return room_; }
   // Replaces all records with `count` records that have their default values.
   RecordSpan fresh(std::size_t count) {
@@ -61,9 +64,11 @@ class RecordBatch {
   }
 
  private:
-  // A string that is used again keeps its memory. Without a limit, each would grow to the longest text of its column.
+  // The array is allocated again after this many uses. A string that is used again keeps its memory, so without a limit
+  // each string would grow to the longest text of its column.
   static constexpr unsigned kMostUses = 32;
 
+  // Returns an array of `count` default records. With `reuses`, it may reset the present array instead of allocating.
   virtual void* renew(std::size_t count, bool reuses) = 0;
 
   RecordSpan records_;

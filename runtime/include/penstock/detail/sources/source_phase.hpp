@@ -1,5 +1,8 @@
-// Decides how the coroutine of a source starts and stops. It is a pure state machine, so tests can try each event in
-// each phase. CoroutineNode reports the events to handle(), and carries out the action that it returns.
+// A source cannot always stop at once. It may first have to reach a position that a snapshot can save, or to emit
+// elements that it has already accepted from a peer. This file decides how the coroutine of a source starts and stops.
+//
+// It is a pure state machine, so tests can try each event in each phase. CoroutineNode reports the events to handle(),
+// and carries out the action that handle() returns.
 #pragma once
 
 #include <cstdint>
@@ -11,28 +14,28 @@ enum class SourcePhase : std::uint8_t {
   kRunning,
   kSeekingPosition,  // the source was stopped, and emits until its next position()
   kFinishing,        // the source was stopped, and emits the elements that it has accepted
-  kCancelled,
-  kWindingDown,  // the source emits nothing more, and waits for its last tokens
+  kCancelled,        // the coroutine was cancelled, and has not returned yet
+  kWindingDown,      // the source emits nothing more, and waits for its last tokens
 };
 
 enum class SourceEvent : std::uint8_t {
   kStart,
-  kStopBeforePosition,  // a stop while the position does not cover the last element
-  kStopWithBacklog,     // a stop of a source that has on_stop, while a node downstream listens
+  kStopBeforePosition,  // a stop while the last position() does not cover the last element
+  kStopWithBacklog,     // a stop of a source that has an on_stop function, while a node downstream listens
   kCancel,              // any other stop
-  kWindDown,            // the coroutine calls wind_down()
+  kWindDown,            // the coroutine calls wind_down() to wait for its tokens
   kReturn,              // the coroutine has ended, possibly with an exception
 };
 
 enum class SourceAction : std::uint8_t {
   kNone,
-  kSpawn,
-  kHurry,  // emit() no longer waits for deliveries
-  kCallOnStop,
+  kSpawn,       // start the coroutine
+  kHurry,       // emit() no longer waits for deliveries
+  kCallOnStop,  // call the source's on_stop function, which stops accepting input
   kCancel,
   kGiveUp,     // the source has failed, so only a later start() runs it again
-  kEndStream,  // the coroutine has ended without a stop
-  kEndRun,     // the stream stays open for the next start()
+  kEndStream,  // end the stream, because the coroutine has ended by itself
+  kEndRun,     // leave the stream open for the next start()
 };
 
 struct SourceStep {
@@ -41,6 +44,7 @@ struct SourceStep {
   bool operator==(const SourceStep&) const = default;
 };
 
+// Returns the next phase, and the action that the node must carry out.
 constexpr SourceStep handle(SourcePhase phase, SourceEvent event) {
   using Phase = SourcePhase;
   using Action = SourceAction;

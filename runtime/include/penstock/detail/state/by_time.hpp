@@ -1,4 +1,6 @@
-// Entries in the order of their event times, and then of their arrival. Snapshots contain only the new ones.
+// Nodes such as as_of() and keyed_process() store elements until the watermark passes their time, and then process them
+// in the order of event time. ByEventTime is the queue for that. Equal times keep the order of their arrival. Each
+// snapshot writes only the entries that have been added or removed since the last one.
 #pragma once
 
 #include <cstddef>
@@ -12,8 +14,8 @@
 
 namespace penstock::detail {
 
-// Refers to a value in Slabs from a SortedRuns. Only the time is compared, so equal times keep the order of their
-// arrival.
+// An entry of a sorted index: the time of a value, and the id under which a Slabs container stores it. Only the time is
+// compared, so equal times keep the order of their arrival.
 struct TimedId {
   bool operator<(const TimedId& other) const { return time < other.time; }
 
@@ -30,7 +32,7 @@ struct Timed {
 
 // A priority queue for the elements that wait in a node. An entry never changes, so a snapshot saves it once, as a row
 // that begins with its time. Rows are loaded in the order of their arrival, so equal times keep their order across
-// runs. If the rows have keys, a new shard loads only its own.
+// runs. If the rows have keys and the number of shards has changed, each shard loads only the rows of its own keys.
 template <class Item>
 class ByEventTime {
  public:
@@ -78,8 +80,8 @@ class ByEventTime {
     SlabId id;
   };
 
-  SavedTable<Timed<Item>> rows_;
-  Items items_;
+  SavedTable<Timed<Item>> rows_;  // tracks the changes for snapshots
+  Items items_;                   // owns the entries
   SortedRuns<TimedId> order_;
 };
 

@@ -1,4 +1,6 @@
-// The variant of KeyedState that has any number of values for each key, such as sessions or the elements of a join.
+// The container for a node that has any number of values for each key, such as the sessions of a user or the stored
+// elements of interval_join(). Each value is a *row*, and a snapshot writes only the rows that have changed.
+// keyed_state.hpp has the container with one value for each key.
 #pragma once
 
 #include <utility>
@@ -10,13 +12,14 @@
 
 namespace penstock::detail {
 
-// The keys of one or more GroupedStates. A Group is the node's index of the rows of one key, and is not saved.
+// Maps each key to its *group*, which is the node's own index of the rows with that key, such as a list of their ids.
+// Groups are not saved. The node builds them again when it loads the rows.
 template <class K, class Group>
 using KeyGroups = KeyMap<K, Group>;
 
-// Rows that have ids, and that snapshots save one by one, each with its key. V has a member `owner`, which points to
-// the entry of that key in a KeyGroups. The node keeps the ids in the groups, and erases a key after its last row.
-// The groups are no part of this class, so that both inputs of a join can share them.
+// Owns the rows, and gives each an id. V must have a member `owner`, which points to the entry of the row's key in a
+// KeyGroups. The node keeps the ids in the groups, and erases a key after its last row. The KeyGroups is no part of
+// this class, so that both inputs of a join can share one.
 //
 // A saved row consists of its key and the bytes that the node writes. Like KeyedState, the container loads only the
 // keys of its own shard. Rows never move.
@@ -33,8 +36,8 @@ class GroupedState {
   }
   void erase(SlabId id) { rows_.erase(id); }
 
-  // Saves each changed row, whose rest write(value) writes. Or it loads all rows: it adds each key to `groups`, and
-  // read(owner) must read the rest and emplace() a row. The load fails if read() adds none.
+  // Saves each changed row: first its key, and then the rest with write(value). Or it loads all rows: it adds each key
+  // to `groups`, and read(owner) must read the rest and emplace() a row. The load fails if read() adds no row.
   template <class K, class Groups, class Write, class Read>
   void saves(SavedState& saved, const SavedValues<K>& keys, Groups& groups, const Write& write, const Read& read) {
     const auto write_row = [&](V& value) {

@@ -1,4 +1,7 @@
-// The variant of KeyedState that has one value for each key in each window or slice of time.
+// The container for a node that has one value for each key in each span of time, such as the income of each shop in
+// each hour. The values of all keys for one span form a *pane*, and each value is a *row*. A snapshot writes only the
+// rows that have changed. tumbling() and hopping() keep their windows in it. keyed_state.hpp has the container without
+// panes.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +12,8 @@
 
 namespace penstock::detail {
 
-// The value of one key in one pane. It has the number of its pane, because a snapshot visits only the changed rows.
+// The value of one key in one pane. It stores the number of its pane, because a snapshot visits the changed rows
+// directly, and not through their panes.
 template <class K, class V>
 struct PaneRow : KeyedRow<K, V> {
   using KeyedRow<K, V>::KeyedRow;
@@ -47,8 +51,9 @@ class PanedState : SavedTable<V>, public NumberedList<Pane> {  // the table come
     return entry;
   }
 
-  // Saves each changed row, whose rest write(value) writes. Or it loads all rows: pane_of(number) must find or add the
-  // pane, and read(pane, key) must read the rest and emplace() the key. A key that a pane has twice fails the load.
+  // Saves each changed row: first its pane and key, and then the rest with write(value). Or it loads all rows:
+  // pane_of(number) must find or add the pane, and read(pane, key) must read the rest and emplace() the key. The load
+  // fails if a pane has a key twice.
   template <class Write, class PaneOf, class Read>
   void saves(SavedState& saved, const SavedValues<K>& keys, const Write& write, const PaneOf& pane_of,
              const Read& read) {

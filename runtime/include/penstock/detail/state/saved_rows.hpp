@@ -1,4 +1,7 @@
-// The part of SavedTable that does not depend on the type of its values.
+// A node may have millions of values, of which few change between two snapshots. So it keeps them as the *rows* of a
+// SavedTable (saved_table.hpp), and a snapshot writes only the rows that have changed. This file has the base classes
+// that track these changes: SavedRows for a table, and SavedRow for a row. They are no templates, so their code is
+// compiled only once.
 #pragma once
 
 #include <cstddef>
@@ -44,6 +47,7 @@ class SavedRows {
     const void* read;
     void (*call_read)(const void* read);
   };
+  // Writes the changed rows into a snapshot, or reads all stored rows. `size` is the number of rows that the node has.
   void saves_with(SavedState& saved, std::size_t size, const Calls& calls, EqualKeys equal);
 
  private:
@@ -72,6 +76,7 @@ class SavedRow {
   explicit SavedRow(SavedRows& rows) : changes_(rows.changes_.get()) {}
   ~SavedRow() { leave(); }
 
+  // Marks the row as changed, so that the next snapshot writes it.
   void touch() {
     if (changes_ != nullptr && change_ == 0) [[unlikely]]
       note();
@@ -80,10 +85,11 @@ class SavedRow {
  private:
   friend class SavedRows;
   friend struct RowChanges;
+  // note() adds the row to the changes of its table. forget() removes it, and records that its id was erased.
   void note();
   void forget();
 
-  RowChanges* changes_;
+  RowChanges* changes_;       // It is null without persist(), and after leave().
   std::uint32_t id_ = 0;      // This is its id in the state, or 0 until it is saved.
   std::uint32_t change_ = 0;  // This is its position among the changes, counted from 1, or 0.
 };

@@ -1,4 +1,6 @@
-// The values of a node that snapshots save one by one, and only if they have changed.
+// A node may have millions of values, of which few change between two snapshots. If it keeps them as the *rows* of a
+// SavedTable, each snapshot writes only the rows that were created, changed or destroyed since the last one.
+// KeyedState, Stored and the other containers of saved values are built on this class.
 #pragma once
 
 #include <cstddef>
@@ -44,8 +46,10 @@ class SavedTable : public SavedRows {
     V value_;
   };
 
-  // Saves the changed rows with write(), or calls read() for each row of the file. read() must create one Row, unless
-  // it has one with that key or SavedState::is_foreign_row(). `size` is the number of rows that the node has.
+  // Calls write(value) for each changed row when saving, and read() for each stored row when loading. read() must
+  // create one Row, with two exceptions: the row belongs to another shard (SavedState::is_foreign_row()), or the node
+  // already has a row with that key. `equal` says whether the second case is an error. `size` is the number of rows
+  // that the node has.
   template <class Write, class Read>
   void saves(SavedState& saved, std::size_t size, const Write& write, const Read& read,
              EqualKeys equal = EqualKeys::kRefuse) {

@@ -1,5 +1,7 @@
-// Declarations with which a node says how shards divide its results, besides SavedState::keys().
-// runtime/state/key_samples.hpp explains how shards notice keys that they have in common.
+// If a job has several shards, persist() must know how each node depends on keys. It warns if shards compute partial
+// results for the same key (runtime/state/key_samples.hpp), and it divides the states when the number of shards
+// changes. Most nodes tell it enough by calling SavedState::keys() in saves(). This file has the declarations for the
+// other cases.
 #pragma once
 
 #include <memory>
@@ -22,7 +24,8 @@ bool works_in_another_shard(SavedState& saved);
 // Says in saves() that the node emits all of its elements after a while, and then needs no state. So new shards start
 // it empty.
 void declare_runs_empty(SavedState& saved);
-// Says in saves() that the state has only the rows of a table, unless the node calls delay_reshard().
+// Says in saves() that the state has only the rows of a table that other elements look up. If the node also has waiting
+// elements in a snapshot, it must call delay_reshard().
 void declare_only_table(SavedState& saved);
 // Says in saves() that new shards cannot continue from this snapshot. `why` follows the name of the node in a message.
 void delay_reshard(SavedState& saved, const char* why);

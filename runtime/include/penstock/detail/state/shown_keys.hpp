@@ -1,5 +1,6 @@
-// Counts the keys of a node for show_elements, on behalf of NodeBase::show_key(). It uses their encoding for snapshots,
-// which a program compiles anyway.
+// With the option show_elements, the dashboard shows which keys of a node are the most frequent. A node with keys
+// overrides NodeBase::show_key(), and calls count_key() there. The observer does not know the type of the key, so it
+// gets the functions that encode the key for snapshots. A program compiles these anyway.
 #pragma once
 
 #include <cstdint>

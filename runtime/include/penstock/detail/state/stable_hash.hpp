@@ -1,4 +1,6 @@
-// The hash that assigns a key to a shard. docs/state-file.md defines it, so it must not change.
+// The hash that assigns a key to a shard. exchange() routes elements by it, and a change of the number of shards
+// divides the saved rows by it. All processes and releases must agree on it, which std::hash does not promise.
+// docs/state-file.md defines it, so it must not change.
 //
 // It depends only on the value: neither on the compiler, nor on the width of a number or the unit of a time. So the two
 // inputs of a join may have different types of keys.
@@ -116,8 +118,8 @@ std::uint64_t stable_hash(const K& key) {
   return hasher.hash();
 }
 
-// A KeyHash hashes the key at an address. For null, it hashes a value-initialised key. That tells apart most types
-// whose keys can never be equal.
+// A KeyHash hashes the key at an address, for code that does not know the type of the key. For null, it hashes a
+// value-initialised key. Comparing these results tells apart most types whose keys can never be equal.
 using KeyHash = std::uint64_t (*)(const void* key);
 
 // This KeyHash compiles for any K. It returns 0 unless K can be stored.
@@ -147,6 +149,7 @@ std::uint64_t hash_encoded_key_at([[maybe_unused]] const void* bytes) {
   }
 }
 
+// Returns the shard that owns a hash. Each shard owns an equal range of the upper 32 bits.
 inline std::size_t shard_of_hash(std::uint64_t hash, std::size_t shards) { return (hash >> 32U) * shards >> 32U; }
 
 }  // namespace penstock::detail

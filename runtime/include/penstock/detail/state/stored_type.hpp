@@ -1,4 +1,6 @@
-// The encoding of a type in a snapshot, for code that does not depend on that type.
+// The code that saves and loads snapshots is compiled once, but must handle the user's types. So a template describes
+// each type T with stored_type<T>(), which returns pointers to the functions that encode and decode it. SavedState
+// calls these functions with untyped pointers.
 #pragma once
 
 #include <cstddef>
@@ -19,10 +21,11 @@ namespace penstock::detail {
 // stored.
 struct StoredType {
   const std::type_info* info;
+  // The signature is a text that describes the type, by which a restart notices that the type has changed.
   std::string (*signature)() = nullptr;
   void (*write)(const void* value, std::string& out) = nullptr;
   bool (*read)(Decoder& in, void* value) = nullptr;
-  // Only recorded_type() sets the next three functions.
+  // The next three functions create a value, destroy it, and push it into an inlet. Only recorded_type() sets them.
   void* (*make)() = nullptr;
   void (*free)(void* value) = nullptr;
   void (*push)(Upstreams& inlet, void* value, Delivery& delivery) = nullptr;
@@ -72,8 +75,9 @@ StoredType stored_type() {
   }
 }
 
-// Returns the type of the elements of an input with several upstreams. A snapshot records them, and a restart pushes
-// them again.
+// Returns a StoredType that can also push its values into an inlet. If a node has several upstreams, a barrier reaches
+// it from one of them first. The snapshot then *records* the elements that are still in flight from the others, and a
+// restart pushes them again.
 template <class T>
 StoredType recorded_type() {
   StoredType type = stored_type<T>();

@@ -1,4 +1,6 @@
-// Finds the ids of values by their hashes, with open addressing and linear probing.
+// The index of a hash table, without its values. It maps the hash of a key to the id under which a Slabs container
+// stores the value, with open addressing and linear probing. Only the index is rebuilt when a table grows, so the
+// values never move.
 #pragma once
 
 #include <cstddef>
@@ -48,7 +50,7 @@ class FlatIndex {
     ++size_;
   }
 
-  // Erases an id that the index has. Later slots move up, so no marks of erased slots pile up.
+  // Erases an id that the index has. Later slots move back into the hole, so the index needs no tombstones.
   void erase(std::uint32_t hash, SlabId id) {
     std::uint32_t hole = home(hash);
     while (slots_[hole].id != id) hole = after(hole);
@@ -64,8 +66,9 @@ class FlatIndex {
 
  private:
   static constexpr std::uint32_t kFirstCapacity = 8;
-  static constexpr std::uint32_t kNeverShrinks = 64;
-  // Small tables are faster if they are sparse, and large ones must save memory.
+  static constexpr std::uint32_t kNeverShrinks = 64;  // An index with at most this many slots does not shrink.
+  // Below this capacity the index doubles, because sparse tables are faster. From there on it grows by half, to save
+  // memory.
   static constexpr std::uint32_t kDoublesUntil = 1U << 19U;
 
   struct Slot {
@@ -73,6 +76,7 @@ class FlatIndex {
     SlabId id = kNoSlabId;
   };
 
+  // Returns the slot at which the search for a hash begins.
   std::uint32_t home(std::uint32_t hash) const {
     return static_cast<std::uint32_t>(std::uint64_t{hash} * capacity_ >> 32U);
   }

@@ -1,4 +1,6 @@
-// A hash map and a hash set whose entries never move.
+// FlatMap and FlatSet are a hash map and a hash set whose entries never move. Nodes need that for their keyed state,
+// because snapshots and timers keep pointers to the entries. Unlike std::unordered_map, these tables make one
+// allocation for many entries. key_map.hpp chooses them for the types of keys that allow it.
 #pragma once
 
 #include <cstddef>
@@ -93,6 +95,7 @@ class FlatTable {
     bool second;  // It says whether the entry is new.
   };
 
+  // Returns the entry of the key. If there is none, it adds one that is constructed from `parts`.
   template <class... Parts>
   Found find_or_add(const K& key, Parts&&... parts) {
     const std::uint32_t hash = hash_of_key(key);

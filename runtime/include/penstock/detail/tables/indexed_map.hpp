@@ -1,7 +1,9 @@
-// A std::map with a hash index, for structs as keys.
+// A std::map with a hash index that makes most searches fast. key_map.hpp chooses it for keys such as a struct that has
+// a < but no std::hash.
 //
-// The < of a struct may ignore a member or the case of letters, and no compiler says whether it does. So only the map
-// can prove that a key is new. The index finds the keys that are known in this very spelling.
+// Penstock can hash the members of such a struct, but its < may ignore a member or the case of letters. Then "Bob" and
+// "BOB" are the same key with different hashes, so a hash table alone would be wrong. Here the index finds a key if its
+// members are exactly those of the stored key. If the index finds nothing, the map is searched.
 #pragma once
 
 #include <cstddef>
@@ -83,7 +85,7 @@ class IndexedMap {
 
   Map map_;
   FlatIndex index_;
-  Slabs<iterator> known_;
+  Slabs<iterator> known_;  // The ids in the index refer to these iterators.
 };
 
 }  // namespace penstock::detail

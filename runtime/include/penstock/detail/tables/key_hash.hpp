@@ -1,4 +1,6 @@
-// Hashes keys, also those that have no std::hash but consist of numbers and strings.
+// Users may group elements by keys that have no std::hash, such as a tuple or a struct of numbers and strings. To keep
+// these in hash tables too, this file hashes a key part by part. insight_into() tells for which types that is safe, and
+// key_map.hpp chooses a container by its answer.
 #pragma once
 
 #include <algorithm>
@@ -32,11 +34,11 @@ concept Ordered = requires(const K& key) {
   { key < key } -> std::convertible_to<bool>;
 };
 
-// Says how much Penstock knows about the values of a type.
+// Says whether a hash of the parts of a type agrees with the type's own comparison.
 enum class Insight : std::uint8_t {
-  kNone,
-  kParts,  // The type has only plain parts, but its < may treat different ones as equal.
-  kFull,   // Its < and == compare all of its parts.
+  kNone,   // The type has parts that Penstock cannot hash.
+  kParts,  // All parts can be hashed, but the type's < may treat different values as equal, as that of a struct may.
+  kFull,   // All parts can be hashed, and < and == compare all of them, as for std::pair<int, std::string>.
 };
 
 // This detects operators that the program has defined, because the syntax of a call does not find the built-in ones.
@@ -45,6 +47,7 @@ concept HasOwnComparison = requires(const E& value) { operator<(value, value); }
   operator<=>(value, value);
 } || requires(const E& value) { operator==(value, value); };
 
+// An aggregate whose fields Penstock can list.
 template <class T>
 concept PlainStruct = std::is_class_v<T> && !requires { std::tuple_size<T>::value; } && PlainAggregate<T> &&
                       !std::is_empty_v<T> && can_tie_fields<T>(std::make_index_sequence<field_count<T>()>());
@@ -54,7 +57,8 @@ inline constexpr bool kIsPlainVector = false;
 template <class T>
 inline constexpr bool kIsPlainVector<std::vector<T>> = !std::is_same_v<T, bool>;
 
-// Looks through the parts of a type. The depth ends the search in types that contain themselves.
+// Returns the Insight of a type, which is at most the lowest of its parts. The depth ends the search in types that
+// contain themselves.
 template <class T, int kDepth = 6>
 consteval Insight insight_into() {
   if constexpr (kDepth == 0 || !std::is_copy_assignable_v<T>) {
@@ -90,6 +94,7 @@ inline constexpr bool kIsPlainKey<std::pair<A, B>> = (kIsPlainKey<A> && kIsPlain
 template <class First, class... Rest>
 inline constexpr bool kIsPlainKey<std::tuple<First, Rest...>> = (kIsPlainKey<First> && ... && kIsPlainKey<Rest>);
 
+// Does the same as ==, but compares short strings faster, also within tuples.
 template <class K>
 [[gnu::always_inline]] inline bool are_equal_keys(const K& a, const K& b) {
   if constexpr (OwnedString<K>) {

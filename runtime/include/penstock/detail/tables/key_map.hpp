@@ -1,4 +1,6 @@
-// Chooses the fastest map and set that a type of key allows.
+// Nodes with keys store their values in a KeyMap or a KeySet. These stand for the fastest container that groups the
+// user's type of key correctly. A KeyMap is a FlatMap for a key such as int or std::pair<int, std::string>, an
+// IndexedMap for a plain struct that has only a <, and a std::map for other keys without a hash.
 #pragma once
 
 #include <map>
@@ -11,9 +13,10 @@
 
 namespace penstock::detail {
 
-// A hash table groups keys as their std::hash and == do or, without these, as their < does.
+// A hash table can hold such a key: either it has std::hash and ==, or its < is known to compare all of its parts.
 template <class K>
 concept FlatKey = Hashable<K> || (insight_into<K>() == Insight::kFull);
+// The parts of such a key can be hashed, but only its < can decide whether two keys are equal.
 template <class K>
 concept IndexedKey = !Hashable<K> && (insight_into<K>() == Insight::kParts);
 

@@ -1,5 +1,6 @@
-// Sorts the entries of a table by their keys. Most of that work needs only a number for each key, which saves cache
-// misses.
+// Windows emit their results in the order of their keys, so they must sort the entries of a hash table. Comparing the
+// keys themselves would miss the cache for most entries. So each key gets a *rank*, a number that is made of its first
+// bytes, and the sort reads the keys again only if their ranks are equal.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +16,7 @@ namespace penstock::detail {
 // Returns the first eight bytes as a big-endian number.
 std::uint64_t rank_of_text(const std::string& text);
 
-// Returns a number such that a key with a lower rank is less. It requires kIsPlainKey<K>.
+// Returns the rank of a key. If one key has a lower rank than another, it is also less. It requires kIsPlainKey<K>.
 template <class K>
 std::uint64_t rank_of_key(const K& key) {
   if constexpr (OwnedString<K>) {

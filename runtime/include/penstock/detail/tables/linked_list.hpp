@@ -1,4 +1,6 @@
-// An intrusive list, which keeps values in an order without owning them.
+// An intrusive list: the links are members of the values, and the list does not own them. It gives an order to values
+// that live in another container. For example, a node can keep the rows of its hash table in the order of their last
+// use, and find the oldest one without a search.
 #pragma once
 
 namespace penstock::detail {
@@ -9,7 +11,7 @@ struct ListLinks {
   ListLinks* next = nullptr;
 };
 
-// The part of LinkedList that does not depend on the type of the values. It points to both ends of the list, and no
+// The operations on the links, which all types of values share. The object points to both ends of the list, and no
 // value points back to it. So a copy can take the values over, if the original is not used again.
 class LinkedListBase {
  public:

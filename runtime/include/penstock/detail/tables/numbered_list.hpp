@@ -1,4 +1,6 @@
-// Owns values in the order of their numbers. Unlike std::map, it needs almost no code for each type of value.
+// An ordered container for values that have numbers, such as the open windows of a node, which are numbered by their
+// times. It does the work of a std::map<std::int64_t, V>, but needs almost no code for each type of value, so programs
+// compile faster. PanedState is built on it.
 #pragma once
 
 #include <cstddef>
@@ -16,14 +18,15 @@ struct NumberedValue {
   NumberedValue* next = nullptr;
 };
 
-// The part of NumberedList that does not depend on the type of the values. An ordered index owns the values, and their
-// `next` pointers follow the same order, so a walk needs no search.
+// The code that the lists of all types share. An ordered index owns the values, and their `next` pointers follow the
+// same order, so a walk needs no search.
 class NumberedListBase {
  public:
   NumberedListBase();
   ~NumberedListBase();
 
   std::size_t size() const;
+  // Removes a value from the list, and gives it to the caller.
   Owned<NumberedValue> extract(NumberedValue& value);
   void clear();
 

@@ -1,4 +1,6 @@
-// Asks the processor for the memory of a value that will be used soon.
+// A large table does not fit into the processor's cache, so each access waits for memory. Code that knows which values
+// it will use next, such as a join that drops its oldest elements, can ask for them early with these functions. They
+// are only hints, and change no result.
 #pragma once
 
 #include <cstddef>
@@ -13,12 +15,13 @@
 
 namespace penstock::detail {
 
-// The empty statement keeps GCC from dropping the calls of functions that only prefetch.
+// Loads one cache line. The empty asm statement keeps GCC from dropping the calls of functions that only prefetch.
 inline void prefetch_line(const void* address) {
   __builtin_prefetch(address);
   asm volatile("");
 }
 
+// Loads the first 256 bytes of a value, and its last byte.
 template <class T>
 void prefetch(const T& value) {
   constexpr std::size_t kLine = 64;

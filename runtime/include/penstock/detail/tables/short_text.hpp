@@ -1,5 +1,6 @@
-// A short string as two numbers. Keys differ in their lengths, so a loop or a call of memcmp() would mispredict a
-// branch for most of them.
+// Many keys are short strings, such as the names of shops. ShortText turns a string of up to 15 bytes into two numbers,
+// so that key_hash.hpp can hash and compare it without a loop. Keys differ in their lengths, so a loop or a call of
+// memcmp() would mispredict a branch for most of them.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +23,8 @@ struct ShortText {
   // The text must have at most kMostBytes.
   [[gnu::always_inline]] explicit ShortText(const std::string& text) {
 #if defined(_GLIBCXX_USE_CXX11_ABI) && _GLIBCXX_USE_CXX11_ABI
-    // Each string of this library owns at least 16 bytes. The compiler must not know that some of them have no value.
+    // Each string of libstdc++ owns at least 16 bytes, so all 16 can be read, and the mask clears those after the text.
+    // The asm statement hides from the compiler that these bytes may be uninitialised.
     const char* bytes = text.data();
     asm("" : "+r"(bytes));
 #else
@@ -39,6 +41,8 @@ struct ShortText {
   std::uint64_t second;  // Its last byte is the length.
 
  private:
+  // The mask has 15 bytes of ones, and then zeros. So the 16 bytes from the offset 15 - n on begin with n bytes of
+  // ones.
   [[gnu::visibility("hidden")]] alignas(32) static constexpr char kMask[32] =
       "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff";
 };

@@ -1,4 +1,6 @@
-// Stores values that never move, with one allocation for many of them.
+// A pool for many values of one type, such as the entries of a hash table. It allocates memory in *slabs* of up to 64
+// values instead of once for each value. A value never moves, and has a 32-bit id, so an index such as FlatIndex needs
+// only half the space of a pointer to refer to it.
 #pragma once
 
 #include <bit>
@@ -14,8 +16,8 @@ namespace penstock::detail {
 using SlabId = std::uint32_t;
 inline constexpr SlabId kNoSlabId = ~SlabId{0};
 
-// The part of Slabs that does not depend on the type of the values. It allocates the slabs and hands out ids. An id
-// consists of the number of a slab and a position in it. The slabs that have room form a list.
+// Allocates the slabs and hands out ids, with the same code for all types of values. An id consists of the number of a
+// slab and a position in it. A slab that has room is *open*, and the open slabs form a list.
 class SlabPool {
  public:
   // Returns the number of values, including those that are being made or destroyed.
@@ -35,14 +37,14 @@ class SlabPool {
   ~SlabPool();
 
   static constexpr SlabId kWidth = 64;
-  static constexpr SlabId kSmallSlabs = 5;  // These have 2, 4, 8, 16 and 32 values.
+  static constexpr SlabId kSmallSlabs = 5;  // The first slabs have only 2, 4, 8, 16 and 32 values.
   static constexpr std::uint64_t kAll = ~std::uint64_t{0};
 
   // The memory for up to 64 values. Each mask has one bit for each position.
   struct Slab {
     void* values;         // It is null while the slab is unused.
-    std::uint64_t taken;  // It includes the values that are being made or destroyed.
-    std::uint64_t live;
+    std::uint64_t taken;  // These positions are not free. Their values may be under construction or destruction.
+    std::uint64_t live;   // These positions have complete values.
     SlabId next_open;
   };
 
@@ -52,6 +54,7 @@ class SlabPool {
   static std::uint64_t none_taken(SlabId number) { return number < kSmallSlabs ? kAll << capacity(number) : 0; }
   bool is_over_aligned() const { return alignment_ > __STDCPP_DEFAULT_NEW_ALIGNMENT__; }
 
+  // Reserves a free position, and returns its id. give_back() frees it again.
   SlabId take(std::size_t size, std::uint32_t alignment) {
     if (open_ == kNoSlabId || slabs_[open_].values == nullptr) [[unlikely]]
       allocate(size, alignment);
@@ -74,19 +77,20 @@ class SlabPool {
 
   void swap(SlabPool& other) noexcept;
   void allocate(std::size_t size, std::uint32_t alignment);
+  // Runs when a slab has no live value left, and frees memory that is no longer needed.
   void retire(SlabId number);
   void free_memory(SlabId number);
 
   std::vector<Slab> slabs_;
-  SlabId open_ = kNoSlabId;  // This is the first of the slabs that have room.
-  SlabId spare_ = kNoSlabId;
+  SlabId open_ = kNoSlabId;   // This is the first of the slabs that have room.
+  SlabId spare_ = kNoSlabId;  // This slab became empty last, and keeps its memory.
   SlabId taken_ = 0;
   std::uint32_t alignment_ = 0;
 };
 
-// Owns values, and gives each an id that stays valid until the value is erased. Ids are used again. A slab has up to 64
-// values, and is freed after its last one. The constructor and the destructor of a value may use the container, because
-// the callback of a token may emit.
+// Owns values, and gives each an id that stays valid until the value is erased. Ids are used again, and empty slabs are
+// freed. The constructor and the destructor of a value may use the container. That is needed because destroying a token
+// runs its callback, which may emit into the same node.
 template <class T>
 class Slabs : public SlabPool {
  public:

@@ -1,5 +1,6 @@
-// A sorted sequence of small entries, in short arrays. It is fastest for entries that come nearly in order and leave at
-// the front.
+// A sorted container for small entries, such as the times of timers or of the elements in a join. It does the work of a
+// std::multiset, but keeps the entries in short arrays, and so needs few allocations. It is fastest if entries come
+// nearly in order and leave at the front, as event times do.
 #pragma once
 
 #include <algorithm>
@@ -35,7 +36,7 @@ class SortedRuns {
     return run->items[std::min(run->first + positions, run->items.size() - 1)];
   }
 
-  // Returns the first entry that is not before, or null. The caller may change it if the order stays.
+  // Returns the first entry for which is_before() is false, or null. The caller may change it if the order stays.
   template <class IsBefore>
   Entry* find(IsBefore is_before) {
     if (!has_runs()) return size_ == 0 || is_before(only_) ? nullptr : &only_;
@@ -43,7 +44,7 @@ class SortedRuns {
     return run == end_of_runs() ? nullptr : std::partition_point(run->begin(), run->end(), is_before);
   }
 
-  // Calls visit(entry) for the entries that are not before, until it returns false.
+  // Calls visit(entry) for the entries from that of find() on, until visit() returns false.
   template <class IsBefore, class Visit>
   void each_from(IsBefore is_before, Visit visit) const {
     if (!has_runs()) return static_cast<void>(size_ == 0 || is_before(only_) || visit(only_));
@@ -113,9 +114,11 @@ class SortedRuns {
   bool has_runs() const { return many_ || !run_.items.empty(); }
   Run* first_run() const { return many_ ? many_->begin() : &run_; }
   Run* end_of_runs() const { return many_ ? many_->end() : &run_ + 1; }
-  // Runs grow with the root of the size, so that entries in random order move neither many entries nor many runs.
+  // Returns the size at which a run is split. It grows like the square root of the number of entries, so that an
+  // insertion at a random position moves neither many entries nor many runs.
   std::size_t longest_run() const { return std::max<std::size_t>(64, many_ ? many_->size() / 128 : 0); }
 
+  // Returns the run that has the first entry for which is_before() is false, or end_of_runs().
   template <class IsBefore>
   Run* run_with(IsBefore is_before) const {
     return std::partition_point(first_run(), end_of_runs(),
@@ -175,7 +178,7 @@ class SortedRuns {
     if (many_->items.size() * 8 < many_->items.capacity()) many_->items.shrink_to_fit();
   }
 
-  // The entries are in exactly one of the next three members.
+  // The entries are in exactly one of the next three members: a single entry, a single run, or several runs.
   Entry only_ = {};
   mutable Run run_;
   Owned<Runs> many_;

@@ -1,4 +1,6 @@
-// The task that a worker runs for a distributed map_batches(). It calls the user's function once for a whole batch.
+// map_batches() calls the user's function once for a whole vector of elements. Between scatter() and gather(), that
+// call runs on a worker, and this file has the task for it. If the function throws, it is unknown which element is at
+// fault. So unless the error is an outage, the task asks the client to split the batch, until a single element fails.
 #pragma once
 
 #include <cstddef>
@@ -13,8 +15,8 @@ namespace penstock::detail {
 // Throws the current exception again, unless smaller batches may succeed. Call it in a catch block.
 PENSTOCK_EXPORT void rethrow_unless_divisible(std::size_t elements);
 
-// Calls f(batch, extra...) and encodes each result. Returns no results if the client should split the batch. That is
-// not an error yet, so the dashboard counts only the elements that fail.
+// Calls f(batch, extra...) and encodes each result. It returns no results if the client should split the batch. Such a
+// batch does not count as a failed task, so the dashboard counts only the elements that fail in the end.
 template <class F, class T, class... Extra>
 struct [[gnu::visibility("hidden")]] BatchTask : TaskType<BatchTask<F, T, Extra...>, F, std::vector<T>, FlattenOutput> {
   using Call = ElementCall<F, std::vector<T>, Extra...>;
@@ -49,9 +51,11 @@ struct [[gnu::visibility("hidden")]] BatchTask : TaskType<BatchTask<F, T, Extra.
 template <class F, class T, class... Extra>
 using batch_result_t = typename BatchTask<std::decay_t<F>, T, Stored<Extra>...>::Element;
 
+// Returns the stage that the client adds to a plan, so that a worker runs this function as a BatchTask.
 template <class T, class F, class... Extra>
 StageSpec batch_stage(const F& function, const Extra&... extra) {
   using Task = BatchTask<std::decay_t<F>, T, Stored<Extra>...>;
+  // This instantiates the variable that registers the task, so that workers can find it.
   (void)sizeof(Anchor<&Task::registered>);
   return {&Task::entry, Task::Constants::constants(function, extra...), uses_of(extra...)};
 }

@@ -1,4 +1,7 @@
-// In a task of keyed_accumulate(), one worker accumulates the elements of several keys. Their states travel with them.
+// Between scatter() and gather(), keyed_accumulate() runs the user's function on workers, but the client keeps the
+// state of each key. One task for each element would be slow. So a task carries several keys, each with its state and
+// its waiting elements, and returns the results and the new states. This file has that task and the format of its
+// bytes:
 //
 //   input   for each key: its state, the number of its elements, and these elements
 //   output  the worker's name, and for each key that has run: an item for each element, the new state, and the run time
@@ -105,7 +108,8 @@ struct KeyedBatchOutput {
 };
 
 // Runs the keys of a task one after the other, and times each. An exception of the function fails only its element. A
-// state that cannot be decoded or encoded fails the whole task.
+// state that cannot be decoded or encoded fails the whole task. F is the type of the function, S that of the state, and
+// T that of the elements.
 template <class F, class S, class T, bool kReturnsState, bool kWithState>
 struct [[gnu::visibility("hidden")]] KeyedBatchTask
     : TaskType<KeyedBatchTask<F, S, T, kReturnsState, kWithState>, F, KeyedBatchInput, KeyedBatchOutput> {

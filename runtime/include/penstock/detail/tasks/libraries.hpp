@@ -1,5 +1,7 @@
-// Lists the shared libraries of this process. They decide what a task computes, but the program's build-id does not
-// cover them. All functions are thread-safe.
+// A worker must run the same code as its client. The build-id of the program does not prove that, because the shared
+// libraries also decide what a task computes. These functions list the libraries of this process with their versions,
+// so that processes can compare them. A library is *own* if it belongs to the application and not to the system. All
+// functions are thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -25,8 +27,8 @@ PENSTOCK_EXPORT std::vector<Library> loaded_libraries();
 // Returns the loaded libraries for which `is_own` is set, ordered by name.
 PENSTOCK_EXPORT std::vector<Library> own_libraries();
 
-// Identifies the program together with the own ones among these libraries, in raw bytes. Without any, it is the
-// program's build-id.
+// Returns raw bytes that identify the program together with those of the given libraries that are its own. If there is
+// no such library, the result is the program's build-id.
 PENSTOCK_EXPORT std::string build_identity(const std::vector<Library>& libraries);
 
 }  // namespace penstock::detail

@@ -1,5 +1,6 @@
-// Keeps the objects of per_worker() and per_thread() in this process, without their types. Tasks share such an object,
-// for example a model, so that it is constructed only once.
+// per_worker() and per_thread() let tasks share an object that is costly to construct, such as a model. Each worker
+// process or thread constructs it once, at its first use. This file has the handle behind both functions, which finds
+// the object, constructs it and keeps it alive, without knowing its type.
 #pragma once
 
 #include <memory>
@@ -27,14 +28,16 @@ class WorkerObject;
 // refers to it. On a worker, plans own such handles. Thread-safe.
 class PENSTOCK_EXPORT ObjectHandle {
  public:
-  // Handles with the same kind and the same encoded arguments share their object. Null `arguments` equal no others.
+  // Handles with the same kind and the same encoded arguments share their object. If `arguments` is null, the handle
+  // gets an object of its own.
   ObjectHandle(const ObjectKind& kind, const std::string* arguments);
 
-  // Calls make() unless the object exists. Throws Unavailable if make() throws.
+  // Returns the object, and first calls make() if the object does not exist. Throws Unavailable if make() throws.
   void* get(absl::FunctionRef<void*()> make) const;
   const std::string& arguments() const;
 
-  // Keeps the plan of a submit(), and so the objects on its workers.
+  // Keeps the plan of a submit() alive as long as this handle. Workers keep the objects of a plan while it exists, so
+  // the next submit() need not construct them again.
   void keep(std::shared_ptr<const void> plan);
 
  private:

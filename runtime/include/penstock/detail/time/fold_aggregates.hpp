@@ -1,4 +1,10 @@
-// The aggregates of windows in event time and of totals.
+// After tumbling(), hopping() or session(), or for a total, the user chooses what to compute, such as sum() or
+// collect(). FoldAggregates supplies these functions for all of them. Each function describes its aggregate as a
+// *measure*, from which folds.hpp makes the code that computes it.
+//
+// To compute several aggregates at once, the user describes them with of_window:
+//
+//   windows.aggregate_all(of_window.count(), of_window.mean(&Hit::seconds))
 #pragma once
 
 #include <functional>

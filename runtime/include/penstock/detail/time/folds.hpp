@@ -1,14 +1,17 @@
-// Folds compute the value of a window in event time. Each has these members:
+// A *fold* computes the value of a window in event time, one element at a time. For mean(&Sale::price), its input is a
+// price, its state is a sum and a count, and its result is their quotient. The nodes of windows store the states and
+// call the fold, so they need not know the aggregate. This file has a specialisation of Fold for each kind of
+// aggregate. All of them have these members:
 //
-//   Input input(element, time)   everything that may fail because of the element; called once for all its windows
-//   State first(input)
-//   void add(state, input)
-//   void merge(older, newer)     for sessions, slices and the partial results of workers
-//   Result result(state, last)   may move from the state if it is the last result
-//   std::string name()           for the state file
+//   Input input(element, time)   does all that may fail because of the element; runs once for all its windows
+//   State first(input)           makes the state of a new window
+//   void add(state, input)       adds a further element
+//   void merge(older, newer)     combines two states, for sessions, slices and the partial results of workers
+//   Result result(state, last)   may move from the state if `last` says that no further result follows
+//   std::string name()           names the aggregate in the state file
 //   kCommutes                    whether the order of the elements changes nothing but roundings
 //   kCopies                      whether add() and merge() copy the state
-//   Calculated                   the part of the state that may have roundings
+//   Calculated                   the part of the state that may have rounding errors, or bool if there is none
 #pragma once
 
 #include <algorithm>
@@ -55,6 +58,7 @@ inline constexpr bool kSelects<aggregates::Best<P, kHighest>> = true;
 template <class P>
 inline constexpr bool kSelects<aggregates::Top<P>> = true;
 
+// The result of aggregate A for values of type V does not depend on their order.
 template <class A, class V>
 concept Commutative =
     OneOf<A, aggregates::Count, aggregates::Mean, aggregates::Variance, aggregates::StandardDeviation> ||
@@ -215,7 +219,8 @@ template <class T, class A, class P, bool kMerges>
   requires SkipsMissing<A, ValueFor<A, P, T>>
 struct Fold<T, Measure<A, P>, kMerges> {
   using V = typename ValueFor<A, P, T>::value_type;
-  // An Input may refer to the value, but not to a temporary one.
+  // The projection of the inner fold. An Input may keep a reference to the value, so this returns a copy if the user's
+  // projection returns a temporary.
   struct Present {
     std::conditional_t<std::is_lvalue_reference_v<ValueFrom<A, P, T>>, const V&, V> operator()(const V& value) const {
       return value;
@@ -327,6 +332,7 @@ struct Fold<T, std::tuple<M...>, kMerges> {
     return all;
   }
 
+  // Calls call(fold, index) for each fold, and collects the results in an All unless that is void.
   template <class All = void, class F>
   All each(F call) const {
     return [&]<std::size_t... kIndex>(std::index_sequence<kIndex...>) {

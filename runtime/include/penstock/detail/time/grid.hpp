@@ -1,4 +1,8 @@
-// The bounds of tumbling and hopping windows. Window n starts at offset + n * step, unless a CalendarGrid decides.
+// tumbling() and hopping() divide event time into numbered windows, which form a *grid*. Window n starts at offset + n
+// * step, and lasts for the size. With a size of 10 s and a step of 5 s, the time 12 s is in window 1 (5 to 15 s) and
+// in window 2 (10 to 20 s). For months and time zones, a CalendarGrid computes the bounds instead.
+//
+// After Grid, this file has the helpers of window nodes that need not be templates, and the arguments of session().
 #pragma once
 
 #include <cstdint>
@@ -40,7 +44,8 @@ class Grid {
     EventNanos to = 0;
   };
   Slice slice_at(EventNanos time) const;
-  // Returns the first watermark after this one at which early results are due, or kEndOfTime.
+  // Returns the first watermark after this one at which the option early_every asks for the results of open windows.
+  // Without that option, it returns kEndOfTime.
   EventNanos next_early(EventNanos watermark) const;
   // Returns the first watermark after this one at which any results are due.
   EventNanos next_due(EventNanos watermark) const;
@@ -49,7 +54,7 @@ class Grid {
   bool overlaps() const { return size > step; }
   void saves(SavedState& saved) const;
 
-  const char* kind;
+  const char* kind;  // This is "tumbling" or "hopping", for messages.
   Interval size;
   Interval step;
   EventWindowOptions options;
@@ -61,7 +66,8 @@ class Grid {
   std::shared_ptr<const CalendarGrid> calendar_;
 };
 
-// The addresses of windows. They have no type, so that all nodes share this code.
+// The addresses of windows. The pointers have no type, and the functions below are not inline, so that a program need
+// not compile this code for each type of window.
 using WindowList = std::vector<void*>;
 WindowList window_list(std::size_t size);
 WindowList take_windows(WindowList& list);
@@ -77,8 +83,10 @@ class FailedWindows {
  public:
   FailedWindows();
   ~FailedWindows();
-  // Stores the present exception. Call it in the handler of that exception.
+  // Stores the present exception, with the tokens of the window and of the slice that could not be merged into it. Call
+  // it in the handler of that exception.
   void add(const Token& window, const Token& slice, EventNanos time);
+  // Passes the stored errors to the error policy of the node.
   void give_up(NodeBase& node, Delivery& delivery);
 
  private:

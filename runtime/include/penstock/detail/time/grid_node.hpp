@@ -1,4 +1,14 @@
-// The node of tumbling() and hopping().
+// The node behind tumbling() and hopping(). It computes an aggregate for each key and window, such as the income of
+// each shop in each hour, and emits it when the watermark reaches the end of the window.
+//
+// Grid (grid.hpp) computes the bounds, and the fold F (folds.hpp) computes the aggregate. This file uses these words:
+//
+//   pane       the windows of all keys that have the same bounds
+//   slice      a span of time whose elements all belong to the same windows
+//   piece      one addition to a window: the input of one element, or a worker's partial result (Folded)
+//   dropped    a window is dropped when the watermark has passed its end and the allowed lateness
+//   revision   a further result of an emitted window, for an element that comes within the allowed lateness
+//   early      a result of a window that is still open, for the option early_every
 #pragma once
 
 #include <algorithm>
@@ -15,9 +25,9 @@
 
 namespace penstock::detail {
 
-// Folds the elements of each key into the windows of a Grid, and emits a window when the watermark reaches its end. All
-// windows with the same bounds form a pane. Panes are emitted in the order of their numbers, and an emitted pane stays
-// for the allowed lateness. If windows overlap and the fold commutes, most elements go into GridSlices first.
+// Stores the windows in panes. Panes are emitted in the order of their numbers, and an emitted pane stays for the
+// allowed lateness. If windows overlap and the order of the elements does not matter to the fold, most elements go into
+// GridSlices first.
 //
 // Any function of the user may emit into the node again, so the node finishes its changes before it pushes a result.
 template <class T, class Key, class F>
@@ -54,11 +64,13 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     if (has_windows) return add(folded.key, folded, folded.oldest, delivery);
     if (aim_.is_late) this->late_.drop(folded.elements, folded.newest, this->figures_.watermark());
   }
+  // Returns the table in which the next keys will probably be searched, so that the caller can prefetch them, or null.
   const auto* likely_table() const {
     return aim_.pane != nullptr && this->figures_.watermark() < aim_.until ? &aim_.pane->rows : nullptr;
   }
 
-  // Queues merge watermarks, so a large step must give the same results as several small ones.
+  // Emits the results that are due at this watermark. Queues merge watermarks, so a large step must give the same
+  // results as several small ones.
   void close_until(EventNanos watermark, Delivery& delivery) {
     if (watermark >= next_early_ && watermark != kEndOfTime) [[unlikely]] {
       emit_until(std::exchange(next_early_, grid_.next_early(watermark)), delivery);
@@ -111,9 +123,9 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
 
   // Caches where the elements of one slice go, so that most elements need no division and no search for their pane.
   struct Aim {
-    Grid::Slice slice;            // It lacks the windows that were dropped.
+    Grid::Slice slice;            // Its range of windows excludes those that were dropped.
     EventNanos until = kUntimed;  // This watermark makes the aim invalid.
-    bool is_late = false;
+    bool is_late = false;         // All windows of the slice were dropped.
     // The first element sets these shortcuts, unless it revises a window. `pane` is set only if windows do not overlap.
     Pane* pane = nullptr;
     typename Slices::Slice* shared = nullptr;
@@ -137,7 +149,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     return true;
   }
 
-  // The key function may have emitted into this node, so the aim is checked again.
+  // Adds a piece to all windows of its time. It aims again, because the key function may have emitted into this node.
   template <class Piece>
   void add(const K& key, const Piece& piece, EventNanos time, Delivery& delivery) {
     if (!aim_at(time)) [[unlikely]]
@@ -174,6 +186,8 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     return true;
   }
 
+  // The slow path, which adds a piece to each of its windows, opens the missing ones, and emits revisions. It also sets
+  // the shortcuts of aim_ for the next elements.
   template <class Piece>
   [[gnu::noinline]] void add_to_all(const K& key, const Piece& piece, Delivery& delivery) {
     const Grid::Slice slice = aim_.slice;
@@ -201,7 +215,8 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     push_all(revisions, delivery);
   }
 
-  // An element counts in all of its windows or in none.
+  // Throws if opening the missing windows would exceed max_windows. It runs first, so that an element counts in all of
+  // its windows or in none.
   [[gnu::noinline]] void require_room_in_all(Grid::Numbers numbers, const K& key) const {
     auto missing = static_cast<std::size_t>(numbers.last - numbers.first + 1);
     if (this->figures_.open() + missing <= grid_.options.max_windows) return;
@@ -215,6 +230,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     return detail::find_out_of_line(pane.rows, key) != pane.rows.end();
   }
 
+  // Searches for a key. Only the search for single elements is inlined, which saves compile time.
   template <class Piece, class Map>
   [[gnu::always_inline]] static auto find_for(Map& map, const K& key) {
     if constexpr (std::is_same_v<Piece, typename Base::Folded>) {
@@ -232,6 +248,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     return entry.second.change();
   }
 
+  // Notes that a window needs a new early result.
   void note_change(Pane& pane, Entry& entry) {
     if (grid_.options.early_every && !pane.is_emitted) append_window(pane.unreported, &entry);
     entry.second.change().is_reported = 0;
@@ -258,7 +275,8 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     }
     GridNode& node;
     Delivery& delivery;
-    // This is null for the windows of a pane that has left the node, because a function downstream cannot reach them.
+    // This is null if the pane has left the node. A function downstream can then no longer change its windows, so their
+    // results can be pushed at once.
     DueResults<Out>* later;
   };
 
@@ -310,6 +328,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     failures.give_up(*this, delivery);
   }
 
+  // Merges the slices of a pane into its windows. If a merge throws, its window is erased and added to `failures`.
   [[gnu::noinline]] void take_slices(Pane& pane, FailedWindows& failures) {
     slices_.each(pane.start, pane.end, [&](const K& key, const Content& later) {
       const auto found = detail::find_out_of_line(pane.rows, key);

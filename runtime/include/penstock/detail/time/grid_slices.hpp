@@ -1,8 +1,9 @@
-// Lets overlapping windows share their work. An element is added to its slice of time instead of each of its windows,
-// and a window gets its slices when it is emitted.
+// With hopping windows of one hour and a step of one minute, each element belongs to 60 windows. Adding it to all of
+// them would be slow. So GridNode adds it only to its *slice*, the span of time whose elements all belong to the same
+// windows, which is one minute here. When a window is emitted, the node merges its slices into it.
 //
-// The first element of a key in a slice goes to the windows themselves. So they exist, and count for max_windows, as
-// early as without slices.
+// The first element of a key in a slice goes to the windows themselves. So these windows exist, and count for
+// max_windows, as early as they would without slices.
 #pragma once
 
 #include <cstddef>
@@ -14,13 +15,13 @@
 
 namespace penstock::detail {
 
-// Stores the folded elements of each key in each slice. A slice stays until its last window is emitted, or until the
-// node has merged all slices into their windows for early results. Each key in a slice also has all open windows of
-// that slice, unless their aggregate has failed.
+// Stores the partial aggregate (Content) of each key in each slice. A slice stays until its last window is emitted, or
+// until the node has merged all slices into their windows for early results. If a key is in a slice, the node has that
+// key in all open windows of the slice, except those whose aggregate has failed.
 template <class K, class Content>
 class GridSlices {
  public:
-  // This holds the elements of a key in a slice, apart from the first one.
+  // The aggregate of the elements of a key in a slice, apart from the first one. It is empty until a second one comes.
   using Later = std::optional<Content>;
   // The keys of one slice. Its number is the time at which it starts.
   struct Slice : KeyedPane<K, Later> {
@@ -46,7 +47,8 @@ class GridSlices {
     }
   }
 
-  // Drops the slices that no window after this one needs. The windows have their tokens by then, so no callback runs.
+  // Drops the slices that no window after this one needs. Their tokens were merged into the windows before, so dropping
+  // them runs no callback of a token.
   void drop_until(std::int64_t window) {
     while (all_.first() != nullptr && all_.first()->windows.last <= window) all_.extract(*all_.first());
   }

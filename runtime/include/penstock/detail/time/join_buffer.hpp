@@ -1,4 +1,6 @@
-// The elements of one input of interval_join(), by key and time.
+// interval_join() pairs the elements of two inputs that have equal keys and close event times. An element's *partner*
+// may arrive later, so the join stores the elements of each input in a JoinBuffer. The buffer finds them by key and
+// time, drops them in the order of their times, and saves them in snapshots.
 #pragma once
 
 #include <array>
@@ -27,7 +29,8 @@ struct JoinChain {
 template <class K>
 using JoinKeys = KeyGroups<K, std::array<JoinChain, 2>>;
 
-// Saves or loads the last part of an element's row. The row of an element that has had a partner lacks it.
+// Saves or loads the flag at the end of an element's row, which says that the element has had no partner. The flag is
+// written only if it is true. Returns its value.
 bool saves_lack_of_partner(SavedState& saved, bool is_alone);
 
 // Stores the elements of one input until no element of the other input can match them. Each element is in the chain of
@@ -36,12 +39,15 @@ bool saves_lack_of_partner(SavedState& saved, bool is_alone);
 template <class K, class T>
 class JoinBuffer {
  public:
+  // The entry of a key in the shared table, with the chains of both inputs.
   using Owner = std::pair<const K, std::array<JoinChain, 2>>;
 
+  // `side` is 0 for the left input, and 1 for the right one.
   JoinBuffer(JoinKeys<K>& keys, std::size_t side) : keys_(keys), side_(side) {}
 
   std::size_t size() const { return by_time_.size(); }
 
+  // Stores an element. `is_alone` says that it has had no partner yet.
   void add(Owner& owner, T&& value, EventNanos time, const Token& token, bool is_alone) {
     const SlabId id = items_.emplace(time, &owner, kNoSlabId, is_alone, token, std::move(value));
     try {
@@ -55,7 +61,8 @@ class JoinBuffer {
     }
   }
 
-  // Calls visit(value, stamp) for the times from `first` to `last`. These elements have had a partner from now on.
+  // Calls visit(value, stamp) for the elements of a key with times from `first` to `last`, and notes that they have had
+  // a partner.
   template <class Visit>
   void each(const Owner& owner, EventNanos first, EventNanos last, Visit visit) {
     const JoinChain& chain = owner.second[side_];
@@ -140,7 +147,9 @@ class JoinBuffer {
     items_.erase(id);  // This comes last, because the callback of its token may emit.
   }
 
-  // Loads the next elements to drop, which have left the caches. Each step needs the memory of the one before.
+  // Prefetches the next elements to drop, which have left the caches by now. It works in three steps at falling
+  // distances: the row, then its strings and its key, and then the key's slot in the table. Each step reads the memory
+  // that the step before has loaded.
   void prefetch_next() const {
     prefetch(items_[by_time_.near_front(16).id]);
     const Item& later = *items_[by_time_.near_front(8).id];

@@ -1,4 +1,6 @@
-// The base class of the joins in event time, and the object that by() is called on.
+// a.as_of(b) and a.interval_join(b, ...) pair the elements of two streams by key and event time. They differ in which
+// elements they store and match. This file has the parts that they share: the checked arguments (JoinSetup), the base
+// class of their nodes (EventJoinNode), and the object on which the user calls by() to give the keys (EventJoin).
 #pragma once
 
 #include <array>
@@ -66,6 +68,7 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
     bool may_match = true;
     K key = detail::key_as<K>(std::get<kSide>(keys_), std::as_const(value), may_match);
     checked_key(key);
+    // key_as() clears may_match if the key cannot equal any key of type K.
     if (!may_match) {
       if (!setup_.right_is_table) note_dropped(*this);
     } else if constexpr (std::is_same_v<U, T>) {
@@ -101,6 +104,7 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
 
  protected:
   void saves_watermark(SavedState& saved) { figures_.saves(saved); }
+  // Saves or loads why results are incomplete, for the log of later runs. Call it last in saves().
   void saves_losses(SavedState& saved) {
     figures_.saves_losses(saved, {&late_.front(), &late_.back()});
     if (saved.is_loading()) note_waiting();
@@ -109,10 +113,12 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
   const JoinSetup setup_;
 
  private:
+  // Tells the dashboard how many stored elements may still give results.
   void note_waiting() const {
     const auto& self = static_cast<const Derived&>(*this);
     note_unwritten(*this, self.template stored<0>() + (setup_.right_is_table ? 0 : self.template stored<1>()));
   }
+  // Lets JoinWatch warn if one input holds the join back. The argument is the side that has just got an element.
   void look_for_stall(std::optional<std::size_t> side_of_element = {}) {
     const auto& self = static_cast<const Derived&>(*this);
     note_waiting();

@@ -1,4 +1,6 @@
-// Logs a warning when one input has held a join in event time back for long.
+// A join in event time follows the watermark of its slower input. If that input falls silent, the join stores more and
+// more elements of the other one, and the user may see neither results nor an error. EventJoinNode therefore has a
+// JoinWatch, which logs a warning that names the input when this has lasted for long.
 #pragma once
 
 #include <array>
@@ -9,8 +11,9 @@
 
 namespace penstock::detail {
 
-// Watches the watermarks of both inputs of a join. An input stalls if it is well behind the other one while the join
-// stores that one's elements. The class logs each stall at most once, and never changes what the join does.
+// Watches the watermarks of both inputs of a join. An input *stalls* if its watermark is well behind that of the other
+// input, and the join stores elements of the other input. The class logs each stall at most once, and never changes
+// what the join does.
 //
 // Use it on the join's thread. Side 0 is the left input.
 class JoinWatch {
@@ -19,7 +22,8 @@ class JoinWatch {
   JoinWatch(NodeBase& join, Upstreams& left, Upstreams& right, bool right_is_table)
       : join_(join), inputs_{&left, &right}, right_is_table_(right_is_table) {}
 
-  // Call it after each element, watermark and end. `stored` counts the elements of each input in the join.
+  // Call it after each element, watermark and end. `stored` counts the elements of each input in the join. After an
+  // element, `side_of_element` is the input that it came from.
   void look(std::array<std::size_t, 2> stored, std::optional<std::size_t> side_of_element);
 
  private:
@@ -41,8 +45,8 @@ class JoinWatch {
   const bool right_is_table_;
   std::array<std::size_t, 2> stored_{};
   std::optional<Stall> stall_;
-  TimePoint next_line_ = TimePoint::min();
-  std::optional<Loop::Timer> timer_;
+  TimePoint next_line_ = TimePoint::min();  // No further warning is logged before this time.
+  std::optional<Loop::Timer> timer_;        // It calls look() when the warning is due.
 };
 
 }  // namespace penstock::detail

@@ -1,4 +1,5 @@
-// The state and the timers of one key of keyed_process() in event time.
+// keyed_process() keeps a state for each key, and the user's function can set timers in event time for that key. A
+// KeySlot holds both for one key, and KeySlots is the node's table of them.
 #pragma once
 
 #include "penstock/detail/state/keyed_state.hpp"

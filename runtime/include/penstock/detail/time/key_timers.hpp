@@ -1,4 +1,6 @@
-// The timers of keyed_process(), in event time.
+// In keyed_process(), the user's function can call context.wake_at(time) to set a timer for its key. The timer fires
+// when the watermark reaches that time. KeyTimers stores the timers of all keys of a node, hands them out in the order
+// of their times, and saves them in snapshots.
 #pragma once
 
 #include <cstddef>
@@ -11,6 +13,7 @@
 
 namespace penstock::detail {
 
+// These two classes use the timers, and are defined elsewhere.
 template <class T, class Out, class Key, class State, class OnElement, class OnTimer, class Derived = void>
 class KeyedProcessNode;
 template <class T, class Out, class Key, class State, class OnElement, class OnTimer>
@@ -30,7 +33,7 @@ class TimerKeeper {
 
     EventNanos time;
     std::uint64_t number;
-    Own* own;
+    Own* own;  // It points to the timers of the same key.
   };
   // The timers of one key.
   struct Own {
@@ -39,6 +42,7 @@ class TimerKeeper {
 
   // Sets a timer. Throws Error if the time is not after `now`, or if there are too many timers.
   void set(Own& own, EventNanos time, EventNanos now);
+  // Cancels all timers of a key.
   virtual void cancel(Own& own) = 0;
 
  protected:
@@ -58,8 +62,9 @@ class KeyTimers final : public TimerKeeper {
   std::size_t limit() const { return limit_; }
   const SortedRuns<Timer>& all() const { return all_; }
   void cancel(Own& own) override;
-  // Removes the first timer, unless it is after this time.
+  // Removes the earliest timer and returns it. Returns nothing if there is none, or if it is after this time.
   std::optional<Timer> take_until(EventNanos time);
+  // Saves or loads the timers of one key.
   void saves(SavedState& saved, Own& own);
 
  private:
