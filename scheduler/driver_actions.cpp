@@ -1,5 +1,8 @@
-// This part of the driver carries out the actions of the core. Most of them add something to the next message of a
-// peer.
+// The scheduler's Core only decides, and returns actions such as SendTask. This part of the Driver carries them out,
+// with one perform() for each type. Most of them add an item to the `inbox`, the next message to a peer, which is a
+// client or a worker. append() takes the item's approximate size, and wire_actions.cpp converts it.
+//
+// The driver's lock is held here. So messages are sent and connections are closed later, as `afterwards_` lists them.
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -12,7 +15,7 @@
 namespace penstock::scheduler {
 namespace {
 
-// The driver checks the backlog of a client only for results of at least this size.
+// Only for results of at least this size does the driver check whether the client reads them too slowly.
 constexpr std::size_t kLargeResult = 4096;
 
 grpc::Status status_of(CloseKind kind, const std::string& reason) {
@@ -37,6 +40,8 @@ std::function<void()> closing(const std::shared_ptr<PeerType>& peer, const Close
 
 }  // namespace
 
+// Returns the peer, or null if it is gone, and notes that its message must be sent. With `may_wait`, the message is
+// held for a moment, so that further results can join it (core/hold.hpp).
 ClientPeer* Driver::peer_of(ClientId id, bool may_wait) {
   const auto it = clients_.find(static_cast<std::uint64_t>(id));
   if (it == clients_.end()) return nullptr;
@@ -145,7 +150,8 @@ void Driver::perform(RefuseReport& action) {
   answer_host(action.report, {grpc::StatusCode::UNAVAILABLE, action.reason}, {});
 }
 
-// shut_down() may have answered the report already.
+// Answers the call in which a host, a process that runs uploaded programs, has reported its state. shut_down() may have
+// answered it already.
 void Driver::answer_host(std::uint64_t report, grpc::Status status, v1::HostOrders orders) {
   auto found = reports_.extract(report);
   if (found.empty()) return;

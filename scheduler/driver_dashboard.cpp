@@ -1,4 +1,6 @@
-// This part of the driver serves the dashboard. It takes snapshots, orders profiles and collects their parts.
+// This part of the scheduler's Driver serves the dashboard. It copies the figures of the Core into a Snapshot, from
+// which the pages are made. It also runs the profiles that users ask for: it orders a stream's client and workers (the
+// peers) to sample their stacks, and gives each peer's answer, its part, to Profiles (dashboard/profiles.hpp).
 #include <algorithm>
 #include <chrono>
 #include <type_traits>
@@ -14,6 +16,7 @@ Snapshot Driver::snapshot() {
   return snapshot;
 }
 
+// Tells one peer to sample until the profile ends. A worker samples the tasks of `plan`.
 template <class PeerType>
 void Driver::order_part(PeerType* peer, const ProfileRequest& request, PlanId plan) {
   constexpr bool kIsWorker = std::is_same_v<PeerType, WorkerPeer>;
@@ -44,6 +47,7 @@ void Driver::order_profile(const ProfileRequest& request) {
   carry_out(std::move(afterwards));
 }
 
+// Includes a worker in the running profiles of a stream if it gets one of the stream's plans after their start.
 void Driver::extend_profiles(const SendPlan& sent) {
   for (const ProfileRequest& request : profiles_.recording(std::chrono::steady_clock::now())) {
     if (core_.is_plan_of(sent.plan, request.stream.first, request.nodes))

@@ -1,4 +1,6 @@
-// One connection of a client or worker. It reads and writes bytes for its session, which may outlive it.
+// A client or worker talks to the scheduler through one long gRPC call. If that call breaks, the peer continues its
+// session with a new call. So the two are separate objects: a SessionCall only reads and writes the bytes of one call,
+// and its Session (peer.hpp) has the state that outlives the call.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
@@ -15,7 +17,7 @@ namespace penstock::scheduler {
 // itself alive from start() until gRPC has finished with it. It is thread-safe.
 class SessionCall final : public proto_service::Call, public std::enable_shared_from_this<SessionCall> {
  public:
-  // Receives the events of a call. Its functions are called on the threads of the poller, without a lock.
+  // Receives the events of a call. Its functions are called without a lock, on the threads that poll gRPC for events.
   class Session {
    public:
     virtual ~Session() = default;
@@ -34,8 +36,8 @@ class SessionCall final : public proto_service::Call, public std::enable_shared_
     session_ = std::move(session);
     read(read_);
   }
-  // Gives the call to another session. That is allowed only while the first message is being handled, and before the
-  // first send().
+  // Gives the call to another session, as when its first message asks to resume an earlier one. That is allowed only
+  // while the first message is being handled, and before the first send().
   void hand_to(std::shared_ptr<Session> session) { session_ = std::move(session); }
 
   // Takes the bytes and writes them. Wait for was_written() before the next send(). It does nothing after end() or
@@ -48,7 +50,8 @@ class SessionCall final : public proto_service::Call, public std::enable_shared_
     write(written_);
   }
 
-  // Tells the peer that its session is over. During a write the status is lost, because that write might never end.
+  // Tells the peer that its session is over. If a write is pending, it cancels the call instead, and the status is
+  // lost, because that write might never end.
   void end(const grpc::Status& status) { close(status, false); }
   // Ends the connection without a status, as a broken network does.
   void drop() { close(grpc::Status::CANCELLED, true); }

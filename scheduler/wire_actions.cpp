@@ -1,4 +1,9 @@
-// Converts the actions of the core to messages.
+// The scheduler's Core knows nothing of protobuf, so its actions are plain structs. This file, which wire.hpp declares,
+// converts them to the messages of cluster.proto for the Driver (driver_actions.cpp).
+//
+// message_of() makes a whole message. add() appends an action to an inbox, which is the next message to one client or
+// worker. The inputs and results of tasks travel beside the protobuf `batch`, as `payloads` in the order of their
+// items.
 #include <cstdint>
 #include <string>
 #include <utility>

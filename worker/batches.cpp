@@ -42,6 +42,7 @@ class BatchResults {
 
   std::size_t size() const { return used_ + large_bytes_; }
 
+  // Returns the buffer of an earlier result, which the next function may reuse to save an allocation.
   std::string& spare() { return spare_; }
 
   // Forgets all results. It leaves spare() alone, because a running function uses it.
@@ -53,6 +54,7 @@ class BatchResults {
     has_value_ = false;
   }
 
+  // Adds the result of the next input. `last` names the last stage, for the error about a value that is too large.
   void add(Result result, const std::string& last) {
     if (const auto* shared = std::get_if<Kept>(&result)) result = std::string(shared->value->bytes().view);
     auto* const value = std::get_if<std::string>(&result);
@@ -157,6 +159,7 @@ std::optional<RunningBatch::Division> RunningBatch::divide() {
   return division;
 }
 
+// Calls the function for one input. Meanwhile nobody owns the results, so divide() may take them.
 Result RunningBatch::call(const PlanFunction& one, std::string_view input, BatchResults& results) {
   TaskInput single(input);
   single.spare = &results.spare();

@@ -15,6 +15,8 @@
 namespace penstock::worker {
 
 // The settings of a plan whose tasks are batches. The message Plan in cluster.proto explains `runs` and `longest_run`.
+// In short, `runs` says that the inputs are a stream's elements, and a batch may end early after `longest_run` unless
+// that is 0.
 struct BatchTerms {
   std::string last;  // the name of the plan's last stage
   bool runs = false;
@@ -24,8 +26,9 @@ struct BatchTerms {
 
 class BatchResults;
 
-// The batch that one thread runs. Another thread can skip its inputs and divide it. A mutex would cost more than a
-// short function, so the running thread lends its results out only while it is in the user's function.
+// The batch that one thread runs. Another thread can skip cancelled inputs. It can also divide the batch if one input
+// is slow, so that the finished results leave and the remaining inputs can run elsewhere. A mutex would cost more than
+// a short function. So the other thread may take the results only while the running thread is in the user's function.
 class RunningBatch {
  public:
   // The two parts into which divide() splits a batch with a slow input.
@@ -36,6 +39,7 @@ class RunningBatch {
 
   // Prepares for a batch, of which these inputs are cancelled. Call it before each task of the thread.
   void reset(std::span<const std::uint32_t> skipped);
+  // Calls `one`, the plan's function for a single input, for each input in `batch`. Returns their results together.
   Result run(const PlanFunction& one, const BatchTerms& terms, std::string_view batch);
 
   // ---- for one other thread at a time

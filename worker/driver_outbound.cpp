@@ -1,4 +1,6 @@
-// The part of the driver that collects outcomes for the scheduler, and decides when and how many of them are sent.
+// The part of the worker's Driver that collects the outcomes of tasks in `outbound_`, until the connection takes them
+// for its next message to the scheduler. A message for each short task would limit the rate. So an outcome may be held
+// for a moment while more tasks are queued. A Kept result stays on the worker, and only its location is sent.
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -43,6 +45,8 @@ void Outbound::clear() {
   leaving = false;
 }
 
+// Moves the waiting items into `out`. If the outcomes exceed `max_bytes`, it takes only the first ones, but at least
+// one.
 Take Driver::take(Outbound& out, std::size_t max_bytes) {
   const detail::MutexLock lock(mutex_);
   PENSTOCK_CHECK(out.empty());
@@ -83,7 +87,8 @@ void Driver::apply(Round& /*round*/, SendDone& action) {
     const Slot& slot = slots_[action.thread];
     if (!slot.unwanted) values_->hold(slot.job.client, {action.task, action.attempt}, kept->value);
   }
-  // Only the thread itself reports a value that is not a division.
+  // The remarks of a task may be read only when its own thread reports the result. The results of a divided batch, for
+  // which `running` is set, come from another thread while the task still runs.
   if (std::holds_alternative<std::string>(action.result) && action.running.empty()) {
     action.remarks = std::move(slots_[action.thread].job.remarks);
   }
@@ -91,11 +96,15 @@ void Driver::apply(Round& /*round*/, SendDone& action) {
   outbound_.done.push_back(std::move(action));
 }
 
+// Returns how long outcomes may be held if each task takes the time `run`. That is half of the time for the queued
+// tasks, within limits, so that the scheduler can send more before the queue is empty.
 Duration Driver::longest_hold(Duration run) const {
   const Duration backlog = run * static_cast<Duration::rep>(core_.queued() / run_slots_);
   return std::clamp<Duration>(backlog / 2, proto_limits::kLongestHold, proto_limits::kLongestHoldWithBacklog);
 }
 
+// Returns whether the outcome of a task that took the time `run` may wait for others. Nothing urgent may be waiting,
+// and more tasks must be queued than outcomes are held.
 bool Driver::may_hold(Duration run) const {
   return outbox_ && !writing_ && run < longest_hold(run) && outbound_bytes_ < kMostHeldBytes &&
          outbound_.done.size() < core_.queued() && outbound_.waits.empty() && outbound_.returned.empty() &&

@@ -1,5 +1,12 @@
-// The part of the worker's driver that asks tasks to stop, and watches their timeouts. A task that was asked has a
-// *grace period* to return. After it, the task's thread counts as lost.
+// The part of the worker's Driver that asks tasks to stop, and watches their timeouts. A thread cannot be killed, so a
+// task that was asked has a *grace period* to return. After it, the task's thread counts as lost, and only a new
+// process gets it back. A Slot is the record of one thread and its task.
+//
+// A task is *disowned* if nothing needs its result: it is asked to stop, and its result is not stored. It is also an
+// *orphan* if the reason is that its client or the scheduler's session is gone, and not that it was cancelled. The Core
+// lists all such tasks for the scheduler as *abandoned* while they still run (core/abandoned.cpp).
+//
+// The functions add stop sources to `to_stop`, so that the caller can trigger them after it has released the lock.
 #include <algorithm>
 #include <chrono>
 #include <string>
@@ -28,8 +35,8 @@ void Driver::check_time_at(TimePoint at) {
   if (outbox_) outbox_->look_at_the_time(at);
 }
 
-// Marks running tasks that nothing needs any more, because their stored results would never be freed. `inbound.cancels`
-// must be sorted.
+// Disowns the tasks that a message from the scheduler cancels, and makes orphans of those whose clients have left.
+// Otherwise their stored results would never be freed. `inbound.cancels` must be sorted.
 void Driver::disown(const Inbound& inbound, std::vector<std::stop_source>& to_stop) {
   const std::vector<ClientId>& gone = inbound.gone_clients;
   for (Slot& slot : slots_) {
@@ -70,6 +77,7 @@ Abandoned Driver::abandoned() const {
   return all;
 }
 
+// Starts the grace period of an unwanted task. That happens only if a new process can replace this worker.
 void Driver::begin_grace(Slot& slot) {
   Duration grace = slot.job.plan->grace;
   // Old clients send no grace period. They expect that cancel() never restarts a worker.
@@ -80,7 +88,7 @@ void Driver::begin_grace(Slot& slot) {
   check_time_at(slot.grace_end);
 }
 
-// Returns true once, when the task has not stopped within its grace period.
+// Asks the task to stop if its timeout has passed. Returns true once, when it has not stopped within its grace period.
 bool Driver::is_overdue(std::uint32_t thread, TimePoint now, std::vector<std::stop_source>& to_stop) {
   Slot& slot = slots_[thread];
   // The task may wait for a setup that a client still needs. A new process would begin that again, and perhaps never
@@ -126,6 +134,8 @@ void Driver::begins(std::uint32_t thread) {
   watch_time(slots_[thread], slots_[thread].job.plan->timeout);
 }
 
+// A setup prepares something that tasks share, such as a model. It has its own timeout, so the task's timeout pauses
+// until ends_setup().
 void Driver::begins_setup(std::uint32_t thread, const std::string& what) {
   const detail::MutexLock lock(mutex_);
   Slot& slot = slots_[thread];

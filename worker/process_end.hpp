@@ -1,4 +1,6 @@
-// Ends a worker process: in good order and within a time limit, or at once if its supervisor is gone.
+// A worker process runs the user's code, so its end needs care. Tasks must not run while exit() destroys static
+// objects, a destructor may hang, and no process may stay behind when the supervisor dies. These functions end the
+// process in good order and within a time limit, or at once if its supervisor is gone.
 #pragma once
 
 #include <sys/types.h>
@@ -15,9 +17,9 @@ inline constexpr std::chrono::seconds kExitTimeout{5};
 
 // Starts a thread that enforces kExitTimeout, also if a task calls exit(). Call it once, before the functions below.
 //
-// If the supervisor dies, the thread kills this process and those that its tasks have started. It also obeys the orders
-// of a supervisor that may not send signals, because its program has given up root. `supervisor` can be 0, and
-// `black_box` can be null.
+// If the supervisor dies, the thread kills this process and those that its tasks have started. A supervisor whose
+// program has given up root may not send signals to this process. It then writes its orders to stop or die into the
+// black box, their shared memory, and the thread obeys them. `supervisor` can be 0, and `black_box` can be null.
 void guard_process(pid_t supervisor, std::shared_ptr<BlackBox> black_box);
 
 // Starts the time limit, and tells the supervisor that the process exits by its own decision.

@@ -124,6 +124,7 @@ void* run_task_thread(void* thread) {
   return nullptr;
 }
 
+// Handles halt_signal(). It halts its thread by never returning.
 void sleep_until_exit(int) {
   if (own_thread == nullptr) return;
   own_thread->is_halted = true;

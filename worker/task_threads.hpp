@@ -1,4 +1,6 @@
-// Starts the threads that run tasks, and stops them when the process exits.
+// Starts the threads on which a worker's executor runs tasks, and halts them when the process exits (process_end.hpp).
+// std::thread is not enough for that. Tasks need as much stack as on a main thread, a task may call exit(), and no task
+// may run while exit() destroys the static objects that it uses.
 #pragma once
 
 #include <chrono>

@@ -40,8 +40,9 @@ std::string late_elements_text(std::uint64_t count) {
 
 }  // namespace
 
-// The data for the messages about late elements. It refers to no other node, because the summary may come while the
-// graph is destroyed.
+// The data for the messages about late elements. It refers to no other node, because the summary may be logged while
+// the graph is destroyed. A clock is the shared record of one event_time() node: its options, and the max_delay that
+// would have been enough for its elements.
 struct LateElements::Account {
   bool has(bool EventTimeOptions::*option) const {
     return std::ranges::any_of(clocks, [option](const auto& clock) { return clock->options.*option; });
@@ -62,8 +63,11 @@ struct LateElements::Account {
   ShapeWatch shape;
   // These belong to the event_time() nodes before the owner, as `shape` has last seen them.
   Clocks clocks;
+  // This max_delay, in ns, would have been enough in earlier runs.
   std::int64_t earlier_delay = 0;
+  // This many elements were dropped since the last line of the log.
   std::uint64_t unlogged = 0;
+  // The last summary has named this number of elements.
   std::uint64_t in_summary = 0;
   std::chrono::steady_clock::time_point next_line;
 };
@@ -111,7 +115,8 @@ void LateElements::drop(std::uint64_t elements, EventNanos time, EventNanos wate
     return " with the time " + text_of_time(time) + ", at the watermark " + text_of_time(watermark) + ". " +
            late.remedy(accessor_);
   };
-  // The error of one run must not make the next one look clean.
+  // An error that is raised loses its element too. It therefore counts as dropped, so that the next run still warns of
+  // incomplete results. An element that gets a retry or a dead letter (is_careful()) does not count.
   const bool is_error = late.has(&EventTimeOptions::late_is_error);
   if (!is_error || (owner_.life()->error_kind() == ErrorPolicy::Kind::kRaise && !owner_.is_careful())) {
     dropped_.store(dropped() + elements, std::memory_order_relaxed);
@@ -151,6 +156,7 @@ void LateElements::saves(SavedState& saved) {
   std::uint64_t all = dropped() + dropped_earlier_;
   std::int64_t delay = late.enough_delay();
   saved.numbers(all, delay);
+  // After the number of shards has changed, only shard 0 inherits the counts, so that they do not multiply.
   if (!saved.is_loading() || (is_merging(saved) && saved.shard().index != 0)) return;
   dropped_earlier_ += all;
   late.earlier_delay = delay;

@@ -1,4 +1,6 @@
-// Follows the newest time of each partition before an event_time().
+// A source such as Kafka reads several partitions, and one of them may be far ahead of another. If partition 0 has
+// reached 10:05 and partition 1 only 10:00, the watermark must follow 10:00. Otherwise the elements of partition 1
+// would be late. WatermarkMaker, the base of event_time(), gets that time from a PartitionTimes.
 #pragma once
 
 #include <array>
@@ -15,31 +17,36 @@
 
 namespace penstock::detail {
 
-// Gives event_time() the time of the slowest partition, so that a fast partition makes no element of a slow one late.
-// It has a lane for each partition that its sources have at the moment. Snapshots save the times by the names of the
-// partitions. Use it on the node's thread, except for report().
+// Follows the newest time of each partition. It has a record, called a lane, for each partition that its sources have
+// at the moment. An idle partition, which has nothing to read, does not hold the watermark back. Snapshots save the
+// times by the names of the partitions. Use it on the node's thread, except for report().
 class PartitionTimes {
  public:
   // Returns null if no source before the node has partitions.
   static std::unique_ptr<PartitionTimes> before(NodeBase& node);
 
-  // An element without a partition, such as a batch of several, counts for all of them.
+  // Notes the time of an element. The partition 0 means "unknown", as for a batch of several elements. Such a time
+  // counts for all partitions.
   void note(std::uint64_t partition, EventNanos time);
   // Returns the partitions that their sources have read to the end. Their last elements may still be in flight.
   std::set<std::uint64_t> caught_up() const;
   // A partition becomes idle if it was caught up and has had no element since the last call. Returns whether all are
   // idle.
   bool find_idle(const std::set<std::uint64_t>& caught_up);
+  // Returns whether each present partition is in this set.
   bool are_all_among(const std::set<std::uint64_t>& caught_up);
   // Returns the newest time of the slowest partition that is not idle. If all are idle, it returns that of the fastest.
   EventNanos newest() const { return newest_; }
+  // If one partition is ahead of the slowest one, this reports the distance and the name of the slowest.
   void report(TimeReport& report) const;
   void saves(SavedState& saved);
   // Drops the loaded times of all partitions but the named ones. Returns the smallest time that is left, or kUntimed.
   EventNanos keep_restored(const std::set<std::string>& names);
 
  private:
-  // The progress of one partition. Alignment gets the median of `latest`, so that a single wrong time does not count.
+  // The progress of one partition. `has_moved` says that it has had an element since the last find_idle(). The source
+  // reads `pace` to pause the partitions that are ahead. `pace` gets the median of the `latest` times, so that a single
+  // wrong time does not count.
   struct Lane {
     void advance(EventNanos time);
     void measure_pace(EventNanos time);
@@ -52,6 +59,7 @@ class PartitionTimes {
     std::uint64_t elements = 0;
   };
 
+  // Adds and removes lanes if the partitions of the sources have changed, which `version_` detects.
   void follow_sources();
   void find_slowest();
 

@@ -1,8 +1,15 @@
-// The option idle_after of event_time().
+// The part of WatermarkMaker for the option idle_after of event_time(). Only elements move a watermark, so the last
+// window of an input that falls silent would never close. With idle_after, the watermark of an idle input follows the
+// wall clock instead. A timer looks for silence at least every kIdleStep.
 //
 // Silence at the node proves nothing, because elements may wait in a queue, on a worker or at a server. So a probe goes
 // from the sources to the node. If each source had nothing to give and no element has come before the probe, the stream
 // was idle when the probe began.
+//
+// The clock must not close the windows of old data, such as a replay. So it counts only if the newest element was live,
+// which means at most max_delay old on its arrival. An older element counts as backlog of a live stream if its age is
+// explained by the time in which the stream was held up: by back-pressure, a blocked loop, a probe, or a source that is
+// behind.
 #include <algorithm>
 #include <memory>
 #include <set>
@@ -23,12 +30,14 @@ namespace penstock::detail {
 namespace {
 
 constexpr Duration kIdleStep = std::chrono::milliseconds{100};
+// A loop, an emit() or a source that is held up for longer than this has stalled.
 constexpr Duration kStall = std::chrono::seconds{1};
 
 }  // namespace
 
-// The state of the sources when a probe began. `is_behind` says that one had something to give, and `is_certain` that
-// all know where their backlog ends.
+// The result of one probe, which began at the loop's `time` and the wall-clock time `wall`. `caught_up` has the
+// partitions that were read to their end then. `is_behind` says that a source had something to give, and `is_certain`
+// that all sources can tell an empty input from a slow one.
 struct WatermarkMaker::Look {
   TimePoint time;
   EventNanos wall = kUntimed;
@@ -37,14 +46,14 @@ struct WatermarkMaker::Look {
   bool is_certain = true;
 };
 
+// Adds the time since the last call to `held_up_for_`, if the stream was held up during that time.
 void WatermarkMaker::count_time(bool was_held_up) {
   const TimePoint now = loop()->now();
   if (was_held_up && is_watching_) held_up_for_ += now - counted_until_;
   counted_until_ = now;
 }
 
-// An element of a live stream is no old data if the time in which the stream was held up explains its age. That counts
-// only if the sources can tell where their backlog ends.
+// Decides whether the newest element is live, backlog, or old data.
 void WatermarkMaker::note_age(EventNanos time) {
   count_time(is_held_up_ || loop()->now() > next_look_);
   if (is_held_up_) held_up_for_ = std::max(held_up_for_, loop()->now() - last_arrival_);
@@ -64,6 +73,7 @@ void WatermarkMaker::note_arrival(Delivery& delivery) {
   watch();
 }
 
+// Begins a new period of silence, and starts the timer unless it runs.
 void WatermarkMaker::watch() {
   silent_since_ = last_arrival_ = loop()->now();
   are_partitions_idle_ = false;
@@ -79,7 +89,7 @@ void WatermarkMaker::look_later() {
   timer_ = loop()->call_at(next_look_, while_alive(method<&WatermarkMaker::look_for_silence>(this)));
 }
 
-// A source is not silent while back-pressure or a blocked loop keeps it from emitting.
+// Restarts the period of silence if back-pressure or a blocked loop has kept the sources from emitting.
 void WatermarkMaker::note_stall(TimePoint now) {
   count_time(is_held_up_ || (waiting_ && !waiting_->expired()) || now - next_look_ > kIdleStep);
   const bool was_blocked = now - next_look_ > kStall;
@@ -91,6 +101,7 @@ void WatermarkMaker::note_stall(TimePoint now) {
   if (waiting_ && waiting_->expired()) waiting_.reset();
 }
 
+// The timer calls this function. It sends a probe if the node has been silent for long enough.
 void WatermarkMaker::look_for_silence() {
   const TimePoint now = loop()->now();
   note_stall(now);
@@ -111,7 +122,8 @@ void WatermarkMaker::look_for_silence() {
   }
 
   const auto look = std::make_shared<Look>(Look{now, wall_time()});
-  // A watermark that follows the clock would make mail without an end.
+  // Before the number of shards changes, their mail must run dry. A watermark that follows the clock would make new
+  // mail forever, so the input does not count as idle then.
   look->is_behind = snapshotter() != nullptr && snapshotter()->coordinator().is_draining();
   if (partitions != nullptr && !look->is_behind) look->caught_up = partitions->caught_up();
   Probe probe = probe_to(*this);
@@ -127,7 +139,8 @@ void WatermarkMaker::look_for_silence() {
   send_probe(*this, std::move(probe));
 }
 
-// A source that is busy for a moment only postpones the step.
+// Decides whether the input is idle when the probe has arrived, and moves the watermark if so. A source that is busy
+// for a moment only postpones that. If it stays behind for more than kStall, the period of silence begins again.
 void WatermarkMaker::judge(const Look& look) {
   count_time(true);
   is_probing_ = false;
@@ -158,8 +171,9 @@ void WatermarkMaker::judge(const Look& look) {
   if (deliver(*this, {}, push, again)) again();
 }
 
-// Returns the time that the watermark of a silent input follows. Before the first element, it is unknown whether the
-// data is old. So the input then only stops holding the others back.
+// Returns the time that the watermark of an idle input follows, or kUntimed if it must stay. Before the first element,
+// it is unknown whether the data is old. So the input then follows its leaders, the other event_time() nodes of its
+// joins, instead of the clock. That is enough to stop holding the joins back.
 EventNanos WatermarkMaker::time_in_silence(EventNanos wall) const {
   if (newest_ != kUntimed) return is_live_ || is_backlog_ ? wall : kUntimed;
   EventNanos others = kUntimed;
@@ -170,6 +184,7 @@ EventNanos WatermarkMaker::time_in_silence(EventNanos wall) const {
   return others == kUntimed ? kUntimed : std::min(wall, time_plus(others, options_.max_delay.count()));
 }
 
+// Offers this node as a leader to the event_time() nodes on the other inputs of its joins, if they have idle_after.
 void WatermarkMaker::lead_silent_inputs() {
   for (const NodePtr& node : nodes_beside(*this)) {
     if (!node->facts().assigns_times) continue;

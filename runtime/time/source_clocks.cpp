@@ -14,7 +14,7 @@
 namespace penstock::detail {
 namespace {
 
-// The rows of a look_up() move no watermark.
+// The searches skip the edges that move no watermark: those of dead letters, and those to the table of a look_up().
 constexpr Without kOnlyTimedEdges{.dead_letters = true, .tables = true};
 
 std::vector<NodePtr> clocks_after(NodeBase& source) {
@@ -23,7 +23,7 @@ std::vector<NodePtr> clocks_after(NodeBase& source) {
   return nodes;
 }
 
-// An event_time() needs the whole input if it has the option any_order.
+// Returns whether an event_time() without the option any_order follows. That option sets `needs_whole_input`.
 bool has_ordered_times(NodeBase& source) {
   return std::ranges::any_of(clocks_after(source),
                              [](const NodePtr& clock) { return !clock->facts().needs_whole_input; });
@@ -44,7 +44,7 @@ std::vector<std::shared_ptr<Partitions>> sources_in_step_with(NodeBase& source) 
 }
 
 std::vector<HeldWatermark> held_watermarks_after(NodeBase& source) {
-  // When a healthy stream pauses, one of its partitions is a little behind.
+  // Smaller gaps are not reported, because one partition is always a little behind when a healthy stream pauses.
   constexpr Duration kUsualGap = std::chrono::seconds{5};
   const std::vector<NodePtr> clocks = clocks_after(source);
   const MutexLock lock(shape_mutex());

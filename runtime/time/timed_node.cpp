@@ -94,6 +94,8 @@ void TimeFigures::saves_losses(SavedState& saved, std::initializer_list<LateElem
   for (LateElements* const input : inputs) input->saves(saved);
 }
 
+// Returns whether the node may emit its open windows at the end of its input. It warns if the node withholds them, and
+// if an earlier run has made its results final already.
 bool TimeFigures::may_flush(NodeBase& node) {
   const bool needs_whole_input = node.facts().needs_whole_input || awaits_backlog(node);
   const InputEnd end = input_end_of(node);

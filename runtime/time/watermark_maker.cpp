@@ -1,3 +1,5 @@
+// Most of this file moves the watermark for each element. The rest restores it from a snapshot. After the number of
+// shards has changed, saves() loads the state of each former shard in turn, which is_merging() tells.
 #include "penstock/detail/time/watermark_maker.hpp"
 
 #include <algorithm>
@@ -20,6 +22,7 @@
 namespace penstock::detail {
 namespace {
 
+// Without the option max_ahead, a time that is this far in the future causes a warning.
 constexpr Duration kSuspiciouslyAhead = std::chrono::hours{24};
 
 const EventTimeOptions& checked_options(const EventTimeOptions& options) {
@@ -130,7 +133,8 @@ void WatermarkMaker::follow_inherited_time() {
   inherited_wait_->offer(inherited_);
 }
 
-// Nodes without a state have forgotten the watermark. The time without the program is no silence of the source.
+// Sends the saved watermark again, because nodes without a state have forgotten it. For idle_after, the time in which
+// the program did not run counts as a holdup, and not as silence of the source.
 void WatermarkMaker::on_restored(Delivery& delivery) {
   if (backlog_ && !own_partitions_ && newest_ != kUntimed) backlog_->offer(newest_);
   follow_inherited_time();

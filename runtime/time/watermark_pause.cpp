@@ -34,7 +34,8 @@ bool WatermarkPause::must_wait(std::size_t side) {
     if (!catches_up) return false;
     waits_for_partitions = waits_for_partitions || is_live;
   }
-  // Partitions wait for each other by themselves (alignment.hpp).
+  // If the other input has partitions too, no live source is paused here. Partitions wait for each other by themselves
+  // (alignment.hpp).
   pausable_.clear();
   for (const Source& source : sources_of(side)) {
     if (!source.throttle || source.throttle->kind() != SourceThrottle::Kind::kLive) continue;

@@ -43,6 +43,7 @@ KeyPtr new_key() {
   return KeyPtr(key);
 }
 
+// Returns the text that `write` writes to an OpenSSL stream (a BIO), or an empty string after a failure.
 template <class Write>
 std::string written(Write write) {
   const proto_access::BioPtr memory(BIO_new(BIO_s_mem()));
@@ -56,6 +57,7 @@ std::string pem_of(EVP_PKEY* key) {
   return written([&](BIO* to) { return PEM_write_bio_PrivateKey(to, key, nullptr, nullptr, 0, nullptr, nullptr); });
 }
 
+// Each field is OpenSSL's number for its kind (a NID), and its text.
 using Fields = std::vector<std::pair<int, std::string>>;
 
 // The contents of a certificate that is not signed yet.
@@ -172,6 +174,7 @@ absl::StatusOr<proto_access::Access> Authority::issue(const CertificateRequest& 
 }
 
 std::chrono::seconds requested_lifetime(const proto_access::Holder& holder) {
+  // issue() adds up to a tenth of the requested lifetime, which is an eleventh of the sum.
   return holder.lifetime - std::min(kClockTolerance, holder.lifetime / 11);
 }
 

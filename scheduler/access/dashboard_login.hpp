@@ -1,4 +1,6 @@
-// Lets the holders of certificates into the dashboard, and Prometheus into /metrics.
+// With TLS, only the holders of a certificate may see the dashboard, but their browsers do not have that certificate.
+// So `penstock dashboard` asks the scheduler for a login link, which contains a signed ticket (tickets.hpp). The
+// browser exchanges it for a cookie. Prometheus reads /metrics with a fixed token from the access folder instead.
 #pragma once
 
 #include <optional>
@@ -24,13 +26,15 @@ class DashboardLogin {
   // The watcher must outlive this object.
   explicit DashboardLogin(const AccessFolderWatcher& watcher) : watcher_(watcher) {}
 
-  // Returns the ticket for a login link, which works once. Until then it is a bearer token as well.
+  // Returns the ticket for a login link, which works once. Until it is used up, a program can also send it as a bearer
+  // token in the header Authorization.
   std::string link_ticket(const proto_access::Holder& holder) const;
   // Returns the functions with which the dashboard checks logins. This object must outlive them.
   Login for_dashboard();
 
  private:
   std::string cookie_secret() const;
+  // Returns the holder of the certificate for which a ticket was made, or nothing if it is invalid or revoked.
   std::optional<proto_access::Holder> owner_of(TicketKind kind, std::string_view ticket,
                                                const std::string& secret) const;
   std::optional<proto_access::Holder> owner_of_link(std::string_view ticket, bool uses_it_up);

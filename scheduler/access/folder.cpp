@@ -69,13 +69,15 @@ class FolderLock {
   const int folder_;
 };
 
-// A file can be a link into another folder, such as a volume that only workers mount.
+// Returns the target of a symbolic link, or else the path itself. A file of the folder can be a link into another
+// folder, such as a volume that only workers mount.
 fs::path behind_link(const fs::path& path) {
   std::error_code is_no_link;
   const fs::path target = fs::read_symlink(path, is_no_link);
   return is_no_link ? path : path.parent_path() / target;
 }
 
+// Replaces a file in one step, with one that only its owner can read.
 absl::Status write_private(const std::string& path, const std::string& text) {
   const fs::path target = behind_link(path);
   std::string draft = target.parent_path() / ".new-XXXXXX";
@@ -174,6 +176,7 @@ absl::Status AccessFolder::create(const std::string& address, std::set<std::stri
   return status;
 }
 
+// Brings an existing folder up to date with the scheduler's address and hosts, unless it is read-only or cannot issue.
 absl::Status AccessFolder::update(const std::string& address, std::set<std::string> hosts) const {
   if (!can_issue() || access(path_.c_str(), W_OK) != 0) return absl::OkStatus();
   auto own = proto_access::read_access(file_of(kSchedulerName));
@@ -235,6 +238,7 @@ absl::StatusOr<Holder> AccessFolder::add(CertificateRequest request) const {
     return absl::AlreadyExistsError(
         absl::StrCat(file_of(request.name), " exists already. Choose another name, or renew or revoke this one"));
   }
+  // The generation is the number of earlier revocations of this name. These do not apply to the new certificate.
   request.generation = static_cast<std::uint32_t>(ended->count(request.name));
   return issue(*issuer, request, own->address, file_of(request.name));
 }

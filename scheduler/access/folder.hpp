@@ -1,3 +1,7 @@
+// A scheduler with TLS keeps the certificates and keys of its cluster in an access folder. Each client or worker gets
+// one access file from it, with the scheduler's address, a certificate and a key. A Holder is the name, role and
+// lifetime in such a certificate. The scheduler and the commands `penstock access` use the folder through this file.
+//
 // The access folder of a scheduler:
 //
 //   scheduler.json       the only file that the scheduler needs
@@ -32,10 +36,12 @@ class AccessFolder {
   const std::string& path() const { return path_; }
   std::string file_of(const std::string& name) const { return path_ + "/" + name + ".json"; }
 
-  // Creates the folder and its files, unless it has scheduler.json. Then it only updates the address in the files, and
-  // the hosts in the scheduler's certificate, if it has the authority's key. Returns whether it has created them.
+  // Creates the folder and its files if it has no scheduler.json, and returns true. Otherwise it returns false. If such
+  // an existing folder has the authority's key, the function updates the address in the files, and adds `hosts` to the
+  // scheduler's certificate.
   absl::StatusOr<bool> prepare(const std::string& address, std::set<std::string> hosts) const;
 
+  // Writes a new access file. Fails if the name is invalid or has a file already.
   absl::StatusOr<proto_access::Holder> add(CertificateRequest request) const;
   // Revokes the certificates of a name, and deletes its file if add() can make a new one. A name without a file is
   // probably misspelt, so that fails without `even_if_unknown`.
@@ -47,6 +53,7 @@ class AccessFolder {
 
   // Returns the content of each access file, by its path.
   std::map<std::string, absl::StatusOr<proto_access::Access>> files() const;
+  // Returns whether the folder has the authority's key, without which it cannot make certificates.
   bool can_issue() const;
   bool has_file_for(const std::string& name) const;
   // Returns a warning for each key that other users can read.

@@ -116,7 +116,7 @@ void AccessFolderWatcher::read_own_file() {
     log().info("now using {}, which expires at {}", own->holder.in_words(), end);
   if (!replaces_authority(*before, *own)) return;
   log().warn("the authority was replaced, so the connections with its certificates end");
-  // A new folder begins its generations again.
+  // A new authority means a new folder, which counts its revocations from 0. So its list replaces the old one.
   const auto names = folder_.revoked();
   if (!names.ok()) return;
   {
@@ -140,6 +140,8 @@ void AccessFolderWatcher::read_certificates() {
   }
 }
 
+// Warns of certificates that expire soon, and of signs that revoked.txt is out of date. The generation of a certificate
+// says how often its name had been revoked when it was issued, so the file must have at least that count.
 void AccessFolderWatcher::check_expiry() {
   std::map<std::pair<std::string, proto_access::Role>, proto_access::Holder> first_to_expire;
   const proto_access::Revoked ended = revoked();

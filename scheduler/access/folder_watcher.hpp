@@ -1,5 +1,6 @@
-// Follows the access folder while the scheduler runs: applies renewals and revocations, and warns before a certificate
-// expires.
+// An admin can renew and revoke certificates while the scheduler runs, with `penstock access`. These commands only
+// change the files of the access folder (folder.hpp). The scheduler uses an AccessFolderWatcher to apply such changes
+// without a restart, and to warn before a certificate expires.
 #pragma once
 
 #include <chrono>
@@ -46,6 +47,7 @@ class AccessFolderWatcher {
   const proto_access::Credentials& credentials() const { return credentials_; }
   proto_access::Revoked revoked() const;
   std::string metrics_token() const;
+  // Returns the certificate that expires first for each name and role, for the dashboard.
   std::vector<CertificateSnapshot> certificates() const;
 
  private:
@@ -55,6 +57,7 @@ class AccessFolderWatcher {
       : folder_(std::move(folder)), credentials_(std::move(credentials)) {}
   void look();
   void read_revoked();
+  // Reads scheduler.json, which has the scheduler's own certificate.
   void read_own_file();
   void read_certificates();
   void check_expiry();
@@ -65,6 +68,7 @@ class AccessFolderWatcher {
 
   // After start(), only the watcher's thread uses the following members.
   Options options_;
+  // It has the certificates of the files in the folder.
   std::vector<proto_access::Holder> in_folder_;
   std::filesystem::file_time_type folder_changed_;
   Clock::time_point read_again_at_;

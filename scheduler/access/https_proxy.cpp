@@ -22,6 +22,7 @@ namespace {
 using asio::ip::tcp;
 
 constexpr unsigned kPortsToTry = 101;
+// Each connection with TLS begins with this byte.
 constexpr char kTlsHandshake = 0x16;
 constexpr std::string_view kUseHttps =
     "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n"
@@ -32,7 +33,8 @@ constexpr std::string_view kRestOfHealthCheck = "HTTP/1.1\r\nHost: localhost\r\n
 using Buffer = std::array<char, 16 << 10>;
 
 // Relays the bytes between one connection from outside and its own connection to the dashboard. Its pending operations
-// own it, so it is destroyed when the last of them has ended.
+// own it, so it is destroyed when the last of them has ended. `outer_` leads to the browser and `inner_` to the
+// dashboard. `up_` buffers the request, and `down_` the answer.
 class Relay : public std::enable_shared_from_this<Relay> {
  public:
   Relay(tcp::socket socket, std::shared_ptr<asio::ssl::context> tls, const HttpsProxy::Options& options,
@@ -78,8 +80,8 @@ class Relay : public std::enable_shared_from_this<Relay> {
     });
   }
 
-  // Handles a request without TLS. It forwards a request of its own instead, so that nothing else can follow without
-  // TLS.
+  // Handles a request without TLS, which may only be a health check. The relay forwards a fixed request in its place,
+  // so that no other request can follow without TLS.
   void read_plain_request() {
     socket().async_read_some(
         asio::buffer(up_), then([this](std::size_t size) {
@@ -123,6 +125,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
                            }));
   }
 
+  // Restarts the timeout, after which the connection is closed.
   void extend() {
     timer_.expires_after(options_.timeout);
     timer_.async_wait([self = shared_from_this()](std::error_code cancelled) {

@@ -1,4 +1,5 @@
-// Serves https, and forwards each connection to the dashboard on loopback.
+// In a cluster with TLS, browsers reach the dashboard through https. The scheduler then runs the dashboard on loopback
+// only, and starts this proxy on the public port. The proxy decrypts each connection and forwards it.
 //
 // The dashboard's own server could speak TLS too. But it could neither change its certificate, nor answer a health
 // check without TLS on the same port.

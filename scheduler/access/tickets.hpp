@@ -1,4 +1,6 @@
-// Tickets for the dashboard. Each is signed with a secret of the scheduler, so it need not be stored.
+// A ticket proves to the dashboard that a browser acts for the holder of a certificate. It is a text with the holder's
+// name and an expiry, which DashboardLogin puts into a login link or a cookie. Each ticket is signed with a secret of
+// the scheduler, so the scheduler need not store it.
 #pragma once
 
 #include <chrono>

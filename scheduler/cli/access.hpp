@@ -1,4 +1,6 @@
-// The commands `penstock access ...`. They change the access folder, and a running scheduler follows it.
+// The commands `penstock access create`, `add`, `revoke`, `renew` and `list`, with which an admin manages the
+// certificates of a cluster. They work on the files of the access folder (scheduler/access/folder.hpp), and need no
+// connection. A running scheduler notices the changes by itself.
 #pragma once
 
 #include <chrono>

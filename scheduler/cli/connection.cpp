@@ -44,6 +44,7 @@ struct Connection::State {
   std::string host;
   std::chrono::steady_clock::time_point deadline = std::chrono::steady_clock::now() + kAnswerTimeout;
   std::error_code error;
+  // If the server's certificate was rejected, this text says why.
   std::string distrust;
   std::array<char, 16 << 10> bytes{};
   asio::io_context context{1};

@@ -1,4 +1,6 @@
-// A blocking connection with or without TLS, for one request. All of its calls together take at most 10 s.
+// The program `penstock` reads the HTTP API of a dashboard, which may use https. This file gives its HTTP client
+// (http.cpp) a blocking connection with or without TLS. All calls on one connection share a deadline of 10 s, which
+// only the lookup of the host name can exceed.
 #pragma once
 
 #include <memory>
@@ -13,8 +15,9 @@ class Connection {
   Connection(std::string host, const std::string& port);
   ~Connection();
 
-  // Starts TLS. It accepts a scheduler's certificate from `authority`, which may be empty. It also accepts a
-  // certificate for the host from an authority of the system, as a proxy has it.
+  // Starts TLS, and returns whether it trusts the server. It trusts a scheduler's certificate that `authority` has
+  // signed, which is the cluster's authority in the PEM format, or empty. It also trusts a certificate for the host
+  // from one of the system's authorities, because a proxy may stand before the dashboard.
   bool start_tls(const std::string& authority);
   void write(const std::string& bytes);
   // Returns the next bytes, or an empty string at the end and after an error.
@@ -22,6 +25,7 @@ class Connection {
 
   // Returns the error, or an empty string if there was none. The end of the connection counts as an error.
   std::string error() const;
+  // Returns whether the error is only that the server has closed the connection.
   bool has_ended() const;
 
  private:

@@ -29,7 +29,7 @@ bool is_on_loopback(const std::string& url) {
   return proto_address::is_loopback(scheduler::host_of(url.substr(url.find("//") + 2)));
 }
 
-// A connection to this machine has the same address at both ends.
+// Returns whether the address is one of this machine. A connection to it then has the same address at both ends.
 bool is_this_machine(const std::string& address) {
   const std::string own = scheduler::host_of(proto_address::local_address_towards(address).value_or("") + ":");
   asio::io_context context;
@@ -78,7 +78,8 @@ void Dashboard::log_in() {
                              " listens only on its own machine. Start the scheduler with --dashboard-address 0.0.0.0");
   }
   if (ticket_.empty()) return;
-  // The user reaches the scheduler under another name than the one that it tells.
+  // With --scheduler, the user may reach the machine under another name than the one that the scheduler tells. So the
+  // dashboard's address gets the user's name for the host.
   if (options_.address.empty() && !options_.scheduler.empty()) {
     address_ = "https://" + scheduler->substr(0, scheduler->rfind(':')) + address_.substr(address_.rfind(':'));
   }

@@ -1,4 +1,6 @@
-// Finds the dashboard of a scheduler, and logs in if necessary.
+// Commands such as `penstock peek` and `penstock profile` get their data from the HTTP API of the dashboard. This file
+// finds that dashboard for them. If the cluster uses TLS, it also logs in: it shows the scheduler the certificate from
+// the user's access file, and gets a short-lived ticket for the requests.
 #pragma once
 
 #include <chrono>
@@ -14,7 +16,8 @@ namespace penstock::cli {
 class Dashboard {
  public:
   struct Options {
-    // If the address is empty, the scheduler tells it. Without a login, the default is 127.0.0.1:8787.
+    // The dashboard's address. If it is empty, the scheduler tells it at the login. Without a login, the default is
+    // 127.0.0.1:8787.
     std::string address;
     std::string access;     // This is an access file or folder. If it is empty, there is no login.
     std::string scheduler;  // If it is empty, the address in the access file is used.
@@ -22,6 +25,7 @@ class Dashboard {
 
   explicit Dashboard(Options options);
 
+  // Sends a request for a path such as "/api/v2/overview", and returns the answer.
   nlohmann::json ask(const std::string& path, const std::string& method = "GET");
   // Returns a link for a browser, with a ticket if the dashboard needs a login.
   std::string link();

@@ -1,5 +1,6 @@
-// The HTTP parser that comes with RESTinio: llhttp since RESTinio 0.7, and http-parser before. Both have the same
-// callbacks. A callback stops the parser by returning -1.
+// The program `penstock` parses the dashboard's answers (http.cpp) with the HTTP parser that comes with RESTinio, the
+// library of the dashboard's server. That is llhttp since RESTinio 0.7, and http-parser before. This file gives both
+// one interface. They have the same callbacks, and a callback stops the parser by returning -1.
 #pragma once
 
 #if PENSTOCK_HAS_LLHTTP

@@ -13,7 +13,8 @@ namespace {
 
 using nlohmann::json;
 
-// A job that has ended keeps its last elements.
+// Returns the id of the stream with this name. If none is running, an ended one will do, because the dashboard keeps
+// its last elements.
 std::string id_of_peeked_stream(const json& overview, const std::string& name) {
   const auto fits = [&](const json& stream) { return stream.at("name") == name || stream.at("id") == name; };
   if (const json& running = overview.at("streams"); std::none_of(running.begin(), running.end(), fits)) {
@@ -76,6 +77,7 @@ std::string peek(Dashboard& dashboard, const std::string& stream, const std::str
   }
   const json& elements = details.at("elements");
   if (as_json) return elements.dump(1) + "\n";
+  // "set_aside" counts the rows that a sink of dead letters or late elements has written.
   const bool has_dead_letters = details.at("rows").is_object() && details.at("rows").at("set_aside") > 0;
   const std::string out = peeked_samples(has_dead_letters ? "Dead letters" : "Good elements", elements.at("good")) +
                           peeked_samples("Failed elements", elements.at("failed")) +

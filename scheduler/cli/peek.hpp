@@ -1,4 +1,5 @@
-// The command `penstock peek` prints the last elements and the frequent keys of a node.
+// The command `penstock peek STREAM NODE` lets a user see the data in a running program. It asks the dashboard for the
+// last elements and the most frequent keys of a node, and prints them. The program must have set show_elements.
 #pragma once
 
 #include <string>

@@ -1,4 +1,6 @@
-// Reads and copies the states of persist(), for `penstock state`.
+// The commands `penstock state` let a user inspect and copy the state that persist() has saved, and change its number
+// of shards. These functions call the library penstock::persist for them, and return the results as JSON. That library
+// is optional, so they also hide whether it was built.
 #pragma once
 
 #include <chrono>
@@ -16,7 +18,8 @@ struct StateOptions {
   std::optional<std::size_t> shard;
 };
 
-// The options of `penstock state reshard`.
+// The options of `penstock state reshard`. `shards` is the new number. `cancels` is --cancel, which keeps the old
+// number, and `is_forced` is --force, which replaces the shards even if their number stays.
 struct ReshardOptions {
   unsigned shards = 0;
   bool cancels = false;

@@ -1,4 +1,5 @@
-// Finds the stream that a command names.
+// The user of `penstock peek` or `penstock profile` names a stream, but the dashboard's API needs its id. This file
+// finds that stream in the dashboard's overview, and explains to the user if none or several match.
 #pragma once
 
 #include <nlohmann/json.hpp>

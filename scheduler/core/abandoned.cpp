@@ -1,5 +1,6 @@
-// Follows tasks that nothing needs any more, but that may still run: cancelled ones, those of clients that have left,
-// those that have ignored their timeout, and those of an earlier session.
+// The part of the scheduler's Core for abandoned tasks, which nothing needs any more, but which may still run. These
+// are cancelled tasks, those of clients that have left, those that have ignored their timeout, and those of a worker's
+// earlier session. They still use threads and resources, such as a GPU, which the core must not give to other tasks.
 //
 // Only the worker knows whether such a task has begun, and when it returns. So the resources of a cancelled task stay
 // taken until the worker has confirmed the cancellation. From then on, the worker's own list counts.
@@ -18,12 +19,15 @@ constexpr std::size_t kLongestAbandonedName = 1024;
 
 }  // namespace
 
+// Forgets a task, and cancels it on its worker if it has one.
 void Core::State::call_back(Task& task, ClientId gone_client) {
   if (auto* const assigned = std::get_if<Assigned>(&task.state)) cancel_run(task.id(), *assigned, gone_client);
   forget(task);
 }
 
-// The task must never be sent to a worker again, because a cancellation names no attempt.
+// Tells a worker to cancel one run of a task. Cancellations are numbered, and the run's resources wait in `unconfirmed`
+// until the worker has confirmed that number. Old workers confirm nothing (`lists_abandoned`). The task must never be
+// sent to a worker again, because a cancellation names no attempt.
 void Core::State::cancel_run(TaskId task, Assigned& run, ClientId gone_client) {
   Worker& worker = *run.worker;
   emit(SendCancel{worker.id, task, std::nullopt, gone_client});
@@ -33,6 +37,8 @@ void Core::State::cancel_run(TaskId task, Assigned& run, ClientId gone_client) {
   }
 }
 
+// Cancels the tasks that the tasks of a departed client have submitted. They are in lanes (queues) of other clients,
+// but the departed client is their account, which pays for them.
 void Core::State::cancel_tasks_caused_by(const Client& gone) {
   const auto is_caused = [&](const LaneKey& lane) { return lane.account.ends_tasks && lane.account.client == gone.id; };
   clients.for_each([&](const Client& client) {
@@ -54,6 +60,8 @@ void Core::State::on(TasksAbandoned& event) {
   dispatch_after(*worker, !worker->resources.empty());
 }
 
+// Replaces the worker's list of abandoned tasks. Its stock of free resources gets back those of the confirmed
+// cancellations and of the old list, and loses those of the new list.
 void Core::State::take_abandoned(Worker& worker, TasksAbandoned&& report) {
   Stock& stock = *worker.stock;
   for (; !worker.unconfirmed.empty() && worker.unconfirmed.front().cancel <= report.cancels;

@@ -1,4 +1,6 @@
-// A client or worker is away from the break of its connection until it resumes its session, or the session ends.
+// A broken connection does not end the session of a client or worker (a peer), because the peer may reconnect and
+// continue its work. Until it does, or until the session times out, the peer is away. The scheduler's Core keeps this
+// record for that time, and absences.cpp has the rules.
 #pragma once
 
 #include <optional>
@@ -12,6 +14,7 @@ namespace penstock::scheduler {
 // it.
 struct Absence {
   TimePoint since;
+  // This is true if the peer has sent nothing for too long, and false if its connection has ended.
   bool was_silent = false;
   // Most peers that are alive return at once. Otherwise the core presumes them dead at this time. The cluster then goes
   // on as if the peer had died, but can undo that.

@@ -1,4 +1,5 @@
-// Handles clients and workers whose connection has broken. They may still resume their session.
+// The part of the scheduler's Core for clients and workers (peers) whose connection has broken. Such a peer may
+// reconnect and resume its session, so that a short fault of the network loses no work.
 //
 // Nothing tells a broken connection from a killed process. So a peer is first only away: no task starts for it or on
 // it, and everything else stays. If it does not return at once, it is presumed dead. The dashboard then shows the
@@ -12,8 +13,8 @@
 namespace penstock::scheduler {
 namespace {
 
-// Nothing reports the death of a worker without a supervisor. So the time that its tasks wait for a report is divided
-// by this number.
+// Before the core presumes a worker dead, it waits for the supervisor's report of the exit. A worker without a
+// supervisor gets no such report, so its wait is divided by this number.
 constexpr int kUnsupervisedShare = 4;
 
 std::string cause_of(const Absence& absence) { return absence.was_silent ? "silent for too long" : "connection ended"; }
@@ -39,11 +40,14 @@ void Core::State::begin_absence(Client& client, bool was_silent) {
   for (auto& [key, lane] : client.lanes) end_reservations(*lane);
 }
 
+// The tasks of one worker share a client (`is_of_tasks`), through which they submit further tasks. Returns whether that
+// worker is still known. The secret `task_key` tells it from another worker with the same name.
 bool Core::State::has_its_worker(const Client& of_tasks) const {
   const auto found = workers_by_name.find(of_tasks.rights.worker);
   return found != workers_by_name.end() && found->second->task_key == of_tasks.rights.task_key;
 }
 
+// The first deadline presumes the client dead, and the second one ends its session.
 void Core::State::on_due(ClientOverdue due) {
   Client& client = *due.client;
   Absence& absence = *client.absence;
@@ -82,7 +86,7 @@ void Core::State::on(WorkerInterrupted& event) {
   if (is_done || has_fresh_report(*worker)) give_up(*worker);
 }
 
-// The caller must have withdrawn the worker from its pool.
+// The caller must have withdrawn the worker from its pool, the set of equal workers from which tasks get one.
 void Core::State::begin_absence(Worker& worker, bool was_silent) {
   Duration patience = was_silent ? Duration{0} : std::min(options.exit_report_timeout, options.session_timeout);
   if (!worker.supervised) patience /= kUnsupervisedShare;
@@ -101,6 +105,7 @@ void Core::State::on_due(WorkerOverdue due) {
   release_tasks(worker);
 }
 
+// Undoes the absence of a worker that is back. excuse() clears its tasks of the blame for its presumed death.
 void Core::State::end_absence(Worker& worker) {
   excuse(worker);
   const Absence absence = *std::exchange(worker.absence, std::nullopt);

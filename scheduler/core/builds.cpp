@@ -1,4 +1,10 @@
-// Handles workers that have a client's program, but other versions of its libraries.
+// The part of the scheduler's Core for workers that have a client's program, but other versions of its shared
+// libraries. Their results may differ. So tasks prefer workers with the client's versions, and the client gets a
+// warning if they run on others. With the option exact_build, they never do.
+//
+// A Kit lists the code, libraries and resources that a worker has, or that a task needs. A pool is the workers with one
+// kit, and a lane is a queue of a client's tasks with the same needs. conflict() returns a library that has different
+// versions in two lists, or null.
 #include <algorithm>
 
 #include "scheduler/core/state.hpp"
@@ -11,6 +17,9 @@ constexpr std::chrono::minutes kBetweenLibraryWarnings{1};
 
 }  // namespace
 
+// Handles a worker whose libraries have changed while it runs, and moves it to the pool of its new kit. If the change
+// conflicts with a task on that worker, the run becomes void, so the task runs again. But if no better worker can take
+// the task, and exact_build is not set, the client only gets a warning.
 void Core::State::on(BuildChanged& event) {
   Worker* const worker = hear(event.worker);
   if (worker == nullptr) return;

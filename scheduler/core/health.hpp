@@ -1,4 +1,8 @@
-// Records the failures of tasks on each worker. quarantine.cpp has the rules.
+// A worker with a local fault, such as a missing file, fails tasks that would succeed elsewhere. The scheduler's Core
+// keeps these records of failures to find such a worker, and puts it in quarantine, where it gets almost no tasks. A
+// trial is a task that tests it again, and that uses up no retry if it fails. quarantine.cpp has the rules.
+//
+// An account is the client that has caused a task, directly or through other tasks.
 #pragma once
 
 #include <algorithm>
@@ -26,10 +30,11 @@ struct FailureStreak {
   std::uint64_t proofs = 0;  // It counts the failed tasks that have succeeded on another worker.
   Duration trial_pause = kFirstTrialPause;
   std::string error = {};  // This is the text of the last failure.
+  // The log has named the worker as broken for this function.
   bool is_reported = false;
 
-  // The following members outlast the streak. The tolerance doubles with each false alarm, but only as long as the same
-  // job keeps failing.
+  // The following members outlast the streak. The tolerance is the number of failures that causes a quarantine. It
+  // doubles with each false alarm, but only as long as the same account keeps failing.
   std::uint64_t tolerance = kSuspiciousFailures;
   ClientId account{};
   TimePoint last_failure = {};
@@ -52,7 +57,7 @@ struct Quarantine {
   bool spares_others = false;
   bool fails_others = false;  // A task of another account has failed too.
 
-  // Other clients need not wait for the pause, because only the function of one may be affected.
+  // Other clients need not wait for the next trial, because the fault may affect only the function of `account`.
   bool wants_trial_of(ClientId client) const { return is_trial_due || (client != account && !fails_others); }
   bool applies_to(ClientId client) const { return !spares_others || client == account; }
 };

@@ -1,5 +1,6 @@
-// Decides whether a result may wait for others for at most proto_limits::kLongestHold, so that they share a message to
-// their client. With many workers, results arrive one by one, and a message for each of them would limit the rate.
+// With many workers, results reach the scheduler one by one, and a message to the client for each of them would limit
+// the rate. So the scheduler may hold a result for up to proto_limits::kLongestHold, and send it together with others.
+// The Core asks may_hold() for each result whether that delay is useful and harmless.
 #pragma once
 
 #include <cstddef>
@@ -16,10 +17,12 @@ inline constexpr std::size_t kMostHeldBytes = std::size_t{4} << 10;
 // With fewer tasks on the workers, another result rarely arrives in time.
 inline constexpr std::uint64_t kLeastAssignedToHold = 64;
 
-// Returns whether the result may wait. `assigned` and `waiting` count the tasks of the result's client.
+// Returns whether the result of a task that has run for the time `run` may wait. `assigned` counts its client's tasks
+// on workers, and `waiting` those in the scheduler's queues.
 //
-// Workers already collect the results of shorter tasks. Of the longer ones, each thread finishes at most one during the
-// hold. So if a task waits for each assigned one, no thread becomes idle because the client learns of a result later.
+// The results of tasks that are shorter than the hold do not wait, because workers already collect them. Of the longer
+// tasks, each thread finishes at most one during the hold. So if a task waits for each assigned one, no thread becomes
+// idle because the client learns of a result later.
 inline bool may_hold(Duration run, std::size_t result_bytes, std::uint64_t assigned, std::uint64_t waiting) {
   return run >= proto_limits::kLongestHold && result_bytes <= kMostHeldBytes && assigned >= kLeastAssignedToHold &&
          waiting >= assigned;

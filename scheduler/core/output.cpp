@@ -1,4 +1,6 @@
-// Passes the lines that tasks print on to the client that has caused the tasks.
+// The part of the scheduler's Core that lets users see what their tasks print on workers. It forwards the lines to the
+// client that has caused the tasks (their account), if that client wants them. Beyond a limit, lines are only counted,
+// so that tasks that print a lot cannot flood the client.
 #include <algorithm>
 #include <utility>
 
@@ -28,6 +30,7 @@ void Core::State::on(TasksPrinted& event) {
   emit(SendOutput{client->id, worker->name, std::move(event.lines), event.dropped});
 }
 
+// Gives each client a new allowance for output, and tells it how many lines were dropped.
 void Core::State::renew_output_limits() {
   clients.for_each([this](Client& client) {
     client.output_bytes = 0;

@@ -1,3 +1,7 @@
+// The part of the scheduler's Core that matches tasks with workers. A lane is a queue of one client's tasks that have
+// the same needs, priority and Placement. The Placement lists the workers on which a task has failed, and says whether
+// it must run alone. A worker's stock is its resources, such as GPUs. quarantine.cpp explains quarantines and trials.
+//
 // Decides whether a worker may take the first task of a lane now.
 //
 // - The task avoids workers on which it has failed, and those in quarantine, if there are others.
@@ -30,6 +34,7 @@ constexpr std::size_t kManyLanes = 1000;
 // long.
 constexpr std::size_t kMostFailing = 256;
 
+// Returns how much speaks against the worker for a task. From best to worst, it is sound, suspected, avoided or broken.
 Standing standing_of(const Worker& worker, const Preferences& wanted) {
   const WorkerHealth& health = *worker.health;
   const bool is_in_quarantine = health.quarantine && health.quarantine->applies_to(wanted.account);
@@ -39,11 +44,12 @@ Standing standing_of(const Worker& worker, const Preferences& wanted) {
   return is_in_quarantine || has_just_failed ? Standing::kSuspected : Standing::kSound;
 }
 
-// A cancelled task may still run, unless the worker has said otherwise.
+// Returns whether the worker runs nothing. A cancelled task may still run until the worker confirms the cancellation.
 bool is_without_tasks(const Worker& worker) {
   return worker.active_tasks() == 0 && (!worker.lists_abandoned || worker.confirmed_cancels >= worker.cancels);
 }
 
+// A trial needs an idle thread, and a worker runs only one trial at a time.
 bool has_room_for_trial(const Worker& worker) {
   if (worker.credit != Credit::kIdle) return false;
   for (const Task* task = worker.assigned.front(); task != nullptr; task = TaskList::next(*task)) {
@@ -66,10 +72,12 @@ bool competes(const Lane& lane, const Lane& other, const Stock& stock) {
   });
 }
 
+// Returns whether another lane's reservation on this worker keeps the first task of `lane` away.
 bool is_held_back(const Lane& lane, const Worker& worker) {
   const Lane* const other = worker.stock->reserved_for;
   if (other == nullptr || other == &lane) return false;
-  // A task that has the reserved resources may be waiting for this one.
+  // A task that another task has submitted ignores the reservation, because its parent may hold the reserved resources
+  // and wait for it.
   if (lane.is_nested() && (worker.waiting > 0 || worker.stock.use_count() > 1)) return false;
   return (other->placement.alone && std::ranges::count(other->reserved, &worker) > 0) ||
          competes(lane, *other, *worker.stock);
@@ -106,8 +114,9 @@ bool Core::State::has_other_sound_worker(const Lane& lane, const std::string& wo
   return best_standing(*lane.requirement, {Placement{{worker}}, lane.account.client}) == Standing::kSound;
 }
 
-// A retry avoids all workers that have just failed. Broken workers are the idle ones, so they would otherwise get each
-// other's retries before their quarantine begins.
+// Returns whether the lane's first task may go to the worker as usual, only as a trial, or not at all. A retry avoids
+// all workers that have just failed. Broken workers are the idle ones, so they would otherwise get each other's retries
+// before their quarantine begins.
 Suitability Core::State::suitability(const Lane& lane, const Worker& worker) const {
   const Preferences wanted{lane.placement, lane.account.client,
                            !lane.placement.avoided.empty() && failing.size() <= kMostFailing};
@@ -141,6 +150,7 @@ bool Core::State::may_take(const Lane& lane, const Worker& worker) const {
          suitability(lane, worker) != Suitability::kUnsuitable;
 }
 
+// Finds the lanes that are ahead of `chosen`, but lack resources on this worker, and notes that they are overtaken.
 // Call this function before a task of `chosen` goes to the worker.
 void Core::State::note_overtaking(const Lane& chosen, Worker& worker) {
   for (const Requirement* requirement : worker.pool->requirements) {
@@ -154,7 +164,8 @@ void Core::State::note_overtaking(const Lane& chosen, Worker& worker) {
   }
 }
 
-// A lane reserves at most half of the workers, because their running tasks may take hours.
+// Reserves the worker for an overtaken lane, if that lane has waited long enough. A lane reserves at most half of the
+// workers, because their running tasks may take hours.
 void Core::State::overtake(Lane& lane, Worker& worker) {
   if (!lane.reserve_at) lane.reserve_at = now + (lane.placement.alone ? Duration{0} : kPatienceWhenOvertaken);
   const std::size_t most = std::max<std::size_t>(lane.requirement->workers() / 2, 1);
@@ -177,6 +188,8 @@ void Core::State::end_reservation(Worker& worker) {
   needs_dispatch = true;
 }
 
+// Allows a trial for the lanes that have waited too long for a worker that they do not avoid, and ends useless
+// reservations.
 void Core::State::review_lanes() {
   pools.for_each_requirement([this](const Requirement& requirement) {
     for (Lane* lane = requirement.lanes.front(); lane != nullptr; lane = LaneList::next(*lane)) {

@@ -1,4 +1,6 @@
-// Finds workers that fail tasks which succeed elsewhere, and keeps work away from them.
+// The part of the scheduler's Core that finds workers which fail tasks that succeed elsewhere. It puts such a worker in
+// quarantine, which keeps most work away from it. health.hpp has the records: a streak counts the failures of one
+// function in a row, and a proof is one of these tasks that has then succeeded on another worker.
 //
 // A worker that fails at once is always idle, so it would take all tasks before any other worker has finished one. That
 // is why a few failures in a row suffice for a quarantine. It is only a suspicion, and it ends without a message if the
@@ -40,6 +42,8 @@ FailureStreak& streak_of(WorkerHealth& health, const std::string& function) {
 
 }  // namespace
 
+// Counts a failure, and begins a quarantine if the streak is long enough and another worker can take over. A task that
+// is pinned to its worker does not count, because it cannot be compared with other workers.
 void Core::State::note_failure_on(const std::string& worker, const Task& task, std::string_view error) {
   if (task.is_pinned() || (health.size() >= 2 * options.max_workers && !health.contains(worker))) return;
   const std::string& function = *task.plan->label;
@@ -72,6 +76,8 @@ void Core::State::note_failure_on(const std::string& worker, const Task& task, s
   }
 }
 
+// Ends the worker's streak, and its quarantine if the success clears it. The success also counts as a proof against the
+// workers on which this task has failed before.
 void Core::State::note_success_on(Worker& worker, const Task& task) {
   if (task.is_pinned()) return;
   const std::string& function = *task.plan->label;
@@ -134,6 +140,7 @@ void Core::State::begin_quarantine(const std::string& worker, const std::string&
   needs_dispatch = true;  // Tasks that avoid all other workers may have become free to go to those.
 }
 
+// An unproven quarantine was a false alarm, so the next one needs twice as many failures.
 void Core::State::end_quarantine(const std::string& worker) {
   WorkerHealth& record = health.at(worker);
   if (!record.quarantine->is_proven) {
@@ -165,6 +172,7 @@ bool Core::State::runs_elsewhere(const std::string& function, const std::string&
   return runs;
 }
 
+// Makes trials due, ends the quarantines that nothing confirms, and forgets the records of workers that are long gone.
 void Core::State::review_quarantines() {
   for (const std::string& name : std::vector(quarantined.begin(), quarantined.end())) {
     WorkerHealth& record = health.at(name);

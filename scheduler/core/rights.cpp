@@ -1,4 +1,6 @@
-// Checks those rules of roles that depend on the state of the cluster. The server checks the others when a call begins.
+// With TLS, a client's certificate has a role, which limits what it may do. This part of the scheduler's Core checks
+// the rules that depend on the state of the cluster or on a single request. The server checks the others when a call
+// begins. Each function returns the reason for a refusal, or an empty string if the request is allowed.
 #include <chrono>
 #include <string>
 #include <string_view>
@@ -8,11 +10,14 @@
 
 namespace penstock::scheduler {
 
+// A client with a worker's certificate may submit tasks only for a task that runs on that worker. It proves that with
+// the worker's secret `task_key`. Strays are runs that go on after the worker was presumed dead.
 std::string Core::State::refusal_outside_task(Client& client) {
   const Rights& rights = client.rights;
   if (const auto found = workers_by_name.find(rights.worker); found != workers_by_name.end()) {
     const Worker& worker = *found->second;
-    // The result of a task travels on another connection, so it can overtake the tasks that this task has submitted.
+    // A task that has just ended counts too. Its result travels on another connection, so it can overtake the tasks
+    // that it has submitted.
     const bool has_task = !worker.assigned.empty() || !worker.strays.empty() ||
                           (worker.task_ended && now - *worker.task_ended <= options.silence);
     if (has_task && worker.task_key == rights.task_key) return "";
@@ -26,6 +31,7 @@ std::string Core::State::refusal_unless_admin(Client& client, std::string_view a
       client, client.rights.certificate + " may not " + std::string(action) + ". Use the access file of an admin");
 }
 
+// Returns `text`, and logs it at most once a second for each client.
 std::string Core::State::logged_refusal(Client& client, std::string text) {
   if (!client.refusal_logged || now - *client.refusal_logged >= std::chrono::seconds(1)) {
     client.refusal_logged = now;

@@ -1,4 +1,6 @@
-// Shares the time of a pool's threads among clients, by start-time fair queueing.
+// When several clients wait for the same workers, a client with many or long tasks must not starve the others. So each
+// pool, which is a set of equal workers, shares the time of its threads by start-time fair queueing. A client with the
+// weight 2 gets twice as much time as one with the weight 1. The Core asks FairShares whose task goes next.
 //
 // Each account has a virtual time, which advances by the run time of its tasks, divided by its weight. The account with
 // the earliest time goes first. No account falls behind the clock of the pool, so an idle one saves up no credit.
@@ -14,7 +16,7 @@
 
 namespace penstock::scheduler {
 
-// Identifies the client that pays for a task. If a task has submitted the task, the client of the first one pays.
+// Identifies the client that pays for a task. If a task submits further tasks, its own account pays for them too.
 struct Account {
   ClientId client{};
   std::uint32_t weight = 1;
@@ -57,6 +59,7 @@ class FairShares {
     if (run > Duration{0}) share.last_run = run;
   }
 
+  // Removes the accounts for which is_gone(client) is true.
   template <typename IsGone>
   void forget(IsGone is_gone) {
     std::erase_if(shares_, [&](const auto& share) { return is_gone(share.first); });

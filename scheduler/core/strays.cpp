@@ -1,7 +1,12 @@
-// Follows the runs of a worker that was presumed dead: see StrayRun.
+// The part of the scheduler's Core for the tasks of a worker that is presumed dead (absences.cpp). They go back into
+// their queues, as after a death. But the worker may be alive and still run them. The core remembers each such attempt
+// as a stray run (StrayRun), so that its work is not wasted.
 //
-// Its tasks go back into their queues, as after a death. When the worker returns, it keeps those that still wait. The
-// others run twice, and the first result counts. The run that loses is cancelled only when its task has ended.
+// When the worker returns, it keeps the tasks that still wait in their queues. The others run twice, and the first
+// result counts. The run that loses is cancelled only when its task has ended.
+//
+// A task is blamed for each worker that dies while running it, and fails after max_lost_workers such deaths. If the
+// worker returns, the task is excused, which takes that blame back.
 #include <algorithm>
 #include <utility>
 
@@ -25,8 +30,8 @@ bool can_stand_for(const StrayRun& run, const Task& task) {
 
 }  // namespace
 
-// Requeues the tasks of a worker that is presumed dead. A task that would fail stays with the worker, because the death
-// is not certain.
+// Requeues the tasks of a worker that is presumed dead. Tasks that are pinned to the worker stay there. So does a task
+// that this blame would make fail, because the death is not certain.
 void Core::State::release_tasks(Worker& worker) {
   PresumedRunning was_running(worker);
   const bool with_others = worker.runs_several();
@@ -70,6 +75,7 @@ void Core::State::excuse(Task& task, StrayRun& run, const Worker& worker) {
   if (last != known.rend()) known.erase(std::prev(last.base()));
 }
 
+// Gives a worker that has returned the tasks of its stray runs, if they still wait in their queues.
 void Core::State::take_back_tasks(Worker& worker) {
   cancel_needless_strays(worker);
   std::vector<Stray> waiting;
@@ -81,6 +87,7 @@ void Core::State::take_back_tasks(Worker& worker) {
   }
 }
 
+// Makes a stray run the regular run of its task.
 void Core::State::adopt(Task& task, Worker& worker, Stray stray) {
   StrayRun run = std::move(worker.strays.extract(stray).mapped());
   detach(task);
@@ -88,6 +95,7 @@ void Core::State::adopt(Task& task, Worker& worker, Stray stray) {
   attach(task, std::move(run.assigned));
 }
 
+// Notes that a stray run begins or ceases to wait for other tasks. Returns false if the event is not about a stray run.
 bool Core::State::stray_waits(Worker& worker, const TaskWaits& event) {
   const auto stray = find_stray(worker, event.task, event.attempt);
   if (stray == worker.strays.end()) return false;
@@ -98,6 +106,7 @@ bool Core::State::stray_waits(Worker& worker, const TaskWaits& event) {
   return true;
 }
 
+// Forgets a stray run that the worker has given back. Returns false if the task has none on this worker.
 bool Core::State::stray_returned(Worker& worker, TaskId task) {
   const auto stray = worker.strays.find(task);
   if (stray == worker.strays.end()) return false;
@@ -110,6 +119,7 @@ bool Core::State::stray_returned(Worker& worker, TaskId task) {
 void Core::State::stray_finished(Worker& worker, const TaskFinished& event) {
   const auto stray = find_stray(worker, event.task, event.attempt);
   if (stray == worker.strays.end()) return;
+  // The worker has divided the batch, and goes on with one input. So the run's final result will not fit the task.
   if (!event.running.empty()) {
     stray->second.is_usable = false;
     return;

@@ -1,4 +1,9 @@
-// Tells the monitor where the tasks of a client's streams are, and why they wait. Only the core knows that.
+// The dashboard explains why a stream is slow, for example "its tasks are pinned to worker 'a'". Clients report their
+// streams, but only the scheduler's Core knows where their tasks are and why they wait. This part of the Core adds
+// these facts to each report, node by node, and passes it to the monitor (`streams`).
+//
+// An Obstacle is a reason why tasks wait. A plan's `owner` lists the stream's nodes for its stages, and its
+// `requirement` has the pools, or sets of equal workers, that can run it.
 #include <algorithm>
 #include <map>
 #include <unordered_map>
@@ -31,7 +36,8 @@ WorkOfPlans plans_of_streams(const Client& client) {
   return work;
 }
 
-// A worker runs its tasks in the order of their arrival, so the first ones have the threads.
+// Counts the tasks that run on this worker, and their run time that it has not reported yet. A worker runs its tasks in
+// the order of their arrival, so the first ones have the threads.
 void add_work_of(const Worker& worker, TimePoint now, WorkOfPlans& work) {
   for (const auto& [plan, time] : worker.unmeasured) {
     if (const auto found = work.find(plan); found != work.end()) found->second.unmeasured += time;
@@ -63,7 +69,8 @@ void add_long_tasks_of(const Worker& worker, const TaskTable& tasks, WorkOfPlans
   }
 }
 
-// It is unknown which stage a running task has reached. So each stage gets the part of the time that it usually takes.
+// Returns the share of a plan's run time that this stage usually takes. The time of running tasks is divided by these
+// shares, because it is unknown which stage they have reached.
 double share_of_stage(const Plan& plan, std::size_t stage) {
   double all = 0;
   for (const Stage& each : plan.stages) all += static_cast<double>(each.figures.time);
@@ -157,6 +164,7 @@ void Core::State::on(StreamsReported& event) {
       {.idle_threads = idle_threads, .streams_left_out = event.left_out, .reporter = std::move(event.reporter)});
 }
 
+// A user of the dashboard has marked the end of a stream as seen.
 void Core::State::on(StreamDismissed& event) {
   const std::vector<std::string> names = streams.dismiss(event.stream, now);
   if (names.empty()) return;

@@ -1,7 +1,8 @@
-// Decides which names the field Host of a request may have.
+// Protects a dashboard from foreign web pages, by checking the header field Host of each request.
 //
 // The owner of a web page can point the page's name at 127.0.0.1 (DNS rebinding). The browser then lets the page read a
-// dashboard on this machine, but its requests still have the page's name.
+// dashboard on this machine. But these requests still have the page's name as their Host, so the dashboard refuses the
+// names that it does not know.
 #pragma once
 
 #include <set>
@@ -18,7 +19,7 @@ class AllowedHosts {
   // Allows every name.
   AllowedHosts() = default;
   // Allows numeric addresses, localhost, the names of this machine and `names`. The name "*" allows every name.
-  // `option` says where a user can add a name.
+  // `option` names the setting with which a user can add a name, for the text of a refusal.
   AllowedHosts(const std::vector<std::string>& names, std::string option);
 
   // Returns whether the text is "*", or a host with an optional port.

@@ -13,7 +13,8 @@
 namespace penstock::scheduler {
 namespace {
 
-// Each copy reports all shards as it saw them last, so the most recent view counts.
+// Each copy reports all shards as it last saw them in the database. The most recent view counts, but a copy whose
+// snapshots fail is trusted last. A stream belongs to a shard only if both views name the same holder for it.
 CopyGroup group_of_copies(const std::vector<const StreamSnapshot*>& streams) {
   const auto freshness = [](const StreamSnapshot* one) {
     return std::pair(one->saving->problem.empty(), one->copies->read.value_or(one->saving->began));

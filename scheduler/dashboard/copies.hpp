@@ -1,4 +1,6 @@
-// Groups the streams that share a state in PostgreSQL, and shows each group with all of its shards and standbys.
+// Several copies of a program can share one state in PostgreSQL. Each runs a shard or waits as a standby, and reports
+// its own stream. This file groups these streams by the name of their state. So the dashboard and the metrics can show
+// the whole job, including the shards that no copy runs.
 #pragma once
 
 #include <cstddef>
@@ -12,6 +14,7 @@ namespace penstock::scheduler {
 // All copies that share one state. It points into a Snapshot, which must outlive it. `view` is the most recent report
 // about the shards, and is never null.
 struct CopyGroup {
+  // Returns the number of shards that no copy runs.
   std::size_t vacant_shards() const;
 
   const CopiesReport* view = nullptr;

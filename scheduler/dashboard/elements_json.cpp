@@ -79,8 +79,9 @@ std::vector<NodeError> gathered_errors(const StreamSnapshot& stream, const Strea
   return errors;
 }
 
-// The good elements of a node pass its inner nodes too, so one of them is enough. But a file of dead letters has
-// a chain of inner nodes for each node that writes to it.
+// Merges the samples of the node, of its inner nodes, and of the gather() after it. The same good elements pass all of
+// these nodes, so only the first one with samples counts. The exception is a file of dead letters. It has a chain of
+// inner nodes for each node that writes to it, so one node of each chain counts.
 json elements_json(const StreamSnapshot& stream, const StreamNode& node) try {
   const NextGather gather = gather_after(stream, node);
   const bool has_dead_letters = node.rows.set_aside != 0;

@@ -1,4 +1,6 @@
-// The streams that have ended, as JSON. Times are as in streams_json.hpp.
+// The dashboard still lists a stream after its end, so that a user can see that a job has failed, and why. This file
+// makes the JSON for one such stream. Its "row" is its line in the dashboard, which a restart of the stream continues.
+// A stream is lost if its client has vanished. Times are as in streams_json.hpp.
 //
 //   {"id": "3-17", "row": .., "name": .., "client": {"id": .., "name": ..}, "restarts": ..,
 //    "state": "finished|failed|lost|ended",      ended: its program has not told how
@@ -15,6 +17,7 @@
 
 namespace penstock::scheduler {
 
+// Returns the value of "state".
 const char* name_of(EndedStream::How how);
 nlohmann::json ended_json(const EndedStream& stream, const Snapshot& snapshot);
 

@@ -1,4 +1,6 @@
-// The login of a dashboard that other machines can reach.
+// A dashboard that other machines can reach may require a login. The user opens a link with a ticket that works once,
+// and the browser gets a cookie for it. This file is the interface between the dashboard's router, which handles these
+// requests, and scheduler/access/dashboard_login.hpp, which makes and checks the tickets.
 #pragma once
 
 #include <chrono>
@@ -21,6 +23,7 @@ struct Login {
   // It uses the ticket up.
   std::function<std::optional<std::string>(std::string_view ticket)> cookie_for;
   std::function<bool(std::string_view value)> accepts_cookie;
+  // Returns whether the bearer token in the header Authorization allows a request for this path. Programs log in so.
   std::function<bool(std::string_view token, std::string_view path)> accepts_bearer;
   std::chrono::seconds cookie_lifetime = std::chrono::hours(12);
 };

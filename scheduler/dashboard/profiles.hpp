@@ -1,4 +1,6 @@
-// Collects the parts of profiles, and keeps the last profile of each stream.
+// A profile shows where the threads of a stream spend their time. The stream's client and each of its workers sample
+// their own stacks, and send them as a part. This file merges the parts, and keeps the last profile of each stream for
+// the dashboard and `penstock profile`. A stream's row is its line in the dashboard, which outlives a restart.
 //
 //   PUT /api/v2/profiles/ID?seconds=5   starts a profile of a running stream, unless one is being recorded
 //   GET /api/v2/profiles/ID             its last profile; ID may also be that of its row
@@ -42,16 +44,19 @@ class Profiles {
   static constexpr std::chrono::seconds kAnswerTimeout{30};
   static constexpr const char* kNone = R"({"state":"none"})";
 
-  // `ask` must order the parts, and call expect() for each of them. It is called without a lock.
+  // `ask` must tell the peers to record their parts, and call expect() for each peer. It is called without a lock.
   explicit Profiles(std::function<void(const ProfileRequest&)> ask) : ask_(std::move(ask)) {}
 
   // Starts a profile, unless the stream has one in progress. Returns false if too many profiles are being recorded.
   bool start(const StreamSnapshot& stream, std::chrono::seconds duration, TimePoint now);
+  // Notes that the profile with this number waits for the part of this peer.
   void expect(std::uint64_t number, std::uint64_t peer, const std::string& name, bool is_worker);
   // Adds the part of a peer, or drops it if it is not expected.
   void add(std::uint64_t number, std::uint64_t peer, const proto_profile::Part& part);
+  // Stops waiting for a peer that has disconnected.
   void lost(std::uint64_t peer);
 
+  // Returns the requests of the profiles that are still being recorded.
   std::vector<ProfileRequest> recording(TimePoint now);
   // Returns the last profile of a stream. `id` is the id of the stream or of its row.
   std::string json_of(const std::string& id, TimePoint now);

@@ -35,7 +35,9 @@ bool has_own_name(const StreamSnapshot& stream) {
   });
 }
 
-// Returns how well the stream fits as the next run of an ended one. The result 0 means that it does not fit.
+// Returns how well the stream fits as the next run of an ended one. A higher number is better, and 0 means that it does
+// not fit. The same run and the same shard (14 to 16) beat any match by name (1 to 12). `ended.back` is set if another
+// stream has continued the ended one already.
 int fit_as_next_run(const StreamSnapshot& stream, const EndedStream& ended, TimePoint now) {
   const StreamSnapshot& last = *ended.last;
   if (is_same_run(stream, last)) return stream.copies && !last.copies ? 14 : 16;

@@ -1,4 +1,8 @@
-// Keeps the history of streams that have ended, and decides which of them a new stream continues.
+// The dashboard must still show a stream after it has ended, above all if it has failed or was lost, which means that
+// its client has vanished. The monitor (streams.hpp) keeps such streams here. When a program restarts, this file also
+// finds the ended stream that the new one continues, so that both share one row and one chart in the dashboard.
+//
+// An ended stream needs attention if it has gone wrong, until it is continued, dismissed by a user, or a day old.
 #pragma once
 
 #include <array>
@@ -26,9 +30,12 @@ class EndedStreams {
   static constexpr std::size_t kMostOthers = 100;
 
   void add(EndedStream stream);
-  // Lets a new stream take over the dashboard's row and the charts of an ended stream with its name. If that is the
-  // same stream on an earlier connection, it has not ended, and leaves the history. Returns nothing if no stream fits.
-  // Otherwise it returns when the other run has ended, or TimePoint::max() if that needed attention or is the same run.
+  // Lets a new stream take over the row and the charts of the ended stream that fits best. Streams that have ended
+  // before `ended_since` do not count. If both are the same stream on two connections, it has not ended, and leaves the
+  // history.
+  //
+  // Returns nothing if no stream fits. Returns TimePoint::max() if the ended stream was the same one or needed
+  // attention, and otherwise the time of its end.
   std::optional<TimePoint> continue_row(StreamSnapshot& stream, TimePoint now,
                                         TimePoint ended_since = TimePoint::min());
   // Call this when a program has reconnected and has reported all its streams. Its streams that are still lost must
@@ -37,6 +44,7 @@ class EndedStreams {
   // Marks a stream as seen, or all streams if there is no key. Returns the names of those that needed attention.
   std::vector<std::string> dismiss(const std::optional<StreamKey>& stream, TimePoint now);
 
+  // Copies the ended streams and their totals into a snapshot for the dashboard.
   void fill(Snapshot& snapshot) const;
 
  private:

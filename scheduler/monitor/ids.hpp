@@ -1,4 +1,5 @@
-// The ids and times that the monitor shares with the core.
+// The basic types for times and ids in the scheduler. They are here because the Core and the monitor, which keeps the
+// figures for the dashboard, both need them, and the monitor must not depend on the Core.
 #pragma once
 
 #include <algorithm>

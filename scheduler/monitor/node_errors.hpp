@@ -1,4 +1,6 @@
-// Collects the errors of the nodes that run in clients, for the dashboard's page of errors.
+// The dashboard's page of errors also lists the nodes that fail in clients. But clients report only the total number of
+// failures of each node. This file turns these totals into the number of recent errors: if a total rises from 40 to 43,
+// three errors are new. The monitor (streams.hpp) gives it each report.
 #pragma once
 
 #include <cstddef>
@@ -14,21 +16,22 @@
 
 namespace penstock::scheduler {
 
-// Counts the recent errors of each node, from the totals in the reports. An entry stays for kRecentErrors after its
-// last report, even if the stream has ended. Its key is the reporter and not the connection, so no error counts twice
-// after a reconnect.
+// Counts the errors of each node within the last kRecentErrors. An entry stays for that time after its last report,
+// even if the stream has ended. Its key is the reporter, an id that a client keeps on all of its connections. So no
+// error counts twice after a reconnect.
 class NodeErrors {
  public:
   // The errors of further nodes are shown only on the page of their stream.
   static constexpr std::size_t kMostNodesWithErrors = 5000;
 
-  // Takes the totals of a stream. `reporter` identifies its client, as in GraphReport.
+  // Takes the totals of a stream. If `reporter` is empty, the connection identifies the client instead.
   void report(const StreamSnapshot& stream, const std::string& reporter, TimePoint now);
 
   // Returns the nodes with errors. The node with the newest error comes first.
   std::vector<NodeErrorSnapshot> snapshot(TimePoint now) const;
 
  private:
+  // The number of errors in a short period that begins at the time `at`.
   struct Step {
     TimePoint at;
     std::uint64_t errors = 0;

@@ -1,4 +1,5 @@
-// Estimates the percentiles of a node's run times.
+// Estimates the percentiles of a node's run times, such as the median, for the dashboard. A run is one call of the
+// node's function.
 //
 // Workers and clients count runs in buckets whose bounds differ by a factor of 2, which is too coarse for a percentile.
 // But each report also has the total time of its few runs, and that says where in their buckets they lie. No

@@ -19,7 +19,8 @@ constexpr std::chrono::seconds kShortestTrend{30};
 constexpr std::uint64_t kLeastGrowingBytes = 64 << 10;
 constexpr std::uint64_t kLeastGrowingMessages = 100;
 
-// A lag must rise twice, because a single jump is no trend, even with some noise after it.
+// Returns whether the lag rises in both steps, each time by at least a tenth of the whole rise. A single jump is no
+// trend, even with some noise after it.
 bool rises_twice(std::uint64_t first, std::uint64_t middle, std::uint64_t last) {
   return first < middle && middle < last && std::min(middle - first, last - middle) >= (last - first) / 10;
 }

@@ -1,4 +1,6 @@
-// The figures that workers measure for the stages of a plan.
+// One task may run several functions of a stream, its stages, but the dashboard shows the calls and the run time of
+// each function. So workers measure each stage. These types carry their figures to the scheduler's Core and its
+// monitor.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +26,7 @@ struct StageFigures {
   }
 };
 
-// Counts elements by their run time, as NodeFigures::run_times does.
+// A histogram of run times, whose bounds double from one bucket to the next, as in NodeFigures::run_times.
 using RunTimes = std::vector<std::uint64_t>;
 
 // This event of the core has the work of a plan's stages on one worker, since the previous report of that worker.

@@ -46,7 +46,8 @@ std::set<std::uint64_t> between_scatter_and_gather(const GraphReport& report) {
 
 }  // namespace
 
-// A program can also emit into a Stream that has upstream nodes, as in a cycle. Dead letters are not new elements.
+// Elements enter at a source, or where the program calls emit() on a Stream. Such a Stream can also have upstream
+// nodes, as in a cycle, so the elements that it has taken from them are subtracted. Dead letters are not new elements.
 std::uint64_t entered_at(const NodeReport& node, const std::vector<EdgeReport>& edges) {
   if (node.role == "source") return node.figures.emitted;
   const auto brings_errors = [&](const EdgeReport& edge) { return edge.errors && edge.to == node.id; };

@@ -1,4 +1,5 @@
-// Finds out where elements enter a stream, and where they wait in it.
+// The dashboard shows whether a stream keeps up with its input. Clients report only the counters of single nodes. From
+// these, the monitor (streams.cpp) derives here how many elements have entered the stream, and how many still wait.
 //
 // An element is done when it has entered and no longer waits: it was delivered, filtered out or added to a window, or
 // it has failed. So the stream keeps up if as many are done as enter, whatever its nodes are and wherever they run.
@@ -19,11 +20,12 @@ std::uint64_t entered_at(const NodeReport& node, const std::vector<EdgeReport>& 
 // Returns how many elements are between scatter() and gather(), in a queue, or in a function that is running.
 std::uint64_t unfinished_in(const GraphReport& report);
 
-// Marks the nodes after a gather(), and returns those before a scatter().
+// Sets `after_gather` of the nodes downstream of a gather(). Returns the ids of each scatter() and the nodes before it.
 std::set<std::uint64_t> mark_sides(StreamSnapshot& stream);
 
-// Adds up the rows of all nodes, or returns nothing if the client counts no rows. `before` has the last report. It
-// clears the waiting rows of those nodes in `report` whose scatter() counts them already.
+// Returns how many rows the whole stream has read, filtered, written and so on, or nothing if the client counts no
+// rows. `before` has the previous report, so that nodes that were destroyed since still count. A scatter() counts the
+// rows that wait between it and gather(), so the function clears these counts of the other nodes in `report`.
 std::optional<StreamRows> sum_rows(GraphReport& report, const StreamSnapshot& before);
 
 }  // namespace penstock::scheduler

@@ -16,7 +16,8 @@ bool adds_rows(const NodeReport* node) {
 
 std::uint64_t total_of_fate(const detail::RowTotals& totals, std::int64_t RowCounts::*fate,
                             detail::RowTotals::Counts counts) {
-  // Each failure is a dead letter of its own.
+  // These fates are plain sums. Each source reads its own rows, and each failure is a dead letter of its own, even if
+  // one row fails in two branches.
   if (fate == &RowCounts::read || fate == &RowCounts::failed || fate == &RowCounts::set_aside)
     return std::accumulate(counts.begin(), counts.end(), std::uint64_t{0});
   return fate == &RowCounts::aggregated ? totals.of_input(counts) : totals.with_results(counts);

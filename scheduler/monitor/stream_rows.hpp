@@ -1,4 +1,6 @@
-// Adds up the rows of the nodes of a stream, so that branches do not multiply them.
+// The dashboard shows what has become of a stream's rows: how many were read, filtered, late, written and so on. The
+// code calls these fates. Each node counts its own rows, but a plain sum would count a row twice if it takes two
+// branches. These functions apply RowTotals, which avoids that, to the nodes that a client has reported.
 #pragma once
 
 #include <vector>
@@ -11,7 +13,8 @@ namespace penstock::scheduler {
 // Returns the calculator of totals for this graph. The counts that it gets must have the order of `nodes`.
 detail::RowTotals totals_of(const std::vector<const NodeReport*>& nodes, const std::vector<EdgeReport>& edges);
 
-// Sets `rows.all` to the totals of these nodes, and of the removed and destroyed ones in `rows`.
+// Sets `rows.all` to the totals of these nodes. It adds `rows.removed` and `rows.destroyed`, the counts of nodes that
+// no longer exist.
 void add_up(const std::vector<const NodeReport*>& nodes, const std::vector<EdgeReport>& edges, StreamRows& rows);
 
 }  // namespace penstock::scheduler

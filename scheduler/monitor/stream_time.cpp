@@ -10,9 +10,10 @@
 namespace penstock::scheduler {
 namespace {
 
-// Inputs with different max_delay are always some seconds apart.
+// An input is slow only from this distance on, because inputs with different max_delay are always some seconds apart.
 constexpr double kFarBehindSeconds = 60;
-// Local times that are read as UTC are up to 14 hours ahead, and make no element late.
+// A watermark counts as wrong only beyond this distance from the clock. Local times that are read as UTC are up to 14
+// hours ahead, and make no element late.
 constexpr double kFarAheadSeconds = 24 * 3600;
 
 bool makes_watermarks(const StreamNode& node) { return node.time && node.kind == "event_time"; }
@@ -83,6 +84,8 @@ std::optional<TimeReport> event_time_of(const StreamSnapshot& stream) {
   return all;
 }
 
+// In an event_time(), this compares the partitions. In a window or join, it compares the event_time() nodes before it.
+// It skips the nodes that hold their watermark back on purpose, because of any_order (`awaits_backlog`).
 std::optional<SlowInput> slow_input_of(const StreamSnapshot& stream) {
   if (!stream.event_time) return std::nullopt;
   const Ancestors ancestors(stream);

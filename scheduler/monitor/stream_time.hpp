@@ -1,4 +1,6 @@
-// Derives the event time of a stream from the figures of its nodes.
+// A window emits nothing while its watermark stands still, and users need to see why. From the reports of a stream's
+// nodes, these functions derive its watermark and its late elements for the dashboard. They also find two faults for
+// the diagnosis (diagnosis.cpp): an input that holds the others back, and a watermark that is far in the future.
 #pragma once
 
 #include <optional>
@@ -8,8 +10,8 @@
 
 namespace penstock::scheduler {
 
-// Returns the smallest watermark of the nodes and the totals of their counts, or nothing for a stream without event
-// time.
+// Returns the smallest watermark of the nodes, with the totals of their open windows and their late and dropped
+// elements. Returns nothing for a stream without event time.
 std::optional<TimeReport> event_time_of(const StreamSnapshot& stream);
 
 // An input that keeps the windows or joins after it waiting, although other elements come.

@@ -1,4 +1,5 @@
-// Prepares texts from other processes for messages, log lines and pages.
+// Names and errors come from other processes, so they may be very long or contain control characters. The scheduler
+// uses these helpers to put such texts into its messages, log lines and pages.
 #pragma once
 
 #include <cstddef>

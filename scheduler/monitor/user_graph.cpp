@@ -20,12 +20,14 @@ void add_errors(StreamNode& to, const std::vector<NodeError>& errors) {
     to.figures.errors.erase(to.figures.errors.begin(), to.figures.errors.end() - kMostMergedErrors);
 }
 
-// The text of a TaskRaised has "(FUNCTION, WORKER, attempt N)".
+// Returns whether the error names this node. The text of a task's exception has "(FUNCTION, WORKER, attempt N)".
 bool was_raised_in(const StreamNode& node, const NodeError& error) {
   return error.text.find("(" + node.name + ", ") != std::string::npos;
 }
 
-// An inner gather() has the final errors of all functions before it. Workers have counted those that were exceptions.
+// An inner gather() has the final errors of all functions on workers before it, which end with `last`. This gives each
+// error to the function that has raised it. Workers have counted these exceptions already. The other failures are added
+// to `last`.
 void blame_functions(StreamSnapshot& stream, StreamNode& last, const StreamNode& gather) {
   std::uint64_t unexplained = gather.figures.failed;
   std::vector<NodeError> others = gather.figures.errors;
@@ -45,6 +47,7 @@ void blame_functions(StreamSnapshot& stream, StreamNode& last, const StreamNode&
   add_errors(last, others);
 }
 
+// Adds the figures of the inner node `part` to its visible node `whole`.
 void absorb(StreamSnapshot& stream, StreamNode& whole, const StreamNode& part) {
   whole.rows += part.rows;
   whole.held += part.held;

@@ -13,6 +13,7 @@
 namespace penstock::worker {
 namespace {
 
+// The patience of a plan is the run time after which its tasks count as slow: see learn_patience().
 constexpr Duration kLeastPatience = std::chrono::milliseconds(1);
 constexpr Duration kMostPatience = 2 * kLongTask;
 constexpr int kUsualRuns = 4;
@@ -27,7 +28,8 @@ Duration wait_to_move(std::size_t tasks, std::size_t bytes) {
       kLongTask);
 }
 
-// Each look wakes a thread, which costs as much as dozens of short tasks. So large batches are looked at less often.
+// Returns a further wait for batches with many inputs. Each look at a batch wakes a thread, which costs as much as
+// dozens of short tasks. So large batches are looked at less often.
 Duration wait_for_inputs(std::size_t inputs) { return wait_to_move(std::min(inputs, kMostCountedInputs), 0); }
 
 }  // namespace
@@ -41,6 +43,7 @@ void Core::learn_patience(PlanId plan, Duration run) {
   found->second.patience = std::min(kLeastPatience + kUsualRuns * usual, kMostPatience);
 }
 
+// Sets the times at which a task that starts now becomes slow, and at which its batch is divided.
 void Core::watch(Running& running, const Queued& task) {
   const Plan& plan = plans_.at(task.plan);
   running.plan = task.plan;
@@ -51,6 +54,7 @@ void Core::watch(Running& running, const Queued& task) {
   next_tick_ = std::min(next_tick_, running.divide_at);
 }
 
+// Makes sure that a Tick comes to return the queue, if the added task may move to another worker.
 void Core::watch_queue(const Queued& added) {
   if (added.movable && !std::exchange(watches_queue_, true)) next_tick_ = std::min(next_tick_, return_time());
 }
@@ -67,6 +71,7 @@ TimePoint Core::return_time() const {
          wait_for_inputs(queue_.size() * first.inputs);
 }
 
+// Cancels one input of a batch that runs or is queued.
 void Core::on(InputSkipped&& event, Actions& out) {
   for (std::uint32_t thread = 0; thread < threads_.size(); ++thread) {
     std::optional<Running>& running = threads_[thread];
@@ -81,6 +86,7 @@ void Core::on(InputSkipped&& event, Actions& out) {
     queued->skipped.push_back(event.input);
 }
 
+// The driver reports the progress of a batch before each Tick. If another input has begun, its patience starts now.
 void Core::on(BatchObserved&& event, Actions& /*out*/) {
   std::optional<Running>& running = threads_.at(event.thread);
   if (!running) return;

@@ -34,9 +34,12 @@ pid_t crash_owner = 0;
 std::optional<timer_t> recording_timer;  // sends SIGKILL, because the program may handle or block any other signal
 
 std::atomic<pid_t> crashing_thread{0};
+// CrashStack sets these two: the value for CrashRecord::thread, and the lowest address of the thread's stack.
 constinit thread_local std::uint32_t thread_of_tasks = 0;
 constinit thread_local std::uintptr_t stack_limit = 0;
 
+// Returns the index of a module (the program or a shared library) in the record, and adds it if it is new. `bases` has
+// the load addresses of the modules in the record.
 std::uint32_t note_module(CrashRecord& record, const detail::ModuleView& module,
                           std::array<std::uintptr_t, CrashRecord::kMaxModules>& bases) {
   for (std::uint32_t i = 0; i < record.module_count; ++i) {
@@ -143,8 +146,9 @@ void handle_crash(int signal, siginfo_t* info, void* context) {
   if (info->si_code <= 0 || signal == SIGTRAP) raise(signal);
 }
 
-// A sanitizer ends the process without a signal and without exit(), so the tasks of all threads would be blamed.
-// This runs early, so that a callback of the program replaces it.
+// Records on which thread a sanitizer has found an error. A sanitizer ends the process without a signal and without
+// exit(), so the tasks of all threads would otherwise be blamed. This runs early, so that a callback that the program
+// sets replaces this one.
 [[gnu::constructor(101)]] void record_exits_of_sanitizers() {
   if (__sanitizer_set_death_callback == nullptr) return;
   const auto record = [] {

@@ -1,5 +1,6 @@
-// Records the stack when a worker process crashes. The process then dies of the same signal, with a core dump if
-// enabled.
+// When a task crashes its worker process, the user needs to know where. A signal handler therefore writes the stack
+// into a CrashRecord in shared memory, which the supervisor turns into the task's error (crash_text.hpp). The process
+// then dies of the same signal, with a core dump if these are enabled.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
-// The stack of a thread that has crashed, as the dying process leaves it in the black box, which its supervisor reads
-// afterwards. It has only addresses, because that process cannot be trusted to look up symbols.
+// Carries the stack of a crash from a dying worker process to its supervisor, which puts it into the task's error.
+// crash_handler.hpp writes the record, and crash_text.hpp reads it. It lies in the black box, the shared memory that
+// survives the process. It has only addresses, because a crashed process cannot be trusted to look up symbols.
 #pragma once
 
 #include <algorithm>
@@ -27,6 +28,7 @@ struct CrashRecord {
   static constexpr std::uint32_t kNoModule = kMaxModules;
 
   enum class Cause : std::uint32_t { kUnknown, kNullPointer, kStackOverflow };
+  // The program or a shared library. A Frame has its index in `modules`, or kNoModule.
   struct Module {
     FixedText<64> build_id;
     FixedText<1024> path;

@@ -1,5 +1,6 @@
-// The lines that tasks have printed for their clients, until the next message to the scheduler takes them. Beyond a
-// limit, lines are only counted, so a task never waits for its client. Thread-safe.
+// A user can see in the client what tasks print on workers. TaskOutput puts these lines into this queue, and the Driver
+// takes them for its next message to the scheduler. Beyond a limit, lines are only counted, so a task never waits for
+// its client. An account is the client that has caused a task. The queue is thread-safe.
 #pragma once
 
 #include <atomic>
@@ -29,9 +30,11 @@ class OutputQueue {
   // The limit for each client, from one heartbeat to the next.
   static constexpr std::size_t kMostBytes = std::size_t{256} << 10;
 
-  // Drops the line if `session` is over, because the id may belong to another client now.
+  // Adds a line, without its newline. `session` is the value of session() when the task arrived. If that session is
+  // over, the line is dropped, because the id `account` may belong to another client now.
   void add(std::uint64_t session, ClientId account, std::string_view line);
   void take(std::vector<PrintedLines>& to);
+  // Gives each client a new allowance of kMostBytes. Lines that still wait count against it.
   void renew_limits();
 
   std::uint64_t session() const { return session_; }

@@ -1,5 +1,6 @@
-// Lets the worker see which task prints what. All threads of a process share its descriptors 1 and 2, so a pipe cannot
-// tell that, and tasks of different clients may run side by side.
+// The worker sends the text that a task prints to that task's client, so it must know which task prints what. A pipe
+// cannot tell that, because all threads share the descriptors 1 and 2, and tasks of different clients may run side by
+// side. So this file hooks into the standard streams of C and C++, where the printing thread is still known.
 #pragma once
 
 namespace penstock::worker {

@@ -11,7 +11,8 @@ TaskOutput::TaskOutput()
 
 void TaskOutput::begin(OutputQueue& queue, std::uint64_t session, Account account, BlackBox* black_box,
                        std::uint32_t thread) {
-  // The task may print in ways that write() does not see.
+  // The black box learns of the client now, and not at the first write(), because the task may print in ways that
+  // write() does not see.
   if (black_box != nullptr && account.client != account_.client) black_box->note_printer(account.client);
   queue_ = &queue;
   session_ = session;

@@ -1,5 +1,7 @@
-// Collects the text that the task on one thread prints. The last lines are kept for its error, also in the black box,
-// which the supervisor reads after a crash. All lines go to its client, if that wants them.
+// Collects the text that the task on one thread prints, which standard_streams.hpp passes in. All lines go into the
+// OutputQueue for the task's client (its account), if that client wants them. The last lines are kept for the error, in
+// case the task fails. They are also copied to the black box, the shared memory that the supervisor reads after a
+// crash.
 #pragma once
 
 #include <cstdint>

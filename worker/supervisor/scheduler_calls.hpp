@@ -1,5 +1,6 @@
-// Connects hosts and launchers, which start worker processes, to the scheduler. They call it again and again, so they
-// must notice renewed certificates and tell refusals from outages.
+// Connects two kinds of process to the scheduler: a host (program_host.hpp), which runs uploaded programs, and a
+// launcher (launcher.hpp), which starts workers through an engine such as Slurm. Both call the scheduler again and
+// again. So they must notice a renewed certificate in their access file, and tell a final refusal from an outage.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
@@ -47,8 +48,9 @@ class SchedulerStub {
     return current_access() != used_;
   }
 
-  // Call one of these two functions after each call. is_refusal() returns whether trying again does not help. Trying
-  // again does help if somebody can renew a certificate or correct a clock.
+  // Call note_success() after each call that has succeeded, and is_refusal() after each that has failed. The latter
+  // returns true if trying again is useless. A distrusted certificate is no refusal, because somebody can renew it or
+  // correct a clock.
   void note_success(const grpc::ClientContext& call) { refusals_.accepted(proto_link::is_own_answer(call)); }
   bool is_refusal(const grpc::ClientContext& call, const grpc::Status& status) const {
     return refusals_.is_final(status, proto_link::is_own_answer(call)) &&
@@ -65,6 +67,7 @@ class SchedulerStub {
 
   const SupervisorOptions& worker_;
   std::unique_ptr<v1::Cluster::Stub> stub_;
+  // The connection was made with this content of the access file. It is null without TLS.
   std::shared_ptr<const proto_access::Access> used_;
   proto_link::Refusals refusals_;
   Clock::time_point connected_;

@@ -23,7 +23,8 @@
 namespace penstock::worker {
 namespace {
 
-// A link to the root folder, through which only the program reaches other folders.
+// The name of a link to "/" in the folder of links. The search path names other folders through this link, so that they
+// too apply only to the uploaded program, and not to the tools that it starts.
 constexpr const char* kRoot = "/.root";
 
 }  // namespace

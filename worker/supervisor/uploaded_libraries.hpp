@@ -1,9 +1,13 @@
-// Makes the libraries that came with an uploaded program available to it. They stay in memory, like the program. The
-// dynamic linker finds them through a private folder of links. That also works on a file system with noexec, and keeps
-// the order of the libraries, which LD_PRELOAD would change.
+// A client can upload its program to a worker's machine, with its shared libraries appended to the file. This file cuts
+// the libraries off, and makes them available to that program. They stay in memory, like the program. The dynamic
+// linker finds them through a private folder of links. That also works on a file system with noexec, and keeps the
+// order of the libraries, which LD_PRELOAD would change.
 //
 // The tools that a task starts inherit LD_LIBRARY_PATH, but must not get these libraries. So its entries have the form
 // FOLDER/$ORIGIN, and only the origin of the uploaded program exists in that folder.
+//
+// The dynamic linker replaces $ORIGIN with the folder of the program that it starts. For a tool such as /usr/bin/git,
+// the entry becomes FOLDER/usr/bin, which does not exist.
 #pragma once
 
 #include <string>
@@ -28,7 +32,8 @@ class UploadedLibraries {
   UploadedLibraries(const UploadedLibraries&) = delete;
   UploadedLibraries& operator=(const UploadedLibraries&) = delete;
 
-  // Cuts the libraries off the end of a file that is not sealed yet: see proto/appended_library.hpp.
+  // Cuts the libraries off the end of the program's file, which must still be writable (not sealed).
+  // proto/appended_library.hpp has the format.
   absl::Status take_from(ProgramFile& program);
   // Returns the environment variables with which the program finds them.
   Variables variables() const;

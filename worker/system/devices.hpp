@@ -1,4 +1,6 @@
-// Shows each worker process only its own GPUs.
+// Several workers may share a machine with several GPUs, and each must use only its own. A worker's resources can name
+// them, as in "gpu=[0,1]", and these names are called units. The supervisor uses this file to set CUDA_VISIBLE_DEVICES
+// for each worker process. The executor uses it to find CUDA's number for the GPU of a task.
 #pragma once
 
 #include <algorithm>
@@ -18,8 +20,9 @@ inline std::optional<std::string> visible_devices() {
   return list != nullptr ? std::optional<std::string>(list) : std::nullopt;
 }
 
-// Returns the number that CUDA has for the GPU with this name, if that is known. Workers that are threads of one
-// process see the same GPUs, so it may differ from the position among a worker's units.
+// Returns the number that CUDA has for the GPU with this name, if that is known. `visible` is CUDA_VISIBLE_DEVICES:
+// with "2,3", the GPU "3" has the number 1. Workers that are threads of one process see the same GPUs, so the number
+// may differ from the position among a worker's units.
 inline std::optional<unsigned> device_number(const std::string& name, const std::optional<std::string>& visible) {
   unsigned number = 0;
   if (!visible) return absl::SimpleAtoi(name, &number) ? std::optional(number) : std::nullopt;
@@ -30,7 +33,7 @@ inline std::optional<unsigned> device_number(const std::string& name, const std:
   return std::nullopt;
 }
 
-// Returns whether the resources name a GPU that is not in this list.
+// Returns whether the resources name a GPU that is not in `visible`, a value of CUDA_VISIBLE_DEVICES.
 inline bool names_other_gpus(const std::string& resources, const std::string& visible) {
   const auto all = proto_resources::parse_with_units(resources);
   return all.ok() && all->units.contains("gpu") &&

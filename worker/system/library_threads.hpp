@@ -1,5 +1,6 @@
-// Limits the threads that libraries such as OpenMP and BLAS start for a task. By default they start one for each CPU,
-// and they do so for each task that runs at the same time.
+// Libraries such as OpenMP and BLAS start one thread for each CPU, and do so for each task that runs at the same time.
+// So 16 tasks on 16 CPUs would compete with 256 threads. These functions limit such libraries to one task's share of
+// the CPUs, mostly through the environment variables of a worker process.
 #pragma once
 
 #include <string>
@@ -9,8 +10,8 @@
 
 namespace penstock::worker {
 
-// Returns the share of one task, if `workers` with `threads` each use the CPUs of this process. 0 threads mean one for
-// each CPU. The result is at least 1.
+// Returns the number of CPUs for one task, if `workers` with `threads` each use the CPUs of this process. 0 threads
+// mean one for each CPU. The result is at least 1.
 unsigned cpus_of_a_task(unsigned workers, unsigned threads);
 
 // Returns the variables that limit these libraries to `cpus`, except those that would override a setting of the user.

@@ -1,5 +1,6 @@
-// A TCP port for readiness probes. It refuses connections until the process is ready. Then it accepts and closes them,
-// and neither reads nor writes.
+// A system such as Kubernetes finds out whether a process is ready by connecting to a TCP port. penstock-worker offers
+// such a port with --ready-port. It refuses connections until the workers have connected to the scheduler. Then it
+// accepts and closes them, and neither reads nor writes.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +19,7 @@ class ReadyPort {
   ReadyPort(const ReadyPort&) = delete;
   ReadyPort& operator=(const ReadyPort&) = delete;
 
-  // Call it regularly once the process is ready. Does not block.
+  // Accepts and closes the connections that wait. Call it regularly once the process is ready. It does not block.
   void answer() const;
 
  private:

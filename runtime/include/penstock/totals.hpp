@@ -56,7 +56,8 @@ struct KeyedTotal {
   }
 };
 
-// The result of by() and total(). It is not a node yet: each of its aggregates creates one.
+// The result of by() and total(). It is not a node yet: each of its aggregates creates one. `Where` adds that node to a
+// local or a distributed stream.
 template <class T, class Key, class Where = detail::InThisProcess>
 class StreamTotals : public detail::FoldAggregates<StreamTotals<T, Key, Where>, T> {
  public:

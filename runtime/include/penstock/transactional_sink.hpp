@@ -132,6 +132,7 @@ class TransactionalSink : public detail::Destination {
 
 namespace detail {
 
+// Some elements of the type T in the outbox. The Outbox handles them through OutboxRows, so it need not be a template.
 template <class T>
 class OutboxRowsOf final : public OutboxRows {
  public:
@@ -155,6 +156,7 @@ class OutboxRowsOf final : public OutboxRows {
   std::vector<T> values;
 };
 
+// The node of transactional(). It stores each element in the outbox, and leaves all decisions to the Outbox.
 template <class T>
 class OutboxNode final : public Operator<OutboxNode<T>, T, Nothing>, public OutboxOwner {
  public:

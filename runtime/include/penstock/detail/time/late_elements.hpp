@@ -1,4 +1,6 @@
-// Decides what happens to late elements, and tells the user about those that are dropped.
+// An element is late if the watermark has passed so far that its window or join can no longer use it. The results then
+// lack that element, and the user must learn of that. Each input of a node in event time has a LateElements, which
+// sends such elements to the stream that late() returns, or drops them and warns.
 #pragma once
 
 #include <atomic>
@@ -11,8 +13,9 @@
 
 namespace penstock::detail {
 
-// The node of the stream of late elements. It is attached after the results, so that it is part of the graph and ends
-// with them. It ignores these results, and LateElements pushes its elements, which have no times.
+// The node of the stream that late() returns. It is attached after the node that makes the results, so that it is part
+// of the graph and ends with that node. It ignores the results. Instead, LateElements pushes the late elements out of
+// it, without their times.
 template <class Result, class T>
 class LateNode : public Operator<LateNode<Result, T>, Result, T> {
  public:
@@ -23,11 +26,12 @@ class LateNode : public Operator<LateNode<Result, T>, Result, T> {
   void change_timing(Timing& timing) const override { remove_times(timing); }
 };
 
-// Handles the late elements of one input. They go to their stream, or fail with late_is_error, or else are dropped.
-// Dropped ones are logged at most once in 10 s, and in a summary at the end of each run. Use it on the owner's thread.
+// Handles the late elements of one input of a node, the owner. If a node reads the stream of late elements, they go
+// there. Otherwise they fail if event_time() has the option late_is_error, and are dropped if it has not. Dropped ones
+// are logged at most once in 10 s, and in a summary at the end of each run. Use it on the owner's thread.
 class LateElements {
  public:
-  // `accessor` is the call that returns their stream.
+  // `accessor` names the call that returns the stream of late elements, such as "late()". Messages recommend it.
   LateElements(const NodeBase& owner, const char* accessor);
   ~LateElements();  // It calls finish().
   LateElements(const LateElements&) = delete;
@@ -46,7 +50,7 @@ class LateElements {
   }
   // Counts late elements that have stayed on a worker, and throws like take(). `time` is that of one of them.
   void drop(std::uint64_t elements, EventNanos time, EventNanos watermark);
-  // Logs the summary, unless the log has it.
+  // Logs the summary of the dropped elements, unless their number is the same as in the last summary.
   void finish();
 
   bool has_ever_dropped() const { return dropped() + dropped_earlier_ > 0; }
@@ -55,11 +59,12 @@ class LateElements {
   // ---- These functions are thread-safe, and their numbers are those of this run.
   std::uint64_t count() const { return passed_on_.load(std::memory_order_relaxed) + dropped(); }
   std::uint64_t dropped() const { return dropped_.load(std::memory_order_relaxed); }
-  // Returns how many of the dropped elements have also raised an error.
+  // Returns how many of the dropped elements have also raised an error, because of late_is_error.
   std::uint64_t raised() const { return raised_.load(std::memory_order_relaxed); }
   // Returns whether a node takes the stream of late elements.
   bool are_wanted() const { return listener() != nullptr; }
 
+  // Returns the stream of late elements. If its node does not exist, this function attaches it to `results`.
   template <class T, class Result>
   Stream<T> stream(const Stream<Result>& results) {
     if (const NodePtr node = pin()) return results.handle(dynamic_cast<Outlet<T>&>(*node));
@@ -71,9 +76,11 @@ class LateElements {
  private:
   struct Account;
 
+  // Offers a late element to the samples that the dashboard shows.
   void show(const void* element, const std::type_info& type, const Delivery& delivery) const;
   // Counts a late element. Returns the node of their stream if another node takes its elements, or else null.
   NodePtr note(EventNanos time, EventNanos watermark);
+  // Returns the LateNode if another node reads it, or else null. pin() returns it whenever it exists.
   NodePtr listener() const;
   NodePtr pin() const;
   void set(const NodeBase& node);
@@ -85,6 +92,7 @@ class LateElements {
   std::atomic<std::uint64_t> passed_on_{0};
   std::atomic<std::uint64_t> dropped_{0};
   std::atomic<std::uint64_t> raised_{0};
+  // Earlier runs have dropped this many elements. The number comes from the snapshot.
   std::uint64_t dropped_earlier_ = 0;
   Owned<Account> account_;  // It is null until an element is late or the node is saved.
   mutable Mutex mutex_;

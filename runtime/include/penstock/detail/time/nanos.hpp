@@ -1,4 +1,6 @@
-// Arithmetic of event times, which saturates.
+// Nodes store an event time as EventNanos: the nanoseconds since 1970 in 64 bits. These functions convert, format and
+// add such times without an overflow. The smallest value, kUntimed, means "no time". The largest one, kEndOfTime, is
+// the watermark at the end of a stream.
 #pragma once
 
 #include <chrono>
@@ -9,6 +11,7 @@
 
 namespace penstock::detail {
 
+// Returns the sum, or kUntimed or kEndOfTime if it is out of range.
 inline EventNanos time_plus(EventNanos time, std::int64_t nanoseconds) {
   EventNanos sum = 0;
   if (__builtin_add_overflow(time, nanoseconds, &sum)) return nanoseconds > 0 ? kEndOfTime : kUntimed;
@@ -20,9 +23,10 @@ inline EventTime event_time_of(EventNanos time) { return EventTime(Duration(time
 // Returns a text such as 2026-03-04T10:20:30.5Z.
 std::string text_of_time(EventNanos time);
 
+// Throws the Error for a time that is out of range.
 [[noreturn]] void refuse_time(double seconds);
 
-// Throws Error if the time is out of range.
+// Converts a time, and rounds it down. Throws Error if it is outside of the years 1678 to 2261.
 template <class Unit>
 EventNanos nanos_of(std::chrono::sys_time<Unit> time) {
   constexpr double kMostSeconds = 9.2233e9;

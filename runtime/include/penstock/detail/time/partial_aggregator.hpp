@@ -1,4 +1,6 @@
-// Aggregates elements before they travel to their window: on a worker for a block, and in a shard for an exchange.
+// Sending each element to a window in another process is expensive. So the sender aggregates first: for the prices 2, 3
+// and 5 of one shop and hour, it sends only the partial result 10. A PartialAggregator holds such results until they
+// are sent. Workers use it for the rows of a block, and shards use it for the mail of an exchange.
 #pragma once
 
 #include <algorithm>
@@ -22,11 +24,13 @@ struct PartialSpan {
   std::uint64_t elements = 0;
 };
 
-// Holds partial results by lane and key. A lane separates elements that belong to different windows, such as those of
-// two slices of a grid. F is a Fold, and the owner keeps its own data about each group in an Extra.
+// Holds partial results by lane and key. A group is some elements of one key, together with their partial result. A
+// lane separates elements that belong to different windows, such as those of two hours. F is a Fold (folds.hpp), which
+// computes the aggregate. The owner of this object keeps its own data about each group in an Extra.
 //
-// A key has at most one open group in each lane. The owner decides whether an element may join that group. Otherwise it
-// must close that group before it begins another one. An entry moves only when it is closed. It is not thread-safe.
+// A group is open while it can take elements, and a key has at most one open group in each lane. The owner decides
+// whether an element may join that group. If it may not, the owner closes the group and begins another one. An entry
+// changes its address only when it is closed. The class is not thread-safe.
 template <class K, class F, class Extra>
 class PartialAggregator {
  public:

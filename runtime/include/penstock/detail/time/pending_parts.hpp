@@ -1,5 +1,8 @@
-// An aggregate that only has combine() copies its state for each element, which makes a window with a growing set
-// quadratic. So the parts for a large state wait, and are combined with each other first.
+// Keeps windows with a large state fast. A user's aggregate may have only combine(a, b), which returns a new state. If
+// that state is a growing set, each element copies the whole set, so the window takes quadratic time.
+//
+// So EventWindowNode does not merge each part, which is the state of one element or a worker's partial result, at once.
+// It collects the parts in a PendingParts, which combines them with each other, and then with the large state.
 #pragma once
 
 #include <cstddef>
@@ -15,14 +18,16 @@
 
 namespace penstock::detail {
 
+// A container with the standard allocator, such as std::vector or std::set.
 template <class T>
 concept OwningContainer = requires(const T& all) {
   requires kIs<typename T::allocator_type, std::allocator>;
   all.size();
 };
 
-// Returns whether a state has neither floating-point numbers, whose digits depend on the grouping, nor parts that its
-// copies share.
+// Returns whether T is exact, which means that delayed merges cannot change a result of this type. It must have no
+// floating-point numbers, whose digits depend on the grouping, and no data that its copies share. The function looks
+// kDepth levels deep. Insight::kFull holds for types that Penstock knows completely, such as integers.
 template <class T, int kDepth = 6>
 consteval bool is_exact_value() {
   if constexpr (kDepth == 0) {
@@ -56,12 +61,13 @@ std::size_t entries_of(const T& value) {
   }
 }
 
+// Parts wait only if the merges of the Fold F (folds.hpp) copy the state, and the state is exact.
 template <class F>
 concept DefersParts = F::kCopies && is_exact_value<typename F::State>();
 
-// The partial results that wait to be merged into the large state of one window, in the order of their arrival. F is a
-// Fold. The parts are merged before anything reads the state, and when they reach a fixed share of its size. So the
-// copies cost a constant time for each element.
+// The parts that wait to be merged into the large state of one window, in the order of their arrival. The window merges
+// them before anything reads the state, and when is_full() says that they have reached a fixed share of its size. So
+// the copies cost a constant time for each element.
 template <class F>
 class PendingParts {
   using State = typename F::State;
@@ -73,9 +79,9 @@ class PendingParts {
 
   void add(State part) { entries_ += 1 + entries_of(parts_.emplace_back(std::move(part))) / 2; }
 
-  // Merges all parts. The state is then the same as if each part had been merged at once. So a part is missing if its
-  // merge throws, and `errors` gets the exception. This function throws an outage, after which the remaining parts
-  // still wait.
+  // Merges all parts. The state is then the same as if each part had been merged on its arrival. So a part is missing
+  // if its merge throws, and `errors` gets the exception. But an exception that is not the element's fault, such as an
+  // outage, leaves this function. The remaining parts then still wait.
   void merge_into(State& state, const F& fold, std::vector<std::exception_ptr>& errors) {
     if (parts_.size() == 1 || !merge_all(state, fold)) merge_each(state, fold, errors);
     *this = {};
@@ -85,6 +91,7 @@ class PendingParts {
   static constexpr std::size_t kLeastEntries = 128;
   static constexpr std::size_t kCopiesPerEntry = 4;
 
+  // Combines the parts as a balanced tree, so that each entry is copied only a logarithmic number of times.
   static State combined(std::span<const State> parts, const F& fold) {
     if (parts.size() == 1) return parts.front();
     State older = combined(parts.first(parts.size() / 2), fold);
@@ -92,6 +99,7 @@ class PendingParts {
     return older;
   }
 
+  // Returns false, and leaves the state unchanged, if a merge throws. merge_each() then finds the part at fault.
   bool merge_all(State& state, const F& fold) const {
     try {
       State all = state;  // An exception may leave some of several aggregates changed.

@@ -1,4 +1,6 @@
-// The node of session().
+// The node of session(), which aggregates bursts of activity. With a gap of 5 minutes, a user's clicks at 10:00, 10:03
+// and 10:20 form two sessions: from 10:00 to 10:08, and from 10:20 to 10:25. The node emits a session when the
+// watermark reaches its end. The base class in window_node.hpp computes the aggregates, and this file keeps the bounds.
 #pragma once
 
 #include <algorithm>
@@ -13,9 +15,9 @@
 
 namespace penstock::detail {
 
-// Folds the elements of each key into sessions, which end after a gap without elements. The sessions of one key never
-// overlap, because an element that connects two of them merges them. Each session is in the list of its key, and in
-// either `open_` or `emitted_`. A key leaves with its last session.
+// Folds the elements of each key into sessions. T is the element, Key the key function, and F the Fold (folds.hpp). The
+// sessions of one key never overlap, because an element that connects two of them merges them. Each session is in the
+// list of its key, and in either `open_` or `emitted_`. A key is removed with its last session.
 template <class T, class Key, class F>
 class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
   using Base = EventWindowNode<SessionNode, T, Key, F>;
@@ -50,6 +52,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
   }
   const auto* likely_table() const { return &keys_; }
 
+  // Emits the sessions that end at or before the watermark, and drops those whose allowed lateness is over.
   void close_until(EventNanos watermark, Delivery& delivery) {
     std::vector<Session*> order;
     while (!open_.empty() && open_.front().time <= watermark) {
@@ -109,6 +112,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     mutable List* list = nullptr;
     mutable Entry entry = {};
   };
+  // A row holds a session for snapshots. change() marks it as changed, and leave() removes it from later snapshots.
   using Row = typename GroupedState<Session>::Row;
 
   Entry* first_overlapping(Owner& owner, EventNanos start, EventNanos end) const {
@@ -116,7 +120,8 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     return first != nullptr && first->time < end ? first : nullptr;
   }
 
-  // Adds a piece to the session that it overlaps, or begins one. Its times are from `time` to `newest`, without a gap.
+  // Adds a piece, which is one element or a partial result, to the session that it overlaps, or begins a session. The
+  // times of the piece are from `time` to `newest`, without a gap.
   template <class Piece>
   Row& add(const K& key, const Piece& piece, EventNanos time, EventNanos newest, const Delivery& delivery) {
     const EventNanos end = time_plus(newest, gap_);
@@ -159,6 +164,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     return row;
   }
 
+  // Merges the session in `row` into the older one before it.
   void absorb(Session& older, Row& row) {
     const Session& newer = *row;
     this->merge_into(older.window, newer.window);
@@ -167,11 +173,13 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     drop(row);
   }
 
-  // An open session moves in its list only when the watermark reaches its entry, and not with each element.
+  // Puts the session into `open_`, unless it is there. Its entry keeps the old end when the session grows, because
+  // moving it for each element would be slow. close_until() corrects the entry when the watermark reaches it.
   void keep_open(Row& row) {
     if (row->list != &open_) file(row, open_);
   }
 
+  // Moves the session into `list`, at the position of its present end.
   void file(Row& row, List& list) {
     const Entry entry{row->end, row->entry.id};
     list.insert(entry);
@@ -180,7 +188,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     row->list = &list;
   }
 
-  // The tokens are released last, because their callbacks may emit.
+  // Removes a session. The row is destroyed last, because that releases its tokens, whose callbacks may emit.
   void drop(Row& row) {
     row.leave();
     if (row->list != nullptr) row->list->erase(row->entry);
@@ -194,8 +202,10 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
   const std::int64_t gap_;
   GroupedState<Session> sessions_;
   KeyGroups<K, List> keys_;
-  List open_;     // They are sorted by their ends, or by earlier times.
-  List emitted_;  // They are sorted by their ends, and stay for the allowed lateness.
+  // These sessions wait for the watermark. Each is sorted by its end, or by an earlier end: see keep_open().
+  List open_;
+  // These sessions were emitted, and stay for the allowed lateness. They are sorted by their ends.
+  List emitted_;
 };
 
 }  // namespace penstock::detail

@@ -1,4 +1,6 @@
-// Common parts of windows, joins and keyed_process(): checks, figures, and the handle of their results.
+// Windows, joins and keyed_process() all work in event time, so they share the helpers in this file. These check that
+// the input has times, keep a node's watermark (TimeFigures), and delay its results until its state is consistent
+// (DueResults). EventResults is the stream that such a node returns to the user.
 #pragma once
 
 #include <atomic>
@@ -17,15 +19,16 @@
 namespace penstock {
 namespace detail {
 
+// An option of a node, such as the length of a window, with its name for error messages.
 struct NamedDuration {
   const char* name;
   Duration value;
 };
-// Throws Error unless all elements of `upstream` have times, and its watermarks can hit the multiples of these
-// durations.
+// Throws Error unless all elements of `upstream` have times, and each duration is a multiple of the resolution of
+// event_time(). Watermarks advance in steps of that resolution. `kind` names the new node in the message.
 void require_times(const char* kind, NodeBase& upstream, std::initializer_list<NamedDuration> durations = {});
 
-// Throws Error if `upstream` has several results for one window.
+// Throws Error if `upstream` has revisions: several results for one window, from allowed_lateness or early_every.
 void refuse_revisions(const char* kind, NodeBase& upstream);
 
 // These throw the errors for an element without a time, and for a node that has reached a limit.
@@ -41,7 +44,8 @@ inline EventNanos required_time(const NodeBase& node, const Delivery& delivery) 
 // The watermark of a node in event time, and the number of its open windows or keys. The watermark never moves back
 // while elements flow. The node's thread writes both, and any thread may read them.
 struct TimeFigures {
-  // Moves the watermark, and returns whether it has moved. It does not advance to the end of an input that has failed.
+  // Moves the watermark, and returns whether it has moved. It refuses kEndOfTime, which would emit all open windows, if
+  // the input has failed. It also refuses it after an interruption, if the node needs the whole input.
   bool advance(NodeBase& node, EventNanos to) {
     if (to <= watermark() || (to == kEndOfTime && !may_flush(node))) return false;
     if (to != kEndOfTime) before_end_ = to;
@@ -54,7 +58,8 @@ struct TimeFigures {
   void report(NodeReport& report, std::initializer_list<const LateElements*> inputs) const;
   // Saves the last watermark before the end of the stream, so that the next run can continue.
   void saves(SavedState& saved);
-  // Remembers why results are incomplete, for the log of later runs. Call it last, because most states lack this part.
+  // Saves the numbers of dropped elements and `has_emitted_all_`, so that later runs can warn of incomplete results.
+  // Call it last in saves(), because this part is written only if there is such a loss.
   void saves_losses(SavedState& saved, std::initializer_list<LateElements*> inputs);
 
  private:
@@ -67,6 +72,7 @@ struct TimeFigures {
   bool has_emitted_all_ = false;
 };
 
+// Notes in the description of a node's output that it has revisions.
 void note_revisions(Timing& timing);
 
 // Stores results with their stamps until push(). A node finishes its changes before it pushes results, because a

@@ -1,4 +1,5 @@
-// The node of by() and total(): one window for each key, which only the end of the stream closes.
+// The node of by() and total(), which aggregate a whole stream, as in hits.by(&Hit::url).count(): see totals.hpp. It
+// reuses the base class of windows. Each key has one window, which only the end of the stream closes.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +15,8 @@
 
 namespace penstock::detail {
 
-// This is true if the result of no elements is a value-initialised one.
+// This is true if the Fold F (folds.hpp) has a result for an empty input, and that result is a value-initialised one. A
+// count has 0 and collect() has an empty vector, but a minimum has no such zero.
 template <class F>
 inline constexpr bool kHasZero = false;
 template <class T, class A, class P>
@@ -32,8 +34,8 @@ void warn_of_endless_input(NodeBase& node);
 void admit_key(const NodeBase& node, const TimeFigures& figures, std::size_t max_keys);
 
 // Folds all elements of each key, and emits the totals once, in the order of their keys. It ignores watermarks, and its
-// results have no times. Without a key, an empty input gives a zero if the aggregate has one, but only once in all runs
-// and shards.
+// results have no times. For an empty input, total() emits the zero of the aggregate, if it has one. Only one of all
+// runs and shards emits that zero.
 template <class T, class Key, class F, class Result>
 class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F, Result> {
   using Base = EventWindowNode<TotalNode, T, Key, F, Result>;
@@ -59,7 +61,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
   std::size_t unflushed_elements() const override { return this->figures_.open(); }
   void flush(Delivery& delivery) { Base::on_watermark(kEndOfTime, delivery); }
 
-  // The totals leave the node first, because a function downstream may emit into it.
+  // Emits all totals. It takes them out of the node first, because a function downstream may emit into the node.
   void close_until(EventNanos /*end*/, Delivery& delivery) {
     auto totals = totals_.take_all();
     this->figures_.set_open(0);
@@ -93,6 +95,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
  private:
   using Entry = typename KeyedState<K, Window>::Entry;
 
+  // Adds a piece, which is one element or a worker's partial result, to the total of its key.
   template <class Piece>
   void add(const K& key, const Piece& piece, const Delivery& delivery) {
     if (!std::exchange(has_begun_, true)) [[unlikely]]
@@ -108,7 +111,8 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
     this->figures_.set_open(totals_.size());
   }
 
-  // If the aggregate throws, the policy applies to this key only.
+  // Emits the total of one key. If the aggregate throws, the error policy applies to this key only. The error is
+  // rowless: the dashboard must not count it as the failure of an input row.
   void emit([[maybe_unused]] const K& key, Window& window, Delivery& delivery) {
     const WithStamp own(delivery, Stamp(std::move(window.token)));
     try {

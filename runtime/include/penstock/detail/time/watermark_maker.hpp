@@ -1,4 +1,6 @@
-// The part of event_time() that does not depend on the element type.
+// Windows and joins must know when no earlier element will come. event_time() tells them with watermarks, and this file
+// decides when it sends which one. With a max_delay of 10 s, an element with the time 10:00:30 is followed by the
+// watermark 10:00:20. The derived node knows the type of the elements, and only reads their times and pushes them.
 #pragma once
 
 #include <atomic>
@@ -17,7 +19,7 @@ class BacklogWait;
 class PartitionTimes;
 struct ClockFacts;
 
-// Returns the watermark after an element with this time.
+// Returns the watermark after an element with this time: max_delay earlier, and rounded down to the resolution.
 EventNanos watermark_after(EventNanos newest, const EventTimeOptions& options);
 
 // The base class of the node of event_time(). It follows the newest time, or that of the slowest partition, and sends a
@@ -29,7 +31,7 @@ class WatermarkMaker : public NodeBase {
   WatermarkMaker(const NodeContext& context, const EventTimeOptions& options);
   ~WatermarkMaker() override;
 
-  // Call it once, after the node was connected.
+  // Looks for sources with partitions before the node. Call it once, after the node was connected.
   void find_partitions();
 
   EventNanos on_watermark(EventNanos /*watermark*/, Delivery& /*delivery*/) override { return kUntimed; }
@@ -47,25 +49,27 @@ class WatermarkMaker : public NodeBase {
  protected:
   const EventTimeOptions& options() const { return options_; }
   EventNanos watermark() const { return watermark_.load(std::memory_order_relaxed); }
-  // Throws Error if the time is too far ahead.
+  // Throws Error if the time is further ahead than the options max_ahead or max_jump allow.
   void check(EventNanos time) {
     if (time > checked_until_) [[unlikely]]
       check_ahead(time);
   }
-  // Call it after the element has been pushed.
+  // Moves the watermark for an element with this time. Call it after the element has been pushed.
   void passed(EventNanos time, Delivery& delivery) {
     if (time < watermark()) [[unlikely]]
       note_disorder(time, 0);
     if (time > newest_ || sees_all_.load(std::memory_order_acquire)) advance(time, delivery);
   }
-  // Notes the disorder of elements that have not moved the watermark yet, for the advice on max_delay. `among_them`
-  // says how far one was behind an earlier one of them.
+  // Notes how far elements were out of order, so that the warning about late elements can recommend a max_delay.
+  // `oldest` is the smallest time of some elements that have not moved the watermark yet. `among_them` is the largest
+  // distance in ns by which one of them was behind an earlier one.
   void note_disorder(EventNanos oldest, std::int64_t among_them);
   void ended();
 
  private:
   void check_ahead(EventNanos time);
   void advance(EventNanos time, Delivery& delivery);
+  // Lets the watermark follow `newest`. With any_order, that may have to wait, while move_watermark() acts at once.
   void pass_watermark(EventNanos newest, Delivery& delivery);
   void move_watermark(EventNanos newest, Delivery& delivery);
   void follow_inherited_time();
@@ -86,20 +90,23 @@ class WatermarkMaker : public NodeBase {
   void follow(const Shared<NodeLife>& leader);
 
   const EventTimeOptions options_;
+  // The nodes downstream read the options and the recommended max_delay here.
   const std::shared_ptr<ClockFacts> facts_;
   Owned<BacklogWait> backlog_;          // It exists only with any_order.
   bool may_wait_ = options_.any_order;  // The watermark may still have to wait for a backlog.
 
-  // This is the newest time of all former shards. Without partitions, the watermark follows it when the present input
-  // was read.
+  // After the number of shards has changed, this is the newest time of all former shards. Without partitions, the
+  // watermark follows it as soon as `inherited_wait_` finds that the present input was read.
   EventNanos inherited_ = kUntimed;
   std::atomic<bool> awaits_inherited_{false};
   Owned<BacklogWait> inherited_wait_;
   EventNanos followed_ = kUntimed;     // The watermark follows this time.
   std::atomic<bool> sees_all_{false};  // If it is set, advance() also needs the elements that are not the newest.
   EventNanos newest_ = kUntimed;
+  // check() accepts times up to this one without a look at the clock.
   EventNanos checked_until_ = kUntimed;
   std::atomic<EventNanos> watermark_{kUntimed};
+  // This is the last watermark before the end of the stream. The next run continues from it.
   EventNanos before_end_ = kUntimed;
   Owned<PartitionTimes> own_partitions_;
   std::atomic<PartitionTimes*> partitions_{nullptr};  // Elements may pass while another thread sets it.
@@ -107,7 +114,7 @@ class WatermarkMaker : public NodeBase {
   bool has_warned_of_partitions_ = false;
   bool has_warned_of_age_ = false;
 
-  // The following members serve idle_after.
+  // The following members serve idle_after. The first comment of silence.cpp explains their words.
   bool is_live_ = false;     // The newest element was recent when it arrived.
   bool is_backlog_ = false;  // The newest element was old, but only because a live stream was held up.
   bool is_probing_ = false;

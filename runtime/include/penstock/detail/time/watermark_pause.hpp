@@ -1,4 +1,6 @@
-// Pauses the input that is ahead in a join in event time.
+// A join in event time stores the elements of one input until the watermark of the other has passed them. If one file
+// is read much faster than the other, the join would store most of it. So the join (join_node.hpp) uses a
+// WatermarkPause to pause the sources of the input that is ahead.
 #pragma once
 
 #include <cstddef>
@@ -8,9 +10,11 @@
 
 namespace penstock::detail {
 
-// Makes the input with the later watermark wait. It waits only for sources that are sure to catch up: finite ones that
-// run, and partitions with a backlog. It also pauses only such sources. Another live source may lose input, and the
-// elements of ranges on one loop have a fixed order.
+// Makes the input with the later watermark wait, but only if the sources of the other input are sure to catch up. That
+// holds for finite sources that run, and for live sources whose partitions have a backlog of unread elements.
+//
+// It also pauses only sources of these two kinds. Any other live source may lose input during a pause. Sources that
+// emit ranges on one loop are not paused either, because their elements have a fixed order.
 class WatermarkPause final : public JoinPause {
  public:
   using JoinPause::JoinPause;
@@ -19,7 +23,8 @@ class WatermarkPause final : public JoinPause {
   bool must_wait(std::size_t side) override;
   bool may_pause(const SourceThrottle& source) const override;
 
-  std::vector<const SourceThrottle*> pausable_;  // The last must_wait() has found them.
+  // The last must_wait() has found that these live sources may be paused.
+  std::vector<const SourceThrottle*> pausable_;
 };
 
 }  // namespace penstock::detail

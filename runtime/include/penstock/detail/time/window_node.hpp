@@ -1,4 +1,6 @@
-// The base class of the nodes for windows in event time.
+// tumbling(), hopping(), session() and total() differ in which elements share a window, but they treat each window
+// alike. EventWindowNode is the base class with that common work. For example, the derived node decides that a sale
+// belongs to the hour from 10:00 of its shop. This class adds the price to that window's sum, and makes the result.
 #pragma once
 
 #include <algorithm>
@@ -41,9 +43,9 @@ struct Partial {
   std::uint64_t elements;
 };
 
-// Does the work that tumbling, hopping and session windows and totals share: it folds elements into a window, makes its
-// result, saves it, and handles watermarks and late elements. F is a Fold. A window keeps the tokens of its elements
-// until it is dropped.
+// Folds elements into a window, makes its result, saves it, and handles watermarks and late elements. T is the element,
+// Key the key function, and F the Fold (folds.hpp) that computes the aggregate. A window keeps the tokens of its
+// elements until it is dropped.
 //
 // Derived stores the windows. It has receive(), merge(partial, delivery) and close_until(watermark, delivery). For
 // prefetching, its likely_table() returns the table in which merge() will probably look for the next key, or null.
@@ -66,8 +68,8 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     report_errors_of_parts(delivery);
     return watermark;
   }
-  // Saving merges the waiting parts. Their errors must not wait for a watermark, because no later run would repeat
-  // them.
+  // A barrier saves the state, which merges the parts that wait (pending_parts.hpp). Errors of these merges are
+  // reported at once, because a later run would not repeat them.
   void mark_now(Mark mark, Delivery& delivery) override {
     Upstreams::mark_now(mark, delivery);
     if (mark.is_barrier()) report_errors_of_parts(delivery);
@@ -93,7 +95,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   using Input = typename F::Input;
   using Folded = Partial<K, State>;
 
-  // The folded elements of a window or a slice.
+  // The folded elements of a window, or of a slice, which is a span of time that overlapping windows share.
   struct Content {
     mutable State state;  // Read it with state_of(), which merges the pending parts.
     Token token;
@@ -106,7 +108,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     std::uint64_t is_reported : 1 = 0;  // The window has not changed since its last early result.
   };
 
-  // Writes and reads the part of a row that follows its key.
+  // Writes and reads a window in a snapshot, without its key. `results` and `is_reported` share one number.
   struct SavedWindows {
     void write(const Window& window) const {
       write_state(window);
@@ -144,7 +146,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     if (figures_.open() + windows > max_windows_) refuse_more(*this, "open windows", "max_windows", figures_.open());
   }
 
-  // A piece is the Input of one element, or a Folded.
+  // The following functions take a piece, which is either the Input of one element or a worker's partial result.
   Content content_of(const Input& input, const Token& token) const {
     return {fold_.first(input), needs(token) ? token : Token()};
   }
@@ -168,9 +170,10 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     if (newer.token) content.token = Token::join(std::move(content.token), newer.token);
   }
 
+  // Returns whether the allowed lateness of a window with this end is over, so that it cannot change any more.
   bool is_dropped(EventNanos end) const { return time_plus(end, lateness_) <= figures_.watermark(); }
 
-  // Keys without < are in the order of their first elements.
+  // Orders the results by key. Keys without < are in the order of their first elements.
   static bool comes_first(const K& key, const Window& window, const K& other_key, const Window& other) {
     if constexpr (Ordered<K>) {
       return key < other_key;
@@ -195,7 +198,9 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     }
   }
 
-  // Gives the result to due.add(). If the aggregate throws, the policy applies to this window only.
+  // Makes the result of a window, and gives it to due.add(). If `may_be_last` is set and the window cannot change any
+  // more, the result may be moved out of the state. If the aggregate throws, the error policy applies to this window
+  // only. The error is rowless: the dashboard must not count it as the failure of an input row.
   template <class Due>
   void add_result(Due& due, EventNanos start, EventNanos end, const K& key, Window& window, Delivery& delivery,
                   bool may_be_last = true) {
@@ -227,6 +232,8 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   LateElements late_{*this, "late()"};
 
  private:
+  // Returns whether a window must keep this token. A token that only keeps the memory of an input alive is needless,
+  // unless the state may point into that memory.
   static bool needs(const Token& token) { return token && (MayRefer<State> || !ViewedInput::only_owns(token)); }
 
   State& state_of(const Content& content) const {
@@ -243,8 +250,9 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     }
   }
 
-  // Returns false if the part must be merged at once. A retry or a dead letter needs the error while it has the
-  // element.
+  // Lets a piece wait as a part (pending_parts.hpp), or returns false if the caller must merge it at once. That is so
+  // for a small state, and after a merge has thrown. It is also so if the node is careful, which means that it has
+  // retries or dead letters, because these need the error together with its element.
   template <class MakePart>
   bool defer(Content& content, const MakePart& make_part) const {
     if constexpr (DefersParts<F>) {
@@ -257,7 +265,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     }
   }
 
-  // These errors wait for the next watermark or barrier.
+  // The errors from merges of waiting parts. The next watermark or barrier reports them.
   mutable std::conditional_t<DefersParts<F>, std::vector<std::exception_ptr>, Nothing> errors_of_parts_;
   mutable bool has_thrown_ = false;
   std::uint64_t created_ = 0;
