@@ -113,8 +113,9 @@ class Link final : private Connection::Owner {
   // heartbeat is overdue.
   bool may_be_cut_off() const {
     const detail::MutexLock lock(mutex_);
-    return session_ && session_->is_resumable() &&
-           (!is_up_ || Connection::Clock::now() - welcomed_.lock()->heard() > heartbeat_ * 3 / 2);
+    if (!session_ || !session_->is_resumable()) return false;
+    const auto connection = is_up_ ? welcomed_.lock() : nullptr;
+    return !connection || Connection::Clock::now() - connection->heard() > heartbeat_ * 3 / 2;
   }
 
  private:

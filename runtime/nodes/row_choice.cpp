@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "penstock/saved_state.hpp"
-#include "runtime/files/file_identity.hpp"
 #include "runtime/nodes/table_sweep.hpp"
 
 namespace penstock::detail {

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "penstock/detail/time/join_buffer.hpp"
-#include "runtime/files/file_identity.hpp"
+#include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
 

@@ -8,7 +8,7 @@
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/log.hpp"
-#include "runtime/files/file_identity.hpp"
+#include "penstock/saved_state.hpp"
 #include "runtime/graph/errors/shortage.hpp"
 #include "runtime/graph/topology/topology.hpp"
 #include "runtime/state/afresh.hpp"

@@ -10,7 +10,7 @@
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/detail/nodes/row_origin.hpp"
 #include "penstock/log.hpp"
-#include "runtime/files/file_identity.hpp"
+#include "penstock/saved_state.hpp"
 #include "runtime/state/afresh.hpp"
 #include "runtime/state/reshard/reshard_spec.hpp"
 #include "runtime/state/restore_access.hpp"

@@ -4,7 +4,6 @@
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/saved_state.hpp"
-#include "runtime/files/file_identity.hpp"
 
 namespace penstock::detail {
 
