@@ -1,3 +1,5 @@
+// Builds the one cell that receives the results of consecutive elements, and takes such a cell apart again. So the
+// elements can travel as one task, and each still gets its own result or error.
 #include "client/run_cells.hpp"
 
 #include <string>
@@ -9,6 +11,7 @@ namespace {
 // Settles the cell of each element as soon as the run, or the part that has the element, has its outcome.
 void settle_each(const CellPtr& cell, std::vector<CellPtr> each) {
   if (each.size() == 1) return forward(cell, each.front());
+  // Cancelling the first element's cell then also cancels the run.
   each.front()->follow(cell);
   cell->watch([cell, each = std::move(each)] {
     const std::vector<Run::Part> parts = parts_of(cell, each.size());
@@ -17,6 +20,7 @@ void settle_each(const CellPtr& cell, std::vector<CellPtr> each) {
       const auto first = std::exchange(next, next + static_cast<std::ptrdiff_t>(part.elements));
       settle_each(part.cell, {first, next});
     }
+    // A cell without parts has the values of all its elements.
     if (!parts.empty()) return;
     for (const std::string_view value : cell->outcome().many->values) {
       (*next++)->settle({std::string(value), nullptr, cell->outcome().run});
@@ -60,6 +64,7 @@ CellPtr RunBuilder::take() {
 std::vector<Run::Part> parts_of(const CellPtr& cell, std::size_t elements) {
   if (elements == 1) return {};
   const Outcome& outcome = cell->outcome();
+  // If the whole run has failed, each element is a part, and all parts share the failed cell.
   return outcome.error ? std::vector<Run::Part>(elements, {1, cell}) : outcome.many->parts;
 }
 

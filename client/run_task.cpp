@@ -1,3 +1,5 @@
+// Sends consecutive elements of a stream to a worker as one task, which saves the cost of a task for each. Elements
+// that fail or remain unfinished in that task are submitted again, so each gets its own result and retries.
 #include "client/run_task.hpp"
 
 #include <algorithm>
@@ -17,6 +19,7 @@ using detail::CellPtr;
 using detail::RunBuilder;
 using detail::RunValues;
 
+// Encodes the inputs as a TaskBatch, in shared memory if allocate_shared() provides some.
 detail::Payload batch_of(RunValues inputs) {
   const std::size_t size = proto_batch::batch_size(inputs);
   detail::SharedMemoryPtr memory = detail::allocate_shared(size);
@@ -32,6 +35,7 @@ std::optional<std::vector<proto_batch::Item>> items_of(const detail::Outcome& ou
   std::size_t count = 0;
   while (count < elements && reader.next(items[count])) ++count;
   items.resize(count);
+  // A divided run must lack at least the result of its straggler, and any other run must have at least one result.
   if (!reader.done() || items.size() == (outcome.is_divided ? elements : 0)) return std::nullopt;
   return items;
 }
@@ -71,23 +75,28 @@ class RunTask {
     return std::max<std::size_t>(count, 1);
   }
 
+  // Submits one element as a task of its own. `before` has its position in the queue, and its failure in the run, if
+  // any.
   void add_alone(RunPort& port, std::string_view input, InRun before, RunBuilder& all) const {
     if (input.empty()) return all.add(std::string_view());  // a filter has dropped the element before
     all.add(1, port.submit_one(plan_, std::string(input), want_, std::move(before)));
   }
 
+  // Submits the inputs as one task. Unless the run has a position already, the id of that task becomes its position.
   CellPtr submit_whole(RunPort& port, RunValues inputs) const {
     RunPort::Submitted task = port.submit_whole(plan_, batch_of(inputs), position_);
     const RunTask placed(plan_, want_, position_ != TaskId{} ? position_ : TaskId{task.cell->id});
     return placed.await(port, std::move(task), inputs.size());
   }
 
+  // Awaits the slow element of a divided run of so many elements. Its result arrives like that of a run of one element.
   CellPtr await_straggler(RunPort& port, CellPtr cell, std::string_view input, std::size_t elements) const {
     RunTask slow = *this;
     slow.divided_from_ = elements;
     return slow.await(port, {std::move(cell), absl::Cord(std::string(batch_of({&input, 1}).view()))}, 1);
   }
 
+  // Returns a cell that gets the results of the task's elements, including those that must be submitted again.
   CellPtr await(RunPort& port, RunPort::Submitted task, std::size_t elements) const {
     auto result = std::make_shared<detail::Cell>();
     const CellPtr cell = task.cell;
@@ -95,7 +104,8 @@ class RunTask {
     cell->watch([placed = *this, weak = port.weak_port(), task = std::move(task), elements, result]() mutable {
       const auto alive = weak.lock();
       const detail::Outcome& outcome = task.cell->outcome();
-      // A cancellation may have crossed the division.
+      // An error without `failed` is a cancellation. The worker may have divided the run before the cancellation
+      // reached it, so the straggler must be cancelled too.
       const bool is_cancelled = result->settled() || (outcome.error && !outcome.failed);
       if (is_cancelled && alive && task.straggler) alive->cancel_part(task.straggler);
       if (outcome.error && (!alive || !outcome.failed)) return result->settle({"", outcome.error, {}});
@@ -105,6 +115,7 @@ class RunTask {
       if (is_cancelled) return;
       const CellPtr all = placed.finished(*alive, task, elements);
       detail::forward(all, result);
+      // The result was cancelled while finished() submitted new tasks, so these must be cancelled too.
       if (result->settled() && result->outcome().error) {
         detail::cancel_deeply(all, [&](const CellPtr& part) { alive->cancel_part(part); });
       }
@@ -123,11 +134,14 @@ class RunTask {
       return split(port, task, {FailureKind::kBadArguments, "", "the results of the run cannot be read"});
     }
     const std::vector<proto_batch::Item>& items = *read;
+    // If a straggler has not run for long, the system has probably just suspended its thread. Its time is then shared
+    // by all elements of its former run, so that later runs do not become short. Otherwise the weight is 1.
     const std::size_t weight = sharers_of_divided(outcome.run, divided_from_);
     const std::size_t timed = std::max<std::size_t>(weight * items.size(), 1);
     if (!outcome.is_divided) port.measured(plan_, outcome.run, timed, weight * outcome.bytes().size());
     const bool is_complete = items.size() == elements && std::ranges::none_of(items, &proto_batch::Item::failed);
     const std::vector<std::string_view> inputs = is_complete ? std::vector<std::string_view>() : inputs_of(task);
+    // The cell has, in this order, the elements that have run, the straggler, and the elements that have not begun.
     RunBuilder all(task.cell, outcome.run / static_cast<Duration::rep>(timed), is_complete ? elements : 0);
     for (std::size_t i = 0; i < items.size(); ++i) {
       if (items[i].failed) {
@@ -146,6 +160,7 @@ class RunTask {
   CellPtr split(RunPort& port, RunPort::Submitted& task, const Failure& failure) const {
     RunBuilder all(nullptr, {}, 0);
     for (const std::string_view input : inputs_of(task)) {
+      // `true` says that the whole run has failed, so this element need not be the cause.
       add_alone(port, input, {position_, std::make_unique<Failure>(failure), true}, all);
     }
     return all.take();

@@ -16,6 +16,7 @@ namespace {
 // Submits a trivial task, because hosts start an offered program only when a task waits for it. Throws CodeNotAvailable
 // if the program does not run there.
 void start_upload(const Client& client, Interval timeout) {
+  // The task only stores the number 0 on a worker.
   const Future<int> task = client.scatter(0);
   if (!task.wait_for(timeout)) return task.cancel();
   try {

@@ -55,6 +55,7 @@ struct Item {
   bool failed = false;
 };
 
+// This is enough for the two tags and two lengths before the bytes of an item.
 inline constexpr std::size_t kLongestItemHead = 24;
 
 // Writes the bytes that come before those of the item, and returns their end.
@@ -76,8 +77,10 @@ class Reader {
   // Whether all bytes were read and were valid.
   bool done() const { return left_.empty() && valid_; }
 
+  // Reads the next input. If there is none, stop() notes whether the bytes have ended or are invalid.
   bool next(std::string_view& input) { return field(input) == kFirstField || stop(); }
 
+  // Reads the next item. A failure takes precedence over a value, and unknown fields with a length are skipped.
   bool next(Item& item) {
     std::string_view fields;
     if (!next(fields)) return false;
@@ -104,6 +107,7 @@ class Reader {
   // Returns the tag, or 0 if no field with a length follows.
   char field(std::string_view& bytes) {
     at_end_ = left_.empty();
+    // The tag must fit into one byte, and its lowest three bits must be 2, which is protobuf's type for a length.
     if (at_end_ || (left_[0] & 0x87) != 2) return 0;
     std::uint64_t length = 0;
     for (std::size_t at = 1; at < left_.size() && at < 10; ++at) {

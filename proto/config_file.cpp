@@ -1,3 +1,5 @@
+// Reads the settings of a configuration file, whose lines have the form `name = value`. The file may contain the secret
+// token, so the errors name lines and options, but never repeat a value.
 #include "proto/config_file.hpp"
 
 #include <algorithm>
@@ -17,6 +19,7 @@ namespace penstock::proto_command_line {
 namespace {
 
 constexpr std::size_t kShortestSetting = 3;  // shorter lines, such as the Ctrl-Z at the end of a file, are ignored
+// The name of an option consists of these characters.
 constexpr absl::string_view kNameLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_";
 
 // Converts UTF-16 to UTF-8. `bytes` begin with a byte order mark.
@@ -30,6 +33,7 @@ absl::StatusOr<std::string> from_utf16(absl::string_view bytes) {
   std::string text;
   for (std::size_t at = 0; at < bytes.size(); at += 2) {
     char32_t code = unit(at);
+    // A surrogate pair: two units, each with 10 bits of one character.
     if (code >= 0xD800 && code <= 0xDFFF) {
       at += 2;
       if (code >= 0xDC00 || at == bytes.size() || (unit(at) & 0xFC00) != 0xDC00) return broken;
@@ -40,6 +44,7 @@ absl::StatusOr<std::string> from_utf16(absl::string_view bytes) {
   return text;
 }
 
+// Returns the lines as UTF-8, without their line ends, byte order marks and surrounding spaces.
 absl::StatusOr<std::vector<std::string>> read_lines(std::istream& input) {
   std::string text(kMaxConfigBytes + 1, '\0');
   input.read(text.data(), static_cast<std::streamsize>(text.size()));
@@ -71,6 +76,7 @@ bool has_no_setting(absl::string_view line) {
          absl::EqualsIgnoreCase(line, "[default]") || absl::EqualsIgnoreCase(line, "[[default]]");
 }
 
+// Returns the name in its usual form. For example, `"--Max_Tasks"` becomes max-tasks.
 std::string option_name(absl::string_view written) {
   written = absl::StripAsciiWhitespace(written);
   if (written.size() > 1 && written.front() == written.back() && (written[0] == '"' || written[0] == '\'')) {
@@ -121,6 +127,7 @@ class ConfigReader {
   }
 
  private:
+  // Adds the setting of one line to settings_. For a list in brackets, it also consumes the further lines.
   absl::Status read_setting(absl::string_view line) {
     if (has_no_setting(line)) return absl::OkStatus();
     const std::size_t end = std::min(line.find_first_of("=#"), line.size());
@@ -131,13 +138,16 @@ class ConfigReader {
       return absl::InvalidArgumentError(absl::StrCat(option->first, " ", why));
     };
 
+    // A name alone turns a flag on.
     const bool has_value = end < line.size() && line[end] == '=';
     std::string text(has_value ? absl::StripAsciiWhitespace(line.substr(end + 1)) : "true");
     if (known.kind != Kind::kSecret && !complete_list(text)) return wrong("has a [ without a ]");
+    // An option repeats if the previous setting has the same name. Only a list may do that, and its values are joined.
     const bool repeats = std::exchange(previous_, name) == name;
     if (known.is_overridden) return absl::OkStatus();
     if (!has_value && known.kind != Kind::kFlag) return wrong("has no value. Write `name = value`");
     if (repeats && known.kind != Kind::kList) return wrong("is set twice");
+    // A text without spaces, such as a URL, may contain "token=" without being two joined lines.
     const bool is_plain_text = known.kind == Kind::kText && text.find_first_of(" \t\\") == std::string::npos;
     if (known.kind != Kind::kSecret && !is_plain_text && sets_a_secret(unquoted_part(text), options_)) {
       return wrong("is followed by another option. Write each option on its own line, or put the value in quotes");

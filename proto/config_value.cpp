@@ -1,3 +1,5 @@
+// Reads the value in a line of a configuration file: it removes quotes and the comment, and splits lists. If a secret
+// could be read in two ways, it is refused, so that it is never shortened unnoticed.
 #include "proto/config_value.hpp"
 
 #include <algorithm>
@@ -43,6 +45,7 @@ std::size_t find_unquoted(string_view text, string_view letters) {
   return at;
 }
 
+// Splits `[a, b]` and `a, b` at commas, and `a b` at spaces. Quotes protect separators, and empty items are dropped.
 std::vector<std::string> split_list(string_view text) {
   const bool has_brackets = text.size() > 1 && text.front() == '[' && text.back() == ']';
   if (has_brackets) text = text.substr(1, text.size() - 2);
@@ -66,6 +69,7 @@ struct Quoted {
   string_view rest;  // the rest of the line
 };
 
+// Returns whether `rest` has at most a comma and a comment. A comment begins with #, or with a ; after a space.
 bool is_end_of_value(string_view rest) {
   absl::ConsumePrefix(&rest, ",");
   const string_view comment = absl::StripLeadingAsciiWhitespace(rest);
@@ -79,6 +83,7 @@ std::optional<Quoted> find_quoted(string_view text) {
   for (std::size_t end = text.find(text[0], 1); end != kNone; end = text.find(text[0], end + 1)) {
     if (!is_end_of_value(text.substr(end + 1))) continue;
     const bool is_escaped = text[end - 1] == '\\';
+    // A quote after a backslash ends the value only if no better one follows, as in "C:\data\".
     if (!found || !is_escaped) found = Quoted{text[0], text.substr(1, end - 1), text.substr(end + 1)};
     if (!is_escaped) break;
   }
@@ -92,6 +97,7 @@ bool may_continue(const Quoted& value) {
   return quotes > 0 && (value.rest[0] == '#' || (value.rest.back() == value.quote && quotes % 2 == 1));
 }
 
+// Returns the text between the quotes. Only in a text with spaces or commas does a backslash escape a quote.
 absl::StatusOr<std::string> read_quoted(const Quoted& value, Kind kind) {
   const absl::Status unclear =
       absl::InvalidArgumentError("has a quote between its quotes. Put it in the other kind of quotes, ' or \"");
@@ -106,6 +112,7 @@ absl::StatusOr<std::string> read_quoted(const Quoted& value, Kind kind) {
   return unescaped(value.inside, value.quote);
 }
 
+// Accepts only one word, optionally followed by a comment. The word must not look like a list or contain a #.
 absl::StatusOr<std::string> read_unquoted_secret(string_view text) {
   const string_view word = text.substr(0, text.find_first_of(" \t"));
   const string_view rest = absl::StripLeadingAsciiWhitespace(text.substr(word.size()));
@@ -114,8 +121,10 @@ absl::StatusOr<std::string> read_unquoted_secret(string_view text) {
   return absl::InvalidArgumentError("has a space, a comma, a # or a [ in it. Put all of it in quotes");
 }
 
+// Reads a value that is neither a secret nor properly quoted. It refuses a text if a ; or a # may be a part of it.
 absl::StatusOr<std::string> read_unquoted(string_view text, Kind kind) {
   string_view value = without_comment(text);
+  // The comment follows without a space, as in `a b#c`.
   const bool touches_comment = value.size() < text.size() && text[value.size()] == '#';
   if (const std::size_t semicolon = std::min(value.find(" ;"), value.find("\t;")); semicolon != kNone) {
     if (kind == Kind::kText) return absl::InvalidArgumentError("has a ;. Put it in quotes, or begin a comment with #");

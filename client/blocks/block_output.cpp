@@ -1,3 +1,5 @@
+// Carries the results that a worker has made of a block of a file through the nodes after scatter(), and gives each
+// node its share. The results wait wherever single elements would have waited, so the stream keeps its order.
 #include "client/blocks/block_output.hpp"
 
 #include <algorithm>
@@ -29,9 +31,12 @@ void count_input(NodeBase& node, const Section& section) {
 
 BlockOutput::BlockOutput(Block block, std::size_t first, std::size_t end, Decoder& in)
     : block_(std::move(block)), first_(first), sections_(end - first) {
+  // The steps after an event_time() are skipped. Their sections are inside its watermark intervals, and read_interval()
+  // reads them later.
   for (std::size_t i = first; i < end; i = step(i).sent.operation == StepOperation::kAssignTime ? end_of(i) : i + 1) {
     Section& read = sections_[i - first];
     SectionHead& head = read;
+    // A step that calls a user function has only the number of its filtered elements (block_plan.hpp).
     const bool is_valid = step(i).sent.has_stage ? in.read(read.filtered)
                                                  : in.bytes(&head, sizeof head) && in.take(head.bytes, read.content);
     if (!is_valid) refuse_block_results(in);
@@ -72,6 +77,7 @@ void BlockOutput::before_dismantle(const NodeBase& sink) const {
 // `is_over` is set, because before_dismantle() calls this function.
 void BlockOutput::write_rows(std::size_t index, Delivery& delivery) const {
   if (section(index).bytes == 0 || std::exchange(section(index).is_over, true)) return;
+  // Search backwards for the step that feeds the sink: the nearest one whose descendants include the sink's step.
   std::size_t before = index - 1;
   while (end_of(before) <= index) --before;
   const NodePtr from = step(before).life->pin();
@@ -102,6 +108,7 @@ void BlockOutput::send(NodeBase& source, OriginId origin, Delivery& delivery) {
 void BlockOutput::note_slow_paths() const {
   for (std::size_t i = first_; i < first_ + sections_.size(); ++i) {
     const std::size_t elements = section(i).elements;
+    // The warning comes once, when the step's count reaches `large_input`.
     const std::atomic_ref slow_elements(step(i).slow_elements);
     if (!step(i).slow_node || slow_elements >= block_sizes().large_input) continue;
     if ((slow_elements += elements) < block_sizes().large_input) continue;
@@ -133,6 +140,8 @@ void BlockOutput::warn_of_new_branches(std::size_t index) const {
 
 void BlockOutput::enter(std::size_t index, NodeBase& from, const Ticket& ticket, Delivery& delivery) const {
   if (encodes_rows(step(index))) return write_rows(index, delivery);
+  // Add up the slots and bytes of this step and its descendants, because their results pass a gate together. Single
+  // values take one slot each. Within a watermark interval, where first_ > 0, each partial result takes one.
   std::size_t slots = 0;
   std::size_t bytes = 0;
   bool has_counts = false;  // Counts travel even without results, to keep their position among the barriers.
@@ -149,6 +158,7 @@ void BlockOutput::enter(std::size_t index, NodeBase& from, const Ticket& ticket,
   if (!node) return;
   count_input(*node, section(index));
   const OutputCursor cursor{*this, index, ticket, std::max<std::size_t>(slots, 1), bytes};
+  // deliver() returns false if the step ends its branch, or passes the output on itself, possibly after a wait.
   if (step(index).deliver(section(index), from, cursor, delivery)) leave(index, ticket, delivery);
 }
 

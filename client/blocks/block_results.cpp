@@ -1,3 +1,5 @@
+// Wraps the results of a block of a file in a RemoteElement, so that they can wait in gates and queues like any
+// element, and free their slots of the in-flight limit afterwards.
 #include "client/blocks/block_results.hpp"
 
 #include "client/run_cells.hpp"
@@ -30,12 +32,15 @@ RemoteElement BlockResults::within(const Ticket& output, std::size_t elements, O
 }
 
 RemoteElement BlockResults::element(std::size_t elements, EventNanos watermark, Outcome outcome, Origins origins) {
+  // The elements of a block have no tokens or event times. Their stamps only say where in the file they come from.
   const Ticket::Element each{.stamp = {}, .origin = {.watermark = watermark}};
   std::vector all(elements, each);
   for (std::size_t i = 0; i < origins.size(); ++i) all[i].stamp.partition = origins[i];
   return {Ticket(shared_from_this(), std::move(all)), {}, std::make_shared<Cell>(std::move(outcome)), nullptr};
 }
 
+// Runs when the last ticket of these results is gone. If the slots belong to the ticket `output_`, releasing that
+// ticket is enough. Otherwise these results have slots of their own, which return to the gate.
 void BlockResults::leave() {
   if (output_.block_results() != nullptr) {
     output_ = {};
@@ -45,6 +50,7 @@ void BlockResults::leave() {
   }
 }
 
+// Only a run of single values, which has no deliver_, tells the gate what one element costs.
 void BlockResults::observe(Duration run, std::size_t result_bytes, std::size_t elements) {
   if (!deliver_) gate_->observe(run, result_bytes, elements);
 }

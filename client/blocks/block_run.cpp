@@ -54,6 +54,7 @@ namespace {
 // The source reads the rest of a block that exceeds one of these limits.
 constexpr std::chrono::nanoseconds kLongestBlock = std::chrono::seconds{1};
 constexpr std::size_t kMostUnusedBytes = std::size_t{2} << 20;  // This is less than a parser looks ahead.
+// The deadline is checked only once for so many records, because reading the clock takes time.
 constexpr std::uint64_t kRecordsBetweenClocks = 8;
 // With show_elements, the source reads the first records of a text itself, so that all nodes have recent samples.
 constexpr std::size_t kShownRecords = 2;
@@ -101,10 +102,13 @@ class BlockRun {
     try {
       input.head.notes ? read_block(input, *input.head.notes) : read_splits(input);
     } catch (const BlockAggregator::PartLost&) {
+      // The open part is incomplete. Keep only the results of the finished parts, and the source reads the rest.
       output_.results.resize(results_before_);
     }
     output_.time = std::chrono::steady_clock::now() - begin_;
-    // Smaller blocks would only add work to a busy machine. But they must still end in time.
+    // The source sizes its next blocks by the reported time. For a text, that is the CPU time, because smaller blocks
+    // would only add work to a busy machine. But blocks must still end in time, so a third of the real time is the
+    // minimum.
     const std::chrono::nanoseconds cpu = cpu_time_of_thread() - cpu_before_;
     output_.report.nanoseconds = (parser_ ? std::max(cpu, output_.time / 3) : output_.time).count();
     output_.report.unpacked_bytes = std::max(steps_.bytes(), output_.results.size());
@@ -113,6 +117,7 @@ class BlockRun {
             ? kLongestBlock.count()
             : kWorkForPartial.count() * static_cast<std::int64_t>(steps_.most_partials());
     output_.work = steps_.work();
+    // Results prove that this worker can run the user's functions: see CallEvidence.
     if (!output_.results.empty()) task_context().evidence.has_returned = true;
   }
 
@@ -126,6 +131,8 @@ class BlockRun {
            steps_.bytes() > kMostResultBytesOfBlock;
   }
 
+  // Reads one range of bytes in chunks. The bytes have either come with the task, or the worker reads them from the
+  // file. `is_unseen` tells the source that this worker does not see the file.
   void read_block(const BlockStage::Input& input, const std::string& notes) {
     const Split& split = input.head.splits.at(0);
     const std::shared_ptr<FollowedFile> file = split.is_sent ? nullptr : split.open(input.head.folder);
@@ -145,6 +152,8 @@ class BlockRun {
     end_part();
   }
 
+  // Reads the splits in order until a limit is reached. `is_unseen` stays true unless the worker sees one of their
+  // files.
   void read_splits(const BlockStage::Input& input) {
     deadline_ = LoopTurn::now() + block_sizes().longest_task;
     output_.report.is_unseen = true;
@@ -180,6 +189,8 @@ class BlockRun {
   }
 
   // Returns true at the end of the file, unless the source must get there itself to log a warning.
+  // Processes the records of the split, in batches if the reader can peek, and otherwise one by one. If the split ends
+  // before its file does, the reader is paused for a later task (paused_readers.hpp).
   bool read_split(const Split& split) {
     std::uint64_t done = 0;
     while (done < split.count && !is_at_limit()) {
@@ -187,7 +198,7 @@ class BlockRun {
       const Record record = peeked > 0 ? Record::kGood : parse();
       if (record == Record::kBusy) continue;
       if (record == Record::kNone || record == Record::kUnreadable) return record == Record::kNone && warnings_ == 0;
-      // Smaller splits would not shorten the way to the first record.
+      // The reported time omits the skipping to the task's first record, because smaller splits would not shorten it.
       if (done == 0 && split.first > 0 && appended_ == 0) begin_ = std::chrono::steady_clock::now();
       if (peeked == 0) take_parsed(record);
       done += peeked > 0 ? take_peeked(*reader_->rows, peeked) : 1;
@@ -211,6 +222,7 @@ class BlockRun {
       return false;
     }
     appended_ += bytes.size() + (had_return ? 1 : 0);
+    // `changes` differs when the parser's state may no longer match the notes with which the block has begun.
     if (parser_->progress().changes != last_.changes) return false;
     while (!is_at_limit()) {
       if (take_peeked(*parser_, peek(*parser_)) > 0) continue;
@@ -230,6 +242,8 @@ class BlockRun {
   // Processes the records that peek() has parsed, until a limit is reached. Returns how many it has taken.
   std::size_t take_peeked(BatchReader& reader, std::size_t records) {
     std::size_t counted = 0;
+    // Moves the reader to the record `end`, and adds the records since the last call to a part. Good records are
+    // counted in bulk, so a failed record first needs a call for the good ones before it.
     const auto count_until = [&](std::size_t end, bool are_done) {
       if (end == counted) return;
       reader.advance(end - counted);
@@ -248,6 +262,7 @@ class BlockRun {
     return taken;
   }
 
+  // Processes and counts the record of parse(). A bad record, or one with a warning, is left to the source.
   void take_parsed(Record record) {
     count(std::exchange(warnings_, 0) == 0 && record == Record::kGood && apply(batch_[0]), 1);
   }
@@ -261,6 +276,7 @@ class BlockRun {
     return steps_.add(value, line_);
   }
 
+  // Parses one record into batch_[0], and sets line_ if that succeeds.
   Record parse() {
     void* const record = batch_.fresh(1)[0];
     try {
@@ -332,6 +348,7 @@ class BlockRun {
   std::size_t shown_ = 0;
   std::uint64_t line_ = 0;  // This is the line of the last record.
 
+  // This is the open part. The finished parts have the first `results_before_` bytes of the results.
   BlockReport::Part part_;
   std::size_t results_before_ = 0;
 };
@@ -346,6 +363,7 @@ void tell_meter(std::size_t calls, std::chrono::nanoseconds longer) {
 
 }  // namespace
 
+// Decodes the plan, and finds the code of each user function in it. Only the first stage of a task has constants.
 std::shared_ptr<const void> BlockStage::bind(std::string_view constants, std::string& error) {
   if (constants.empty()) return nullptr;
   keep_memory_of_blocks();

@@ -1,3 +1,6 @@
+// Lets the workers of a cluster read a file for its source: it submits each block of the file as a task, and passes the
+// results to the nodes after scatter().
+//
 // The *pipeline* (pipeline.hpp) lists the work that a worker does for each block. It *grows* when a further node can
 // join it, such as a look_up() whose table has become complete.
 //
@@ -25,6 +28,7 @@
 namespace penstock::detail {
 namespace {
 
+// After an invitation has failed, the executor waits this long before it submits another one.
 constexpr std::chrono::seconds kBetweenFailedInvitations{10};
 
 // The plan has a stage for each function, so that the dashboard shows their figures. The first stage does all the work.
@@ -69,6 +73,7 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
     return &source == &source_ && find_work().identity == work_.identity;
   }
 
+  // Returns whether the source should send blocks now. While an optional pipeline lacks workers, it also invites them.
   bool is_suitable() override {
     if (!planner_.gate_suits_blocks()) return false;
     lacks_workers_ = is_optional() && (lacks_workers_ || port_->threads() == 0);
@@ -76,6 +81,7 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
     planner_.set_lacks_workers(lacks_workers_);
     return !lacks_workers_;
   }
+  // Cancels an invitation that still waits. If the invitation has ended, it logs its error, if any.
   void withdraw() override {
     if (const CellPtr cell = std::exchange(invitation_, nullptr))
       cell->settled() ? log_refusal(*cell) : cancel_all(port_, {cell});
@@ -87,6 +93,7 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
     if (!work_.plan)
       work_.plan = port_->make_plan(stages_of_block(block_, pipeline(), work_.constants), pipeline().options);
     CellPtr cell = port_->submit(work_.plan, encoded_payload(head, bytes), Want::kHere);
+    // The client cancels an optional task when workers are missing. `false` says that this task is no invitation.
     if (is_optional()) port_->make_optional(cell, false);
     return std::make_unique<Task>(shared_from_this(), std::move(cell));
   }
@@ -115,6 +122,9 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
     bool is_ready() const override { return cell_->settled(); }
     void when_ready(absl::AnyInvocable<void()> then) override { cell_->watch(std::move(then)); }
 
+    // Decodes and checks the worker's answer. If the task has failed or the answer is invalid, the report is empty,
+    // which makes the source read the whole block itself. A failed optional task also stops further blocks until an
+    // invitation succeeds.
     const BlockReport& report() override {
       if (report_) return *report_;
       if (cell_->outcome().error && executor_->is_optional()) {
@@ -160,6 +170,7 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
     std::optional<BlockReport> report_;
     std::string_view results_;  // These bytes belong to the parts that were not claimed yet.
     std::shared_ptr<BlockOutput> claimed_;
+    // The worker has needed this time for each record.
     Duration each_{};
   };
 
@@ -197,6 +208,8 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
     }
   }
 
+  // Asks the nodes for their steps, and encodes the plan for the workers. The identity also has the ids of the nodes,
+  // so that a replaced node counts as other work.
   Work find_work() const {
     Work work{
         std::make_shared<const BlockPipeline>(BlockPipeline::after(scatter_, setup_.tail, block_.module, *port_))};
@@ -234,7 +247,9 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
   const FileSetup& setup_;
   Scatter& scatter_;
   BlockPlanner& planner_;
+  // This stage names the registered task that reads a block (block_task.hpp).
   const Stage block_;
+  // It tells whether edges have changed since the construction, or since the last is_current().
   ShapeWatch shape_ = ShapeWatch::from_now();
   Work work_;
   bool lacks_workers_ = false;  // This stays true until an invitation succeeds.

@@ -1,3 +1,5 @@
+// Finds out how much of the graph after a scatter() a worker can run for a block of a file. It walks each branch, and
+// asks each node for its step. If a node has none, the reason, its *obstacle*, is kept for a warning to the user.
 #include "client/blocks/pipeline.hpp"
 
 #include <algorithm>
@@ -62,6 +64,8 @@ class PipelineFinder {
  public:
   explicit PipelineFinder(PlanContext context) : context_(std::move(context)) {}
 
+  // Returns the tree of steps, which is empty if blocks are impossible or useless. The task gets the highest priority
+  // of the functions in it.
   BlockPipeline find(Scatter& scatter) && {
     if (!add(scatter, {.scatter = &scatter}) || !is_useful(scatter)) steps_.clear();
     BlockPipeline found;
@@ -80,6 +84,7 @@ class PipelineFinder {
   // Describes the nodes before a step, in its branch.
   struct Before {
     Scatter* scatter;  // This is the last scatter() of the branch.
+    // This is the step of the branch's event_time(), if it has one.
     BlockStep* timestamps = nullptr;
   };
 
@@ -92,13 +97,16 @@ class PipelineFinder {
     return false;
   }
 
-  // Returns null if the node has no step. A transparent node without an Offload has no work that a worker could do.
+  // Returns null if the node has no step. A node's Offload is the interface that makes its step. A *transparent* node,
+  // which is a scatter() or a gather(), needs none, because it only passes elements on.
   std::unique_ptr<BlockStep> step_of(NodeBase& node, const Before& before) {
     Offload* const offload = offload_of(node);
     if (offload == nullptr && node.facts().is_transparent) return std::make_unique<BlockStep>(node);
     context_.node = &node;
     context_.is_first = steps_.empty();
     context_.timestamps = before.timestamps;
+    // If the node gives no obstacle, a success keeps the obstacle of an earlier branch, and a refusal gets a general
+    // one.
     std::string earlier = std::exchange(context_.obstacle, {});
     std::unique_ptr<BlockStep> step = offload != nullptr ? offload->make_step(context_) : nullptr;
     if (context_.obstacle.empty()) context_.obstacle = step ? std::move(earlier) : needs_each_element(node);
@@ -122,6 +130,8 @@ class PipelineFinder {
     return true;
   }
 
+  // Adds the branches after the step. It refuses branches that meet again at a join which orders their elements. A step
+  // that also does the work of the next node, as for flatten(), is checked at that node.
   bool add_branches(const BlockStep& step, const Before& before) {
     const NodePtr second = step.includes_next_node ? downstreams_of(step.node).front() : nullptr;
     if (forks_before_sequencer(second ? *second : step.node)) {
@@ -137,10 +147,14 @@ class PipelineFinder {
     if (!is_only_input(from, node)) return refuse(needs_each_element(node));
     const std::size_t index = steps_.size();
     if (add(node, before)) return true;
+    // The worker cannot run this branch, so drop its steps and try to return the values instead. Only a node of a
+    // distributed stream takes values, and only before event_time(). Otherwise the caller tries one node earlier.
     steps_.resize(index);
     auto* const inlet = dynamic_cast<Inlet<RemoteElement>*>(&node);
     if (before.timestamps != nullptr || inlet == nullptr) return false;
-    // The values of a block have no records for dead letters. After a gather(), no task can fail any more.
+    // keeps_elements() says that a dead-letter stream needs the original record of each element whose task fails. The
+    // values of a block lack these records. So only a transparent node, such as gather(), may take the values, because
+    // no task can fail after it.
     if (before.scatter->keeps_elements() && !node.facts().is_transparent) {
       if (context_.obstacle.starts_with(kNeedsRecords)) return false;
       return refuse(kNeedsRecords + shown_name(node) + " need the records. Use another error policy" +
@@ -148,6 +162,7 @@ class PipelineFinder {
     }
     BlockStep& values = *steps_.emplace_back(std::make_unique<ValuesStep>(node, *inlet));
     values.sent.end = index + 1;
+    // A later window now gets single elements instead of partial results. Prepare the warning for a large input.
     if (const NodePtr window = first_window_after(node)) {
       values.slow_node = window->life();
       values.slow_path = why_no_fold(*window, context_.obstacle);
@@ -168,6 +183,7 @@ class PipelineFinder {
     return steps_.size() > 1 || refuse("nothing follows scatter(). Add gather()");
   }
 
+  // The obstacle about dead letters begins with this text, by which add_branch() recognises it and keeps the first one.
   static constexpr const char* kNeedsRecords = "the dead letters after ";
 
   PlanContext context_;

@@ -1,3 +1,5 @@
+// Decides whether workers may read the blocks of a file for one scatter(). If the client has to parse a large file
+// itself, the code here finds the reason and warns the user.
 #include "client/blocks/planner.hpp"
 
 #include <utility>
@@ -17,6 +19,7 @@
 namespace penstock::detail {
 namespace {
 
+// These texts complete the warning "parses a large input in the client instead of on the workers, because ...".
 constexpr const char* kLackOfWorkers =
     "no worker was ready for this program. Workers take over when they are ready. "
     "To wait for them, call Client::wait_for_workers() first";
@@ -51,8 +54,10 @@ std::string BlockPlanner::obstacle_of_input(NodeBase& source) const {
   if (!before.empty() && before.front().get() != &source)
     return shown_name(*before.front()) + " stands before scatter(). Call scatter() directly on the source";
   if (!feeds_only(source, scatter_)) return "it has a branch beside scatter(). Branch after one scatter() instead";
+  // A stream is *recorded* if persist() may have to save its single elements, which a block would bypass.
   if (source.as_outlet()->downstreams().is_recorded())
     return "persist() looks at each element, to find the one at which the last runs have crashed";
+  // A scatter() has no task for blocks if it must compute a key for each element.
   return scatter_.entry_for_blocks() == nullptr ? "scatter_by() needs each key. Use scatter()" : "";
 }
 
@@ -67,6 +72,7 @@ const char* BlockPlanner::obstacle_of_gate() const {
   return "its in-flight limit is fixed or small. Remove buffer(), max_in_flight and max_in_flight_bytes";
 }
 
+// With the setting `suit_all_streams`, streams get blocks however slow they seem.
 bool BlockPlanner::gate_suits_blocks() const {
   return block_sizes().suit_all_streams || scatter_.gate()->suits_blocks();
 }
@@ -76,6 +82,8 @@ void BlockPlanner::set_lacks_workers(bool lacks) {
   if (lacks) has_lacked_workers_ = true;
 }
 
+// Returns the reason for the warning. It checks the input, the nodes, the workers and the gate, in this order. An empty
+// text means that the user can do nothing, so no warning is due.
 std::string BlockPlanner::first_obstacle(NodeBase& source, bool has_lacked_workers) const {
   // A source with an unsuitable input never asks for an executor, so the stored obstacle may lack that reason.
   if (std::string of_input = obstacle_of_input(source); !of_input.empty()) return of_input;
@@ -90,6 +98,8 @@ std::string BlockPlanner::first_obstacle(NodeBase& source, bool has_lacked_worke
 
 void BlockPlanner::review_single_elements(std::size_t elements) {
   const bool has_lacked_workers = has_lacked_workers_.exchange(lacks_workers_);
+  // No warning is due if blocks have brought most records, or if Penstock has inserted this *inner* scatter() itself.
+  // Nor is it due for slow or large elements, which gain little from blocks.
   if (records_of_blocks_.exchange(0) > elements || scatter_.is_inner()) return;
   if (!scatter_.gate()->limit().has_quick_elements()) return;
   const auto is_remote = [](NodeBase& node) { return node.facts().role == Role::kRemote; };

@@ -43,6 +43,8 @@ class BlockPlanner {
   const PortPtr port_;
   std::weak_ptr<BlockExecutor> executor_;
   std::string obstacle_ PENSTOCK_GUARDED_BY(shape_mutex());  // This is why the source has got no executor.
+  // This says that workers are missing now. has_lacked_workers_ says that they were missing at any time since the last
+  // review_single_elements().
   std::atomic<bool> lacks_workers_{false};
   // Each review resets these two members.
   std::atomic<std::size_t> records_of_blocks_{0};

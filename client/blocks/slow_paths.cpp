@@ -1,3 +1,5 @@
+// Writes the parts of the warnings that tell a user why workers cannot do a node's work for whole blocks of a file, and
+// finds the node that such a warning should name.
 #include "client/blocks/slow_paths.hpp"
 
 #include <utility>
@@ -10,6 +12,7 @@ namespace penstock::detail {
 
 std::string shown_name(NodeBase& node) {
   const std::vector<NodePtr> next = downstreams_of(node);
+  // Penstock inserts such nodes to transport elements, so the user would not know their names.
   const bool is_hidden = node.facts().role == Role::kRemote && !node.facts().is_scatter;
   return is_hidden && next.size() == 1 ? shown_name(*next.front()) : "'" + node.name() + "'";
 }
@@ -36,6 +39,7 @@ NodePtr first_window_after(NodeBase& node) {
   return nullptr;
 }
 
+// Only a window on a distributed stream has an Offload. So a window without one stands after gather().
 std::string why_no_fold(NodeBase& window, const std::string& obstacle) {
   return "gets each element from the workers instead of partial results, because " +
          (offload_of(window) != nullptr ? obstacle : "it stands after gather(). Move gather() after it");

@@ -1,3 +1,6 @@
+// Applies the nodes after scatter() to the records of a block, on a worker. Each record has two phases. First it passes
+// all user functions, whose results can be undone if one throws. Then its elements are added to the partial results of
+// windows and totals, which cannot be undone.
 #include "client/blocks/step_runner.hpp"
 
 #include <algorithm>
@@ -52,11 +55,13 @@ void StepRunner::link(Step& step, const Step* maker, IntervalMaker* intervals, c
   } else if (step.operation == StepOperation::kEncodeRows) {
     step.sink = made_from<SinkEncoder>(sent.description);
   }
+  // A step that makes new values is the *maker* for the later steps, because only it can encode their type.
   if (step.function || step.stage != nullptr) maker = &step;
   for (Step* next = &step + 1; next < step.end; next = next->end) {
     step.branches = next != &step + 1;
     link(*next, maker, intervals, plan);
   }
+  // A step that only passes elements to a single branch is skipped: its entry is that of the next step.
   const bool passes = step.operation == StepOperation::kPass;
   step.entry = passes && !step.branches && &step + 1 < step.end ? (&step + 1)->entry : &step;
 }
@@ -86,8 +91,11 @@ bool StepRunner::add(Value& record, std::uint64_t line) {
   return is_done;
 }
 
+// The loop follows a chain of steps without recursion, and visit_after() handles a fork. An aggregate gets its element
+// only later, so the element waits in pending_.
 void StepRunner::visit(Step* step, Value* value, bool is_shared) {
   for (; step->operation != StepOperation::kAggregate; step = (step + 1)->entry) {
+    // At the record's first visit to this step, save the figures that take_back() restores.
     if (std::exchange(step->record, records_) != records_) {
       step->elements_before = step->elements;
       step->filtered_before = step->filtered;
@@ -144,6 +152,7 @@ Value* StepRunner::call(Step& step, Value* value, bool& is_shared) {
   const Clock::time_point begin = is_timed ? Clock::now() : Clock::time_point();
   step.stage->entry->call(step.stage->bound.get(), *value);
   if (is_timed) step.time += (Clock::now() - begin) * kOneTimedOf;
+  // The result is still shared only if the function has passed its input on, as a filter does.
   is_shared = is_shared && value->address() == input;
   return value;
 }
@@ -155,6 +164,8 @@ void StepRunner::expand(Step& step, Value& value, bool is_shared) {
   for (std::size_t i = first, end = made_.size(); i < end; ++i) visit_after(step, made_[i], are_shared);
 }
 
+// Queues the element's event time, and then visits the branches. The entries that these add to pending_ are the folds
+// that get this time.
 void StepRunner::take_time(Step& step, Value& value, bool is_shared) {
   const std::size_t own = pending_.size();
   const std::size_t before = timed_.size();
@@ -164,12 +175,14 @@ void StepRunner::take_time(Step& step, Value& value, bool is_shared) {
   pending_[own].folds = pending_.size() - own - 1;
 }
 
+// Adds a value to the section of a step that ends its branch: either as a row for a sink, or encoded for the client.
 void StepRunner::append(Step& step, const Value& value) {
   std::string& out = step.bytes;
   const std::size_t before = out.size();
   if (step.operation == StepOperation::kEncodeRows) {
     step.sink.add(value.address(), out);
   } else {
+    // The line and the size precede the value, but the size is known only after the encoding. So reserve room for both.
     constexpr std::array<char, sizeof(SentLine) + sizeof(std::uint64_t)> kHead{};
     out.append(kHead.data(), kHead.size());
     encode_input(step, value, out);
@@ -198,6 +211,8 @@ void StepRunner::take_back() {
 
 // ---- folds --------------------------------------------------------------------------------------
 
+// An entry of pending_ is either an element without an event time, or an event time followed by the elements that have
+// it. For the second kind, the function also ends watermark intervals where necessary.
 void StepRunner::fold_pending() {
   std::string_view timed = timed_;
   for (std::span<const Pending> left = pending_; !left.empty(); left = left.subspan(1 + left.front().folds)) {
@@ -208,6 +223,8 @@ void StepRunner::fold_pending() {
     }
     IntervalMaker& intervals = *first.step->intervals;
     const std::span<const Pending> folds = left.subspan(1, first.folds);
+    // Find the lowest watermark at which the element is late for one of its windows, or revises one. If the watermark
+    // is there already, the element gets an interval of its own, so an interval ends both before and after it.
     EventNanos behind_from = kEndOfTime;
     for (const Pending& each : folds)
       behind_from = std::min(behind_from, intervals.locate(each.step->window, first.time));
@@ -225,6 +242,7 @@ void StepRunner::fold(const Pending& element, EventNanos time, const BlockAggreg
   Step& step = *element.step;
   step.aggregator->add(*element.value, time, place);
   has_folded_ = true;
+  // The size is checked only now and then, so a part may exceed the limit a little.
   if (++step.elements % 1024 == 0 && step.aggregator->size() >= kMostPartialsOfFold) are_folds_full_ = true;
 }
 
@@ -246,6 +264,9 @@ void StepRunner::end_part(std::string& out) try {
   throw BlockAggregator::PartLost();
 }
 
+// Appends the sections of the steps from `first` to before `end`, and begins new ones. It skips the steps after an
+// event_time(), whose sections are inside its intervals. With `before_record`, the counts of the present record stay
+// for the next sections: a step *is ahead* if it has counted that record already.
 void StepRunner::write_sections(Step* first, const Step* end, std::string& out, bool before_record) {
   const auto is_ahead = [&](const Step& step) { return before_record && step.record == records_; };
   for (Step* step = first; step < end; step = step->intervals ? step->end : step + 1) {
@@ -257,10 +278,12 @@ void StepRunner::write_sections(Step* first, const Step* end, std::string& out, 
       continue;
     }
     if (step->intervals) end_interval(*step);
+    // Elements skip a step that would only pass them on, so its `entry` has the count.
     const std::uint64_t elements = is_ahead(*step->entry) ? step->entry->elements_before : step->entry->elements;
     // A watermark interval may have counted a record that was then taken back.
     SectionHead head{.elements = std::max(elements, step->written) - step->written};
     step->written += head.elements;
+    // Reserve room for the head, write the content, and then fill the head in.
     const std::size_t begin = out.append(sizeof head, '\0').size();
     if (step->aggregator) {
       head.partials = step->aggregator->size();

@@ -130,7 +130,9 @@ class StepRunner {
   RecordValues made_;
   std::vector<Pending> pending_;
   std::string timed_;  // These are the encoded elements for watermark intervals.
+  // call() copies a shared argument through this buffer.
   std::string copied_;
+  // An aggregator or an interval has got an element of the record, so the record can no longer be taken back.
   bool has_folded_ = false;
 
   // These members describe the open part.

@@ -1,3 +1,5 @@
+// Divides the records of a block into watermark intervals on a worker, so that no window closes within the records of
+// one partial result. It also encodes the settings of the windows, which the worker needs for that.
 #include "client/blocks/watermark_intervals.hpp"
 
 #include <algorithm>
@@ -77,14 +79,18 @@ EventNanos IntervalMaker::take_time(const Value& element, SentLine line, std::st
   return assigner_->time_of(element);
 }
 
-// If the order matters, a partial result must not skip an element of its key that goes to one of its windows.
+// A total has neither a grid nor a gap, and keeps its one place for all times.
 EventNanos IntervalMaker::locate(std::size_t window, EventNanos time) {
   auto& [rules, grid, slice, place, behind_from] = windows_[window];
+  // A *slice* is a range of times that belong to the same windows, and each slice usually has its own partial results.
+  // But if windows overlap and the order of the elements matters, all slices share lane 0. Then a partial result ends
+  // when its key has an element in another slice, so it never skips an element of one of its windows.
   if (grid && !slice.contains(time)) {
     slice = grid->slice_at(time);
     place = {rules.commutes || !grid->overlaps() ? slice.from : 0, slice.from, slice.to};
     behind_from = grid->end(slice.windows.first);
   } else if (rules.gap != 0) {
+    // For sessions, later elements within the gap may join, but only if neither order nor grouping changes the result.
     place = {0, time, rules.commutes && rules.is_exact ? time_plus(time, rules.gap) : time};
     behind_from = time_plus(time, 1);
   }
@@ -99,6 +105,8 @@ bool IntervalMaker::add(EventNanos time, EventNanos behind_from, std::string_vie
   head_.newest = std::max(head_.newest, time);
   if (has_elements_) elements_ += encoded;
   if (!has_watermarks_) return false;
+  // The interval ends when the watermark reaches due_, and the next result of any grid gives the next due_. All windows
+  // follow the same event_time(), so the first one has the options for all.
   if (time > newest_) watermark_ = watermark_after(newest_ = time, windows_.front().rules.time);
   if (watermark_ < due_) return false;
   due_ = kEndOfTime;

@@ -1,3 +1,5 @@
+// Decides for one scatter() which elements may enter, which must wait at the in-flight limit, and which travel together
+// as one task. Elements and marks keep their order. gate.hpp has a diagram of the places in which they wait.
 #include "client/core/gate.hpp"
 
 #include <algorithm>
@@ -12,11 +14,14 @@ namespace penstock::client {
 bool Gate::enter(const Entry& entry, TimePoint now, Steps& out) {
   if (entry.kind == Entry::Kind::kMark) return enter_mark(entry, out);
   const bool is_busy = passes_ != Passes::kNothing;
-  // Without runs, an element passes with the delivery of its emit(). A ready one has none.
+  // The entry waits, or joins the open run, or queues behind the ready ones, or passes at once. A gate that makes no
+  // runs lets it wait while another caller is passing. There each element must pass with the delivery of its own
+  // emit(), which a ready element no longer has.
   if (!waiting_.empty() || (is_busy && !makes_runs_) || !has_room(entry) || !is_in_pace()) {
     if (waiting_.empty() && !has_room(entry)) was_full_ = true;
     wait(entry, out);
   } else if (!let_in(entry, now, out)) {
+    // The entry has joined the open run. There is something to pass only if a run or an element is ready.
     if (ready_ == 0) return false;
   } else if (is_busy || ready_ > 0) {
     make_ready(Step::kMakeReady, out);
@@ -48,6 +53,7 @@ void Gate::admit(std::size_t elements) {
   ++tickets_;
 }
 
+// Makes the entry wait. It also closes the open run, whose elements come before the entry.
 void Gate::wait(const Entry& entry, Steps& out) {
   end_run(out);
   waiting_.push_back(entry);
@@ -80,6 +86,7 @@ bool Gate::fits_run(const Entry& entry) const {
   return makes_runs_ && run_length_ > 1 && entry.kind == Entry::Kind::kElement && entry.bytes <= kLargestInRun;
 }
 
+// A run is expected to be at most twice as long as the last one, within the limits on its length and bytes.
 std::size_t Gate::expected_length(std::size_t first_bytes) const {
   return std::min({2 * last_length_, run_length_, run_bytes_ / (first_bytes + 1) + 1});
 }
@@ -117,6 +124,7 @@ bool Gate::is_run_due(TimePoint now, Steps& out) {
 
 // ---- passing ------------------------------------------------------------------------------------
 
+// Makes the caller the one that passes. Returns false if another caller is passing already.
 bool Gate::begin_passing(Passes what) {
   if (passes_ != Passes::kNothing) return false;
   passes_ = what;
@@ -141,10 +149,14 @@ bool Gate::may_take_waiting() const {
   return waiting_.front().kind == Entry::Kind::kMark || (has_room(waiting_.front()) && is_in_pace());
 }
 
+// Chooses the next thing to pass: a ready element or run, else the watermark, else a waiting entry. Returns false if
+// there is none, which ends the caller's passing.
 bool Gate::pass(TimePoint now, Steps& out) {
+  // The caller has carried out the steps of its last call, so all that has left the ready place has passed.
   passed_ = readied_ - ready_;
   const bool is_mark_next = !waiting_.empty() && waiting_.front().kind == Entry::Kind::kMark;
   const bool may_take = may_take_waiting();
+  // The open run leaves early if a thread may be idle, or if the first waiting entry cannot join it now.
   if (needs_work() || is_mark_next || (!waiting_.empty() && !may_take)) end_run(out);
   if (ready_ > 0) {
     --ready_;
@@ -160,6 +172,7 @@ bool Gate::pass(TimePoint now, Steps& out) {
   return passes_ != Passes::kNothing;
 }
 
+// Lets the first waiting entry in. It joins the open run, or queues behind the ready ones, or passes at once.
 void Gate::take_waiting(TimePoint now, Steps& out) {
   was_full_ = false;
   const Entry entry = waiting_.front();

@@ -157,6 +157,7 @@ class Gate {
 
   InFlight in_flight_;
   std::uint64_t entered_ = 0;
+  // This is the size of the open run. It closes when it reaches run_length_ elements or run_bytes_ bytes.
   Size open_;
   std::size_t run_length_ = 1;
   std::size_t run_bytes_ = 0;
@@ -165,9 +166,11 @@ class Gate {
 
   std::function<bool()> is_in_pace_;
   std::size_t tickets_ = 0;  // the single elements and runs that are in flight
+  // So many single elements and runs are ready now. readied_ counts all that have ever become ready.
   std::size_t ready_ = 0;
   std::uint64_t readied_ = 0;
   std::uint64_t passed_ = 0;
+  // The last run that has closed had so many elements.
   std::size_t last_length_ = 1;
   TimePoint leaves_at_;
   Passes passes_ = Passes::kNothing;

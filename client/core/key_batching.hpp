@@ -21,6 +21,7 @@ namespace penstock::client {
 struct TaskLoad {
   // The default limit on the calls for one state.
   static constexpr std::size_t kMostCalls = 4096;
+  // The limit on the bytes of a task.
   static constexpr std::size_t kMostBytes = std::size_t{4} << 20;
 
   bool has_room(std::size_t most_calls = kMostCalls) const { return calls < most_calls && bytes < kMostBytes; }
@@ -61,6 +62,7 @@ class KeyBatching {
   // ---- keys that deliver on their own
 
   // Returns the new pace of a key whose elements have run for this time.
+  // A key's first pace also updates the estimate for keys that have not run yet.
   Duration observe(Duration pace, Duration run, std::size_t elements) {
     const Duration each = std::min(run / static_cast<Duration::rep>(elements), kAlone);
     if (pace == kUnknown) of_new_keys_ = of_new_keys_ == kUnknown ? each : of_new_keys_ + (each - of_new_keys_) / 8;
@@ -73,6 +75,7 @@ class KeyBatching {
   // Adds the calls of a key to a task. Returns false if the task is full, which an empty task never is. Each thread of
   // the cluster should get its share of the keys that have elements in flight.
   bool add(TaskLoad& task, Duration pace, const TaskLoad& key, std::size_t busy_keys, std::size_t threads) const {
+    // A slow key counts as a full task, so that no other key shares its task.
     const Duration run = is_slow(pace) ? kAlone : expected(pace) * static_cast<Duration::rep>(key.calls);
     const bool has_share = task.keys * std::max<std::size_t>(threads, 1) >= busy_keys;
     const bool is_too_long = task.run + run >= Batching::kRun;
@@ -100,6 +103,7 @@ class KeyBatching {
  private:
   // A shorter task would not be worth its messages.
   static constexpr Duration kShortestRoundTask = std::chrono::microseconds(500);
+  // With more than one task for each thread, a thread that finishes early can take another one.
   static constexpr std::size_t kRoundTasksPerThread = 2;
 
   Duration expected(Duration pace) const {

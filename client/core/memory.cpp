@@ -38,6 +38,7 @@ void Core::on(ResultDropped&& event, Actions& out) {
 bool Core::count_result(const Task& task, const Outcome& outcome, Actions& out) {
   const auto* const value = std::get_if<std::string>(&outcome);
   if (value == nullptr || value->size() < kLeastCountedResult || task.wanted_here) return false;
+  // A plan with a node belongs to a stream. A task without a plan only reads a stored value.
   if (task.plan == nullptr || task.plan->terms.node != 0) return false;
   memory_.results += value->size();
   check_memory(out);
@@ -52,11 +53,14 @@ void Core::count_recipe(ValueId id, Value& value, Actions& out) {
   memory_.recipes += value.counted;
   for (const Input::Part& part : value.recipe.parts) {
     const Value& input = values_.stored.at(part.value);
+    // `holds` counts the futures and tasks that need the input, and `uses` the recipes that contain it. Nothing else
+    // needs the input if its only holds are this value's task and possibly the core's own fetch.
     if (input.holds == (input.is_being_copied ? 2 : 1) && input.uses == 1) value.lineage += input.lineage;
   }
   const bool is_worth_copying = value.size <= value.lineage / 2 && value.size <= proto_limits::kMaxValueBytes;
   if (memory_.store == nullptr || !is_worth_copying) return check_memory(out);
   value.is_being_copied = true;
+  // A task without a plan and without a receiver makes the core fetch the value for itself.
   Task copy{nullptr, {}, nullptr, Waiting{}};
   copy.input.parts.push_back({0, id});
   const TaskId task = add(std::move(copy));
@@ -71,6 +75,8 @@ void Core::replace_recipe(Value& value, const SharedText& bytes, Actions& out) {
   Input old = std::exchange(value.recipe, std::move(copy));
   memory_.recipes = memory_.recipes - value.counted + bytes->size();
   value.lineage = value.counted = bytes->size();
+  // The new recipe depends on no other stored value, and its plan only stores the bytes. So the old plan and the old
+  // inputs are released.
   value.generation = 1;
   use(*memory_.store);
   PlanPtr plan = release(*std::exchange(value.plan, memory_.store));

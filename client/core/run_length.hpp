@@ -17,6 +17,7 @@ namespace penstock::client {
 inline constexpr std::chrono::nanoseconds kRunTime = std::chrono::milliseconds(10);
 // This run time is for streams whose results may overtake each other. A slow element delays the others of its run.
 inline constexpr std::chrono::nanoseconds kShortRunTime = std::chrono::microseconds(200);
+// These are the limits on the bytes and on the elements of one run.
 inline constexpr std::size_t kRunBytes = std::size_t{512} << 10;
 inline constexpr std::size_t kMostInRun = 2048;
 

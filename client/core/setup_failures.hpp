@@ -20,6 +20,7 @@ class SetupFailures {
  public:
   // A failure counts with its run time, up to this limit. If it has killed workers, it counts with the whole limit.
   static constexpr Duration kCostly = std::chrono::seconds(1);
+  // The pause in which new tasks fail without running doubles from the first of these times up to the second.
   static constexpr Duration kFirstPause = std::chrono::seconds(1);
   static constexpr Duration kLongestPause = std::chrono::minutes(1);
 
@@ -53,8 +54,10 @@ class SetupFailures {
   FailurePtr last() const { return std::make_unique<Failure>(*last_); }
 
  private:
+  // The failed setups since the last success count as this much time.
   Duration wasted_{};
   Duration pause_{};
+  // The present pause ends at this time.
   TimePoint until_{};
   FailurePtr last_;
   std::set<std::string> workers_;

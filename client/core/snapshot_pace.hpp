@@ -24,6 +24,7 @@ class SnapshotPace {
   using Duration = std::chrono::nanoseconds;
   using TimePoint = std::chrono::steady_clock::time_point;
 
+  // The limit always allows so many tasks for each thread of the cluster.
   static constexpr std::size_t kTasksPerThread = 2;
   // A shorter period would not cover the round trips of quick tasks.
   static constexpr Duration kShortestPeriod = std::chrono::milliseconds(80);
@@ -43,6 +44,8 @@ class SnapshotPace {
 
   void enter(std::size_t elements) { working_ += elements; }
 
+  // Notes that elements have left. Those that look() has already counted as finished are subtracted first, so that none
+  // counts twice.
   void leave(std::size_t elements, TimePoint now) {
     const std::size_t stored = std::min(elements, stored_);
     stored_ -= stored;
@@ -64,6 +67,7 @@ class SnapshotPace {
   // wakes once for many quick elements.
   bool has_room(TimePoint now) {
     advance(now);
+    // While the limit was reached last time, it is lower by a quarter of its part above the minimum.
     was_full_ = working_ >= limit() - (was_full_ ? (limit() - least()) / 4 : 0);
     return !was_full_;
   }
@@ -83,6 +87,7 @@ class SnapshotPace {
     finished_ += elements;
   }
 
+  // Begins a new period if the present one is over. If two periods have passed, the old count is too old to keep.
   void advance(TimePoint now) {
     const Duration passed = now - begin_;
     if (passed < period_) return;

@@ -32,6 +32,8 @@ class EffectLogWriter final : public KeyRecorder {
   EffectLogWriter(KeyCalls& calls, std::string_view input, std::string& out)
       : calls_(calls), in_(input), round_(in_.plain<RoundHead>()), out_(out), texts_(out) {}
 
+  // Writes the whole output of the task. In the input, the keys come before the elements. So the function sets the keys
+  // aside, groups the elements, and then returns to the keys.
   void run() {
     texts_.text(task_context().worker);
     const std::int64_t nanos = nanos_taken_by([this] {
@@ -60,6 +62,7 @@ class EffectLogWriter final : public KeyRecorder {
     std::size_t last = 0;
   };
 
+  // Reads all elements, and appends each one to the chain of its key.
   void group_elements() {
     while (!in_.empty()) {
       const std::size_t key = in_.plain<std::uint32_t>();
@@ -71,9 +74,11 @@ class EffectLogWriter final : public KeyRecorder {
     }
   }
 
+  // Reads the next key with its state and due timers, makes its calls, and writes its effect log, state and KeyTail.
   void run_key(const Chain& chain) {
     const std::string_view key = in_.text();
     const std::string_view state = in_.text();
+    // Runs an action that decodes or encodes the state, and measures it if the state is large.
     const auto with_state = [&](absl::FunctionRef<void()> action) {
       if (state.size() < kLeastTimedState) return action();
       costs_.state_nanos += nanos_taken_by(action);
@@ -99,12 +104,16 @@ class EffectLogWriter final : public KeyRecorder {
       const auto [time, until] = elements_[at].head;
       fire_timers(until);
       if (out_.size() > effect_log_limit_) return;
+      // A key that has been idle for expire_after begins again with the start value.
       if (round_.expire_after > 0 && until - std::exchange(head_.used, until) >= round_.expire_after) forget();
+      // The last two members of a call are `is_late` and `has_ended`.
       call({*this, own_, elements_[at].bytes, time, time < until, false});
     }
     fire_timers(round_.until);
   }
 
+  // Fires the key's timers up to `until`, including those that these calls set. kEndOfTime means that the input has
+  // ended.
   void fire_timers(EventNanos until) {
     while (!own_.timers.empty() && own_.timers.front().time <= until && out_.size() <= effect_log_limit_) {
       const EventNanos time = own_.timers.front().time;
@@ -113,6 +122,8 @@ class EffectLogWriter final : public KeyRecorder {
     }
   }
 
+  // Makes one call, and ends its effects with kReturn or kThrow. A missing broadcast value is not the fault of the
+  // call, so it ends the whole task.
   void call(const KeyCalls::Call& call) {
     ++calls_of_key_;
     try {
@@ -149,6 +160,7 @@ class EffectLogWriter final : public KeyRecorder {
   }
   void add(Kind kind) { out_ += static_cast<char>(kind); }
 
+  // The user's function reaches the next three functions through its context, when it emits, cancels or sets timers.
   void add_result(absl::FunctionRef<void(std::string&)> encode) override {
     result_.clear();
     encode(result_);
@@ -179,9 +191,12 @@ class EffectLogWriter final : public KeyRecorder {
   // These members belong to the present key.
   KeyHead head_{};
   Own own_;  // The number of a timer is its position in out_, or 0 if the timer came from the client.
+  // The key has had at most so many timers at once.
   std::size_t most_timers_ = 0;
+  // The calls of the key stop when out_ exceeds this size.
   std::size_t effect_log_limit_ = 0;
   std::uint32_t calls_of_key_ = 0;
+  // So many calls were made before the key was last forgotten.
   std::uint32_t calls_before_state_ = 0;
 };
 

@@ -1,4 +1,7 @@
-// Implements the queue of a distributed keyed_process(). The header explains steps, batches, rounds and effect logs.
+// Keeps the input of a distributed keyed_process() in order while workers make its calls in advance, so that the
+// results equal those of the local node.
+//
+// The header explains steps, batches, rounds and effect logs.
 //
 // An element or a watermark is first an *input*. admit() turns it into steps of the next batch. pump() takes the steps
 // of the present batch in order, and pauses for a round when a key has no effect log. When that batch is done, the next
@@ -25,8 +28,11 @@ namespace {
 
 // A barrier waits for two batches, so their size follows the speed of the functions and of the nodes downstream.
 constexpr std::chrono::duration<double> kTimeOfStepBatch = std::chrono::milliseconds{100};
+// A batch may always have so many steps for each thread of the cluster.
 constexpr std::size_t kLeastStepsPerThread = 8;
+// The limit on the steps grows to at most this multiple of the elements in the last batch.
 constexpr std::size_t kMostGrowthOfStepBatch = 8;
+// A batch is also full when its encoded elements have this size.
 constexpr std::size_t kMostBytesOfStepBatch = std::size_t{8} << 20;
 // After so many steps, other handlers of the loop get their turn.
 constexpr int kStepsInTurn = 1024;
@@ -40,6 +46,7 @@ class KeyedRounds::Queue {
  public:
   // An input is an element or a mark that is not a step yet. The typed node stores the value of an element.
   struct Input {
+    // kFlush fires all remaining timers without passing a watermark on. kOtherMark is a barrier, a probe or the end.
     enum class Kind : std::uint8_t { kElement, kWatermark, kFlush, kOtherMark };
 
     Kind kind;
@@ -86,6 +93,7 @@ class KeyedRounds::Queue {
     }));
   }
 
+  // Admits the input, or makes it wait behind earlier ones. If the node was idle and now has work, it starts pump().
   void enter(Input input, Delivery& delivery) {
     input.reservation = sequence_->reserve(1);
     if (!inputs_.empty() || !admit(input)) inputs_.emplace_back(std::move(input)).held = delivery.hold();
@@ -94,9 +102,12 @@ class KeyedRounds::Queue {
     pump_later();
   }
 
+  // Adds the step of an element, and encodes the element for the workers. If the encoding or the key function throws,
+  // the step keeps the error, so that the element fails in its turn.
   void add_step(RoundElement element, const absl::FunctionRef<KeyNumber(std::string&)>* encode) {
     const std::size_t first_byte = next_.elements.size();
     const ElementHead head{element.stamp.time, element.until};
+    // `true` is Step::has_element.
     StepBatch::Step& step = add({std::move(element), true});
     if (encode == nullptr) return;
     try {
@@ -110,7 +121,7 @@ class KeyedRounds::Queue {
       step.element.error = std::current_exception();
     }
     step.bytes = next_.elements.size() - first_byte;
-    // A late element may set timers that are due at once.
+    // A late element may set timers that are due at once. So a step without an element follows, which fires them.
     if (timers_ != nullptr && head.time < head.until) add({{{}, head.until}});
   }
 
@@ -146,6 +157,8 @@ class KeyedRounds::Queue {
       admitted_.pop_front();
   }
 
+  // Adds a step for each element that has waited in the node for this watermark, and then one for the watermark itself.
+  // Returns false if the watermark must wait. A later call continues where this one has stopped.
   bool admit_watermark(Input& input) {
     const EventNanos time = input.mark.time;
     if (!input.advances.has_value()) {
@@ -158,6 +171,7 @@ class KeyedRounds::Queue {
     }
     // A worker sees only some keys, so it could not tell which timers come after the last element.
     if (time == kEndOfTime && !next_.steps.empty()) return false;
+    // This step has two times: the watermark to pass on, and the time up to which timers fire. kUntimed means none.
     add({{{{}, input.kind == Input::Kind::kFlush ? kUntimed : time}, advances ? time : kUntimed}});
     return true;
   }
@@ -184,6 +198,7 @@ class KeyedRounds::Queue {
     present_.elements_left.clear();
     present_.elements.clear();
     present_.until = kUntimed;
+    // The old batch is empty now. Fill the next one before the swap, and then begin to fill the emptied one.
     drops_calls_ = false;
     admit_waiting();
     std::swap(present_, next_);
@@ -194,7 +209,8 @@ class KeyedRounds::Queue {
     return !present_.steps.empty();
   }
 
-  // Sets the size of later batches from the speed of the finished one, so that each takes about kTimeOfStepBatch.
+  // Sets the size of later batches from the speed of the finished one, so that each takes about kTimeOfStepBatch. The
+  // time excludes the overhead of the rounds, which end_batch() returns when it resets tasks_ for the next batch.
   void fit_size() {
     const Duration time = std::max(std::chrono::steady_clock::now() - began_ - tasks_.end_batch(), Duration(1));
     const std::size_t steps = present_.steps.size();
@@ -213,9 +229,11 @@ class KeyedRounds::Queue {
   // exactly one handler is going to call this function.
   void pump() {
     if (present_.done_steps == present_.steps.size() && !turn_batch()) {
+      // The node is idle from here on, but drain() must still wait until on_idle() has returned.
       const std::optional<Flight> last = std::exchange(flight_, std::nullopt);
       return typed_.on_idle();
     }
+    // File sinks downstream buffer the lines of these steps, and write them together.
     WriteBurst burst(node_.loop());
     bool continues = true;
     for (int turn = 0; continues && turn < kStepsInTurn && present_.done_steps < present_.steps.size(); ++turn) {
@@ -228,6 +246,7 @@ class KeyedRounds::Queue {
     if (continues) pump_later();
   }
 
+  // Loads the data of later steps into the CPU's cache: first a key's entry, and a few steps later what it points to.
   [[gnu::always_inline]] void prefetch_keys() const {
     constexpr std::size_t kAhead = 6;
     if (present_.done_steps + 2 * kAhead >= present_.steps.size()) return;
@@ -246,6 +265,7 @@ class KeyedRounds::Queue {
     drops_calls_ = drops_calls_ || typed_.is_unneeded();
     StepBatch::Step& step = present_.steps[present_.done_steps];
     const EventNanos until = step.element.until;
+    // A due timer fires first, and the step stays the next one.
     if (timers_ != nullptr && timers_->size() > 0 && timers_->all().front().time <= until) {
       const KeyNumber key = drops_calls_ ? kNoKeyNumber : typed_.key_of_timer(*timers_->all().front().own);
       if (!drops_calls_ && tasks_.needs_round(key)) return wait_for_round(key);
@@ -253,15 +273,19 @@ class KeyedRounds::Queue {
     }
     if (step.has_element) return take_element(step);
     ++present_.done_steps;
+    // A step without an element passes its watermark on, if it has one.
     const Mark watermark = Mark::watermark(step.element.stamp.time);
     return watermark.time == kUntimed || deliver_call(kNoKeyNumber, {}, [&](Delivery& delivery) {
              outlet_.downstreams().pass(watermark, delivery, outlet_);
            });
   }
 
+  // Takes the step of an element. It waits for a round, or drops the element after an early end, or skips a call
+  // without effects, or lets the node replay the call. Clearing the stamp releases the element's token.
   bool take_element(StepBatch::Step& step) {
     RoundElement& element = step.element;
     if (element.key != kNoKeyNumber && !drops_calls_) {
+      // An element that max_keys refuses reaches no function, so it needs no round.
       if (tasks_.needs_round(element.key) && typed_.has_room(element)) return wait_for_round(element.key);
       --present_.elements_left[element.key];
     }

@@ -1,3 +1,5 @@
+// Collects the results of keyed_accumulate() for consecutive elements, which arrive from several tasks in any order,
+// and passes them on in the order of the elements.
 #include "client/keyed/keyed_run.hpp"
 
 #include <algorithm>
@@ -16,6 +18,7 @@ KeyedRun::KeyedRun(RunValues values, CellPtr owner) : owner_(std::move(owner)) {
     inputs_ += value.empty() ? 0 : 1;
   }
   unfinished_ = inputs_;
+  // `many` means that the owner has the values of a whole run, which one element should not keep in memory.
   if (values.size() == 1 && owner_->outcome().many) copy_values();
 }
 
@@ -32,7 +35,8 @@ void KeyedRun::copy_values() {
 
 void KeyedRun::finish(Element& element, std::string_view key, std::string_view result) {
   const std::size_t size = key.size() + result.size();
-  // The in-flight limit learns the size of results only when they leave.
+  // Large results leave early, because the in-flight limit learns their size only when they leave. After that, each
+  // remaining element settles a cell of its own.
   if (!is_settled_ && results_.size() + size > client::TaskLoad::kMostBytes) divide();
   if (is_settled_) {
     std::string both;
@@ -63,11 +67,14 @@ void KeyedRun::fail_rest(const std::exception_ptr& error) {
   }
 }
 
+// Marks the element as finished. After the last one, it passes the results on, unless divide() has run already.
 void KeyedRun::count(Element& element) {
   element.value = {};
   if (--unfinished_ == 0 && !is_settled_) divide();
 }
 
+// Settles the cell of the run. In it, an unfinished element gets a new cell, a failed one has the cell with its error,
+// and any other one has its result.
 void KeyedRun::divide() {
   is_settled_ = true;
   const auto results = std::make_shared<const std::string>(std::move(results_));

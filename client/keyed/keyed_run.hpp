@@ -26,6 +26,7 @@ class KeyedRun {
     std::string_view value;   // The value is empty once the element is finished.
     Element* next = nullptr;  // This is the next element of the same key, possibly in another run.
     KeyedRun* run = nullptr;
+    // The element's result is at this position in results_.
     std::uint32_t result_at = 0;
     std::uint32_t result_size = 0;
   };
@@ -70,6 +71,7 @@ class KeyedRun {
   std::string results_;
   // This maps indexes to the cells of the failed elements. After divide(), it has those of the unfinished elements.
   std::unordered_map<std::size_t, CellPtr> own_cells_;
+  // divide() has passed the run's results on.
   bool is_settled_ = false;
 };
 

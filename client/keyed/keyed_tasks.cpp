@@ -1,3 +1,5 @@
+// Submits, awaits and cancels the tasks that take states from the client to the workers, so that accumulate(),
+// keyed_accumulate() and keyed_process() share these rules.
 #include "client/keyed/keyed_tasks.hpp"
 
 #include <algorithm>
@@ -22,6 +24,7 @@ PlanPtr plan_with_states(TaskPort& port, Stage stage, const TaskOptions& options
   return port.make_plan({std::move(stage)}, std::move(of_task));
 }
 
+// Returns whether the task is blamed for the death of its workers. In an outage, the cluster is at fault instead.
 bool has_killed_workers(const std::exception_ptr& error) {
   try {
     std::rethrow_exception(error);
@@ -57,6 +60,7 @@ CellPtr KeyedTasks::submit(Encoded input, WorkerNamePtr last_worker, std::shared
 }
 
 void KeyedTasks::await(const CellPtr& cell, std::shared_ptr<Loop> loop, Handler handler) {
+  // The cell may settle on any thread, so the handler is posted to the loop. It runs only if the node still exists.
   auto finish = node_.while_alive([this, position = in_flight_.insert(in_flight_.end(), {cell, std::move(handler)})] {
     InFlight done = std::move(*position);
     in_flight_.erase(position);
@@ -85,6 +89,7 @@ client::Recovery KeyedTasks::recovery_from(const std::exception_ptr& error, clie
 }
 
 std::exception_ptr KeyedTasks::error_of(const AccumulateItem& failed) const {
+  // A failure without the type of an exception means that the worker could not decode the element.
   const auto kind = failed.error_type.empty() ? TaskErrorKind::kBadArguments : TaskErrorKind::kRaised;
   return make_task_error(
       {kind, failed.error_type, failed.error_text, stage().function, failed.worker, failed.attempt, failed.is_outage});

@@ -68,6 +68,7 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
   std::optional<std::string> next_state_;
   std::vector<OrderedQueue::Item> batch_;
   std::deque<OrderedQueue::Item> suspects_;  // The batch of these elements has killed its workers, so each runs alone.
+  // These three members stop snapshots at an outage, measure the cost of sending states, and count filtered elements.
   OutageWatch outages_;
   client::TravelCost travel_;
   FilteredRows filtered_;

@@ -1,3 +1,5 @@
+// Runs keyed_accumulate() on workers, with different keys in parallel, while all states stay in the client.
+//
 // An element takes this way. pump() takes it from the queue when its key has arrived. take() and pass_run() put it into
 // a KeyedRun, link it to its key, and pass the run's cell downstream. submit_ready() packs the keys with waiting
 // elements into tasks. finished() stores the new states, and puts each result into its run.
@@ -28,6 +30,7 @@ constexpr std::size_t kKeyedTurn = 4096;
 
 // If a quick key becomes slow, the results of the other keys in its runs wait for once or twice this time.
 constexpr std::chrono::milliseconds kHeldResults{100};
+// This shorter time applies if gather() lets results overtake each other.
 constexpr std::chrono::milliseconds kHeldResultsThatOvertake{5};
 
 // Reads a KeyedOutput without copying it.
@@ -36,6 +39,7 @@ bool read_keyed(std::string_view bytes, std::string_view& key, std::string_view&
   return in.view(key) && in.view(value) && !value.empty() && in.left() == 0;
 }
 
+// Skips the results of so many elements. A failed element has an empty text, followed by a text with its error.
 void skip_results(KeyedBatchReader& in, std::size_t elements) {
   for (std::size_t i = 0; i < elements; ++i) {
     if (in.text().empty()) in.text();
@@ -83,6 +87,7 @@ void RemoteKeyedAccumulateNode::set_name(std::string name) {
   NodeBase::set_name(std::move(name));
 }
 
+// Declares how a snapshot saves and loads each key, with its last use and its state.
 void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
   const Change change(*this);
   saved.setting("runs", "on workers");
@@ -95,6 +100,8 @@ void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
     sample_encoded_key(saved, bytes);
     saved.text(bytes);
     saved.numbers(key.last_use);
+    // A busy key's state still lacks elements from before the barrier. So end_share() supplies it to the snapshot
+    // later.
     if (key.unfinished == 0) return saved.text(key.state);
     key.owed.push_back({key.unfinished, snapshot_of(saved).deferred_text()});
   };
@@ -152,6 +159,8 @@ void RemoteKeyedAccumulateNode::mark_now(Mark mark, Delivery& delivery) {
   queue_->push_mark(mark, hold_of(mark, *this, delivery));
 }
 
+// Takes the queue's items whose keys have arrived, and submits their tasks. It stops at an item that must wait to evict
+// a busy key. That item stays in stalled_, and finished() tries again.
 void RemoteKeyedAccumulateNode::pump() {
   for (std::size_t taken = 0; taken < kKeyedTurn;) {
     auto item = stalled_ ? std::exchange(stalled_, std::nullopt) : queue_->pop();
@@ -168,6 +177,7 @@ void RemoteKeyedAccumulateNode::pump() {
 // Passes an item on. A slow element leaves without the others, so that their results do not wait for it. Returns false
 // if the rest of the item must wait for a task.
 bool RemoteKeyedAccumulateNode::take(OrderedQueue::Item& item) {
+  // An item without a cell is a mark.
   if (!item.cell) {
     pass_down(item.mark, item.delivery);
     return true;
@@ -182,6 +192,8 @@ bool RemoteKeyedAccumulateNode::take(OrderedQueue::Item& item) {
   const std::string_view single = outcome.bytes();
   ElementObserver* const samples = samples_of(*this);
   std::size_t bytes = 0;  // This estimates the size of the results for values_ from the sizes of their states.
+  // Collect the elements in values_. pass_run() ends that group before an invalid element, before one that must wait,
+  // around a slow one, and when the results would be large. An empty `keyed` is an element that a filter has dropped.
   for (const std::string_view keyed : item.is_run() ? item.values() : RunValues(&single, 1)) {
     std::string_view key;
     std::string_view value;
@@ -221,6 +233,7 @@ void RemoteKeyedAccumulateNode::pass_run(OrderedQueue::Item& item) {
   for (std::size_t i = 0; i < values_.size(); ++i) {
     if (rows_of_values_[i] == nullptr) continue;
     Key& key = rows_of_values_[i]->change();
+    // Append the element to its key's list of unfinished elements.
     (key.first == nullptr ? key.first : key.last->next) = &run[i];
     key.last = &run[i];
     ++inputs;
@@ -237,6 +250,7 @@ void RemoteKeyedAccumulateNode::pass_on(Ticket ticket, CellPtr cell, std::size_t
   const auto push = [&](Delivery& delivery) {
     push_down(RemoteElement{std::move(ticket), {}, std::move(cell), nullptr}, delivery);
   };
+  // The node does not wait for this delivery, so it has nothing to do when the delivery ends.
   deliver(*this, {}, push, [] {});
 }
 
@@ -270,6 +284,8 @@ void RemoteKeyedAccumulateNode::note_use(Row& row) {
 
 // ---- tasks --------------------------------------------------------------------------------------
 
+// Puts all ready keys into tasks. Quick keys that last ran on the same worker share tasks. A slow key, or one whose
+// elements may have killed workers, gets a task of its own.
 void RemoteKeyedAccumulateNode::submit_ready() {
   if (ready_.empty()) return;
   const std::size_t threads = tasks_.threads();
@@ -317,6 +333,8 @@ void RemoteKeyedAccumulateNode::submit(OpenTask& task) {
 
 // ---- results ------------------------------------------------------------------------------------
 
+// Takes the outcome of a task. Then it retries a stalled item, sets the timer for held results, and posts the next
+// tasks.
 void RemoteKeyedAccumulateNode::finished(const Shares& shares, const Outcome& outcome) {
   if (const std::exception_ptr error = check(shares, outcome)) {
     failed(shares, error);
@@ -390,6 +408,7 @@ void RemoteKeyedAccumulateNode::failed(const Shares& shares, const std::exceptio
   }
 }
 
+// Reads the output for one key: a result or an error for each element, then the new state, and then the run time.
 void RemoteKeyedAccumulateNode::read_share(const Share& share, KeyedBatchReader& in) {
   Key& key = share.row->change();
   {
@@ -417,11 +436,13 @@ void RemoteKeyedAccumulateNode::read_share(const Share& share, KeyedBatchReader&
   end_share(share);
 }
 
+// Removes the key's first element from its list, and destroys that element's run if the whole run is finished.
 void RemoteKeyedAccumulateNode::end_element(Key& key) {
   const KeyedRun& run = *std::exchange(key.first, key.first->next)->run;
   if (run.is_finished()) runs_.erase(run.position);
 }
 
+// Gives the key's state to the snapshots that have waited for these elements. The key then becomes ready or idle.
 void RemoteKeyedAccumulateNode::end_share(const Share& share) {
   Key& key = share.row->change();
   key.unfinished -= share.elements;

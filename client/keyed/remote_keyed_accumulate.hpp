@@ -36,10 +36,6 @@
 namespace penstock::detail {
 
 // Keeps an encoded state for each key, and lets workers accumulate the keys at the same time. Its input is the output
-// of key_stage(). The node passes each run on as soon as its keys are known, with a cell for the results. So the order
-// is kept, and marks do not wait for its tasks.
-//
-// Keeps an encoded state for each key, and lets workers accumulate the keys at the same time. Its input is the output
 // of key_stage(), in which a worker has paired each element with its key. The node passes each run on as soon as its
 // keys are known, with a cell for the results. So the order is kept, and marks do not wait for its tasks.
 //
@@ -147,6 +143,7 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   KeyedState<std::string, Key, Row, RowsByBytes> keys_;
   std::set<std::pair<std::uint64_t, Row*>> by_use_;  // With max_keys, this orders all keys by their last use.
   std::optional<OrderedQueue::Item> stalled_;        // Its first element waits to evict a key that is still busy.
+  // This counts all elements, and serves as the clock for Key::last_use.
   std::uint64_t uses_ = 0;
   std::size_t busy_keys_ = 0;  // So many keys have unfinished elements.
   std::vector<Row*> ready_;    // These keys have unfinished elements, and are in no task.
@@ -154,6 +151,7 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   OutageWatch outages_;
   FilteredRows filtered_;
   client::TravelCost travel_;
+  // The first flag says that the loop will call submit_ready(), and the second that a timer will call look().
   bool is_submit_posted_ = false;
   bool is_looking_ = false;
 

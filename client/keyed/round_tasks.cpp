@@ -1,3 +1,5 @@
+// Lets workers make the calls of keyed_process() in advance. It divides the keys among tasks, collects the effects of
+// their calls, and later hands these to the node one call at a time. round_bytes.hpp has the format of the tasks.
 #include "client/keyed/round_tasks.hpp"
 
 #include <algorithm>
@@ -31,6 +33,7 @@ std::exception_ptr outage_of_key(const NodeBase& node, const std::exception_ptr&
       Unavailable("a state or a result of '" + node.name() + "' cannot travel: " + Failure{error, ""}.text()));
 }
 
+// Reads the kind of the next effect. It skips cancelled timers together with their times.
 KeyEffect::Kind next_effect_in(RoundReader& effect_log) {
   for (;; effect_log.plain<EventNanos>()) {
     if (const char kind = effect_log.plain<char>(); kind != kCancelledTimer) return static_cast<KeyEffect::Kind>(kind);
@@ -50,6 +53,7 @@ std::string_view replay_call(RoundReader& effect_log, absl::FunctionRef<void(con
   }
 }
 
+// Visits at most `most` timers that are due up to `until`, earliest first. The first lambda makes the search skip none.
 void each_timer_until(const SortedRuns<KeyTimers::Timer>& timers, EventNanos until, std::size_t most,
                       absl::FunctionRef<void(const KeyTimers::Timer&)> visit) {
   timers.each_from([](const KeyTimers::Timer& /*timer*/) { return false; },
@@ -75,6 +79,7 @@ RoundTasks::RoundTasks(KeyedRounds& typed, NodeBase& node, StepBatch& batch, con
 
 bool RoundTasks::needs_round(KeyNumber number) {
   const StepBatch::Key& key = batch_.key(number);
+  // While the client makes the calls itself, a key whose task has failed still goes to a worker.
   return key.effect_log.empty() && !key.error && (!runs_here_ || key.runs_alone);
 }
 
@@ -90,6 +95,7 @@ void RoundTasks::begin_round(KeyNumber needed, absl::AnyInvocable<void()> then) 
 // rounds on one worker, and it leaves the scheduler free to balance large ones.
 void RoundTasks::submit(Task& task) {
   const std::shared_ptr<Loop> loop = node_.context().domain->shared_loop();
+  // The round ends with its last task. A task that has failed in the client is awaited like the others.
   const auto settled = [this](const CellPtr& /*task*/) {
     if (!tasks_.is_busy()) end_round();
   };
@@ -112,8 +118,9 @@ std::vector<KeyNumber> RoundTasks::choose_keys(KeyNumber needed) {
     if (needs_round(number) && !key.runs_alone && !std::exchange(key.is_chosen, true)) chosen.push_back(number);
   };
   if (batch_.elements.empty() && effect_logs_ == 0 && !has_failed_) {
-    // The timers of all keys may fire in one batch, so the keys of earlier rounds lose their numbers. The needed key
-    // has the first timer, and is chosen below.
+    // The batch has only timers, and no key has an effect log or an error. The timers of all keys may fire in one
+    // batch, so the keys of earlier rounds lose their numbers, which bounds the memory. The needed key has the first
+    // timer, and is chosen below.
     batch_.keys.clear();
     typed_.forget_key_numbers();
   } else {
@@ -132,6 +139,7 @@ std::vector<KeyNumber> RoundTasks::choose_keys(KeyNumber needed) {
 
 // Divides the keys among the tasks of round_, and writes their input. A task that cannot be written gets a failed cell.
 void RoundTasks::write_round(std::span<const KeyNumber> keys) {
+  // The calls of a key are estimated by its elements. A key that has only timers counts as one call.
   const auto calls_of = [this](KeyNumber number) {
     return number < batch_.elements_left.size() ? std::max(batch_.elements_left[number], 1U) : 1U;
   };
@@ -139,6 +147,8 @@ void RoundTasks::write_round(std::span<const KeyNumber> keys) {
   for (const KeyNumber number : keys) calls += calls_of(number);
   const std::size_t calls_per_task = tasks_.batching().calls_per_task(calls, threads());
   const bool is_alone = batch_.keys[keys.front()].runs_alone;
+  // The keys and calls share the round's bytes for effect logs. An allowance of 0 ends a log after its first call, so a
+  // key that runs alone makes one call in each task.
   const RoundHead head{batch_.until, expire_after_.count(), is_alone ? 0 : kMostBytesOfRound / (calls + keys.size())};
   for (std::size_t bytes = 0; !keys.empty() && bytes < kMostBytesOfRound;) {
     Task& task = round_.emplace_back();
@@ -163,6 +173,7 @@ void RoundTasks::write_round(std::span<const KeyNumber> keys) {
 
 // Appends the elements of the next steps to the tasks that have their keys.
 void RoundTasks::write_elements(std::size_t steps) {
+  // Says in which task a key is, and at which position. The default stands for a key that is not in this round.
   struct Place {
     std::uint32_t task = UINT32_MAX;
     std::uint32_t position = 0;
@@ -185,6 +196,7 @@ void RoundTasks::write_elements(std::size_t steps) {
   }
 }
 
+// Appends a key with its state and its due timers. It also notes the address of the state, for prefetching.
 void RoundTasks::write_key(KeyNumber number, std::string& out) {
   key_bytes_.clear();
   state_bytes_.clear();
@@ -208,6 +220,7 @@ void RoundTasks::write_key(KeyNumber number, std::string& out) {
 
 // ---- receiving
 
+// Takes the results of all tasks of the round, updates the estimates of their costs, and lets the node continue.
 void RoundTasks::end_round() {
   RoundCosts all{};
   const std::size_t timers_before = more_timers_;
@@ -235,6 +248,7 @@ void RoundTasks::end_round() {
   std::exchange(then_, nullptr)();
 }
 
+// Gives each key of the task its effect log and its last state. Throws if the task has failed or its output is invalid.
 RoundCosts RoundTasks::read_effect_logs(const Task& task) {
   const Outcome& outcome = task.cell->outcome();
   if (outcome.error) std::rethrow_exception(outcome.error);
@@ -252,6 +266,7 @@ RoundCosts RoundTasks::read_effect_logs(const Task& task) {
     more_timers_ += tail.more_timers;
   }
   const auto costs = in.plain<RoundCosts>();
+  // The figures come from another process, so they are limited to keep their sums from overflowing.
   const auto sane = [](std::int64_t figure) { return std::clamp<std::int64_t>(figure, 0, std::int64_t{1} << 40); };
   return {sane(costs.calls), sane(costs.call_nanos), sane(costs.state_nanos), sane(costs.state_bytes)};
 }
@@ -283,6 +298,7 @@ void RoundTasks::keep_timers_in_limit() {
   for (const Task& task : round_) {
     for (const KeyNumber number : task.keys) {
       StepBatch::Key& key = batch_.keys[number];
+      // A key with an owner has got an effect log, so its task has succeeded, and the client may make its calls.
       if (key.owner) key.runs_alone = false;
       drop_effect_log(key);
     }
@@ -304,11 +320,13 @@ bool RoundTasks::skip_silent_call(KeyNumber number) {
 
 bool RoundTasks::replay(absl::FunctionRef<void(const KeyEffect&)> apply) {
   StepBatch::Key& key = batch_.keys.at(std::exchange(calling_, kNoKeyNumber));
+  // An outage stays, and fails all calls of the key. Any other error fails only this call.
   if (key.error) std::rethrow_exception(is_outage(key.error) ? key.error : std::exchange(key.error, nullptr));
   if (key.effect_log.empty()) return false;
   std::exception_ptr error;
   try {
-    // The last state comes first, so that states_of() is not behind the results.
+    // The worker returns only the key's last state. The node gets it at the first call that belongs to that state, so
+    // that states_of() never shows a state that is older than the emitted results.
     if (!key.has_state && !key.state.empty() && key.calls_before_state-- == 0) {
       apply({KeyEffect::Kind::kState, key.state});
       key.has_state = true;
@@ -316,6 +334,8 @@ bool RoundTasks::replay(absl::FunctionRef<void(const KeyEffect&)> apply) {
     if (const std::string_view failure = replay_call(key.effect_log, apply); !failure.empty())
       error = tasks_.error_of(value_of<AccumulateItem>(Decoder(failure)));
   } catch (...) {
+    // The user's exception is in `failure`. This one comes from the replay, for example from a state that cannot be
+    // decoded.
     error = key.error = outage_of_key(node_, std::current_exception());
     has_failed_ = true;
   }
@@ -324,7 +344,8 @@ bool RoundTasks::replay(absl::FunctionRef<void(const KeyEffect&)> apply) {
   return true;
 }
 
-// The rest of an effect log is wrong if the node has refused one of its calls.
+// replay() resets calling_. So if it is still set, the node has refused the call, and the rest of the key's log is
+// wrong.
 void RoundTasks::end_call() {
   if (calling_ != kNoKeyNumber) drop_effect_log(batch_.keys[std::exchange(calling_, kNoKeyNumber)]);
 }

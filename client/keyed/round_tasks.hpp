@@ -132,7 +132,9 @@ class RoundTasks {
   std::size_t effect_logs_ = 0;  // So many keys have an effect log.
   std::size_t more_timers_ = 0;  // The effect logs add at most so many timers.
   bool runs_here_ = false;       // The client makes the calls itself, because the node may reach max_timers.
+  // A task or a replay has failed, so keys may have errors or run alone, which choose_keys() must not forget.
   bool has_failed_ = false;
+  // The rounds have taken this much longer than the functions of their slowest tasks.
   Duration overhead_{};
 };
 

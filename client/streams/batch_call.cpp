@@ -1,3 +1,5 @@
+// Runs one batch of map_batches() as a task, and gives each element its result. If the batch fails, smaller parts of it
+// run again, so that only the bad elements fail.
 #include "client/streams/batch_call.hpp"
 
 #include <algorithm>
@@ -38,6 +40,7 @@ void batch_failed(const BatchCall& call, const BatchElements& elements, std::exc
   for (const BatchElement& element : elements) element.result->settle({"", error, run});
 }
 
+// Gives each element its result. It does nothing if all results have settled already, because they were cancelled.
 void batch_finished(const BatchCall& call, const BatchElements& elements, const Outcome& outcome) {
   if (std::ranges::all_of(elements, [](const BatchElement& each) { return each.result->settled(); })) return;
   const std::string& function = call.plan->stages().front().function;
@@ -77,6 +80,7 @@ void submit_batch(const BatchCall& call, std::vector<BatchElement> elements) {
   encode_length(elements.size(), batch.bytes);
   for (const BatchElement& element : elements) {
     const Outcome& input = element.input->outcome();
+    // `many` means that the cell has the values of a whole run, of which the element is one.
     if (input.many) {
       batch.bytes += input.many->values[element.index];
     } else {

@@ -1,3 +1,5 @@
+// Keeps a barrier behind the tasks before it in a branch that ends without gather(), so that a snapshot never counts an
+// unfinished element as done. It also reports the errors of these tasks, which no other node would see.
 #include "client/streams/loose_end.hpp"
 
 #include <utility>
@@ -27,12 +29,14 @@ void LooseEnd::add(RemoteElement element) { queue_->push(std::move(element.ticke
 
 void LooseEnd::add(Mark mark, Delivery delivery) { queue_->push_mark(mark, std::move(delivery)); }
 
+// Takes the first item if it is ready, and posts itself for the next one. An item is a finished task, or else a mark.
 void LooseEnd::pump() {
   auto item = queue_->pop();
   if (!item) return;
   if (item->cell) {
     const Outcome& outcome = item->cell->outcome();
     item->ticket.observe(outcome);
+    // see() returns true if it has reported the error itself, as an outage.
     if (outcome.error && !outages_.see(*node_, outcome.error)) report_loose_error(*node_, item->ticket, outcome.error);
   } else {
     node_->pass_down(item->mark, item->delivery);

@@ -22,6 +22,7 @@ namespace penstock::detail {
 // is not thread-safe.
 class OpenRun {
  public:
+  // Values up to this size count as small.
   static constexpr std::size_t kMostCopied = 2048;
 
   bool empty() const { return elements_.empty(); }
@@ -51,6 +52,7 @@ class OpenRun {
       return {Ticket(std::move(owner), std::move(elements_)),
               std::move(memory_.large.empty() ? memory_.small : memory_.large.front()), nullptr, nullptr};
     }
+    // Several values travel in a settled cell, as views of the memory. An element's size tells in which place it is.
     auto all = std::make_shared<const Memory>(std::move(memory_));
     std::vector<std::string_view> values;
     values.reserve(size());

@@ -26,6 +26,7 @@ std::exception_ptr in_persisted_graph(std::exception_ptr error) {
 
 bool OutageWatch::see(const NodeBase& node, const std::exception_ptr& error) {
   if (!error || has_seen_ || node.snapshotter() == nullptr) return false;
+  // After an early end of the stream, the node's tasks are cancelled on purpose, so their errors do not count.
   if (const auto* const work = node.as_cancellable(); work != nullptr && work->is_unneeded()) return false;
   const std::exception_ptr judged = in_persisted_graph(error);
   if (!is_outage(judged)) return false;

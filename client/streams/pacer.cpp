@@ -1,3 +1,5 @@
+// Limits the elements in flight of a persisted stream, so that its snapshots need not wait long for them. It gives
+// SnapshotPace the time, and the number of tasks in the cluster.
 #include "client/streams/pacer.hpp"
 
 #include <set>
@@ -34,6 +36,7 @@ Pacer::Pacer(Terms terms, std::function<void(const Work&)> looked)
       looked_(std::move(looked)),
       pace_(terms_.graph->period, terms_.batch, terms_.port->threads()) {}
 
+// If there is no room, it also sets a timer that counts the cluster's tasks, unless such a count is pending.
 bool Pacer::has_room() {
   const TimePoint now = std::chrono::steady_clock::now();
   if (pace_.has_room(now)) return true;

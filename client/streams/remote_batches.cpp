@@ -1,3 +1,5 @@
+// Implements map_batches() on a distributed stream. The client collects elements until a batch is full or its timeout
+// expires, and then submits the batch as one task.
 #include "client/streams/remote_batches.hpp"
 
 #include <algorithm>
@@ -79,6 +81,7 @@ void RemoteBatchNode::pump() {
   for (int turn = 0; turn < kBatchedInARow; ++turn) {
     auto item = queue_->pop(1);
     if (!item) return;
+    // An item without a cell is a mark.
     if (!item->cell && item->mark.is_watermark() && !waiting_.empty()) {
       watermarks_[waiting_.size()] = item->mark.time;
       continue;
@@ -94,13 +97,17 @@ void RemoteBatchNode::pump() {
     }
     const Reservation reservation = std::move(item->reservation);  // a batch leaves in the turn of its last element
     add(*std::move(item));
+    // If the batch is still empty, the element has failed or was filtered out, and nothing needs to wait.
     if (batch_.empty() || batch_.size() == options_.size || waiting_.size() >= slots) close_batch();
   }
   loop()->post(while_alive([this] { pump(); }));
 }
 
+// Adds one element. A failed element only keeps its position among the others, and a filtered one is only counted. The
+// first element of a batch starts its timeout.
 void RemoteBatchNode::add(OrderedQueue::Item item) {
   const Outcome& outcome = item.cell->outcome();
+  // The in-flight limit learns the cost of the task that has made the input, once for each run.
   if (outcome.run > Duration::zero() && item.first == 0) item.ticket.observe(outcome);
   if (outcome.error) return waiting_.push_back({std::move(item.ticket), {}, std::move(item.cell), nullptr});
   if (item.is_run() ? item.values().front().empty() : is_dropped(outcome)) return filtered_.add(1);
@@ -115,6 +122,7 @@ void RemoteBatchNode::add(OrderedQueue::Item item) {
 
 // Submits the batch, and passes its elements and watermarks on in their order.
 void RemoteBatchNode::close_batch() {
+  // drain() keeps waiting until this function has passed all elements on.
   const Flight flight = std::move(flight_);
   if (!batch_.empty()) {
     loop()->cancel(timer_);

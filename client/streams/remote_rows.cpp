@@ -1,3 +1,5 @@
+// Counts, for the reports of a distributed stream, how many elements its filters have dropped, and how many still wait
+// between scatter() and gather(). Reports call the elements *rows*.
 #include "client/streams/remote_rows.hpp"
 
 #include <algorithm>
@@ -17,6 +19,8 @@ namespace {
 std::optional<std::int64_t> rows_after(const NodeBase& scatter, std::int64_t entered) PENSTOCK_REQUIRES(shape_mutex()) {
   const auto as_map = [](NodeBase& node) { return dynamic_cast<RemoteMapNode*>(&node); };
   const auto ends_branch = [&](NodeBase& node) { return as_map(node) == nullptr; };
+  // The walk notes how many rows go into each node: those that have entered the scatter, except those that workers have
+  // filtered out in blocks. A gather still waits for the ones that it has not emitted, filtered out or failed.
   std::unordered_map<const NodeBase*, std::int64_t> rows_into;
   std::int64_t most = 0;
   for (NodeBase* const node : borrow_nodes_after({const_cast<NodeBase*>(&scatter)}, kOnlyStreams, ends_branch)) {
@@ -28,6 +32,7 @@ std::optional<std::int64_t> rows_after(const NodeBase& scatter, std::int64_t ent
       continue;
     }
     auto* const gather = dynamic_cast<Gather*>(node);
+    // A gather is *watched* if it has a meter, which counts its rows.
     if (gather == nullptr || gather->meter() == nullptr) return std::nullopt;
     if (gather->is_unneeded()) continue;
     const NodeFigures left = gather->meter()->figures();

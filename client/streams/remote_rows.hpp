@@ -1,8 +1,9 @@
 // Supplies two figures for the reports of a distributed stream: how many elements its filters have dropped, and how
 // many still wait between scatter() and gather(). Reports call the elements *rows*.
 //
-// Workers cannot count them, because a task may run twice. A filtered element comes back as an empty value, so the node
-// that removes this value counts it, in order with the barriers of snapshots.
+// Workers cannot count them, because a task may run twice. A filtered element comes back as an empty value, which the
+// next node that takes results, such as gather() or map_batches(), discards. That node counts the element, so the count
+// stays in order with the barriers of snapshots.
 #pragma once
 
 #include <atomic>

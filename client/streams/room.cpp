@@ -1,3 +1,5 @@
+// Gives back-pressure to a node that makes new elements between scatter() and gather(), such as flatten(). The node's
+// input waits while too many of these elements are in flight.
 #include "client/streams/room.hpp"
 
 #include <utility>
@@ -16,6 +18,8 @@ Ticket Room::admit(std::vector<Ticket::Element> elements) {
 
 void Room::wait(Delivery& delivery) {
   const MutexLock lock(mutex_);
+  // Make the pacer as soon as the gate has one, which happens in a persisted graph. It begins with the elements that
+  // are in flight already.
   if (auto terms = pacer_ ? std::nullopt : gate_->pace()) {
     pacer_
         .emplace(*std::move(terms),
@@ -47,11 +51,13 @@ void Room::look(const Pacer::Work& work) {
   release(std::move(over));
 }
 
+// Returns all waiting deliveries if there is room again, and otherwise none.
 std::vector<Delivery> Room::take_unless_full() {
   return waiting_.empty() || is_full() ? std::vector<Delivery>() : std::exchange(waiting_, {});
 }
 
 // Releases the deliveries on the gate's loop, because this thread may not be allowed to run the graph.
+// Destroying a held delivery lets its emit() continue.
 void Room::release(std::vector<Delivery> over) {
   if (!over.empty()) gate_->loop()->post([over = std::move(over)]() mutable { over.clear(); });
 }

@@ -24,6 +24,7 @@
 namespace penstock::detail {
 namespace {
 
+// `window` and `window_bytes` are the old names of the two options, and take precedence if they are set.
 GateLimits limits_of(const ScatterOptions& options) {
   return {
       options.window.value_or(options.max_in_flight).at_least(0, "ScatterOptions::max_in_flight"),
@@ -39,6 +40,8 @@ NodeContext Scatter::context_for(const Client& client, const Shared<Graph>& grap
   return {graph, std::move(remote)};
 }
 
+// The gate gets three functions. The first passes on an element, a run or the results of a block, after the watermark
+// that came before it. The second passes on a mark. The third tells whether this node is in a cycle.
 Scatter::Scatter(const NodeContext& context, const Client& client, const ScatterOptions& options)
     : NodeBase(context, Stateless{"scatter"}, kScatterNode),
       port_(client.port()),
@@ -66,15 +69,18 @@ Scatter::Scatter(const NodeContext& context, const Client& client, const Scatter
 
 Scatter::~Scatter() = default;
 
+// Sends the run that is still filling. It does nothing in the child of a fork(), where the cluster cannot be used.
 void Scatter::pass_open_run() {
   if (!cluster_stayed_in_parent()) gate_->flush();
 }
 
 void Scatter::report(NodeReport& report) const {
+  // If the program has not asked for this scatter() itself, reports show it as a part of the node before it.
   if (is_inner() || life()->names_upstream()) report.part = NodePart::kOfPrevious;
   shape_mutex().assume_held();
   const std::optional<std::int64_t> waiting = rows_before_gather(*this);
   report.rows.waiting = waiting.value_or(0);
+  // If the number of waiting rows is unknown, the used slots of the gate stand in for it.
   report.rest = [gate = gate_, is_known = waiting.has_value()](NodeReport& to) {
     to.in_flight = gate->report();
     if (!is_known || to.in_flight.used == 0) to.rows.waiting = static_cast<std::int64_t>(to.in_flight.used);
@@ -90,14 +96,17 @@ NodeBase::Holdup Scatter::holdup() const {
 // result.
 std::uint64_t Scatter::hash_of(const std::string& key) { return Checksum().add(key).value(); }
 
+// Makes the copy of an element that its ticket keeps for dead letters.
 std::shared_ptr<const std::any> Scatter::kept(std::any element) {
   return std::make_shared<const std::any>(std::move(element));
 }
 
+// Encodes an element, and gives it to the gate.
 void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origin, Delivery& delivery) {
   keep_pace();
   count_single();
   tracker_of(*this)->hold_if_paused(delivery);
+  // The element carries the last watermark, so that a watermark need not end a run (inner_watermarks.hpp).
   origin.watermark = watermark_.load(std::memory_order_relaxed);
   // The spare buffer saves an allocation for each element that the gate copies into a run. Several threads may emit at
   // the same time, so only one gets it.
@@ -111,6 +120,8 @@ void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origi
   std::string own;
   std::string& bytes = has_spare ? spare_ : own;
   bytes.clear();
+  // The encoder only notes large arrays here instead of copying them, and join() adds them later. A value without such
+  // arrays usually takes the quick way into the open run.
   LargeRuns arrays;
   {
     const LargeRuns::Noting noting(arrays, bytes);
@@ -122,7 +133,8 @@ void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origi
 }
 
 void Scatter::enter(Mark mark, Delivery& delivery) {
-  // The gate may hold the last watermark back, and a snapshot does not have it.
+  // The gate may still hold the last watermark back. It must pass before a barrier, because a snapshot does not save
+  // it.
   if (const EventNanos last = watermark_.load(std::memory_order_relaxed); mark.is_barrier() && last != kUntimed)
     gate_->enter(Mark::watermark(last), delivery);
   if (!mark.is_watermark()) return gate_->enter(mark, delivery);

@@ -1,3 +1,5 @@
+// Counts the references to each element in flight, and frees the element's slot of the in-flight limit when the last
+// one is gone. Copies of a ticket may be used on different threads.
 #include "penstock/detail/ticket.hpp"
 
 #include <algorithm>
@@ -13,10 +15,12 @@ namespace penstock::detail {
 // The shared state of the elements that have entered together. Each element counts the tickets that refer to it, and
 // the ticket that releases the last element deletes this object.
 struct Ticket::Slots {
+  // A function that when_unused() has registered, as an entry of a linked list.
   struct Notice {
     absl::AnyInvocable<void()> call;
     Notice* next;
   };
+  // An error that note_report() has seen, with the destination that has got it.
   struct Report {
     std::exception_ptr error;
     std::string destination;
@@ -59,6 +63,8 @@ void Ticket::release() {
   std::size_t bytes = 0;
   for (Element& element : std::span(slots_->elements).subspan(first_, size_)) {
     const std::atomic_ref holders(element.holders);
+    // Skip an element that another ticket still holds. The only holder needs no atomic subtraction, so the load comes
+    // first.
     if (holders.load(std::memory_order_acquire) != 1 && holders.fetch_sub(1, std::memory_order_acq_rel) != 1) continue;
     if (element.stamp.token) element.stamp = {};
     element.origin.element.reset();
@@ -116,6 +122,7 @@ bool Ticket::has_token() const {
 void Ticket::observe(const Outcome& outcome) const {
   if (!slots_) return;
   std::size_t bytes = outcome.bytes().size();
+  // For a run, the owner gets the mean size of a result.
   if (outcome.many) {
     for (const std::string_view value : outcome.many->values) bytes += value.size();
     bytes /= outcome.many->values.size();

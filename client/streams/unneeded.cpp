@@ -1,3 +1,5 @@
+// Drops the elements of a distributed stream that has ended early, and cancels their tasks, so that workers do not
+// compute results that nobody takes. Tasks that another branch still needs keep running.
 #include "client/streams/unneeded.hpp"
 
 #include <algorithm>
@@ -14,6 +16,7 @@ namespace {
 // Cancels the task of the cell, and those of the cells that it follows and of their parts. Without `with_inputs`, it
 // stops at a cell that a later task has waited for, because other branches may need that cell too.
 void cancel_unfinished(TaskPort& port, CellPtr cell, bool with_inputs) {
+  // In the child of a fork(), the tasks belong to the parent process.
   if (cluster_stayed_in_parent()) return;
   for (; cell && (with_inputs || !cell->is_input); cell = cell->followed()) {
     if (!cell->settled()) port.cancel(cell);
@@ -37,9 +40,11 @@ bool submits_own_tasks(NodeBase& node) {
 void drop_unneeded(const Cancellable& node, const PortPtr& port, Ticket ticket, CellPtr cell) {
   // The slots of a block do not tell the number of its rows.
   if (ticket.block_results() == nullptr) note_dropped(dynamic_cast<const NodeBase&>(node), ticket.size());
+  // No other branch will handle these elements, so their source must not count them as done.
   if (node.has_stopped_source()) {
     for (std::size_t i = 0; i < ticket.size(); ++i) ticket.stamp(i).token.mark_not_done();
   }
+  // Once no branch has the ticket, the inputs of the task are unneeded too, so `with_inputs` is true.
   if (cell) ticket.when_unused([port, cell = std::move(cell)] { cancel_unfinished(*port, cell, true); });
 }
 
@@ -67,6 +72,8 @@ void queue_if_needed(Cancellable& node, const PortPtr& port, OrderedQueue& queue
 bool are_results_unneeded(NodeBase& node) {
   const auto is_no_map = [](NodeBase& each) { return dynamic_cast<RemoteMapNode*>(&each) == nullptr; };
   return std::ranges::all_of(nodes_after(node, kOnlyStreams, is_no_map), [&](const NodePtr& each) {
+    // The node itself or a map must lead on to other nodes, because a map without a successor runs for its side
+    // effects.
     if (each.get() == &node || !is_no_map(*each)) return !downstreams_of(*each).empty();
     const Cancellable* const waits = each->as_cancellable();
     return waits != nullptr && waits->is_unneeded() && dynamic_cast<RemoteHopNode*>(each.get()) == nullptr;

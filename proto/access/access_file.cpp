@@ -1,3 +1,5 @@
+// Reads, checks and writes access files, which have the certificates and the key that a process needs to join a cluster
+// with TLS. No error message repeats the content, because that could reveal the key.
 #include "proto/access/access_file.hpp"
 
 #include <fcntl.h>
@@ -29,6 +31,7 @@ absl::Status failure_from_errno() {
           std::generic_category().message(errno)};
 }
 
+// Reads the field `name` into `pem`. The field has either the PEM text itself, or the name of a file in `folder`.
 absl::Status read_part(const nlohmann::json& file, const char* name, const std::string& folder, std::string& pem) {
   const auto found = file.find(name);
   if (found == file.end() || !found->is_string()) {
@@ -76,6 +79,8 @@ absl::StatusOr<Access> parse_file(std::string_view text, const std::string& fold
   status.Update(read_part(file, "certificate", folder, access.certificate));
   status.Update(read_part(file, "key", folder, access.key));
   if (!status.ok()) return status;
+  // Check that the parts belong together. The certificate must suit its role: a scheduler listens, the other roles
+  // connect, and a worker does both, because it serves its stored values.
   auto holder = holder_of(access.certificate);
   if (!holder.ok()) return holder.status();
   holder =
@@ -86,6 +91,7 @@ absl::StatusOr<Access> parse_file(std::string_view text, const std::string& fold
   if (status.ok()) status = check_kind_of_key(access.key);
   if (!status.ok()) return status;
   access.holder = *std::move(holder);
+  // Warn if other users can read the file that has the key: either the access file, or the file that it names.
   const auto key = file["key"].get<std::string>();
   access.warning =
       exposure_of(absl::StrContains(key, "-----BEGIN") ? path : (std::filesystem::path(folder) / key).string());

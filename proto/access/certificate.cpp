@@ -1,3 +1,5 @@
+// Uses OpenSSL to read a peer's name and role from its certificate, and to check that the cluster's authority has
+// signed it. Each refusal says what is wrong, which gRPC's own check does not.
 #include "proto/access/certificate.hpp"
 
 #include <algorithm>
@@ -17,6 +19,7 @@
 namespace penstock::proto_access {
 namespace {
 
+// Names and serial numbers come from peers and appear in logs, so they are cut to these sizes.
 constexpr std::size_t kMaxAttributeBytes = 200;
 constexpr std::size_t kMaxSerialBytes = 20;
 
@@ -24,6 +27,7 @@ constexpr std::size_t kMaxSerialBytes = 20;
 // works only before the first use of OpenSSL.
 [[maybe_unused]] const int kOutlivesExit = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 
+// Returns all values of one kind of attribute in a name, such as all its common names (CN).
 std::vector<std::string> attributes(const X509_NAME* name, int kind) {
   std::vector<std::string> values;
   for (int at = X509_NAME_get_index_by_NID(name, kind, -1); at >= 0; at = X509_NAME_get_index_by_NID(name, kind, at)) {
@@ -52,6 +56,8 @@ void narrow_dates(Holder& holder, const X509* certificate) {
   holder.expires = std::min(holder.expires, time_of(X509_get0_notAfter(certificate)));
 }
 
+// Reads the subject of the first certificate. Its last CN is the name, an OU such as "penstock-worker" is the role, and
+// the generation qualifier says how often the name had been revoked (holder.hpp).
 absl::StatusOr<Holder> holder_of(const std::vector<CertificatePtr>& chain) {
   if (chain.empty()) return absl::InvalidArgumentError("the certificate is not in the format PEM");
   const X509* const certificate = chain.front().get();
@@ -125,6 +131,8 @@ CertificateList issuers_in(std::span<const CertificatePtr> all, bool only_curren
   return list;
 }
 
+// Verifies the certificates that the peer has `shown` against the `trusted` ones. Returns the holder with the dates of
+// the whole chain. With `only_current`, it uses only issuers that are valid now.
 absl::StatusOr<Holder> verify_chain(Holder holder, const std::vector<CertificatePtr>& shown,
                                     const std::vector<CertificatePtr>& trusted, Use use, bool only_current) {
   const absl::Cleanup clean = [] { ERR_clear_error(); };
@@ -138,6 +146,7 @@ absl::StatusOr<Holder> verify_chain(Holder holder, const std::vector<Certificate
   }
   X509_STORE_CTX_set0_trusted_stack(check.get(), anchors.get());
   X509_VERIFY_PARAM* const rules = X509_STORE_CTX_get0_param(check.get());
+  // A trusted certificate need not be a root. The dates are left to check_dates(), which gives a better message.
   X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
   X509_VERIFY_PARAM_set_auth_level(rules, 2);  // RSA with 2048 bits, and no SHA-1
   if (X509_verify_cert(check.get()) != 1) {
@@ -158,6 +167,7 @@ absl::StatusOr<Holder> verify(std::string_view chain, std::string_view authority
   if (trusted.empty()) return absl::InvalidArgumentError("the authority is not a certificate in the format PEM");
   absl::StatusOr<Holder> holder = holder_of(shown);
   if (!holder.ok()) return holder;
+  // Try the issuers that are valid now first, and then all of them.
   if (auto current = verify_chain(*holder, shown, trusted, use, true); current.ok()) return current;
   return verify_chain(*holder, shown, trusted, use, false);  // then the holder's dates show the cause
 }

@@ -1,3 +1,5 @@
+// Makes the gRPC channels and servers of a process from its token or its TLS access file. It also takes over a renewed
+// access file while the process runs, and explains why a connection was refused.
 #include "proto/access/credentials.hpp"
 
 #include <fcntl.h>
@@ -55,6 +57,7 @@ class MemoryFile {
   // Replaces the content. The path stays the same, and a reader sees either the old or the new content.
   absl::Status replace(const std::string& content) {
     if (!is_open()) number_ = take_spare();
+    // The content goes into a new file. dup3() then moves that file to the old descriptor in one step.
     const int next = memfd_create("penstock-access", MFD_CLOEXEC);
     const bool is_ready = next >= 0 &&
                           write(next, content.data(), content.size()) == static_cast<ssize_t>(content.size()) &&
@@ -178,6 +181,7 @@ void log_exposure(const Access& access) {
 // Returns the channel whose handshake succeeds, or null. Tries `second` only if `first` fails or is slow.
 std::shared_ptr<grpc::Channel> first_to_answer(const std::shared_ptr<grpc::Channel>& first,
                                                const std::shared_ptr<grpc::Channel>& second) {
+  // `first` is tried alone for kHeadStart, and the function gives up after kChoiceTimeout.
   constexpr std::chrono::milliseconds kHeadStart{500};
   constexpr std::chrono::milliseconds kChoiceTimeout{2000};
   const auto advance = [](grpc::Channel& channel) {  // a channel makes progress only while it is watched
@@ -204,6 +208,7 @@ std::shared_ptr<grpc::Channel> first_to_answer(const std::shared_ptr<grpc::Chann
 // The state that all copies of one Credentials object share. The members before the mutex do not change after the
 // construction.
 struct Credentials::State {
+  // Makes `next` the present access, and updates the files in memory that servers and child processes read.
   absl::Status take(Access&& next) PENSTOCK_REQUIRES(mutex) {
     if (for_server.is_open() && next.certificate != access->certificate) {
       if (absl::Status status = for_server.replace(next.key + "\n" + next.certificate); !status.ok()) return status;
@@ -217,6 +222,7 @@ struct Credentials::State {
 
   std::string path;
   Role role = Role::kClient;  // the role that the process needs
+  // The access file had this address when it was first read.
   std::string first_address;
   std::string default_address;  // the default address of the container image
   MemoryFile content;           // the text of from_text()
@@ -270,6 +276,7 @@ Credentials Credentials::without_token() const {
 
 std::string Credentials::path() const { return state_ ? state_->path : ""; }
 
+// A path below /proc/ names a MemoryFile from from_text(), possibly that of a parent process.
 bool Credentials::is_renewable() const { return state_ && !state_->path.starts_with("/proc/"); }
 
 std::shared_ptr<const Access> Credentials::access() const {
@@ -285,6 +292,8 @@ std::string Credentials::last_usable_path() const {
   return file.path_in(std::to_string(getpid()));
 }
 
+// Reads the access file, and takes its content if that is new and usable. It never returns UNAUTHENTICATED, which
+// refresh() reserves for the certificate in use.
 absl::Status Credentials::read_again() const {
   auto next = read_access(state_->path);
   if (absl::IsUnauthenticated(next.status())) return absl::InvalidArgumentError(next.status().message());
@@ -354,6 +363,7 @@ std::shared_ptr<grpc::Channel> Credentials::connect(const std::string& address, 
   const std::string preferred = preferred_to(address);
   if (preferred.empty()) return channel_to(current_address(address));
 
+  // There are two candidates: the address in the access file, and the default of the container image.
   const auto first = channel_to(preferred);
   const auto second = channel_to(address);
   const auto chosen = first_to_answer(first, second);
@@ -363,7 +373,8 @@ std::shared_ptr<grpc::Channel> Credentials::connect(const std::string& address, 
     state_->reached = chosen == first ? preferred : address;
     return chosen;
   }
-  // A slow handshake may still succeed.
+  // Neither has answered yet, but a slow handshake may still succeed. So take the first one that has not failed. If
+  // both have failed, the caller gets the error of the first.
   const bool is_first_hopeless = first->GetState(false) == GRPC_CHANNEL_TRANSIENT_FAILURE;
   if (is_first_hopeless && second->GetState(false) == GRPC_CHANNEL_TRANSIENT_FAILURE) return first;
   state_->reached = is_first_hopeless ? address : preferred;
@@ -373,6 +384,7 @@ std::shared_ptr<grpc::Channel> Credentials::connect(const std::string& address, 
 absl::StatusOr<Holder> Credentials::check_server(std::string_view chain, Role server) const {
   auto holder = verify(chain, access()->authority, Use::kListens);
   if (!holder.ok()) return holder;
+  // An admin may act as a worker. The workers of Client::local() do that.
   if (holder->role != server && (server != Role::kWorker || holder->role != Role::kAdmin)) {
     return absl::UnauthenticatedError(
         absl::StrCat(holder->in_words(), " is not that of a ", name_of(server), ". Check the address"));
@@ -420,6 +432,7 @@ absl::StatusOr<std::shared_ptr<grpc::ServerCredentials>> Credentials::for_server
   const Access& own = *state_->access;
   if (absl::Status status = state_->for_server.replace(own.key + "\n" + own.certificate); !status.ok()) return status;
   const std::string file = state_->for_server.path_in("self");
+  // One file has both the key and the certificate, and gRPC reads it again every second.
   auto options = server_options(std::make_shared<tls::FileWatcherCertificateProvider>(file, file, 1));
   // The Gate verifies the peer's certificate before a call can send anything, and tells the peer what is wrong.
   options.set_cert_request_type(GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_BUT_DONT_VERIFY);

@@ -1,3 +1,5 @@
+// Finds out who calls a server, from the caller's certificate or from the cluster's token, and refuses all other
+// callers with a message that says why.
 #include "proto/access/gate.hpp"
 
 #include <memory>
@@ -9,6 +11,7 @@
 namespace penstock::proto_access {
 namespace {
 
+// These limits on the number and the size of cached chains keep strangers from filling the memory.
 constexpr std::size_t kMaxKnownChains = 1024;
 constexpr std::size_t kMaxChainBytes = 32 << 10;
 
@@ -22,6 +25,7 @@ absl::StatusOr<Caller> Gate::identify(const grpc::ServerContextBase& call) {
           "the cluster accepts only TLS with a certificate, but this connection has none. Pass an access file with "
           "--access or PENSTOCK_ACCESS");
     }
+    // The default Caller is an admin without a certificate.
     if (proto_token::is_shown(call, own_.token())) return Caller();
     return absl::UnauthenticatedError("the token is missing or wrong: set PENSTOCK_TOKEN to the scheduler's token");
   }
@@ -46,6 +50,8 @@ bool Gate::doubts(const Caller& caller) const {
          (caller.verifier != own_.access() || own_.has_revoked(caller.holder) || wall_now() > caller.holder.expires);
 }
 
+// Returns the cached verdict on the chain, or verifies it. The cache is emptied when it is full or the authority
+// changes.
 absl::StatusOr<Holder> Gate::verified(const std::string& chain, const Access& own) {
   if (chain.size() > kMaxChainBytes) return absl::InvalidArgumentError("the certificates are larger than 32 KiB");
   const detail::MutexLock lock(mutex_);
@@ -56,7 +62,8 @@ absl::StatusOr<Holder> Gate::verified(const std::string& chain, const Access& ow
   const WallTime now = wall_now();
   const auto [found, is_new] = known_.try_emplace(chain);
   Verdict& verdict = found->second;
-  // After the end of one authority, its renewed certificate may be valid.
+  // A cached chain may be out of date only because the authority's certificate has expired, and a renewed one may be
+  // valid now. So such a chain is verified again, at most once a second.
   const bool is_stale = verdict.holder.ok() && verdict.at != now && !check_dates(*verdict.holder, now, "").ok();
   if (is_new || is_stale) verdict = {verify(chain, authority_, Use::kConnects), now};
   return verdict.holder;

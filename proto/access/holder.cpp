@@ -1,3 +1,5 @@
+// Answers questions about the holder of a certificate without OpenSSL: whether it was revoked or expires soon, and how
+// messages name it.
 #include "proto/access/holder.hpp"
 
 #include <algorithm>
@@ -16,6 +18,7 @@ bool Holder::is_named(const std::string& wanted) const {
 }
 
 bool is_revoked(const Holder& holder, const Revoked& revoked) {
+  // The certificate is void if its name has been revoked more often than at the time of its issue.
   const auto has_ended = [&](const std::string& name) { return holder.generation < revoked.count(name); };
   return holder.has_certificate() && (has_ended(holder.name) || std::ranges::any_of(holder.other_names, has_ended));
 }

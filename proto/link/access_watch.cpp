@@ -1,3 +1,5 @@
+// Keeps a session with the scheduler alive beyond the life of its certificates. It regularly reads the access file,
+// moves the session to renewed certificates, and warns before a certificate expires.
 #include "proto/link/access_watch.hpp"
 
 #include <algorithm>
@@ -30,15 +32,19 @@ const std::string& AccessWatch::begin_session() {
 absl::Status AccessWatch::look(TimePoint now, const std::string& first_chain) {
   using namespace std::chrono_literals;
   next_look_ = now + 1s;
+  // First check the own certificate.
   const absl::Status file = credentials_.refresh();
   const std::shared_ptr<const proto_access::Access> own = credentials_.access();
   const proto_access::WallTime wall = proto_access::wall_now();
   if (wall > own->holder.expires) return proto_access::check_dates(own->holder, wall, "this machine");
   report(now, file, own->holder);
+  // Then wait for a renewal that is running, or take its result.
   if (renewal_ && !renewal_->is_done()) return absl::OkStatus();
   const bool has_failed = renewal_ && !finish_renewal(now);
   if (scheduler_chain_.empty()) scheduler_chain_ = first_chain;
 
+  // Then check the scheduler's certificate. A distrusted one ends the session only after a renewal has failed. A
+  // renewal begins if that certificate is distrusted or about to expire, or if the own access has changed.
   proto_access::WallTime first_end = own->holder.expires;
   if (!scheduler_chain_.empty()) {
     const auto scheduler = credentials_.check_server(scheduler_chain_, proto_access::Role::kScheduler);
@@ -46,11 +52,13 @@ absl::Status AccessWatch::look(TimePoint now, const std::string& first_chain) {
       return absl::UnauthenticatedError(absl::StrCat("its ", scheduler.status().message()));
     }
     if (!has_failed && (!scheduler.ok() || own != shown_ || scheduler->expires - wall <= kRenewalMargin)) {
+      // dispose() deletes the renewal on another thread if the present one must not wait for it.
       renewal_.reset(new Renewal(credentials_, address_, key_), CallbackThread::dispose<Renewal>);
       return absl::OkStatus();
     }
     first_end = std::min({first_end, shown_->holder.expires, scheduler->expires});
   }
+  // The looks become more frequent as the first certificate nears its end.
   next_look_ = now + std::clamp<std::chrono::seconds>((first_end - wall) / 100, 1s, 60s);
   return absl::OkStatus();
 }
@@ -69,6 +77,7 @@ bool AccessWatch::finish_renewal(TimePoint now) {
   return chain.ok();
 }
 
+// Logs a new certificate. It warns of an unusable access file or a near expiry, and repeats a warning once an hour.
 void AccessWatch::report(TimePoint now, const absl::Status& file, const proto_access::Holder& holder) {
   const std::string end = proto_access::in_words(holder.expires);
   if (!serial_.empty() && serial_ != holder.serial)

@@ -1,3 +1,5 @@
+// Runs a gRPC server that checks who calls before it reads any request, so that strangers cannot use the cluster or
+// fill its memory. It also cancels open calls that are too slow, or whose certificate is no longer trusted.
 #include "proto/link/guarded_server.hpp"
 
 #include <utility>
@@ -94,12 +96,14 @@ void GuardedServer::stop(std::chrono::milliseconds patience) {
   changed_.wait(lock.native(), [this]() PENSTOCK_REQUIRES(mutex_) { return calls_ == 0; });
 }
 
+// Asks gRPC for the next call, which arrives in accepted().
 void GuardedServer::accept() {
   {
     const detail::MutexLock lock(mutex_);
     ++calls_;
   }
   next_ = std::make_unique<Accepted>();
+  // This pointer owns nothing. Its deleter runs when the call is destroyed, so that stop() can wait for all calls.
   next_->counted = {nullptr, [this](void*) {
                       const detail::MutexLock lock(mutex_);
                       if (--calls_ == 0) changed_.notify_all();
@@ -108,10 +112,12 @@ void GuardedServer::accept() {
   service_.RequestCall(&next.context, &next.stream, queue_, queue_, accepting_.start());
 }
 
+// Handles a new call: it identifies the caller, checks that its role allows the method, and then starts the method.
 void GuardedServer::accepted(bool ok) {
   AcceptedPtr call = std::move(next_);
   if (!ok) return;  // the server stops
   accept();
+  // This trailer lets the peer tell the server's own answers from those of a proxy.
   call->context.AddTrailingMetadata(proto_link::kOwnAnswer, "1");
   absl::StatusOr<proto_access::Caller> identified = gate_.identify(call->context);
   if (!identified.ok()) return refuse(std::move(call), identified.status());
@@ -124,8 +130,10 @@ void GuardedServer::accepted(bool ok) {
                                        holder.in_words(), " may not ", method->second.purpose,
                                        ". Use the access file of a ", name_of(*method->second.roles.begin()))));
   }
+  // From here on, the listener no longer treats the connection as that of a stranger.
   listener_->trust(call->context.peer(), holder.has_certificate() ? holder.in_words() : "");
   if (call->context.method() == proto_link::kRenew) {
+    // A renewal has no messages. So a Refusal serves to send its status, even if that is OK.
     const grpc::Status status = renew(session_key_of(*call), caller);
     return Refusal::start(std::move(call), status);
   }
@@ -137,6 +145,8 @@ void GuardedServer::accepted(bool ok) {
   method->second.start(std::move(call));
 }
 
+// Ends the call with this error, and logs it. Each problem with a certificate gets its own line once a second. All
+// other refusals go through warnings_, which limits their rate.
 void GuardedServer::refuse(AcceptedPtr call, const absl::Status& why) {
   const std::string reason(why.message());
   const std::string peer = call->context.peer();
@@ -159,6 +169,7 @@ void GuardedServer::refuse(AcceptedPtr call, const absl::Status& why) {
 
 void GuardedServer::list(Accepted& call, CallerPtr caller) {
   call.silent_since = Accepted::Clock::now();
+  // The deleter of this pointer removes the call from admitted_ when the call is destroyed.
   call.listed = {&call, [this](Accepted* ended) {
                    const detail::MutexLock lock(mutex_);
                    admitted_.erase(ended);
@@ -184,6 +195,8 @@ grpc::Status GuardedServer::renew(const std::string& session_key, const CallerPt
   return {grpc::StatusCode::NOT_FOUND, "the scheduler does not know this session"};
 }
 
+// Cancels the open calls that the gate would no longer accept. It collects the doubtful callers, identifies them again,
+// and then applies the verdicts to the calls that still exist.
 void GuardedServer::cancel_distrusted() {
   std::map<CallerPtr, absl::StatusOr<proto_access::Caller>> verdicts;
   {
@@ -217,6 +230,8 @@ void GuardedServer::cancel_distrusted() {
   for (const std::string& line : lines) listener_->log().warn("{}: {}", listener_->name(), line);
 }
 
+// Cancels the calls whose first message is overdue, or whose peer does not read. It runs once a second, so it also
+// resets the refusals that were logged in this second.
 void GuardedServer::cancel_slow() {
   const auto now = Accepted::Clock::now();
   std::vector<std::string> lines;

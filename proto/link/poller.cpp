@@ -1,3 +1,5 @@
+// Runs the handlers of finished gRPC operations with few context switches. While messages follow each other closely, a
+// thread polls instead of sleeping, and a thread that waits for an answer may take the operations itself.
 #include "proto/link/poller.hpp"
 
 #include <algorithm>
@@ -41,6 +43,7 @@ class Loan {
     ends_at_ = Clock::now() + kLongestPause;
   }
 
+  // The guest leaves because no message has come, so the poller's thread continues at once.
   void end() {
     offer(false);
     const detail::MutexLock lock(mutex_);
@@ -49,6 +52,7 @@ class Loan {
     ended_.notify_all();
   }
 
+  // Ends the wait that pause() has begun. It does not interrupt a guest.
   void end_pause() {
     if (!is_lent()) return;
     const detail::MutexLock lock(mutex_);
@@ -71,8 +75,11 @@ class Loan {
   }
 
  private:
+  // After pause(), the poller's thread waits this long for a guest to return.
   static constexpr std::chrono::milliseconds kLongestPause{1};
 
+  // The queue is *offered* while a guest may begin. It is *lent* from then until the poller's thread has taken it back,
+  // which includes the pauses in which has_guest_ is false.
   std::atomic<bool> is_offered_{false};
   std::atomic<bool> is_lent_{false};
   detail::Mutex mutex_;
@@ -95,16 +102,20 @@ class PollingThread {
   PollingThread(const PollingThread&) = delete;
   PollingThread& operator=(const PollingThread&) = delete;
 
+  // The loop of the poller's own thread. After each operation, it handles a few more that are complete already, and
+  // only then those that the handlers have deferred with Poller::defer().
   void run() {
     while (wait()) {
       finish();
       for (int i = 0; i < kBeforeDeferred && !deferred.empty() && look(); ++i) finish();
-      // The thread that the message has woken may answer at once. Its write would wait for a window update.
+      // The thread that the message has woken may answer at once, so wait briefly for that. A deferred read makes gRPC
+      // send a window update, and the answer would have to wait behind it.
       if (!deferred.empty() && is_hurried(Clock::now()) && look_until(yield() + kForAnswer)) finish();
       finish_deferred();
     }
   }
 
+  // Handles operations on a guest's thread, until is_done() or until none has come for kSoon.
   void run_as_guest(absl::FunctionRef<bool()> is_done) {
     if (!loan_.begin(deferred)) return loan_.end_pause();
     for (Clock::time_point end = Clock::now() + kSoon; !is_done();) {
@@ -119,7 +130,8 @@ class PollingThread {
     loan_.pause(deferred);
   }
 
-  // Ends the hurry after a large message, or if messages come from many connections.
+  // Ends the polling after a large message, or if messages come from many connections. displaces_another() returns true
+  // if there are more recent senders than senders_ can remember.
   void has_read(std::size_t bytes) {
     if (!senders_.displaces_another(tag_) && bytes <= kLargestHurried) return;
     soon_ = 0;
@@ -133,9 +145,12 @@ class PollingThread {
   using Clock = Loan::Clock;
   // At most so many completed operations are handled before the deferred ones.
   static constexpr int kBeforeDeferred = 4;
+  // A message within this time counts as following closely, and a thread polls for at most this long.
   static constexpr std::chrono::microseconds kSoon{400};
+  // Deferred operations wait this long for the answer of a woken thread.
   static constexpr std::chrono::microseconds kForAnswer{50};
   static constexpr int kSoonInARow = 8;  // more than a heartbeat causes
+  // The thread does not poll for this long after another thread has needed its core.
   static constexpr std::chrono::milliseconds kPause{20};
   static constexpr std::size_t kLargestHurried = 8 << 10;  // with larger messages, other threads need the cores
 
@@ -149,6 +164,7 @@ class PollingThread {
   bool is_hurried(Clock::time_point now) const { return soon_ == kSoonInARow && now >= paused_until_; }
 
   // Yields the core, and returns the time afterwards.
+  // If that has taken long, another thread needs the core, so the polling pauses.
   Clock::time_point yield() {
     const Clock::time_point before = Clock::now();
     std::this_thread::yield();
@@ -157,6 +173,7 @@ class PollingThread {
     return now;
   }
 
+  // Polls for an operation until `end`. It gives up early if the thread should no longer poll, or if the queue is lent.
   bool look_until(Clock::time_point end) {
     for (Clock::time_point now = Clock::now(); is_hurried(now) && now < end && !loan_.is_lent(); now = yield()) {
       if (look()) return true;
@@ -186,6 +203,7 @@ class PollingThread {
     }
   }
 
+  // This marks the thread as one that serves connections, and so must not wait for them to end.
   const CallbackThread scope_;
   grpc::CompletionQueue& queue_;
   Loan& loan_;
@@ -241,6 +259,7 @@ void Poller::has_read(std::size_t bytes) { PollingThread::current->has_read(byte
 
 Poller::~Poller() {
   queue_->Shutdown();
+  // A handler may release the last reference on one of these threads, which cannot join itself.
   for (std::thread& thread : threads_) thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
 }
 

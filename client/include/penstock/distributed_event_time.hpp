@@ -46,6 +46,7 @@ class DistributedEventResults : public DistributedStream<Out> {
   DistributedEventResults& named(std::string name) & { return this->with_node_name(*this, std::move(name)); }
 
  private:
+  // This is a template so that it is compiled only when a program calls late(), and so has included event_time.hpp.
   template <class Late>
   Stream<T> late_of(Late& late) const {
     return late.template stream<T, Out>(this->in_client());
@@ -98,6 +99,8 @@ auto DistributedStream<T>::exchange() const {
 }
 
 template <class T>
+// In the next four functions, in_client() is this stream as a local stream in the client, and continued() makes a local
+// stream distributed again. `Door` delays the use of event_time.hpp until a program calls the function.
 template <class F, class Door>
 DistributedStream<T> DistributedStream<T>::event_time(F time_of, const EventTimeOptions& options) const {
   using Node = detail::TimestampAssignerNode<T, F>;

@@ -37,6 +37,8 @@ template <class Out, class K, class State, class F>
 auto DistributedStream<T>::keyed_process(K key, State start, F function, const KeyedProcessOptions& options) const {
   using Kept = detail::Stored<State>;
   using Result = typename decltype(detail::step_output<T, Out, K, Kept, F>())::type;
+  // A void Result means that the function is unsuitable, which step_output() reports. Returning here avoids further
+  // compiler errors.
   if constexpr (std::is_void_v<Result>) {
     return *this;
   } else {
@@ -53,6 +55,7 @@ template <class Out, class K, class State, class E, class W>
 auto DistributedStream<T>::keyed_process(K key, State start, E on_element, W on_timer,
                                          const KeyedProcessOptions& options) const {
   const Stream<T> local = in_client();
+  // The program has not named the type of the results, or has not included event_time.hpp, which defines TimeDoor.
   if constexpr (std::is_void_v<Out> || !requires { sizeof(detail::TimeDoor<T>); }) {
     return local.template keyed_process<Out>(key, start, on_element, on_timer);  // explains the mistake
   } else {

@@ -33,7 +33,8 @@ class FunctionStep final : public BlockStep {
 
 }  // namespace
 
-// Workers that know a function only by its name, or from a library, may lack the code of the block.
+// Returns why the function cannot run within a block, or an empty text. `module` is the program or library that has the
+// block's task. The function must be in the same one, because a worker that has the one may lack the other.
 std::string RemoteMapNode::obstacle_of_function(const std::string& module) {
   const auto [stage, options] = stage_and_options();
   if (stage.module != module)

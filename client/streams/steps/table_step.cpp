@@ -28,7 +28,9 @@ class TableStep final : public BlockStep {
   bool deliver(const Section& section, NodeBase& from, const OutputCursor& /*cursor*/,
                Delivery& /*delivery*/) const override {
     count_work_of_worker(section.elements);
-    // The barrier of the table may have passed before the table had ended, and a snapshot cannot record an output.
+    // A snapshot saves the elements that reach this node between the barriers of its two inputs. It cannot save the
+    // results of a block that way. So snapshots whose barrier has passed on the table's side, but not yet on this side,
+    // are aborted.
     if (from.snapshotter() != nullptr) {
       node.snapshotter()->abort_since(from.snapshotter()->last_barrier(),
                                       "a block was in flight to '" + node.name() + "'");
@@ -44,6 +46,7 @@ class TableStep final : public BlockStep {
 
 std::unique_ptr<BlockStep> SentTable::make_step(PlanContext& context) {
   NodeBase& node = *context.node;
+  // Refuse for now, and leave a function by which the planner notices when the table is finished.
   if (!is_finished()) {
     context.awaited.emplace_back([this, life = node.life()] {
       const NodePtr pinned = life->pin();
@@ -51,6 +54,7 @@ std::unique_ptr<BlockStep> SentTable::make_step(PlanContext& context) {
     });
     return context.refuse("the table of " + shown_name(node) + " can still change. Read it from a source that ends");
   }
+  // A needed sequencer orders single elements across the node's inputs, which a worker cannot do.
   if (const Sequencer* const sequencer = sequencer_of(node); sequencer != nullptr && sequencer->is_needed())
     return nullptr;
   std::string function;
@@ -62,7 +66,9 @@ std::unique_ptr<BlockStep> SentTable::make_step(PlanContext& context) {
   return std::make_unique<TableStep>(node, std::move(function), broadcast_);
 }
 
+// The first call encodes and broadcasts the table, and later calls repeat its answer.
 bool SentTable::describe(TaskPort& port, std::string& out) {
+  // This may not be the node's thread, so it reads the table under the node's lock, which share() creates.
   auto& access = dynamic_cast<StateAccess&>(*this);
   access.share();
   const std::scoped_lock lock(access);

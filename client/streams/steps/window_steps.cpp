@@ -86,6 +86,9 @@ class TimestampStep final : public BlockStep {
       std::string_view elements;
       if (!in.read(head) || !in.view(elements)) refuse_block_results(in);
       const std::shared_ptr<const BlockOutput> interval = cursor.output.read_interval(cursor.index, in);
+      // The partial results have the same effect as the elements if no time is too far ahead, no element is late or
+      // revises a window, and no window may reach its limit. Otherwise the node gets the single elements, if the worker
+      // has sent them along: see rules_of().
       const bool is_plain = clock_.accepts(head.newest) && clock_.present_watermark() < head.behind_from &&
                             interval->suits_all_steps({head.behind_from});
       if (has_elements_ && !is_plain) {
@@ -152,6 +155,7 @@ class WindowStep final : public BlockStep {
  private:
   WindowOffload& windows_;
   const std::size_t max_windows_;
+  // One element opens at most so many windows.
   std::size_t windows_per_element_ = 1;
 };
 

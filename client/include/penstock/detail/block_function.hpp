@@ -77,6 +77,7 @@ class [[gnu::visibility("hidden")]] ItemsOf final : public BlockFunction {
         results.add().emplace<Item>(std::forward<Reference>(item));
       }
     }
+    // Nothing may move from const items, or from the items of a view, which belong to another object.
     return is_shared || kIsConst || std::ranges::view<T>;
   }
   void encode(const Value& result, std::string& out) const override { penstock::encode(result.get<Item>(), out); }
@@ -86,6 +87,7 @@ class [[gnu::visibility("hidden")]] ItemsOf final : public BlockFunction {
 // the rows of a finished table once, and keeps them on the workers for as long as the node or one of its steps exists.
 class SentTable : public Offload {
  public:
+  // A table with more bytes of encoded rows is not sent, and the client then looks the elements up.
   static constexpr std::size_t kMostBytes = std::size_t{256} << 20;
 
   std::unique_ptr<BlockStep> make_step(PlanContext& context) final;

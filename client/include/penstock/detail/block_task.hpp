@@ -63,6 +63,7 @@ struct [[gnu::visibility("hidden")]] BlockTaskOf : Registered<BlockTaskOf<T>>, B
 template <class T>
 const TaskEntry* block_entry() {
   if constexpr (is_storable<T>()) {
+    // Naming `registered` makes the compiler instantiate it, which registers the task when the program starts.
     static_cast<void>(sizeof(Anchor<&BlockTaskOf<T>::registered>));
     return &BlockTaskOf<T>::entry;
   } else {

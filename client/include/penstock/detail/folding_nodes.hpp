@@ -180,6 +180,8 @@ class [[gnu::visibility("hidden")]] BlockAggregatorOf final : public BlockAggreg
     return owner;
   }
 
+  // The user's functions for the key and the input run first, so their exceptions change nothing. A later exception may
+  // leave a group half updated, and therefore becomes PartLost.
   void add(const Value& value, EventNanos time, const Place& place) override {
     const T& element = value.get<T>();
     const K& key = detail::key_of(key_.get(), element);
@@ -190,12 +192,14 @@ class [[gnu::visibility("hidden")]] BlockAggregatorOf final : public BlockAggreg
         lane_ = &groups_.lane(place.lane);
       const auto found = lane_->open.find(key);
       Group* const group = found != lane_->open.end() ? &found->second : nullptr;
+      // The element begins a new group unless the key's open group covers its time.
       if (group == nullptr || time < group->extra.from || time >= group->extra.to) [[unlikely]]
         return begin(key, found, {{order_.size(), place.from, place.to}, {time, time, 1}, fold_.get().first(input)});
       group->extra.to = std::max(group->extra.to, place.to);
       Groups::extend(group->span, time);
       if (is_exact_) [[likely]]
         return fold_.get().add(group->state, input);
+      // An inexact aggregate only lists the input, as the state of one element, and the client combines these states.
       penstock::encode(fold_.get().first(input), listed_[group->extra.position]);
     } catch (...) {
       throw PartLost();
@@ -239,6 +243,7 @@ class [[gnu::visibility("hidden")]] BlockAggregatorOf final : public BlockAggreg
   Kept<Key> key_;
   Kept<F> fold_;
   Groups groups_;
+  // This is the lane of the last element, which saves a search for the next one.
   typename Groups::Lane* lane_ = nullptr;
 };
 
@@ -281,6 +286,8 @@ class FoldingWindowNode final : public Node, public WindowOffload {
   EventNanos present_watermark() const override { return this->figures_.watermark(); }
   std::size_t open_windows() const override { return this->figures_.open(); }
 
+  // Decodes the groups in small batches, so that their windows can be prefetched, and merges them in order. A group of
+  // an inexact aggregate is followed by its listed inputs, so such a batch has only one group.
   bool merge_from(Decoder& in, Delivery& delivery) override {
     if constexpr (can_fold()) {
       ElementObserver* const samples = std::is_same_v<Key, Unkeyed> ? nullptr : samples_of(*this);
@@ -330,6 +337,7 @@ class FoldingWindowNode final : public Node, public WindowOffload {
     }
   }
 
+  // Merges a state that stands for so many elements. If that throws, these elements fail, and later groups continue.
   [[gnu::noinline]] void merge_state(const Arrived& group, const typename F::State& state, std::uint64_t elements,
                                      Delivery& delivery) {
     try {

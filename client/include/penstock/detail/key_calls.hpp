@@ -151,6 +151,7 @@ class TimedKeyCalls final : public CallsWithState<State, OnElement, Key, OnTimer
     DueResults<Out> due;
     KeyContext<K, Out> context(key_, call.recorder, call.timers, {{}, call.time}, call.has_ended, due);
     context.is_late_ = call.is_late;
+    // A call without an element is that of a timer.
     if (call.element.empty()) {
       detail::invoke(on_timer, this->state(), context);
     } else {
@@ -177,6 +178,7 @@ struct [[gnu::visibility("hidden")]] KeyCallsTask
 
   template <class State>
   static StageSpec stage(const typename Calls::Functions& functions, const State& start) {
+    // Naming `registered` makes the compiler instantiate it, which registers the task when the program starts.
     static_cast<void>(sizeof(Anchor<&KeyCallsTask::registered>));
     return {&KeyCallsTask::entry, Constants::constants(functions, start)};
   }

@@ -60,6 +60,8 @@ class RoundsOf : public KeyedRounds {
   KeyNumber number_of(const K& key) { return present_->number_of(key); }
 
  private:
+  // The values and keys of one batch. number_of() gives a new key the next number, and `keys` maps numbers back to
+  // keys.
   struct Batch {
     KeyNumber number_of(const K& key) {
       const auto [entry, is_new] = numbers.try_emplace(key, static_cast<KeyNumber>(keys.size()));
@@ -166,6 +168,7 @@ class RemoteStepNode final : RoundsLink,
   }
   bool has_room(const RoundElement& element) override {
     const StateAccess::Change change(*this);
+    // Keys that had expired when the element arrived are dropped first, and so make room for its key.
     this->drop_idle(Duration(element.until));
     return this->slots_.size() < this->max_keys_ || this->slots_.find(this->key_at(element.key)) != nullptr;
   }
@@ -191,6 +194,7 @@ struct ReplayedTimed {
   template <class State, class... Rest>
     requires std::is_invocable_v<const F&, State&, Rest&...>
   void operator()(State& state, Rest&... rest) const {
+    // The function for elements and the one for timers have different parameters, but the context is always the last.
     auto& context = std::get<sizeof...(Rest) - 1>(std::tie(rest...));
     const bool is_done = (*rounds)->replay([&](const KeyEffect& effect) {
       using Is = KeyEffect::Kind;
@@ -236,9 +240,12 @@ class RemoteTimedNode final : RoundsLink,
   NodeBase::Holdup holdup() const override { return this->holdup_of_rounds(); }
 
  private:
+  // An element that is on time waits for the watermark, and release() adds its step. A late or invalid element gets its
+  // step at once.
   void admit(Stamp stamp, Duration /*clock*/) override {
     typename Local::Item item{this->take_entered(), stamp.token, without_partition(stamp.partition)};
     try {
+      // check_arrival() returns whether the element is late.
       if (!this->check_arrival(Delivery(stamp))) return this->waiting_.add(stamp.time, std::move(item));
     } catch (...) {
       return this->add_without_call(std::move(item.value),
@@ -272,6 +279,7 @@ class RemoteTimedNode final : RoundsLink,
   void run_element(std::size_t index, const RoundElement& element, Delivery& delivery) override {
     const T& value = this->value_at(index);
     if (element.key != kNoKeyNumber) return this->process(value, delivery.event_time() < element.until, delivery);
+    // An element without a key is late, and no function gets it.
     this->late_.template take<T>(std::move(this->value_at(index)), element.until, delivery);
   }
   void run_timer(EventNanos until, Delivery& delivery) override {

@@ -37,6 +37,8 @@ class [[gnu::visibility("hidden")]] RowFinder final : public BlockFunction {
   bool apply(Value& value, bool is_shared, RecordValues& results) const override {
     T& element = value.get<T>();
     const Rows& rows = *static_cast<const Rows*>(rows_.get());
+    // key_as() converts the element's key to the key type of the table. It clears may_match if no row can have that
+    // key.
     bool may_match = true;
     const K& key = detail::key_as<K>(key_.get(), std::as_const(element), may_match);
     const auto found = may_match ? rows.find(checked_key(key)) : rows.end();
