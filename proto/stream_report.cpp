@@ -1,3 +1,5 @@
+// Converts the figures of a stream to a protobuf message and back, so that the client can send them to the scheduler's
+// dashboard. Each struct of the report has an encode() and a decode() that copy its members. Times travel as ages.
 #include "proto/stream_report.hpp"
 
 #include <algorithm>
@@ -15,6 +17,7 @@ namespace {
 
 using detail::ReportTime;
 
+// The most bytes of a name or an error text in a message.
 constexpr std::size_t kLongestText = 500;
 // These limits keep the difference between a decoded time and any other time from overflowing.
 constexpr std::uint64_t kLongestAgeNs = INT64_MAX / 4;
@@ -81,6 +84,7 @@ void encode(const detail::NodeReport& from, ReportTime now, v1::NodeReport& to) 
     time.set_awaits_backlog(from.time->awaits_backlog);
     time.set_partition(shortened(from.time->partition));
   }
+  // A node without a limit of elements in flight has no such figures.
   if (from.in_flight.limit == 0) return;
   v1::InFlightReport& in_flight = *to.mutable_in_flight();
   in_flight.set_used(from.in_flight.used);

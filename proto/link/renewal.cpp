@@ -1,3 +1,5 @@
+// Shows the scheduler this process's renewed certificate on a second connection, so that the session outlives the old
+// certificate. The call blocks, so it runs on a thread of its own.
 #include "proto/link/renewal.hpp"
 
 #include <grpcpp/generic/generic_stub.h>
@@ -15,6 +17,7 @@ Renewal::Renewal(const proto_access::Credentials& credentials, const std::string
   try {
     result_ = std::async(std::launch::async, [this, credentials, address] { return run(credentials, address); });
   } catch (const std::system_error&) {
+    // No thread could be started. A deferred future needs none, and counts as done, so result() reports the error.
     result_ = std::async(std::launch::deferred, [] {
       return absl::StatusOr<std::string>(absl::ResourceExhaustedError("this process cannot start a thread"));
     });
@@ -44,6 +47,7 @@ absl::StatusOr<std::string> Renewal::run(const proto_access::Credentials& creden
   if (!status.ok() && status.error_code() != grpc::StatusCode::UNIMPLEMENTED) {
     return absl::UnavailableError(credentials.explain(status));
   }
+  // The result is the chain of certificates that the scheduler has shown in the handshake.
   return proto_access::chain_of(context_.auth_context().get());
 }
 

@@ -42,6 +42,7 @@ class SendWindow {
     // A sender that had little to send has learnt nothing about the limit.
     if (queue <= kWantedQueue) wanted = std::max(wanted, static_cast<double>(bytes_));
     bytes_ = within(wanted, kLeastBytes, kMostBytes);
+    // A piece is what the link carries in kLongestPiece, but small enough that kPieces of them fit into the window.
     piece_ =
         within(rate * Seconds(kLongestPiece).count(), kLeastBytes / kPieces, std::min(bytes_ / kPieces, kLargestPiece));
   }
@@ -49,8 +50,10 @@ class SendWindow {
  private:
   using Seconds = std::chrono::duration<double>;
 
+  // The time for which the bytes in flight should wait in the buffers of the link.
   static constexpr Duration kWantedQueue = std::chrono::milliseconds(250);
   static constexpr Duration kLongestPiece = std::chrono::milliseconds(500);  // the time that one piece may take
+  // The smallest, the initial and the largest window, and then the size of the largest piece.
   static constexpr std::size_t kLeastBytes = std::size_t{4} << 10;
   static constexpr std::size_t kFirstBytes = std::size_t{16} << 10;
   static constexpr std::size_t kMostBytes = std::size_t{16} << 20;

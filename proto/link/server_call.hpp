@@ -99,6 +99,7 @@ class Call {
 
   void read_next(bool /*ok*/) { accepted_->stream.Read(next_, reading_.start()); }
   void was_read(bool ok) {
+    // The poller uses the size to decide whether to spin for the next message or to sleep.
     proto_link::Poller::has_read(next_->Length());
     accepted_->silent_since.store(Accepted::kNever, std::memory_order_relaxed);
     on_read(ok);
@@ -114,6 +115,8 @@ class Call {
 
   const AcceptedPtr accepted_;
   std::atomic<int> open_{1};  // the pending operations; finish() counts from the start
+  // Each Operation is a tag for gRPC's queue. The poller calls its member function when the operation completes.
+  // `next_read_` is the one that read_soon() defers, and `next_` is the buffer that the next read fills.
   Operation reading_{*this, &Call::was_read};
   Operation next_read_{*this, &Call::read_next};
   grpc::ByteBuffer* next_ = nullptr;

@@ -1,3 +1,5 @@
+// Sends a client's or a worker's messages to the scheduler, and continues on a new connection if one breaks. It also
+// ends the session with a *farewell*, a packet that tells the scheduler not to wait for a reconnect.
 #include "proto/link/session.hpp"
 
 #include <cstdlib>
@@ -29,6 +31,7 @@ SessionBase::SessionBase(std::shared_ptr<Connection> connection, std::string key
 
 // ---- sending ------------------------------------------------------------------------------------
 
+// A resumable session queues the batch, which then leaves in packets. Any other session writes it as one message.
 void SessionBase::send_bytes(proto_frame::Slices batch) {
   const detail::MutexLock lock(mutex_);
   owner_waits_ = true;
@@ -76,6 +79,7 @@ bool SessionBase::was_written() {
   const detail::MutexLock lock(mutex_);
   is_writing_ = false;
   if (farewell_ == Farewell::kSent) farewell_left_.notify_all();
+  // The owner is told only once, when the last piece of its batch has been written.
   return !packets_.has_unsent() && std::exchange(owner_waits_, false);
 }
 
@@ -149,8 +153,11 @@ void SessionBase::note_exit(Connection::Clock::time_point deadline) {
 }
 
 void SessionBase::end_at_exit(const std::shared_ptr<SessionBase>& session) {
+  // The first call registers one handler of exit(), which sends the farewells of all sessions.
   [[maybe_unused]] static const int registered = std::atexit([] {
+    // In the child of a fork(), the connections belong to the parent, which still uses them.
     if (detail::cluster_stayed_in_parent()) return;
+    // With this guard, an object that must wait for its connection to end is deleted on another thread, not here.
     const CallbackThread destroys_no_session;
     const auto deadline = Connection::Clock::now() + kLongestExit;
     const detail::MutexLock lock(sessions_at_exit().mutex);

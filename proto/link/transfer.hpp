@@ -61,6 +61,7 @@ class Transfer {
 
   std::uint64_t sent() const { return sent_; }
   // Returns whether a packet that has left at this position may still wait behind large pieces.
+  // That is so while a probe has no answer, and the other end has acknowledged nothing beyond the position.
   bool is_queued(std::uint64_t position) const { return !probes_.empty() && acknowledged_ <= position; }
   bool has_unsent() const { return sent_ < end_; }
   // Returns whether anything is left to send after the next packet, so that a further batch would have to wait.
@@ -69,6 +70,7 @@ class Transfer {
   // Returns nothing if all has been sent, or if the window is full.
   std::optional<Departure> next_piece(TimePoint now) {
     if (!has_unsent() || is_window_full()) return std::nullopt;
+    // Find the batch that has the next unsent byte. Its last position stands for its end, and is no byte.
     const Stored& stored = *std::ranges::upper_bound(batches_, sent_, {}, &Stored::end);
     const std::size_t offset = sent_ - stored.begin;
     const std::size_t left = stored.end - 1 - sent_;
@@ -76,6 +78,8 @@ class Transfer {
     sent_ += length_of(piece);
     // The acknowledgements of small batches can wait for a packet that travels anyway.
     const std::uint64_t known = probes_.empty() ? acknowledged_ : probes_.back().end;
+    // So a piece is a probe only if its batch has several pieces, or if more than a piece has left since `known`, the
+    // last position that was acknowledged or probed.
     piece.is_probe = offset > 0 || !piece.ends_batch || sent_ - known > window_.piece() + 1;
     if (piece.is_probe) probes_.push_back({sent_, sent_ - acknowledged_, now});
     return Departure{piece, &stored.batch, offset};
@@ -87,6 +91,7 @@ class Transfer {
     if (acknowledgement.received < acknowledged_ || acknowledgement.received > sent_) return false;
     acknowledged_ = acknowledgement.received;
     while (!batches_.empty() && batches_.front().end <= acknowledged_) batches_.pop_front();
+    // Drop the probes that have arrived. The reported time belongs to the last of them, so that one updates the window.
     std::optional<Probe> last;
     for (; !probes_.empty() && probes_.front().end <= acknowledged_; probes_.pop_front()) last = probes_.front();
     if (last && acknowledgement.probe_arrived.count() > 0)

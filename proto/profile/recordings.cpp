@@ -1,3 +1,5 @@
+// Records in which functions the threads of this process spend their time, for the profile of a stream.
+//
 // A recording passes through three threads. Its owner puts it into Requests. The sampling thread copies stacks
 // (sampler.hpp), unwinds them (unwinder.hpp), and counts them until the time is over. A further thread then looks up
 // the names (stack_names.hpp), which can take seconds, and marks the recording as finished.
@@ -41,7 +43,9 @@ struct Recording {
 
 namespace {
 
+// The most different stacks that one recording counts separately.
 constexpr std::size_t kMostStacks = 20'000;
+// How often the sampler looks for threads that have started or ended.
 constexpr std::chrono::milliseconds kBetweenThreadSearches{100};
 // After a round of sampling, the thread pauses for this many times the CPU time of that round, to limit its load.
 // Longer pauses give fewer stacks, and each then counts as more samples.
@@ -77,6 +81,7 @@ void fail(Recording& recording, const std::exception& error) {
   recording.is_finished = true;
 }
 
+// Names the counted stacks, and hands the result to the owner. A problem from the sampling takes precedence.
 void finish(Recording& recording) {
   try {
     Part named = with_names(recording.counts);
@@ -137,6 +142,8 @@ class SamplingThread {
     return !active_.empty();
   }
 
+  // Runs rounds until no recording is left. `counted` is the time up to which samples have been counted, and `used` is
+  // this thread's CPU time before the last pause.
   void sample_with(Sampler& sampler) {
     Clock::time_point counted = Clock::now();
     Clock::time_point next_search = counted;
@@ -148,10 +155,13 @@ class SamplingThread {
       }
       const Clock::duration before = std::exchange(used, own_cpu_time());
       pause(used - before);
+      // Only whole sample periods count. The rest of the time is left for the next round.
       const auto periods = (Clock::now() - counted) / kSamplePeriod;
       counted += periods * kSamplePeriod;
       for (const auto& recording : active_) recording->runs_task = false;
       const auto take = std::bind_front(&SamplingThread::count, this);
+      // take_waiting() comes first, because its calls of wants() set `runs_task`, which count() needs for other
+      // threads.
       sampler.take_waiting(std::bind_front(&SamplingThread::wants, this), take, static_cast<std::uint64_t>(periods));
       sampler.take_running(take);
       pass_time(periods * kSamplePeriod);
@@ -206,6 +216,7 @@ class SamplingThread {
   std::minstd_rand random_;
 };
 
+// Passes a recording to the sampling thread, and starts that thread if it does not run.
 void request(const std::shared_ptr<Recording>& recording) {
   const detail::MutexLock lock(requests().mutex);
   try {

@@ -1,3 +1,5 @@
+// Copies the stacks of this process's threads at regular times, so that a profile can show where they spend their time.
+//
 // Each sampled thread has a timer and a Mailbox. The timer's signal carries the index of the mailbox, and the handler
 // copies the thread's stack into it. take_running() empties the mailboxes. In the error texts of this file, "it" is the
 // profiled process.
@@ -46,6 +48,7 @@ struct Mailbox {
 // The mailboxes and the handler are never removed, because a signal may arrive after the end of its timer.
 constinit std::array<Mailbox, kMostSampledThreads> mailboxes;
 
+// Copies the thread's stack from its stack pointer upwards. A stack that is too large loses its outermost calls.
 void copy_stack(const Mailbox& of, StackCopy& copy) {
   copy.begin = copy.registers[StackCopy::kStackPointer] - kRedZone;
   const std::size_t size = std::min<std::size_t>(of.anchor - copy.begin, StackCopy::kMostBytes);
@@ -83,10 +86,12 @@ void fill_mailbox(int, siginfo_t* info, void* context) {
   if (info->si_code != SI_TIMER || index >= mailboxes.size()) return;
   Mailbox& box = mailboxes[index];
   if (box.thread != syscall(SYS_gettid)) return;
+  // `si_overrun` counts the periods that have passed while this signal was pending.
   const std::uint64_t added = 1 + static_cast<std::uint64_t>(info->si_overrun);
   const std::uint64_t samples = box.samples += added;
   // A full mailbox is overwritten at random, so that each sample has the same chance to stay. Always keeping the first
   // one would favour the beginnings of tasks.
+  // The generator is a linear congruential one, because the handler must not call library functions that lock.
   box.random = box.random * 6364136223846793005U + 1442695040888963407U;
   auto state = box.state.load();
   const bool stays = state == Mailbox::kEmpty || (state == Mailbox::kFull && (box.random >> 33) % samples < added);
@@ -129,6 +134,7 @@ bool has_safe_timers() {
 
 // Returns the CPU clock of a thread, like pthread_getcpuclockid(), which needs a pthread_t.
 clockid_t cpu_clock_of(pid_t thread) {
+  // Linux encodes such a clock as the inverted id of the thread, followed by three bits for the kind of clock.
   constexpr unsigned kRunTimeOfThread = 6;
   return static_cast<clockid_t>(~static_cast<unsigned>(thread) << 3 | kRunTimeOfThread);
 }
@@ -159,6 +165,7 @@ bool read_wait(pid_t thread, StackCopy& to) {
          std::sscanf(&text[last_two], "%" SCNx64 "%" SCNx64, &to.registers[StackCopy::kStackPointer], &to.pc) == 2;
 }
 
+// Returns whether the thread's signal mask has the signal. It also returns true if the mask cannot be read.
 bool blocks_signal(pid_t thread, int signal) {
   const std::string status = thread_file(thread, "status");
   const std::size_t at = status.find("SigBlk:");
@@ -214,10 +221,12 @@ std::string Sampler::find_threads() {
 }
 
 std::string Sampler::add(pid_t id) {
+  // A known thread without a timer gets another try, because it may have unblocked the signal.
   if (const auto known = threads_.find(id); known != threads_.end())
     return known->second.timer ? "" : start_timer(id, known->second);
   const std::uintptr_t anchor = anchor_of(id);
   if (anchor == 0 || thread_file(id, "comm").starts_with(kProfileThread)) return "";
+  // Give the thread a free mailbox. Its state is set last, so that the handler sees only a complete one.
   std::size_t index = 0;
   while (index < mailboxes.size() && mailboxes[index].state != Mailbox::kClosed) ++index;
   if (index == mailboxes.size()) return "it has more than " + std::to_string(kMostSampledThreads) + " threads";
@@ -247,6 +256,7 @@ std::string Sampler::start_timer(pid_t id, Thread& thread) const {
   event._sigev_un._tid = id;
   timer_t timer{};
   if (timer_create(cpu_clock_of(id), &event, &timer) != 0)
+    // EINVAL means that the thread has just ended, which is no problem.
     return errno == EINVAL ? "" : "it cannot create a timer for each thread. Check `ulimit -i`";
   thread.timer = timer;
   constexpr timespec kEach{0, std::chrono::nanoseconds(kSamplePeriod).count()};
@@ -268,6 +278,7 @@ void Sampler::take_waiting(const Wants& wants, const Take& take, std::uint64_t s
   for (const auto& [id, thread] : threads_) {
     const Mailbox& box = mailboxes[thread.mailbox];
     if (!wants(offsets_.read(memory_, box.anchor))) continue;
+    // The thread may wake up during the copy, which would make the copy inconsistent. Its CPU time reveals that.
     const auto before = cpu_time_of(id);
     if (!read_wait(id, *waiting_)) continue;
     copy_stack(box, *waiting_);

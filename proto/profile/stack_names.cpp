@@ -1,3 +1,5 @@
+// Turns the addresses in sampled stacks into short names of functions and lines of the user's code, so that a person
+// can read the profile. A *frame* is one call on a stack.
 #include "proto/profile/stack_names.hpp"
 
 #include <unistd.h>
@@ -15,6 +17,7 @@
 namespace penstock::proto_profile {
 namespace {
 
+// The limits for the length of one name, for the text of all stacks together, and for reading debug information.
 constexpr std::size_t kLongestFrame = 200;
 constexpr std::size_t kMostPartBytes = std::size_t{1} << 20;
 constexpr std::chrono::seconds kLineLookupTime{10};
@@ -60,6 +63,7 @@ std::string frame_name(const SourceLine& source, const detail::LoadedModule& mod
   if (source.line == 0 && is_library_name(name)) {
     if (const std::string lambda = lambda_in(whole); !lambda.empty()) name += " with " + lambda;
   }
+  // A semicolon separates the frames of a stack, so a name must not contain one.
   std::ranges::replace(name, ';', ',');
   return std::string(proto_text::beginning(name, kLongestFrame));
 }
@@ -145,6 +149,7 @@ Part with_names(const SampleCounts& counts, std::int64_t most_bytes) {
   std::size_t bytes = 0;
   for (const auto& [samples, stack] : by_samples) {
     auto named = namer.name(*stack);
+    // Stacks with the same names are added up. Once their text is too large, further ones count as kOtherStacks.
     if (!merged.contains(named) && (bytes += named.first.size()) > kMostPartBytes) named = {kOtherStacks, ""};
     merged[named] += samples;
   }
@@ -163,6 +168,7 @@ std::string brief_name(std::string_view name) {
   for (std::size_t i = 0; i < name.size(); ++i) {
     const char c = name[i];
     if (name.substr(i).starts_with(kOperator) && (i == 0 || name[i - 1] == ':' || name[i - 1] == ' ')) {
+      // Take the word and its symbol as a whole, as in "operator<<", "operator()" or the "operator " of a conversion.
       const std::string_view rest = name.substr(i + kOperator.size());
       const std::size_t symbol = rest.starts_with("()") ? 2 : std::min(rest.find_first_not_of("<>=-"), rest.size());
       const std::size_t size = kOperator.size() + (rest.starts_with(' ') ? 1 : symbol);
@@ -176,10 +182,12 @@ std::string brief_name(std::string_view name) {
     } else if (depth == 0 && name.substr(i).starts_with(" const")) {
       i += 5;
     } else if (depth == 0 && c == ' ') {
+      // A space before "[clone]", "&" or template arguments does not end a return type.
       if (i + 1 < name.size() && name[i + 1] != '[' && name[i + 1] != '&' && name[i + 1] != '<') brief.clear();
     } else if (depth == 0 && c == '@') {
       break;  // the version of a symbol
     } else if (depth == 0 && !(c == ':' && (brief.empty() || brief.ends_with("::")))) {
+      // The condition skips the "::" that would be doubled or come first after "(anonymous namespace)" was dropped.
       brief += c;
     }
   }

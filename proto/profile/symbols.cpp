@@ -1,3 +1,5 @@
+// Looks up the function, the file and the line of an address, so that a profile can show names instead of addresses.
+//
 // DWARF, the format of debug information, has a tree of entries (Dwarf_Die) for each compilation unit. lines_at() finds
 // the unit and the function that contain an address, and descends through the calls that were inlined there. libdw's
 // `bias` is the difference between a module's addresses and those in its debug information.
@@ -42,6 +44,7 @@ int find_debug_file(Dwfl_Module* module, void** data, const char* name, Dwarf_Ad
   const fs::path folder = fs::canonical(path, ignored).parent_path();
   for (const fs::path& each :
        {folder / link, folder / ".debug" / link, "/usr/lib/debug" / folder.relative_path() / link}) {
+    // Skip the program itself, and any file that cannot be read or has another build-id.
     if (fs::equivalent(each, path, ignored) || !Symbols::open(each, build_id_of(module))) continue;
     *found = strdup(each.c_str());
     return open_regular_file(each);
@@ -69,6 +72,8 @@ class DwarfSymbols final : public Symbols {
   }
 
   std::vector<SourceLine> lines_at(std::uint64_t address) override {
+    // The first line is the place of the instruction itself. Each inlined function then gives its name to the last line
+    // so far, and adds the line from which it was called. The symbol table names the outermost function.
     std::vector<SourceLine> lines(1);
     Dwarf_Addr bias = 0;
     if (Dwarf_Die* const unit = unit_at(address, bias)) {

@@ -1,3 +1,5 @@
+// Reads which task or node another thread runs, so that the profiler can assign its samples to a stream. All reads go
+// through /proc/self/mem, because that thread may end at any moment.
 #include "proto/profile/thread_work.hpp"
 
 #include <fcntl.h>
@@ -18,6 +20,7 @@ struct SampledNodeRun {
   static const void* meter_of(const proto_profile::OwnMemory& memory, std::uintptr_t run) {
     alignas(NodeRun) std::array<std::byte, sizeof(NodeRun)> copy{};
     if (run == 0 || memory.read(run, copy.data(), copy.size()) != copy.size()) return nullptr;
+    // `meter_` is a reference, so this gives the address of the node's meter, and not an address within the copy.
     return &reinterpret_cast<const NodeRun*>(copy.data())->meter_;
   }
 };
@@ -57,6 +60,7 @@ WorkOffsets WorkOffsets::of_this_thread() {
 ThreadWork WorkOffsets::read(const OwnMemory& memory, std::uintptr_t anchor) const {
   ThreadWork work;
   memory.read(anchor + task, &work.task, sizeof(work.task));
+  // A worker's thread is identified by its task. For any other thread, follow its pointer to the node that it runs.
   if (work.task.worker != nullptr) return work;
   std::uintptr_t run = 0;
   memory.read(anchor + node_run, &run, sizeof(run));

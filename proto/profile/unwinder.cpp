@@ -1,3 +1,6 @@
+// Finds the chain of calls in the copy of a thread's stack, for each sample of a profile. A *module* is the program or
+// a shared library.
+//
 // libdw walks a stack within a *session*, which must know each module that the stack passes through. When a walk meets
 // a new module, the unwinder begins a new session and repeats the walk.
 //
@@ -26,10 +29,12 @@
 namespace penstock::proto_profile {
 namespace {
 
+// A deeper stack loses its outermost calls.
 constexpr std::size_t kMostFrames = 256;
 constexpr std::size_t kMostRemembered = 100'000;  // addresses whose module is cached
 
 constexpr std::size_t kMostSearchedBytes = 16'384;  // the part of a stack that is searched for a frame pointer
+// The most frame pointers that are tried for one stack.
 constexpr int kMostGuesses = 8;
 constexpr std::uintptr_t kEntryBytes = 64;  // the assumed size of _start
 
@@ -56,6 +61,8 @@ class DwarfUnwinder final : public Unwinder {
     forget_unloaded_modules();
     copy_ = &copy;
     const Frame first = frame_at(copy.pc);
+    // First walk without a guess for the frame pointer. If that stops early in a waiting thread, try guesses. If the
+    // stack is still incomplete, a last frame without a module says so.
     if (unwind(0)) return frames_;
     std::vector<Frame> known = frames_.empty() ? std::vector{first} : frames_;
     if (copy.waits && known.back().module && search_frame_pointer(known)) return frames_;
@@ -88,6 +95,8 @@ class DwarfUnwinder final : public Unwinder {
     return true;
   }
 
+  // Gives libdw the registers at which the walk starts: all of them for a running thread, and for a waiting one only
+  // the stack pointer, the program counter and the guessed frame pointer.
   static bool set_registers(Dwfl_Thread* thread, void* same) {
     const StackCopy& copy = *self(same).copy_;
     const unsigned first = copy.waits ? StackCopy::kStackPointer : 0;
@@ -107,6 +116,7 @@ class DwarfUnwinder final : public Unwinder {
       if (session_ != nullptr) dw_.dwfl_getthread_frames(session_, getpid(), visit, this);
     } while (is_outdated_);
     const std::uintptr_t last = frames_.empty() ? 0 : address_of(frames_.back());
+    // The main thread begins in _start, the program's entry point. All other threads begin in the same call.
     return last == outermost_call_ || last - getauxval(AT_ENTRY) < kEntryBytes;
   }
 
@@ -114,11 +124,13 @@ class DwarfUnwinder final : public Unwinder {
   // pointer of a waiting thread. It points to the word before a return address, somewhere above the known frames.
   bool search_frame_pointer(const std::vector<Frame>& known) {
     const Dwarf_Addr lowest = copy_->registers[StackCopy::kStackPointer];
+    // `is_above` becomes true when the search has passed the return address of the last known frame.
     bool is_above = known.size() == 1;
     int guesses = 0;
     Dwarf_Word word = 0;
     for (Dwarf_Addr at = lowest; at < lowest + kMostSearchedBytes && read_word(nullptr, at, &word, this);
          at += sizeof(word)) {
+      // A word may be a return address if it points into a module, and follows a frame pointer that is aligned to 16.
       if (is_above && at % (2 * sizeof(word)) != 0 && frame_at(word - 1).module) {
         if (unwind(at - sizeof(word))) return true;
         if (++guesses == kMostGuesses) break;
@@ -163,6 +175,7 @@ class DwarfUnwinder final : public Unwinder {
         dw_.dwfl_report_module(session_, name.c_str(), base, base + reinterpret_cast<const Elf64_Ehdr*>(base)->e_shoff);
       } else if (const int file = Symbols::open(module->path, module->build_id) ? open_regular_file(module->path) : -1;
                  file >= 0) {
+        // Symbols::open() has only checked that the file is still the one that was loaded.
         const char* const path = module->path.c_str();
         if (dw_.dwfl_report_elf(session_, path, path, file, base, true) == nullptr) close(file);
       }

@@ -1,3 +1,6 @@
+// Finds the file and the line of a user's lambda, such as "main.cpp:12", so that reports can show which code a node
+// runs. With clang, it parses the name of the lambda's type. With g++, it remembers the place of the call that took the
+// lambda.
 #include "penstock/detail/calls/lambda_location.hpp"
 
 #include <cstddef>
@@ -33,6 +36,7 @@ std::string location_from_clang(std::string_view pretty) {
   const std::size_t start = pretty.find(kStart);
   if (start == std::string_view::npos) return "";
   const std::string_view rest = pretty.substr(start + kStart.size());
+  // The location ends at the first ')' that follows a colon and digits. Those digits are the column, which is dropped.
   for (std::size_t end = rest.find(')'); end != std::string_view::npos; end = rest.find(')', end + 1)) {
     const std::size_t colon = rest.find_last_not_of("0123456789", end - 1);
     if (colon < end - 1 && rest[colon] == ':') return without_folders(rest.substr(0, colon));

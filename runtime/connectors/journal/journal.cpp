@@ -1,3 +1,6 @@
+// Stores the messages of a durable source on the disk before they are confirmed, and emits them from there, so that a
+// crash loses none. The *backlog* is the messages that are stored but not emitted yet.
+//
 // A message takes this path. append() puts it into Run::queue. write_next() passes it to the thread that writes.
 // wrote() moves it to the backlog, and calls the receiver's callback, which confirms it. emit_all() emits it. After the
 // next snapshot, JournalFiles::release() may remove it from the disk.
@@ -80,6 +83,7 @@ void Journal::save(SavedState& saved) {
   }
   saved.after_commit([files = files_, position = position_] { files->release(position); });
   cut_bytes_ = emitted_bytes_;
+  // Once the snapshot is saved, its messages no longer count towards kMostBytes, so writes that wait can continue.
   saved.when_durable([this, bytes = emitted_bytes_] {
     saved_bytes_ = std::max(saved_bytes_, bytes);
     write_next();
@@ -128,6 +132,7 @@ asio::awaitable<void> Journal::emit_all(Run& run, Receiver& receiver, const Emit
       continue;
     }
     if (run.error) std::rethrow_exception(run.error);
+    // All stored messages are emitted, so drain() need not wait any longer. Sleep until a write or an error comes.
     run.flight.reset();
     receiver.caught_up();
     co_await run.changed();
@@ -184,12 +189,14 @@ void Journal::write_next() {
 void Journal::wrote(std::vector<std::string> messages, std::size_t entries, const std::exception_ptr& error) {
   Run& run = *run_;
   run.is_writing = false;
+  // Report only the first failure of a series, and its end.
   const bool was_failing = std::exchange(run.is_failing, error != nullptr);
   if (error && !was_failing) run.host.report(error);
   if (!error && was_failing) detail::log(LogLevel::kInfo, run.host.name, "the journal works again");
   if (error && after_failure_ == AfterFailure::kRetry && !run.is_finishing)
     return retry_later(std::move(messages), entries);
   if (!error) {
+    // The messages are safe, so they join the backlog. connected() tells the backoff that the failures are over.
     run.backoff.connected();
     for (std::string& message : messages) {
       written_bytes_ += weight_of(message);
@@ -197,6 +204,7 @@ void Journal::wrote(std::vector<std::string> messages, std::size_t entries, cons
     }
     if (!run.flight) run.flight.emplace(run.host.flight());
   }
+  // Tell the receiver the result. The entries leave the queue first, because their callbacks may call append().
   const auto end = run.queue.begin() + static_cast<std::ptrdiff_t>(entries);
   std::vector<Entry> over(std::make_move_iterator(run.queue.begin()), std::make_move_iterator(end));
   run.queue.erase(run.queue.begin(), end);

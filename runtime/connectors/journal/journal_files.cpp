@@ -1,3 +1,6 @@
+// Writes the messages of a durable source to files, and reads them back after a restart, so that a crash loses no
+// confirmed message. The messages are numbered, and each *segment* file holds consecutive ones.
+//
 // A segment file is a series of *records*. Each has the length of its message (4 bytes), a checksum (4 bytes), and the
 // message. The checksum also covers the journal's id and the message's number, so a record is valid only in its own
 // place.
@@ -35,6 +38,7 @@ constexpr std::size_t kReleasedAt = 32;
 constexpr std::size_t kEndAt = 40;
 constexpr std::size_t kHeadChecksumAt = 48;
 constexpr std::size_t kHeadBytes = 52;
+// The length and the checksum that precede each message in a segment.
 constexpr std::size_t kRecordHeadBytes = 8;
 // Only the owner may read the files, because a request can have a secret in its headers.
 constexpr mode_t kJournalMode = S_IRUSR | S_IWUSR;
@@ -122,6 +126,7 @@ std::deque<std::string> JournalFiles::read(std::uint64_t position) {
   segments_ = segments_in(path_);
   std::deque<std::string> messages;
   std::uint64_t found = 0;  // the number after the last intact message
+  // Collect the intact messages from `position` on. A segment that begins after a gap in the numbers ends the loop.
   for (std::size_t i = 0; i < segments_.size() && segments_[i] <= position + messages.size(); ++i) {
     // A failed write may have left records whose numbers the next file uses again.
     const std::uint64_t limit = i + 1 < segments_.size() ? segments_[i + 1] : std::numeric_limits<std::uint64_t>::max();
@@ -229,6 +234,7 @@ void JournalFiles::abandon_last_file() {
 }
 
 void JournalFiles::write_records(const std::string& records) {
+  // Begin a new segment. If a failed write has left a file with this number, it is emptied and used again.
   if (!last_file_ || last_bytes_ >= kSegmentBytes) {
     last_file_.emplace(folder_.value(), hexadecimal(head_.end), O_WRONLY | O_CREAT | O_TRUNC, kJournalMode);
     last_bytes_ = 0;
@@ -245,12 +251,14 @@ void JournalFiles::write_records(const std::string& records) {
 void JournalFiles::release(std::uint64_t position) noexcept {
   const detail::MutexLock lock(mutex_);
   try {
+    // The head goes to the disk first, so that a later run can tell released messages from lost ones.
     if (position != head_.released || !is_head_synced_) {
       head_.released = position;
       write_head();
       head_file_->sync();
       is_head_synced_ = true;
     }
+    // The oldest segment ends where the next one begins, or else at the end of the journal.
     while (!segments_.empty() && (segments_.size() > 1 ? segments_[1] : head_.end) <= position) {
       const std::filesystem::path file = path_ / hexadecimal(segments_.front());
       if (::unlinkat(folder_->descriptor(), file.filename().c_str(), 0) != 0 && errno != ENOENT)

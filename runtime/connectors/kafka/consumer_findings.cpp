@@ -24,6 +24,8 @@ void Consumer::take_from_finder() {
     membership_.listed(*found.sizes, reading_, context_.loop->now());
     follow_membership();
   }
+  // The finder has completed a round, and says when the next one should be over. Wake the reading coroutine, which may
+  // have stopped because of may_lack_a_partition().
   if (!found.next_look_ends) return;
   next_look_ends_ = *found.next_look_ends;
   messages_ready_->notify();
@@ -38,6 +40,7 @@ bool Consumer::may_lack_a_partition() const { return assigned_.is_wanted() && co
 // those that it has lost. Warns once if the group has another member.
 void Consumer::follow_membership() {
   for (const auto& [key, deadline] : membership_.expected()) assigned_.assign(key);
+  // During a rebalance, a partition that is missing may still come back.
   if (!membership_.is_settled()) return;
   assigned_.remove_unless(
       [this](const PartitionKey& key) { return reading_.contains(key) || membership_.expected().contains(key); });
@@ -61,6 +64,8 @@ void Consumer::take_from_inspector() {
     tell("another program with persist() commits offsets to the group " + setup_->options.group +
          ". Both read the same partitions, so each message is processed twice. " + kAdviceOnShards);
   }
+  // A source that keeps its own offsets has partitions that wait for a comparison before they start. The loop below
+  // handles the other comparisons, which are for partitions that are being read.
   if (context_.positions) start_compared(found.compared);
   for (const Comparison& done : found.compared) {
     if (done.is_before_start) continue;
@@ -96,6 +101,7 @@ void Consumer::compare_next_messages() {
 // the new topic it has emitted, so it cannot read exactly the others.
 void Consumer::stop_in_replaced_topic(const PartitionKey& key) {
   if (failure_) return;
+  // `context_.positions` is null if the group keeps the offsets. keep_only({}) forgets all fingerprints.
   if (!context_.positions) fingerprints_.keep_only({});  // otherwise the next start() would fail again
   const char* const next = context_.positions
                                ? "The next start reads it from its beginning, and so may repeat some messages"

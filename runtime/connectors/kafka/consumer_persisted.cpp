@@ -27,6 +27,7 @@ void Consumer::assign_found(const PartitionFinder::Findings& found) {
   if (found.reloads_table) {
     fingerprints_.keep_only({});
     context_.table_state->current_at = kIsReloading;
+    // This makes look_up() drop the rows of earlier runs once the source has caught up.
     detail::announce_whole_table(*context_.node);
   }
   std::vector<Commit> starts;
@@ -40,6 +41,7 @@ void Consumer::assign_found(const PartitionFinder::Findings& found) {
     inspector_->compare(fingerprints_.before_start(key));
   }
   start_reading(starts);
+  // If the finder has said whether all partitions have their starts, the watermark stops or continues to wait for more.
   if (found.is_complete) *found.is_complete ? assigned_.assignment_done() : assigned_.await_assignment();
   for (const std::string& text : found.notices) tell(text);
   if (found.sizes) {
@@ -53,6 +55,7 @@ void Consumer::assign_found(const PartitionFinder::Findings& found) {
     }
   }
   for (const PartitionFinder::Problem& problem : found.problems) {
+    // take() returns true for an error that belongs to an outage of the brokers, which is reported separately.
     if (!brokers_->take(problem.error, problem.text.c_str())) report_error(problem.error, problem.text);
   }
 }
@@ -70,6 +73,7 @@ void Consumer::start_compared(const std::vector<Comparison>& compared) {
     const std::string text =
         name_of(done.partition) +
         " no longer has the messages that the source has read, so its topic was probably created again";
+    // This value means that auto_offset_reset is "error".
     if (setup_->reset_offset() == RD_KAFKA_OFFSET_INVALID) {
       return fail(std::make_exception_ptr(
           error(text + ". To read it from its beginning, set auto_offset_reset to \"earliest\"")));

@@ -17,11 +17,13 @@ namespace penstock::kafka {
 // have missed deletions (table_use.hpp). It runs between two messages, so the messages that count as read have been
 // emitted.
 void Consumer::look_at_table() {
+  // A message has failed before it reached the table, so look_up() would give wrong results from now on.
   if (context_.table_state->lacks_a_row) {
     throw Unavailable(std::string(setup_->call) +
                       ": stopping, because a message could not be delivered to the table of '" +
                       context_.table.look_up + "'. Call start() or restart the program to read it again");
   }
+  // The flag is set when the answer may have changed, for example at the end of a partition or of a batch.
   if (!std::exchange(is_table_due_, false)) return;
   if (is_loading_table_) {
     if (!context_.partitions->have_read_backlog()) return;
@@ -29,6 +31,8 @@ void Consumer::look_at_table() {
     context_.node->set_is_behind(false);
     if (context_.table_state->current_at == kIsReloading) return;  // until look_up() has dropped the old rows
   }
+  // A table that has just been loaded for the first time has no time yet. Later, only a source that has read up to the
+  // confirmed ends renews the time.
   if (context_.table_state->current_at == 0 || assigned_.is_current())
     context_.table_state->current_at = detail::nanos_of(std::chrono::system_clock::now());
 }

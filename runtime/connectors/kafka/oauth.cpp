@@ -1,3 +1,5 @@
+// Supplies the tokens with which Kafka clients log in through SASL/OAUTHBEARER. librdkafka calls back whenever a client
+// needs a token, and this file forwards that call to the user's function oauth_token.
 #include "runtime/connectors/kafka/oauth.hpp"
 
 #include <strings.h>
@@ -19,6 +21,7 @@ namespace penstock::kafka {
 namespace {
 
 constexpr const char* kTokenInterceptor = "penstock-oauth";  // the name of our hooks in librdkafka
+// A call of the user's function that takes longer than this causes a warning.
 constexpr std::chrono::seconds kSlowTokenCall{5};
 
 // The user's function for tokens, and the name of the call that got it, which begins messages.
@@ -88,11 +91,13 @@ void refresh_token(rd_kafka_t* client, const char* /*config*/, void* /*opaque*/)
 // librdkafka calls this when it destroys a client. The thread that calls refresh_token() has ended by then.
 rd_kafka_resp_err_t forget_supply(rd_kafka_t* client, void* /*opaque*/) {
   detail::UniqueLock lock(token_supplies().mutex);
+  // `ended` keeps the user's function until the lock is released, because its destructor may run the user's code.
   const auto ended = token_supplies().all.extract(client);
   lock.unlock();
   return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
+// librdkafka calls this when it creates a client. It arranges the call of forget_supply() at the client's end.
 rd_kafka_resp_err_t on_new_oauth_client(rd_kafka_t* client, const rd_kafka_conf_t* /*conf*/, void* /*opaque*/,
                                         char* /*text*/, size_t /*size*/) {
   return rd_kafka_interceptor_add_on_destroy(client, kTokenInterceptor, &forget_supply, nullptr);
@@ -104,6 +109,7 @@ void check_token_source(const char* call, const rd_kafka_conf_t* conf, const Kaf
   const bool uses_oauth =
       setting_is(conf, "sasl.mechanisms", "OAUTHBEARER") &&
       (setting_is(conf, "security.protocol", "sasl_plaintext") || setting_is(conf, "security.protocol", "sasl_ssl"));
+  // With these settings, librdkafka makes or fetches the tokens itself.
   const bool has_own_tokens = setting_is(conf, "enable.sasl.oauthbearer.unsecure.jwt", "true") ||
                               setting_is(conf, "sasl.oauthbearer.method", "oidc");
   if (uses_oauth && !has_own_tokens && !source) {

@@ -1,3 +1,5 @@
+// Destroys a Kafka consumer only when librdkafka's thread for the *coordinator*, the broker that manages the group, is
+// idle. Otherwise a race in librdkafka can abort the program. Hooks in librdkafka follow the state of that thread.
 #include "runtime/connectors/kafka/teardown.hpp"
 
 #include <chrono>
@@ -10,6 +12,7 @@
 namespace penstock::kafka {
 namespace {
 
+// The name of our hooks in librdkafka, and then the longest wait for the coordinator's thread.
 constexpr const char* kTeardownInterceptor = "penstock-teardown";
 constexpr auto kSettleTimeout = std::chrono::seconds{1};
 
@@ -38,6 +41,7 @@ class BusyCoordinators {
   std::set<const rd_kafka_t*> clients_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
+// on_broker_state() sets this, so that on_thread_exit() can recognise the coordinator's thread.
 thread_local bool is_thread_of_coordinator = false;
 
 // librdkafka calls this when the state of a broker changes. The coordinator's thread enters the state DOWN before it

@@ -1,3 +1,5 @@
+// Receives the messages of from_mqtt() with the option `durable`. It writes them to a journal on the disk before it
+// acknowledges them to the broker, so that a crash loses none.
 #include "runtime/connectors/mqtt/durable_subscriber.hpp"
 
 #include <exception>
@@ -17,6 +19,7 @@ namespace {
 struct DurableSession {
   Subscription subscription;
   Settings settings;
+  // Reading pauses when a batch has this many messages, or this many bytes of payload.
   std::size_t max_waiting;
   std::size_t max_waiting_bytes;
 };
@@ -81,6 +84,8 @@ class Batches final : public Events, public std::enable_shared_from_this<Batches
     bytes_ = 0;
     journal_.append(std::exchange(batch_, {}), [this](const std::exception_ptr& error) { stored(error); });
   }
+  // Acknowledges the stored messages, and continues to read. If further messages have arrived meanwhile, it stores them
+  // first, because the acknowledgement would cover them too.
   void stored(const std::exception_ptr& error) {
     is_storing_ = false;
     if (error) return close();            // the source stops, and the broker keeps the messages
@@ -134,6 +139,7 @@ Source<MqttMessage> make_durable_subscriber(std::vector<std::string> filters, co
                                                                        settings_of("from_mqtt()", options),
                                                                        options.max_waiting,
                                                                        options.max_waiting_bytes});
+  // The connection then acknowledges messages only when Batches calls acknowledge().
   session->settings.holds_acknowledgements = true;
   return connectors::make_durable_source<MqttMessage>(
       "from_mqtt", options.loop, connectors::Journal::AfterFailure::kRetry,

@@ -1,3 +1,5 @@
+// Makes libmosquitto use Penstock's certificates and rules for TLS, and finds out why a handshake fails. libmosquitto
+// has no interface for that, so this file uses a callback of OpenSSL.
 #include "runtime/connectors/mqtt/wire.hpp"
 
 #include <mosquitto.h>
@@ -68,6 +70,8 @@ int Wire::run(absl::FunctionRef<int()> call) {
   running_wire = nullptr;
   // libmosquitto 2.0.11 reports success if the socket fails during the handshake.
   if (failure_ != 0) return errno = failure_, MOSQ_ERR_ERRNO;
+  // These codes do not say why TLS has failed. The caller treats that as a lost connection, and problem() has the
+  // cause.
   const bool is_vague = error == MOSQ_ERR_TLS || (error == MOSQ_ERR_ERRNO && errno == EPROTO);
   return is_vague ? MOSQ_ERR_CONN_LOST : error;
 }
@@ -79,10 +83,13 @@ void Wire::on_event(const SSL* ssl, int where, int value) {
   if (self == nullptr) return;
   const int saved = errno;
   if (where == SSL_CB_HANDSHAKE_START && SSL_get_info_callback(ssl) == nullptr) {
+    // The connection gets a callback of its own, because adopt() replaces the blank context, which had supplied it. The
+    // condition above also uses that callback to do this only once.
     SSL* const own = const_cast<SSL*>(ssl);
     SSL_set_info_callback(own, &Wire::on_event);
     if (!self->tls_->adopt(own)) self->failure_ = ENOMEM;
   } else if (where == SSL_CB_READ_ALERT && value >> 8 == SSL3_AL_FATAL) {
+    // The broker has sent a fatal alert. `value` has the level in its high byte, and the reason in its low byte.
     self->problem_ = connectors::explain_alert(self->tls_->settings(), value & 0xFF);
   } else if (where == SSL_CB_CONNECT_EXIT && value <= 0 && SSL_is_init_finished(ssl) == 0) {
     self->note_exit(ssl, value);

@@ -1,3 +1,4 @@
+// Checks the token in a client's HTTP header Authorization, so that a source accepts only clients that know the secret.
 #include "runtime/connectors/net/bearer_token.hpp"
 
 #include <openssl/crypto.h>

@@ -1,3 +1,6 @@
+// Reads and writes a TCP connection with or without TLS, so that the connectors for TCP, HTTP and WebSocket need not
+// tell the two apart.
+//
 // Without TLS, reads and writes go directly to the socket. With TLS, receive() passes the socket's bytes to the
 // TlsSession, and read_now() takes the decrypted ones. In the other direction, the session encrypts into output_, which
 // send_output() passes to the socket. Reading can produce output too, so each read is followed by flush().
@@ -18,6 +21,7 @@ namespace {
 namespace errors = boost::asio::error;
 using boost::system::error_code;
 
+// With TLS, one write encrypts at most this many bytes.
 constexpr std::size_t kBytesPerWrite = 64 * 1024;
 // This limits the unsent output, because reading with TLS can produce answers, which a peer may never read.
 constexpr std::size_t kMaxOutputBytes = 4 * kBytesPerWrite;
@@ -36,8 +40,11 @@ boost::asio::awaitable<void> Channel::shake_hands() {
   socket_.non_blocking(true);
   if (!tls_) co_return;
   session_.emplace(tls_);
+  // Each pass continues the handshake, sends its output, and waits for the peer's next bytes. into() stores the error
+  // of a wait instead of throwing it.
   while (!established_) {
     established_ = session_->shake_hands();
+    // end_writing() was called during the handshake, and can take effect only now.
     if (established_ && ending_) end_session();
     flush();
     if (established_) break;
@@ -64,6 +71,7 @@ void Channel::explain_handshake(error_code error) {
 
 boost::asio::awaitable<void> Channel::wait_until_accepted() {
   if (!session_ || !session_->may_be_refused()) co_return;
+  // After kRefusalTimeout, the timer ends the wait below. Its weak pointer has expired if this coroutine has returned.
   const auto overdue = std::make_shared<bool>(false);
   timer_.expires_after(kRefusalTimeout);
   timer_.async_wait([self = shared_from_this(), waiting = std::weak_ptr(overdue)](error_code error) {
@@ -74,6 +82,7 @@ boost::asio::awaitable<void> Channel::wait_until_accepted() {
   });
   error_code error;
   for (;;) {
+    // The data does not matter. Reading only makes the session process the server's ticket or its refusal.
     char byte = 0;
     read_now(boost::asio::buffer(&byte, 1), error);
     if (error != errors::would_block || !session_->may_be_refused() || *overdue) break;
@@ -167,6 +176,7 @@ void Channel::write(const Pieces& pieces, Done done) {
     return;
   }
   const std::size_t all = boost::asio::buffer_size(pieces);
+  // After a failed write, flush_then() sends nothing, and only reports the stored error.
   if (write_error_) return flush_then(all, std::move(done));
   if (!tls_) {
     return socket_.async_write_some(
@@ -209,6 +219,7 @@ bool Channel::send_output() {
     write_error_ = error;
   }
   output_.clear();
+  // After end_writing(), the alert that ends the TLS session has now left, so the socket's sending side can close.
   if (ending_ && established_) {
     error_code ignored;
     socket_.shutdown(tcp::socket::shutdown_send, ignored);
@@ -218,6 +229,7 @@ bool Channel::send_output() {
 
 // Sends the encrypted output in the background.
 void Channel::flush() {
+  // Nothing more is needed if all output has left, or if an earlier call is already waiting for the socket.
   if (send_output() || std::exchange(flushing_, true)) return;
   flush_then(0, [this](error_code, std::size_t) { flushing_ = false; });
 }

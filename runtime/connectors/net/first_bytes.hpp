@@ -28,6 +28,7 @@ inline bool is_client_hello(std::string_view bytes) {
   const auto length_at = [bytes](std::size_t at) {
     return static_cast<unsigned char>(bytes[at]) * 256 + static_cast<unsigned char>(bytes[at + 1]);
   };
+  // The record must hold exactly one message of type 1, ClientHello: its head of 4 bytes, and then the version 3.x.
   return bytes[5] == 1 && bytes[6] == 0 && length_at(3) == length_at(7) + 4 && bytes[9] == 3;
 }
 

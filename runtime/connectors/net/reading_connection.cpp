@@ -1,3 +1,5 @@
+// Passes the data of one client of from_tcp() or from_websocket() to the source, and pauses reading while the stream is
+// too slow. A *piece* is the result of one read, and a *letter* is a batch of elements in the source's mailbox.
 #include "runtime/connectors/net/reading_connection.hpp"
 
 #include <utility>
@@ -9,6 +11,7 @@ namespace penstock::net {
 namespace {
 
 // With the defaults of Linux, the buffers of sender and receiver hold up to 10 MiB.
+// So after stop(), a connection reads at most this much, which covers all data that was already in flight.
 constexpr std::size_t kMaxBytesAfterStop = std::size_t{16} << 20;
 constexpr std::size_t kBytesPerPiece = 32;  // added to each piece, so that empty messages count too
 
@@ -25,6 +28,7 @@ boost::asio::awaitable<void> ReadingConnection::serve() {
     co_await read();
   } catch (const boost::system::system_error&) {  // the connection has ended
   }
+  // Deliver the pieces that are left, and wait until the source has taken the last letter.
   reading_ = false;
   post_next();
   while (posted_ && !closed_) co_await changed();
@@ -95,6 +99,7 @@ void ReadingConnection::post_next() {
     letter.delivered = [self = shared_from_this(), bytes](detail::Flight, const std::exception_ptr& failure) {
       self->bytes_ -= bytes;
       self->posted_ = false;
+      // If the elements have failed because of an outage, close without confirming them, so that the peer resends them.
       if (self->peer_resends() && is_outage(failure)) return self->close();
       self->post_next();
       self->wake_.cancel();

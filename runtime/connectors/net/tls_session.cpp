@@ -1,3 +1,5 @@
+// Encrypts and decrypts one TLS connection with OpenSSL. It works on buffers in memory (BIOs), so that the caller keeps
+// control of the socket.
 #include "runtime/connectors/net/tls_session.hpp"
 
 #include <openssl/err.h>
@@ -35,6 +37,7 @@ void TlsSession::on_message(int sent, int /*version*/, int type, const void* byt
 bool TlsSession::may_be_refused() const { return being_checked_ && SSL_version(ssl_.get()) >= TLS1_3_VERSION; }
 
 std::string TlsSession::distrust(SSL_CTX* current) {
+  // The last result still holds if the authorities are the same, and no certificate has expired since.
   if (current == verifier_.get() && std::time(nullptr) < trusted_until_) return "";
   const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
                                                                               X509_STORE_CTX_free);
@@ -42,11 +45,14 @@ std::string TlsSession::distrust(SSL_CTX* current) {
                                     SSL_get_peer_cert_chain(ssl_.get())) != 1) {
     return "";  // there is no memory now, and the next call tries again
   }
+  // Verify the client's chain with the same rules as a new handshake would.
   X509_STORE_CTX_set_default(check.get(), "ssl_client");
   X509_VERIFY_PARAM_set1(X509_STORE_CTX_get0_param(check.get()), SSL_CTX_get0_param(current));
   const bool is_valid = X509_verify_cert(check.get()) == 1;
   ERR_clear_error();
   if (!is_valid) return connectors::explain_certificate(context_->settings(), X509_STORE_CTX_get_error(check.get()));
+  // Remember the success until the first certificate of the chain expires. The reference keeps a later context from
+  // getting the same address.
   SSL_CTX_up_ref(current);
   verifier_.reset(current);
   trusted_until_ = std::numeric_limits<std::time_t>::max();

@@ -1,3 +1,6 @@
+// Asks PostgreSQL's catalog about the table that stores the rows of to_postgres(). The sink needs the answers for its
+// warnings, and to decide whether a refused row is at fault or must wait until the table is repaired. A *field* is a
+// member of the user's struct together with its column.
 #include "runtime/connectors/postgres/base_table.hpp"
 
 #include <algorithm>
@@ -10,6 +13,7 @@ namespace {
 
 // This query gets the facts for describe(). The queries here take lists of columns as JSON. No column counts as
 // required if the table has a trigger, because that may fill it in.
+// $1 is the table, $2 has the columns that the sink fills, and `tree` is the table with its partitions.
 constexpr const char* kBaseQuery = R"(
   WITH tree AS (SELECT * FROM pg_class WHERE oid IN (SELECT $1::regclass UNION SELECT relid FROM pg_partition_tree($1::regclass)))
   SELECT $1::regclass::oid, (
@@ -23,6 +27,7 @@ constexpr const char* kBaseQuery = R"(
 
 // This query finds the table behind a view in the plan of an INSERT, which has an expression for each column of that
 // table.
+// $1 is that plan. Each row of the result has a column, its table, and the number of the field that fills it, if any.
 constexpr const char* kViewQuery = R"(
   SELECT attname, attrelid::regclass, substring(expression FROM 'given\.field_(\d+)')
   FROM (SELECT $1::json -> 0 -> 'Plan' AS plan WHERE json_array_length($1::json) = 1) AS one,
@@ -43,6 +48,8 @@ constexpr const char* kNullKeyQuery = R"(
 
 // This query is true if no value of a row reaches the columns of a violated constraint: directly, as a generated value,
 // or through a trigger.
+// $1 is the table, and $2 has the columns that the sink fills. $3 to $6 are the schema, the table, the column and the
+// constraint that the error names. `tgtype & 3 = 3` selects the triggers that run before each row.
 constexpr const char* kConstraintQuery = R"(
   SELECT bool_and(NOT $2::jsonb ? attname AND attgenerated = '' AND NOT EXISTS (
     SELECT FROM pg_trigger t JOIN pg_proc p ON p.oid = tgfoid
@@ -97,6 +104,7 @@ bool precedes_partitions(Connection& connection, const BaseTable& table, const S
   const std::optional<std::string> value = value_of(static_cast<std::size_t>(column - table.columns.begin()));
   if (!value) return true;
   const std::string type(cell_of(key, 0, 1));
+  // `bounds` is empty unless each partition has a single lower bound. Without bounds, the row is not blamed.
   const std::string bounds(cell_of(key, 0, 2));
   return !bounds.empty() && is_true(connection, "SELECT $1::" + type + " < least(" + bounds + ")", *value);
 }
@@ -127,6 +135,7 @@ BaseTable BaseTable::behind_view(Connection& connection, const std::string& view
   const std::vector<std::string> with_value = first_column_of(found);
   if (with_value.empty()) return describe(connection, view, filled);
   BaseTable base = describe(connection, std::string(cell_of(found, 0, 1)), with_value);
+  // Map each field to its column in the base table. A field that reaches none keeps an empty name.
   base.columns.assign(filled.size(), "");
   for (int i = 0; i < PQntuples(found.get()); ++i) {
     const auto field = number_of<std::size_t>(found, i, 2);

@@ -1,3 +1,5 @@
+// Looks up the type of a column in PostgreSQL's catalog, and sorts it into a *family* of types that are converted
+// alike. It also describes the items of an array and the attributes of a composite type.
 #include "runtime/connectors/postgres/column_type.hpp"
 
 #include <array>
@@ -62,6 +64,7 @@ ColumnType::Family family_of(std::string_view output, char category) {
 }  // namespace
 
 ColumnType describe_type(Connection& connection, Oid type, int modifier) {
+  // These name the columns of the query below, in their order.
   enum Fact : std::uint8_t { kSqlName, kOutput, kCategory, kSize, kDelimiter, kBase, kBaseModifier, kItem, kRelation };
   const std::string id = std::to_string(type);
   const Result facts = connection.ask(
@@ -69,6 +72,7 @@ ColumnType describe_type(Connection& connection, Oid type, int modifier) {
       "typelem, typrelid FROM pg_catalog.pg_type t JOIN pg_catalog.pg_proc p ON p.oid = typoutput WHERE t.oid = $1",
       std::array{id.c_str(), std::to_string(modifier).c_str()});
   if (PQntuples(facts.get()) == 0) throw Unavailable(connection.message("the type of a column has just been dropped"));
+  // Only a domain has a base type, and its values are converted like those of that type.
   if (const Oid base = number_of<Oid>(facts, 0, kBase); base != 0)
     return describe_type(connection, base, number_of<int>(facts, 0, kBaseModifier));
   ColumnType described;

@@ -1,3 +1,5 @@
+// Remembers the offsets and checksums of a few messages that from_kafka() has read, and chooses which of them to fetch
+// again. A different message at the same offset shows that the topic was deleted and created again.
 #include "runtime/connectors/kafka/inspection/fingerprints.hpp"
 
 #include <algorithm>
@@ -85,6 +87,7 @@ std::vector<Comparison> Fingerprints::next_comparisons(const std::set<PartitionK
 // difference counts only the second time, because such a reset may be under way.
 bool Fingerprints::is_replaced(const Comparison& done) {
   const auto found = all_.find(done.partition);
+  // The result is outdated if the partition was forgotten, or has got another reference, since the request.
   if (found == all_.end() || found->second.reference != done.messages.front()) return false;
   Known& known = found->second;
   const bool differs = done.result == Comparison::Result::kDifferent;
@@ -94,6 +97,7 @@ bool Fingerprints::is_replaced(const Comparison& done) {
 }
 
 void Fingerprints::saves(SavedState& saved) {
+  // There is nothing to do if persist() only asks what the node saves, or loads an older state without fingerprints.
   if (detail::is_describing(saved) || !saved.has_more()) return;
   const auto transfer_one = [&saved](PartitionKey partition, Known& known) {
     saved.text(partition.first);
@@ -110,6 +114,7 @@ void Fingerprints::saves(SavedState& saved) {
     Known known;
     const PartitionKey partition = transfer_one({}, known);
     if (partition.second < 0 || known.reference.offset < 0 || known.last.offset < 0) detail::restore_of(saved).reject();
+    // After the number of shards has changed, the partition may belong to another shard.
     if (!has_moved_away(saved, partition.second)) all_[partition] = known;
   }
 }

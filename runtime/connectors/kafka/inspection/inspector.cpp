@@ -1,3 +1,5 @@
+// Asks the brokers in the background what fetching does not tell a from_kafka() source: where its partitions end,
+// whether a topic was created again, whether another program reads it too, and how far the source is behind.
 #include "runtime/connectors/kafka/inspection/inspector.hpp"
 
 #include <algorithm>
@@ -11,8 +13,10 @@
 namespace penstock::kafka {
 namespace {
 
+// The timeout of one request to the brokers.
 constexpr Duration kInspectionTimeout = std::chrono::seconds{3};
 constexpr Duration kLifeOfEnds = std::chrono::milliseconds{1500};  // how long a reported end counts as current
+// The longest time for which the end of a partition is withheld after an outage: see look_at_ends().
 constexpr Duration kLongestGrace = std::chrono::seconds{10};
 // A poll of the MessageComparer cannot be interrupted, so stop() can take this much longer.
 constexpr Duration kComparerPatience = std::chrono::milliseconds{20};
@@ -66,12 +70,14 @@ void Inspector::run() {
       requests.swap(requests_);
       if (is_due) partitions = partitions_;
     }
+    // Start the new comparisons, and pass on one that has finished.
     for (Comparison& request : requests) comparer.begin(std::move(request));
     if (auto done = comparer.poll(comparer.is_busy() ? kComparerPatience : Duration::zero())) {
       const detail::MutexLock lock(mutex_);
       findings_.compared.push_back(std::move(*done));
       wake_->notify();
     }
+    // The rest is the round, which runs only once in each interval.
     if (!is_due) continue;
     if (!partitions.empty() && copies_.are_watched() && !has_seen_copy_) look_at_commits(partitions);
     if (!partitions.empty() && has_event_time_ && !thread_.is_stopping()) look_at_ends(partitions);
@@ -93,6 +99,7 @@ void Inspector::look_at_ends(const std::set<PartitionKey>& partitions) {
   Ends ends{ask_for_bounds(client_.get(), partitions, RD_KAFKA_OFFSET_END, kInspectionTimeout), {}};
   const TimePoint now = std::chrono::steady_clock::now();
   ends.valid_until = now + kLifeOfEnds;
+  // A partition's outage begins with the first request that gets no end, and is over with the first that gets one.
   std::erase_if(unknown_since_, [&](const auto& entry) { return !partitions.contains(entry.first); });
   for (const PartitionKey& partition : partitions) {
     if (!ends.offsets.contains(partition)) {
@@ -101,6 +108,7 @@ void Inspector::look_at_ends(const std::set<PartitionKey>& partitions) {
       trusted_from_[partition] = now + std::min(now - outage.mapped(), longest_grace_);
     }
   }
+  // Withhold the ends that are not trusted yet.
   std::erase_if(trusted_from_, [now](const auto& entry) { return entry.second <= now; });
   for (const auto& [partition, time] : trusted_from_) ends.offsets.erase(partition);
   const detail::MutexLock lock(mutex_);

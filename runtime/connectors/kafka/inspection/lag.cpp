@@ -1,3 +1,5 @@
+// Measures how many messages a from_kafka() source has yet to read, for the dashboard. It asks the brokers where each
+// partition ends, and subtracts the consumer's position.
 #include "runtime/connectors/kafka/inspection/lag.hpp"
 
 #include <algorithm>
@@ -10,6 +12,7 @@
 namespace penstock::kafka {
 namespace {
 
+// The shortest time between two measurements.
 constexpr Duration kLagPeriod = std::chrono::milliseconds{900};
 constexpr Duration kLagTimeout = std::chrono::seconds{1};  // of a request
 
@@ -62,6 +65,7 @@ void Lag::measure(rd_kafka_t* consumer, rd_kafka_t* lookups, const std::set<Part
     if (led != partitions && !is_stopping()) ends = bounds_of(lookups, led, RD_KAFKA_OFFSET_END);
   }
   if (is_stopping()) return;
+  // Find the consumer's position in each partition. The messages that it has fetched but holds back count as lag too.
   const PartitionList list = list_of(partitions, RD_KAFKA_OFFSET_INVALID);
   if (rd_kafka_position(consumer, list.get()) != RD_KAFKA_RESP_ERR_NO_ERROR) return;
   Offsets positions = known_offsets_in(list);
@@ -76,6 +80,7 @@ void Lag::measure(rd_kafka_t* consumer, rd_kafka_t* lookups, const std::set<Part
   const detail::MutexLock lock(mutex_);
   std::erase_if(messages_, [&](const auto& each) { return !partitions.contains(each.first); });
   for (const auto& [partition, end] : ends) {
+    // Without its first offset, the partition keeps its last figure.
     if (behind.contains(partition) && !beginnings.contains(partition)) continue;
     messages_[partition] = std::max<std::int64_t>(end - std::max(positions[partition], beginnings[partition]), 0);
   }

@@ -1,3 +1,4 @@
+// Runs blocking requests to Kafka's brokers on a thread of their own, which other threads can wake or stop.
 #include "runtime/connectors/kafka/inspection/lookup_thread.hpp"
 
 #include <utility>

@@ -1,3 +1,5 @@
+// Asks Kafka's brokers for the partitions, settings and offsets of topics, and creates the separate client through
+// which a source asks. These functions hide the lists, queues and events that librdkafka needs for each request.
 #include "runtime/connectors/kafka/inspection/lookups.hpp"
 
 #include <algorithm>
@@ -13,6 +15,7 @@ namespace penstock::kafka {
 
 SharedClient make_lookup_client(const ConsumerSetup& setup) {
   ConsumerSetup own = setup;
+  // If a wanted message is gone, this client must report that, instead of moving to another offset.
   own.options.auto_offset_reset = "error";
   Conf conf = own.configure();
   // This client reads single messages, and only from leaders, because a follower may lack the last one.

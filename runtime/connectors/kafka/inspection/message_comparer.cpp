@@ -1,3 +1,6 @@
+// Fetches single messages again and compares them with those that a from_kafka() source has read, to find out whether
+// their topic was deleted and created again.
+//
 // To fetch one message, the comparer assigns its partition to the client at that offset, takes the first answer, and
 // removes the partition again. The answer is a message, the end of the partition, or an error. The error
 // AUTO_OFFSET_RESET means that the offset is outside of the partition.
@@ -32,12 +35,15 @@ std::optional<Comparison> MessageComparer::poll(Duration patience) {
   const auto open_of = [this](const rd_kafka_message_t& message) {
     return message.rkt == nullptr ? open_.end() : open_.find({rd_kafka_topic_name(message.rkt), message.partition});
   };
+  // Discard the answers that belong to no open comparison.
   while (answer && open_of(*answer) == open_.end()) answer.reset(rd_kafka_consumer_poll(client_, 0));
   if (!answer) return std::nullopt;
   const auto found = open_of(*answer);
   Open& open = found->second;
   stop_fetching(found->first);
   const auto result = judge(open, *answer);
+  // The comparison stays open in two cases. Without a result, the same message is fetched again. If the message matched
+  // and the comparison has a further one, that one is fetched.
   if (!result || (result == Comparison::Result::kNoDifference && ++open.next < open.comparison.messages.size())) {
     fetch(open);
     return std::nullopt;

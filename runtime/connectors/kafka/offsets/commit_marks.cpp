@@ -1,3 +1,5 @@
+// Writes a label, the *mark*, into the offsets that a snapshot commits to Kafka, and reads the marks of other commits.
+// They reveal a second program that reads the same partitions, so that each message is processed twice.
 #include "runtime/connectors/kafka/offsets/commit_marks.hpp"
 
 #include <random>
@@ -46,6 +48,7 @@ bool OtherCopies::is_proof(const PartitionKey& partition, std::string_view mark)
   Marks& seen = seen_.try_emplace(partition, Marks{std::string(mark)}).first->second;
   if (mark.empty() || mark == seen.first || mark.starts_with(own_run_)) return false;
   const std::string before = std::exchange(seen.last_foreign, std::string(mark));
+  // The text up to the last space of a mark identifies its run.
   return !lease_ || (before != mark && before.starts_with(mark.substr(0, mark.rfind(' ') + 1)));
 }
 

@@ -1,3 +1,5 @@
+// Commits the offsets of each snapshot to Kafka's consumer group, so that Kafka's tools can show the source's progress.
+// The source does not depend on these commits, so a failed one is only reported.
 #include "runtime/connectors/kafka/offsets/group_commits.hpp"
 
 #include <chrono>
@@ -37,6 +39,8 @@ void GroupCommits::send_last(const std::vector<Commit>& offsets, Duration patien
   disconnect();
 }
 
+// Sends one commit, and first creates the client if there is none. The commit then counts as in flight, unless
+// librdkafka refuses it at once.
 void GroupCommits::begin(const std::vector<Commit>& offsets) {
   if (client_ == nullptr) {
     try {
@@ -53,6 +57,7 @@ void GroupCommits::begin(const std::vector<Commit>& offsets) {
   refused != RD_KAFKA_RESP_ERR_NO_ERROR ? note(refused) : static_cast<void>(++in_flight_);
 }
 
+// Collects the answers to the commits in flight, for up to `patience`. A commit has failed if any partition has.
 void GroupCommits::take_answers(Duration patience) {
   const auto deadline = std::chrono::steady_clock::now() + patience;
   while (in_flight_ > 0) {
@@ -69,6 +74,7 @@ void GroupCommits::take_answers(Duration patience) {
   }
 }
 
+// Records the result of a commit. An error goes to take_problem() only if it is new and no lost connection.
 void GroupCommits::note(Problem outcome) {
   const bool is_new = std::exchange(outcome_, outcome) != outcome;
   if (is_new && outcome != RD_KAFKA_RESP_ERR_NO_ERROR && !is_of_the_connection(outcome)) problem_ = outcome;

@@ -1,3 +1,6 @@
+// Finds out that a from_kafka() source has missed messages because its next offset no longer exists, and explains why.
+// librdkafka then moves to another offset, which is called a *reset*, and says so only in its log. So this file parses
+// that log.
 #include "runtime/connectors/kafka/offsets/offset_resets.hpp"
 
 #include <syslog.h>
@@ -49,6 +52,7 @@ void OffsetResets::watch(const Conf& conf, const Settings& users, bool goes_to_e
   goes_to_end_ = goes_to_end;
   const auto level = static_cast<int>(number_of(conf, "log_level"));
   if (wants_log(users)) printed_level_ = users.contains("debug") ? LOG_DEBUG : level;
+  // Resets are logged as warnings, so librdkafka must produce those even if the user does not want them printed.
   if (level < LOG_WARNING) rd_kafka_conf_set(conf.get(), "log_level", std::to_string(LOG_WARNING).c_str(), nullptr, 0);
   rd_kafka_conf_set_opaque(conf.get(), this);
   rd_kafka_conf_set_log_cb(conf.get(), &OffsetResets::on_log);
@@ -82,6 +86,8 @@ std::vector<std::string> OffsetResets::take_notices(rd_kafka_t* client) {
     const int timeout_ms = milliseconds_until(deadline, std::chrono::steady_clock::now());
     std::int64_t first = 0;
     std::int64_t end = 0;
+    // The partition's first offset tells the cause. If the wanted offset is before it, messages were deleted. Otherwise
+    // the partition has become shorter. Without an answer, the notice quotes the line of the log.
     if (!reset || timeout_ms == 0 ||
         rd_kafka_query_watermark_offsets(client, reset->topic.c_str(), reset->partition, &first, &end, timeout_ms)) {
       text = "messages may have been deleted before the group read them: " + text;
@@ -101,6 +107,7 @@ bool OffsetResets::has_jumped_to(const PartitionKey& partition, std::int64_t off
   const detail::MutexLock lock(mutex_);
   const auto found = jumps_.find(partition);
   if (found == jumps_.end() || offset < found->second || (offset == found->second && is_end)) return false;
+  // A message at the missing offset itself shows that nothing was skipped. Either way, the question is settled.
   const bool has_jumped = offset > found->second;
   jumps_.erase(found);
   has_jumps_ = !jumps_.empty();

@@ -44,6 +44,7 @@ class OffsetResets {
   void forget(const PartitionKey& partition);
 
  private:
+  // The most lines about resets that wait for take_notices(). Further ones are dropped.
   static constexpr std::size_t kMostLines = 4096;
 
   static void on_log(const rd_kafka_t* client, int level, const char* facility, const char* line);

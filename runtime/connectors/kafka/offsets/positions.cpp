@@ -1,3 +1,5 @@
+// Saves and loads the next offset of each partition of a from_kafka() source, so that a restart continues exactly where
+// the snapshot was taken. After each snapshot, it also commits these offsets to the consumer group.
 #include "runtime/connectors/kafka/offsets/positions.hpp"
 
 #include <algorithm>
@@ -49,6 +51,7 @@ void Positions::saves(SavedState& saved) {
   saved.count(offsets.size());
   if (detail::is_describing(saved)) return refuse_patterns(saved);
   for (Commit& next : offsets) transfer(saved, next);
+  // The number of shards must not change with this snapshot, because the new shards would find no offsets in it.
   if (offsets.empty()) detail::delay_reshard(saved, "has not found its partitions");
   detail::snapshot_of(saved).set_position(summary_of(offsets));
   if (commits_) commit_after(saved, std::move(offsets));
@@ -72,6 +75,7 @@ void Positions::load(SavedState& saved) {
     // After the number of shards has changed, a shard loads the states of several former shards (is_merging()), and
     // keeps only the partitions that it reads now.
     if (has_moved_away(saved, next.partition)) continue;
+    // event_time() uses these names to find out which partitions the new shard reads.
     if (detail::is_merging(saved))
       detail::restore_of(saved).own_partitions().insert(name_of({next.topic, next.partition}));
     partitions_.insert_or_assign({next.topic, next.partition}, PartitionPosition(next.offset));
@@ -101,6 +105,7 @@ void Positions::commit_after(SavedState& saved, std::vector<Commit> offsets) con
   const bool has_stopped = node.life()->closed() || !node.as_source()->is_running();
   const Duration patience = brokers_are_away_ ? Duration::zero() : Duration(setup_->options.close_timeout);
   saved.after_commit([commits = commits_, offsets = std::move(offsets), has_stopped, patience, lease = lease_] {
+    // A standby may have taken over from this copy of the program. The commits are then its job.
     if (lease && !lease->is_held()) return;
     has_stopped ? commits->send_last(offsets, patience) : commits->send(offsets);
   });

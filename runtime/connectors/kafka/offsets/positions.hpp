@@ -34,6 +34,7 @@ class PartitionPosition {
     ++held_;
     read_ = offset + 1;
   }
+  // After the last held message, the position moves to `read_`, which reached_end() may have moved further.
   void emitted(std::int64_t offset) { next_ = --held_ == 0 ? read_ : offset + 1; }
   // Moves to the end of the partition, which may be beyond the last message because of transaction markers or deleted
   // messages.
@@ -92,6 +93,7 @@ class Positions {
   std::shared_ptr<GroupCommits> commits_;  // null until the source has read a partition
   detail::NodeBase* node_ = nullptr;
   std::shared_ptr<detail::Lease> lease_;
+  // A partition has got its first offset since the last save_new_starts().
   bool has_new_starts_ = false;
   bool brokers_are_away_ = false;
 };

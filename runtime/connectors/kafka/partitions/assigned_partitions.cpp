@@ -1,3 +1,5 @@
+// Tracks how far a from_kafka() source has read each of its partitions, so that the watermark waits only for those that
+// may still have messages. It can also say why a partition gives none.
 #include "runtime/connectors/kafka/partitions/assigned_partitions.hpp"
 
 #include <algorithm>
@@ -18,6 +20,7 @@ AssignedPartitions::~AssignedPartitions() {
 void AssignedPartitions::await_assignment() {
   if (!list_ || placeholder_ != 0) return;
   placeholder_ = list_->add("not assigned yet");
+  // The missing partitions may have old messages, so other sources must not run ahead of them in event time.
   list_->pace_of(placeholder_)->has_backlog = true;
 }
 
@@ -33,6 +36,7 @@ void AssignedPartitions::assign(const PartitionKey& key) {
   publish(partition);
 }
 
+// Forgetting the end that was reached makes the partition count as not caught up.
 void AssignedPartitions::revoke(const PartitionKey& key) { note_end(key, kUnknown); }
 
 void AssignedPartitions::remove_unless(const std::function<bool(const PartitionKey&)>& stays) {
@@ -97,6 +101,7 @@ std::optional<AssignedPartitions::Holdup> AssignedPartitions::holdup_in(const Pa
   if (partition.is_caught_up) return Holdup{name_of(key), kSilence, partition.pace->elements};
   const auto next = static_cast<std::uint64_t>(partition.next);
   if (partition.confirmed == kUnknown) return Holdup{name_of(key), kLeader, next};
+  // The consumer sees an end before the one that the leader reports. An open transaction hides the rest from it.
   if (partition.reached != kUnknown && !partition.is_held) return Holdup{name_of(key), kTransaction, next};
   return std::nullopt;
 }
@@ -127,6 +132,7 @@ void AssignedPartitions::publish(Assigned& partition) {
       !partition.is_held && partition.confirmed != kUnknown && partition.reached >= partition.confirmed;
   if (std::exchange(partition.is_caught_up, is_caught_up) != is_caught_up)
     list_->set_caught_up(partition.id, is_caught_up);
+  // The backlog is the messages before the first end that the leader has confirmed.
   const bool has_read_backlog = !partition.is_held && partition.first_end != kUnknown &&
                                 (is_caught_up || std::max(partition.next, partition.reached) >= partition.first_end);
   if (has_read_backlog && !std::exchange(partition.has_read_backlog, true)) list_->end_backlog(partition.id);

@@ -1,3 +1,5 @@
+// Writes the notice that explains why a watermark or a table has waited long for a Kafka partition, and limits how
+// often such notices appear.
 #include "runtime/connectors/kafka/partitions/long_waits.hpp"
 
 #include <chrono>
@@ -23,6 +25,7 @@ const char* words_for(AssignedPartitions::Holdup::Cause cause) {
 }  // namespace
 
 std::vector<std::string> LongWaits::look(const Waits& waits, TimePoint now) {
+  // Forget the waits that are over. A wait whose partition, cause or progress has changed counts as a new one.
   std::erase_if(known_, [&](const auto& entry) {
     return !waits.contains(entry.first) || waits.at(entry.first) != entry.second.holdup;
   });
@@ -31,6 +34,7 @@ std::vector<std::string> LongWaits::look(const Waits& waits, TimePoint now) {
   for (const auto& [subject, holdup] : waits) {
     Known& known = known_.try_emplace(subject, Known{holdup, now}).first->second;
     const Duration waited = now - known.since;
+    // `until_log` is the time after which Penstock logs any long wait. It is 10 s by default.
     if (known.is_told || waited < detail::patience.until_log.load() || quiet_until_.contains({subject, holdup.cause}))
       continue;
     known.is_told = true;

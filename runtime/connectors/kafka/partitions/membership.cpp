@@ -1,3 +1,5 @@
+// Compares the partitions that exist with those that the consumer group has assigned to this source. A partition that
+// the source does not get shows that the group has another member.
 #include "runtime/connectors/kafka/partitions/membership.hpp"
 
 #include <algorithm>
@@ -24,6 +26,7 @@ void Membership::listed(const std::map<std::string, std::int32_t>& sizes, const 
   bool lacks_one = false;
   for (const auto& [topic, size] : sizes) {
     const auto before = known_before.find(topic);
+    // The group is assumed to know all partitions of a topic that is listed for the first time.
     std::int32_t& known = known_[topic] = before != known_before.end() ? std::min(before->second, size) : size;
     for (std::int32_t number = size - 1; number >= 0; --number) {
       const PartitionKey partition{topic, number};
@@ -36,6 +39,7 @@ void Membership::listed(const std::map<std::string, std::int32_t>& sizes, const 
     }
   }
   if (is_settled_) is_shared_ = lacks_one;
+  // A new partition may go to the other member, so the watermark must not wait for it.
   if (is_shared_) expected_.clear();
 }
 

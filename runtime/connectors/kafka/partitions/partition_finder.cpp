@@ -1,3 +1,7 @@
+// Finds the partitions of a from_kafka() source on a background thread, so that the source soon notices added ones. If
+// the source does not join its consumer group, the thread also finds each partition's *start*, its first offset to
+// read.
+//
 // The thread works in *rounds*. Each lists the topics, and *publishes* its results, which adds them to the Findings
 // that take() returns.
 //
@@ -22,6 +26,7 @@
 namespace penstock::kafka {
 namespace {
 
+// The timeout of a request to the brokers, and then the time that a round is expected to take if they answer.
 constexpr Duration kLookupTimeout = std::chrono::seconds{10};
 constexpr Duration kUsualLookup = std::chrono::milliseconds{300};
 
@@ -85,10 +90,12 @@ PartitionFinder::Findings PartitionFinder::take() {
   return std::exchange(findings_, {});
 }
 
+// Repeats the rounds until stop(). A round that fails is repeated after a short pause, which doubles up to `interval_`.
 void PartitionFinder::run() {
   for (Duration retry_pause = first_pause_;;) {
     const auto failed = list_topics();
     if (thread_.is_stopping()) return;
+    // The rest of the round depends on whether the consumer is a member of its group. It is skipped during an outage.
     const bool must_retry = is_temporary(failed) || !(is_member_ ? report_sizes() : find_starts());
     // The consumer takes no messages while the next round is overdue (next_look_ends). After a failed lookup, the next
     // one therefore gets its whole timeout. Otherwise a consumer that still reaches the brokers would wait for each
@@ -129,6 +136,8 @@ bool PartitionFinder::report_sizes() {
   for (auto& [name, topic] : topics_) {
     if (is_temporary(topic.size.error)) return false;
     (*news.sizes)[name] = topic.size.partitions;
+    // `told` begins at the first size that is seen. It also follows a topic that has shrunk, so that later growth
+    // shows.
     topic.told = std::min(topic.told.value_or(topic.size.partitions), topic.size.partitions);
     has_grown = has_grown || topic.size.partitions > *topic.told;
   }
@@ -155,9 +164,13 @@ bool PartitionFinder::find_starts() {
       sizes[name] = topic.size.partitions;
       topic.was_empty = topic.was_empty || own == 0;
     }
+    // `own` counts the partitions that this shard must read. If some have no start yet, look_at() finds those starts.
     const bool has_grown = topic.started.size() < own;
     const auto error = has_grown ? look_at(name, topic) : topic.size.error;
     must_retry = must_retry || error != RD_KAFKA_RESP_ERR_NO_ERROR;
+    // `is_complete` stays true only if nothing needs to wait for further partitions. A table waits for a topic that has
+    // not started, whatever the error. The watermark waits only if the error may end by itself. Any other error is
+    // reported once.
     if (task_.table.exists() && error != RD_KAFKA_RESP_ERR_NO_ERROR && topic.started.empty()) is_complete = false;
     if (may_come_back(topic, error) || is_temporary(error)) {
       is_complete = is_complete && !has_grown && !topic.started.empty();
@@ -194,6 +207,7 @@ void PartitionFinder::check_age_of_table() {
   if (offsets.empty()) return;
   const ExpiredTombstones expired = find_expired_tombstones(lookups_.get(), offsets, time);
   if (expired.topic.empty()) return;
+  // The table may also have rows from topics that the source no longer reads. Reading again would lose these rows.
   const bool has_other_topics = task_.saved && task_.saved->size() > offsets.size();
   const bool reloads = task_.table.can_reload && expired.topics_have_all_rows && !has_other_topics;
   if (reloads) {
@@ -220,10 +234,13 @@ rd_kafka_resp_err_t PartitionFinder::look_at(const std::string& name, Topic& top
   // "latest" would skip the first messages of a partition that was added during this run.
   const bool reads_all = reset_ == RD_KAFKA_OFFSET_END && (!topic.started.empty() || topic.was_empty);
   const bool is_new_topic = topic.offsets.empty() && !topic.was_empty && !task_.table.reads_all;
+  // With "latest", all shards must begin a new topic at the same moment (common_start.hpp).
   if (is_new_topic && reset_ == RD_KAFKA_OFFSET_END && task_.shard.count > 1) {
     const CommonStart start{name, size.partitions, task_.start_of_shards};
     if (const auto failed = commit_common_start(client_, start, kLookupTimeout, known.notices)) return failed;
   }
+  // Sort this shard's partitions into `known` and `added`. Without `task_.saved`, the group keeps the offsets, so each
+  // partition gets a logical offset and counts as known.
   for (const std::int32_t number : partitions_of(task_.shard, size.partitions)) {
     if (!task_.saved) topic.offsets[number] = reads_all ? RD_KAFKA_OFFSET_BEGINNING : RD_KAFKA_OFFSET_STORED;
     if (const auto saved = topic.offsets.find(number); saved == topic.offsets.end()) {
@@ -232,6 +249,7 @@ rd_kafka_resp_err_t PartitionFinder::look_at(const std::string& name, Topic& top
       known.starts.push_back({name, number, saved->second});
     }
   }
+  // The known partitions start at once. The others follow when the brokers have told their offsets.
   if (!added.starts.empty()) known.is_complete = false;
   publish(known);
   if (added.starts.empty()) return RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -274,6 +292,8 @@ rd_kafka_resp_err_t PartitionFinder::find_offsets(Findings& added, bool is_new_t
 rd_kafka_resp_err_t PartitionFinder::take_commits(Findings& added) {
   const PartitionList list = list_of(added.starts);
   if (const auto failed = rd_kafka_committed(client_, list.get(), timeout_in_ms(kLookupTimeout))) return failed;
+  // These two select the notices below: a commit was ignored, or a commit makes the source skip earlier messages. The
+  // common start of the shards counts as neither.
   bool starts_again = false;
   bool continues = false;
   for (Commit& start : added.starts) {
@@ -298,6 +318,7 @@ rd_kafka_resp_err_t PartitionFinder::take_commits(Findings& added) {
   return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
+// Adds the news to the findings for take(), and wakes the consumer. Lists grow, and single values are replaced.
 void PartitionFinder::publish(const Findings& news) {
   const auto append = [](auto& all, const auto& more) { all.insert(all.end(), more.begin(), more.end()); };
   const detail::MutexLock lock(mutex_);

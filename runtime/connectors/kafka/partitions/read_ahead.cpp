@@ -1,3 +1,6 @@
+// Holds back the messages of Kafka partitions that are ahead of the others in event time, so that windows and joins
+// need not store them. Each partition has a queue, its *lane*. Its *turn* is the number of messages that it may emit
+// now.
 #include "runtime/connectors/kafka/partitions/read_ahead.hpp"
 
 #include <algorithm>
@@ -46,6 +49,7 @@ std::optional<Fetched> ReadAhead::pass(Fetched fetched) {
   const auto found = is_used_ ? lanes_.find(fetched.key()) : lanes_.end();
   if (found == lanes_.end()) return fetched;
   Lane& lane = found->second;
+  // A message may pass only if it overtakes none. The end of a partition needs no turn.
   if (lane.held.empty() && (lane.turn > 0 || fetched.is_end)) {
     count_emitted(lane, fetched);
     return fetched;
@@ -69,6 +73,7 @@ std::optional<Fetched> ReadAhead::release(bool looks_again) {
   lane.held.pop_front();
   --size_;
   lane.bytes -= memory_of(fetched);
+  // Fetching resumes only when half of the share is free, so that the partition is not paused again at once.
   if (lane.bytes <= share_of_bytes() / 2 && std::exchange(lane.is_paused, false)) pause_(fetched.key(), false);
   count_emitted(lane, fetched);
   if (lane.held.empty() || lane.turn == 0) ready_.pop_back();
@@ -82,6 +87,7 @@ bool ReadAhead::holds(const PartitionKey& partition) const {
 
 void ReadAhead::give_turns() {
   until_look_ = detail::Alignment::kTurn;
+  // The partitions of other sources may be waiting for the progress that this source has made.
   if (std::exchange(has_emitted_, false)) alignment_.wake_sources();
   if (!ready_.empty()) return;  // no partition gets a second turn before the others have used theirs
   alignment_.look(loop_.now(), detail::nanos_of(loop_.wall_time()), size_ > 0);
@@ -91,12 +97,15 @@ void ReadAhead::give_turns() {
   }
 }
 
+// Counts a message against the lane's turn. After the end of a turn or of the partition, the next release() gives out
+// turns again.
 void ReadAhead::count_emitted(Lane& lane, const Fetched& fetched) {
   has_emitted_ = true;
   if (fetched.is_end || --lane.turn == 0) until_look_ = 0;
 }
 
 std::size_t ReadAhead::share_of_bytes() const {
+  // Even if there are few partitions, each gets at most this fraction of the memory.
   constexpr std::size_t kFewestShares = 16;
   return most_bytes_ / std::max(lanes_.size(), kFewestShares);
 }

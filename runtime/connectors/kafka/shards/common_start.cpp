@@ -1,3 +1,5 @@
+// Commits a starting offset for each partition of a topic, so that all shards begin at the same moment if
+// auto_offset_reset is "latest". Otherwise a shard that starts later would skip more messages than the others.
 #include "runtime/connectors/kafka/shards/common_start.hpp"
 
 #include <chrono>
@@ -20,6 +22,7 @@ bool is_long_ago(std::int64_t time) {
          time < (std::chrono::system_clock::now() - kUsualStart).time_since_epoch() / std::chrono::milliseconds{1};
 }
 
+// Commits the offsets with the metadata kStartOfShards, and waits for the answer.
 rd_kafka_resp_err_t commit_starts(rd_kafka_t* client, const std::map<PartitionKey, std::int64_t>& starts,
                                   Duration timeout) {
   const PartitionList list(rd_kafka_topic_partition_list_new(static_cast<int>(starts.size())));
@@ -53,6 +56,8 @@ rd_kafka_resp_err_t commit_common_start(rd_kafka_t* client, const CommonStart& s
     are_added = are_added || metadata_of(commit) == kStartOfShards;
   }
   if (open.empty()) return RD_KAFKA_RESP_ERR_NO_ERROR;
+  // Choose the starts of the open partitions. So far, `starts` has their ends. Added partitions start at their
+  // beginning instead. If the first shard began long ago, the others start at their first message since then.
   if (are_added) starts = ask_for_bounds(client, open, RD_KAFKA_OFFSET_BEGINNING, timeout);
   std::erase_if(starts, [&](const auto& entry) { return !open.contains(entry.first); });
   if (starts.size() < open.size()) return RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE;
@@ -68,6 +73,7 @@ rd_kafka_resp_err_t commit_common_start(rd_kafka_t* client, const CommonStart& s
                       ". With \"latest\", the source starts at the first message whose timestamp is after the start of "
                       "the first shard");
   }
+  // The caller retries after a lost connection. Any other error would come again, so it only gives a notice.
   const auto failed = commit_starts(client, starts, timeout);
   if (failed == RD_KAFKA_RESP_ERR_NO_ERROR || is_of_the_connection(failed)) return failed;
   notices.push_back("cannot commit the start of the topic " + start.topic + " (" + text_of(failed) +

@@ -1,3 +1,5 @@
+// Decides which Kafka partitions a shard reads. It also warns if messages with the same key may reach different shards,
+// because each of these would then compute only a part of that key's result.
 #include "runtime/connectors/kafka/shards/share.hpp"
 
 #include <chrono>
@@ -37,6 +39,7 @@ bool has_moved_away(const SavedState& saved, std::int32_t partition) {
 }
 
 void Share::learn(SavedState& saved) {
+  // If the number of shards changes, the source loads the states of all former shards, and picks its own partitions.
   detail::offer_reshard_mode(saved, detail::ReshardMode::kMerged);
   shard_ = saved.shard(shard_);
   const detail::StateContext& context = detail::context_of(saved);
@@ -61,6 +64,7 @@ void Share::saves(SavedState& saved) {
 }
 
 std::string Share::check_key(const KafkaMessage& message) {
+  // The partition of a key does not matter if this source reads all partitions, or if an exchange() sorts the keys.
   if (is_whole() || is_exchanged_ || has_seen_moved_key_) return "";
   if (!message.key) {
     if (std::exchange(has_seen_no_key_, true)) return "";
@@ -83,6 +87,8 @@ std::string Share::check_key(const KafkaMessage& message) {
 std::string Share::check_size(const std::string& topic, std::int32_t partitions) {
   if (is_whole()) return "";
   const detail::MutexLock lock(sizes_->mutex);
+  // `last_sizes_` includes earlier runs, and so shows a change. `sizes_` has only this run, so each size is checked
+  // once.
   const std::int32_t before = std::exchange(last_sizes_[topic], partitions);
   if (std::exchange(sizes_->of_topic[topic], partitions) == partitions) return "";
   const std::size_t shards = shard_.count;

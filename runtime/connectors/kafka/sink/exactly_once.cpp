@@ -63,6 +63,7 @@ template <class T>
 Sink attach_outbox(const Stream<T>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup) {
   const KafkaSinkOptions& options = setup->options;
   const auto claim = std::make_shared<IdClaim>(IdClaim{setup, {}});
+  // The argument is an aliasing shared_ptr: it points to the setup, but owns the claim.
   auto transactions = kafka::make_transactions({claim, setup.get()});  // they keep the claim alive
   auto to = std::make_shared<kafka::ExactlyOnceSink<T>>(std::move(transactions), options.transactional_id,
                                                         setup->health_probe);

@@ -47,6 +47,8 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
     records.reserve(transaction.rows().size());
     for (const T& row : transaction.rows()) records.push_back(detail::payload_of(row));
     guarded([&] {
+      // A refused batch spoils the transaction. So each further attempt starts a new client, and passes true to say
+      // that it repeats the same records. A changed marker means that another program has committed meanwhile.
       Rejection rejection = kafka_->send(records, false);
       while (rejection.records.empty() && rejection.wants_smaller_batches) {
         if (start_anew() != marker_) throw Fenced("the marker has changed");

@@ -1,3 +1,5 @@
+// Passes the records of to_kafka() to librdkafka, and classifies the errors that they get, so that a sink can tell a
+// bad record from a problem of the topic or the brokers.
 #include "runtime/connectors/kafka/sink/records.hpp"
 
 #include <array>
@@ -26,6 +28,7 @@ Headers headers_of(const KafkaPayload& payload) {
 
 rd_kafka_resp_err_t hand_over(rd_kafka_t* client, const std::string& topic, const KafkaPayload& payload, void* opaque) {
   Headers headers = headers_of(payload);
+  // librdkafka takes a record as a list of tagged values. An absent key or value is left out, and so becomes null.
   std::array<rd_kafka_vu_t, 7> parts{};
   std::size_t count = 0;
   parts[count].vtype = RD_KAFKA_VTYPE_TOPIC;
@@ -61,6 +64,7 @@ rd_kafka_resp_err_t hand_over(rd_kafka_t* client, const std::string& topic, cons
 }
 
 std::size_t size_in_batch(const KafkaPayload& payload) {
+  // An estimate for the fields that Kafka adds to each record. Each header adds two lengths of about one byte each.
   constexpr std::size_t kLengthsAndOffsets = 8;
   std::size_t bytes = kLengthsAndOffsets + payload.key.value_or("").size() + payload.value.value_or("").size();
   if (payload.headers == nullptr) return bytes;

@@ -14,6 +14,7 @@ std::exception_ptr Refusals::error_for(rd_kafka_t* client, const detail::KafkaPa
   const bool lacks_key = !record.key && is_of_contents(error) && is_compacted(client);
   const std::string reason = text_of(error) + (lacks_key ? ". The topic is compacted, so each record needs a key" : "");
   const std::string text = "to_kafka(\"" + setup_.topic + "\"): " + reason;
+  // A stream of std::string has no keys, so all of its records would fail. They wait instead, as in an outage.
   if (lacks_key && !record.can_have_key)
     return std::make_exception_ptr(
         Unavailable(text + ". Write KafkaRecord instead of std::string, or change cleanup.policy"));

@@ -1,3 +1,5 @@
+// Finds out why the brokers do not store the records of to_kafka(), so that a notice can name the cause: a missing
+// topic, a partition without a leader, or too few replicas in sync.
 #include "runtime/connectors/kafka/sink/stall_reason.hpp"
 
 #include <algorithm>
@@ -29,6 +31,7 @@ std::string stall_reason(rd_kafka_t* client, const std::string& topic) {
   const TopicSize size = size_in(*metadata, topic);
   if (size.error != RD_KAFKA_RESP_ERR_NO_ERROR) return "The topic is not available: " + text_of(size.error);
   const std::span partitions(metadata->topics[0].partitions, static_cast<std::size_t>(size.partitions));
+  // Choose a partition without a leader, or else the one with the fewest replicas in sync (`isr_cnt`).
   const auto weakest = std::ranges::min_element(
       partitions, {}, [](const rd_kafka_metadata_partition_t& one) { return one.leader < 0 ? -1 : one.isr_cnt; });
   const std::string name = name_of({topic, weakest->id});

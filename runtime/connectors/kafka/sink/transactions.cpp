@@ -1,3 +1,6 @@
+// Writes the rows of a snapshot to Kafka in one transaction, for to_kafka() with the option exactly_once. The
+// transaction includes a marker, from which a restart learns whether the rows have arrived.
+//
 // A broker refuses a whole batch of records without saying which one is at fault. The records are then sent again in a
 // new transaction, in smaller batches, until a bad record fails alone. To end a batch at a certain record, which is
 // called a *border*, send() waits for the delivery reports of all earlier records.
@@ -61,6 +64,7 @@ class ClientTransactions final : public Transactions {
     repeat("cannot start transactions", [&](int ms) { return rd_kafka_init_transactions(client_, ms); });
   }
 
+  // Only a consumer can read the offsets of a group, so this makes a temporary one.
   std::string read_marker() override {
     const Connection connection{"to_kafka()", setup_->options.brokers, setup_->options.reconnect,
                                 setup_->options.oauth_token};
@@ -116,13 +120,18 @@ class ClientTransactions final : public Transactions {
 
  private:
   using Clock = std::chrono::steady_clock;
+  // The longest waits: for the answer to a request, for the next delivery report, and for librdkafka to release the
+  // records at a disconnect.
   static constexpr auto kAnswerPatience = std::chrono::seconds{10};
   static constexpr auto kReportPatience = std::chrono::seconds{40};  // librdkafka waits 30 s for a missing topic
   static constexpr auto kPurgePatience = std::chrono::seconds{5};
+  // How often a wait for delivery reports checks whether it was cancelled.
   static constexpr int kPollMs = 100;
+  // The timeouts of the single calls in repeat() double from the first value to the second.
   static constexpr int kFirstWaitMs = 1000;
   static constexpr int kLongestWaitMs = 4000;
   static constexpr long kLongestTimeoutMs = 900'000;  // the default of the brokers' transaction.max.timeout.ms
+  // split() divides a batch with a bad record into about this many parts.
   static constexpr std::size_t kPartsOfRefusedBatch = 16;
 
   // Holds the state of one call of send().
@@ -204,7 +213,9 @@ class ClientTransactions final : public Transactions {
       failed.push_back(static_cast<std::size_t>(record - sending.records.data()));
     }
     if (failed.empty()) return;
+    // Keep the first error, because later ones mostly follow from it. Only fencing and a wrong setup replace it.
     if (!sending.is_aborted() || is_of_fencing(error) || is_of_the_setup(error)) sending.error = error;
+    // If several records were refused together, the bad one is still unknown.
     if (failed.size() > 1 && (is_of_size(error) || is_of_contents(error))) return split(sending, failed, error);
     for (const std::size_t index : failed) {
       if (is_fault_of(sending.records[index], error)) refuse(sending, index, error);
@@ -231,6 +242,7 @@ class ClientTransactions final : public Transactions {
     sending.rejection.records[index] = refusals_.error_for(client_, sending.records[index], error);
   }
 
+  // Remembers the text of an error event for fail(). "All brokers are down" is skipped, because it names no cause.
   void note_reason(rd_kafka_event_t* event) {
     if (rd_kafka_event_type(event) == RD_KAFKA_EVENT_ERROR &&
         rd_kafka_event_error(event) != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN)

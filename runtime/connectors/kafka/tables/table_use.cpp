@@ -1,3 +1,5 @@
+// Examines how a from_kafka() source fills the table of a look_up(). It also checks whether a saved table is so old
+// that Kafka may have dropped *tombstones*, the messages that delete rows, before the source has read them.
 #include "runtime/connectors/kafka/tables/table_use.hpp"
 
 #include <algorithm>
@@ -14,6 +16,7 @@
 namespace penstock::kafka {
 
 TableUse table_use_of(detail::NodeBase& source, const ConsumerSetup& setup) {
+  // kOnlyStreams makes these searches of the graph ignore the edges that carry failed elements.
   if (!detail::output_of(source, detail::kOnlyStreams).fills_table) return {};
   TableUse use;
   const bool has_pattern = std::ranges::any_of(setup.topics, [](const auto& topic) { return topic.starts_with('^'); });
@@ -23,6 +26,7 @@ TableUse table_use_of(detail::NodeBase& source, const ConsumerSetup& setup) {
     // A node with this fact stores the table, and the look_up() follows it.
     if (!node->facts().replaces_rows) continue;
     const auto sources = detail::sources_of_table(*node->inlets().front());
+    // An obstacle is a node after which a row may depend on several messages, so reading again could give other rows.
     use.can_reload = use.can_reload && sources.size() == 1 && sources.front().obstacle.empty();
     for (const detail::NodePtr& next : detail::downstreams_of(*node)) use.look_up = next->name();
   }
@@ -31,6 +35,7 @@ TableUse table_use_of(detail::NodeBase& source, const ConsumerSetup& setup) {
 
 ExpiredTombstones find_expired_tombstones(rd_kafka_t* client, const std::vector<Commit>& offsets,
                                           detail::EventNanos time) {
+  // An earlier run was stopped while it read the table again. Reporting any topic as expired repeats that reading.
   if (time == kIsReloading) return {.topic = offsets.front().topic};
   constexpr int kAttempts = 3;
   constexpr Duration kTimeout = std::chrono::seconds{3};
@@ -54,6 +59,7 @@ ExpiredTombstones find_expired_tombstones(rd_kafka_t* client, const std::vector<
     settings.insert({{"cleanup.policy", "compact,delete"}, {"delete.retention.ms", "86400000"}});
     const std::string& policy = settings["cleanup.policy"];
     if (policy != "compact") expired.topics_have_all_rows = false;
+    // Only compaction drops tombstones, and only after delete.retention.ms.
     if (is_changed && policy != "delete" &&
         age_ms >= std::strtoll(settings["delete.retention.ms"].c_str(), nullptr, 10)) {
       expired.topic = topic;

@@ -31,6 +31,7 @@ inline std::string refusal_of_cbor(std::string_view bytes) {
   std::vector<std::uint64_t> missing{1};
   for (bool follows_tag = false; !missing.empty();) {
     if (bytes.empty()) return truncated;
+    // Read the head of the next item: its type, and its number, which may follow in `width` further bytes.
     const unsigned type = static_cast<unsigned char>(bytes.front()) >> 5U;
     std::uint64_t number = bytes.front() & 0x1F;
     if (number > 27 || (follows_tag && type != kBinary)) return "it has an unknown form";
@@ -39,8 +40,10 @@ inline std::string refusal_of_cbor(std::string_view bytes) {
     if (width > 0) number = 0;
     for (const unsigned char byte : bytes.substr(1, width)) number = number << 8U | byte;
     bytes.remove_prefix(1 + width);
+    // Count the item. A tag is no item itself, because it only gives the subtype of the binary value after it.
     follows_tag = type == kTag;
     if (!follows_tag) --missing.back();
+    // Skip the bytes of a string, or open a level for a container. Then close the levels that are complete.
     if (type >= kBinary && type <= kMap && number > bytes.size()) return truncated;
     if (type == kBinary || type == kText) bytes.remove_prefix(number);
     if (type == kArray || type == kMap) missing.push_back(type == kMap ? 2 * number : number);
@@ -68,6 +71,7 @@ struct NlohmannCodec {
     if (const std::string refusal = refusal_of_cbor(bytes); !refusal.empty())
       return in.fail("invalid JSON value: " + refusal);
     try {
+      // The two flags make the library refuse trailing bytes, and throw on errors. `store` keeps a binary's subtype.
       value = Json::from_cbor(bytes.begin(), bytes.end(), true, true, Json::cbor_tag_handler_t::store);
     } catch (const typename Json::exception& error) {
       return in.fail(std::string("invalid JSON value: ") + error.what());

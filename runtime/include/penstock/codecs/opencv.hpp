@@ -47,6 +47,7 @@ struct Codec<cv::Mat> {
     if (type != CV_MAT_TYPE(type) || sizes.size() > kMaxDimensions || std::ranges::any_of(sizes, is_negative)) {
       return in.fail("invalid type or size of a cv::Mat");
     }
+    // The size is computed as a double, so that the product of invalid sizes cannot wrap around.
     double bytes = sizes.empty() ? 0 : CV_ELEM_SIZE(type);
     for (const int size : sizes) bytes *= size;
     if (bytes > static_cast<double>(in.left())) return in.fail("a cv::Mat has fewer bytes than its size says");

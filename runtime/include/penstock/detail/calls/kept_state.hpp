@@ -15,6 +15,7 @@ namespace penstock::detail {
 
 // The type in which a node keeps a State.
 template <class State>
+// KeptAsCopy<State> is true if State has views, and can be made again from its owning copy.
 using KeptState = std::conditional_t<KeptAsCopy<State>, Owning<State>, State>;
 
 // Converts the user's start value to that type. It is a compiler error if views remain, as in a struct of the user.

@@ -24,12 +24,14 @@ template <class From, class To>
 bool convert_number(From from, To& to) {
   if constexpr (std::is_integral_v<From> && std::is_integral_v<To>) {
     to = static_cast<To>(from);
+    // The way back detects lost bits, and the comparison with zero detects a changed sign.
     return static_cast<From>(to) == from && (to > To()) == (from > From());
   } else {
     const long double exact = from;
     using Limits = std::numeric_limits<To>;
     if (std::is_integral_v<To> && !(exact >= Limits::lowest() && exact <= Limits::max())) return false;
     to = static_cast<To>(from);
+    // This is `to == exact`, except that it also accepts NaN.
     return !(to < exact) && !(to > exact);
   }
 }
@@ -158,6 +160,7 @@ class ReusedKey : public K {
 template <class K, class Key, class T>
 [[gnu::always_inline]] inline decltype(auto) key_as(const Key& key, const T& element, [[maybe_unused]] bool& is_exact) {
   using Given = std::remove_cvref_t<InvokeResult<const Key&, const T&>>;
+  // Such a key may own memory on the heap, which is worth reusing.
   constexpr bool kHasStrings = (OwnedString<K> || PairOrTuple<K> || kIs<K, std::optional>)&&  //
       !std::is_trivially_destructible_v<K>;
   if constexpr (std::is_same_v<Given, K>) {

@@ -185,12 +185,14 @@ concept HasReferenceMember = std::is_class_v<T> && std::is_aggregate_v<T> && !st
 // depth ends it in types that contain themselves. kIsStrict selects between HasViews and MayRefer, below.
 template <class T, bool kIsStrict, int kDepth>
 consteval bool finds_views() {
+  // Searches the template arguments of a type, such as A and B of std::pair<A, B>. The pointer only carries the type.
   constexpr auto kInParts = []<template <class...> class Whole, class... Part>(Whole<Part...>*) {
     return (finds_views<std::remove_cv_t<Part>, kIsStrict, kDepth - 1>() || ...);
   };
   if constexpr (std::is_reference_v<T>) {
     return true;
   } else if constexpr (!requires { sizeof(T); } || std::is_scalar_v<T> || OwnedString<T> || kDepth == 0) {
+    // The search ends here: at an incomplete type, a number, a pointer, a string, or the depth limit.
     return kIsStrict && CharPointer<T>;
   } else if constexpr (std::is_array_v<T>) {
     return finds_views<std::remove_cv_t<std::remove_extent_t<T>>, kIsStrict, kDepth - 1>();
@@ -201,6 +203,7 @@ consteval bool finds_views() {
   } else if constexpr (!IsOwning<T> || std::ranges::enable_view<T> || (kIsStrict && HasReferenceMember<T>)) {
     return true;
   } else if constexpr (PlainStruct<T>) {
+    // TiedFields<T> is a tuple of references to the struct's fields, from which the lambda deduces their types.
     return [kInParts]<class... Field>(std::tuple<Field&...>*) {
       return kInParts(static_cast<Types<Field...>*>(nullptr));
     }(static_cast<TiedFields<T>*>(nullptr));
