@@ -1,3 +1,6 @@
+// Runs one exchange() in one shard: it saves the exchange's mail with each snapshot, and holds the end of the stream
+// back until all shards have finished. It also warns if this shard waits long for another one.
+//
 // This file has the start of an Exchange, its snapshots, its waits and its end. sending.cpp and receiving.cpp have the
 // rest of the class.
 //
@@ -64,11 +67,13 @@ void Exchange::find_neighbours() {
   for (const NodePtr& each : node_.graph()->nodes()) {
     if (Exchange* const other = exchange_of(*each)) all_.push_back(other);
   }
+  // This search covers all nodes before the exchange, including those that fill tables of look_up().
   for (const NodePtr& each : nodes_before(node_, {.tables = true})) {
     if (upstreams_of(*each).empty()) heads_.push_back(each.get());
     if (auto throttle = throttle_of_root(*each)) throttles_.push_back(std::move(throttle));
   }
   std::ranges::sort(heads_, {}, [](const NodeBase* root) { return root->life()->id(); });
+  // This search stops at earlier exchanges, because they pause their own sources and advance their own clocks.
   for (const NodePtr& each : nodes_before(node_, {.tables = true}, is_exchange)) {
     if (auto throttle = throttle_of_root(*each)) own_throttles_.push_back(std::move(throttle));
     if (Exchange* const other = exchange_of(*each); other != nullptr && other != this)
@@ -96,6 +101,8 @@ void Exchange::saves(SavedState& saved) {
   saved.watermark(passed_);
   outgoing_.saves(saved);
   incoming_.saves(saved);
+  // The rest applies only to saving. It gives the snapshot the letters to commit, and the positions of the delivered
+  // ones.
   if (!saved.is_saving()) return;
 
   awaits_barrier_ = false;
@@ -105,6 +112,7 @@ void Exchange::saves(SavedState& saved) {
   snapshot.set_mail({channel_, {outgoing_.sent(), incoming_.taken()}, outgoing_.uncommitted()});
   snapshot.when_over([this, sent = outgoing_.sent(), is_first = snapshot.is_first()](SnapshotResult result) {
     if (result == SnapshotResult::kDurable) outgoing_.note_committed(sent);
+    // The first snapshot of the run starts the timer.
     is_first ? tick() : poll();
   });
 }
@@ -123,6 +131,7 @@ void Exchange::dismantle() {
 void Exchange::tick() {
   using std::chrono::milliseconds;
   if (!is_listening()) return;
+  // The exchange polls more often while its end, its paused input or a reshard waits for the other shards.
   const bool is_urgent = end_ || is_full_ || is_draining();
   const Duration pause =
       std::clamp<Duration>(snapshots().period() / 10, milliseconds{2}, milliseconds{is_urgent ? 50 : 250});
@@ -142,6 +151,7 @@ void Exchange::step() {
   if (has_ended_) return skip_empty_letters();
   limit_input();
   if (node_.life()->is_interrupted()) return end_.reset();  // the next run continues
+  // An error is ending the run, so the exchange delivers no more mail and waits for no other shard.
   if (snapshots().is_cut_short()) {
     if (has_input_ended_) pass_end();
     return;
@@ -153,7 +163,8 @@ void Exchange::step() {
     return fail(std::current_exception());
   }
   if (incoming_.wants_more() && !is_in_outage_) poll();
-  // Senders wait until a snapshot has deleted their mail.
+  // Senders wait until a snapshot has deleted their mail. After all senders have ended, a single byte is worth a
+  // snapshot.
   if (incoming_.unsaved() >= (incoming_.open_sender() ? limits_.until_snapshot : 1)) ask_for_snapshot();
   end_if_complete();
 }
@@ -166,6 +177,7 @@ void Exchange::step_soon() {
   }));
 }
 
+// Begins a snapshot soon, unless the exchange already waits for one that it has asked for.
 void Exchange::ask_for_snapshot() {
   if (!std::exchange(awaits_barrier_, true))
     node_.loop()->post(node_.while_alive([this] { snapshots().begin_snapshot(); }));
@@ -196,6 +208,8 @@ void Exchange::input_ends(Delivery& delivery) {
 }
 
 bool Exchange::is_complete() const {
+  // The four lines check in turn that nothing is pending here, that all mail to this shard is delivered, that all
+  // shards have taken the elements of this one, and that no absent shard may still start.
   if (!has_input_ended_ || awaits_barrier_ || is_delivering_ || incoming_.watermark() > passed_) return false;
   if (incoming_.open_sender() || incoming_.taken()[shard_] < outgoing_.sent()[shard_]) return false;
   if (outgoing_.slowest_reader()) return false;
@@ -207,6 +221,7 @@ bool Exchange::is_complete() const {
 void Exchange::end_if_complete() {
   if (!is_complete()) return;
   std::vector<Exchange*> ending = all_;
+  // Keep this exchange, and the running ones with the same sources. An exchange that feeds another one leaves alone.
   std::erase_if(ending, [this](const Exchange* other) {
     return other != this && (other->has_ended_ || feeds_exchange_ || other->feeds_exchange_ || other->heads_ != heads_);
   });
@@ -216,6 +231,7 @@ void Exchange::end_if_complete() {
   std::ranges::for_each(ending, &Exchange::pass_end);
 }
 
+// Passes the end downstream, with the delivery that input_ends() has held, or else with a new one.
 void Exchange::pass_end() {
   has_ended_ = true;
   awaited_shard_ = -1;
@@ -251,6 +267,7 @@ void Exchange::watch_wait() {
 
   const TimePoint now = node_.loop()->now();
   const std::uint64_t progress = wait ? peers_.sent[wait->shard] : 0;
+  // The time until a warning starts again if the reason has changed, or the awaited shard has sent more mail.
   if (wait != wait_ || progress != progress_of_wait_)
     next_warning_ = now + patience.until_log.load() + 2 * snapshots().period();
   wait_ = wait;

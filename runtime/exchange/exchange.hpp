@@ -150,11 +150,13 @@ class Exchange {
   std::list<IdleWatermark> clocks_;
   // Whether elements can come from emit(), which no throttle pauses.
   bool takes_emits_ = false;
+  // Whether this exchange is among the feeders_ of another one.
   bool feeds_exchange_ = false;
   bool aligns_senders_ = false;  // whether the mail of senders that are far ahead in event time waits
 
   OutgoingMail outgoing_;
   EventNanos folded_since_ = kUntimed;  // the watermark before all partial results that are not sent yet
+  // Whether the records that post() gets now are partial results.
   bool writes_partials_ = false;
   bool is_full_ = false;
   std::vector<Delivery> held_emits_;
@@ -171,9 +173,11 @@ class Exchange {
   bool is_polling_ = false;
   bool is_in_outage_ = false;
   bool is_pushing_ = false;  // a letter is being emitted, so the read position lacks some emitted elements
+  // Whether a delivery waits downstream. Unlike is_pushing_, this lasts beyond the call that has emitted it.
   bool is_delivering_ = false;
 
   bool is_step_posted_ = false;
+  // Whether the exchange has asked for a snapshot whose barrier has not come yet.
   bool awaits_barrier_ = false;
   // The end has stages. has_input_ended_ is set when the complete input of this shard has ended, and end_ then holds
   // that end back. has_ended_ is set when the end passes downstream, for any reason. has_left_ is set with it only if
@@ -184,9 +188,11 @@ class Exchange {
   std::optional<Delivery> end_;
   TimePoint awaits_absent_until_;
 
+  // The last result of find_wait(), and how far the awaited shard had sent its mail then.
   std::optional<Wait> wait_;
   std::uint64_t progress_of_wait_ = 0;
   TimePoint next_warning_;
+  // The next three members are the figures for report(). awaited_shard_ is -1 if the exchange waits for no shard.
   std::atomic<std::uint64_t> waiting_bytes_{0};
   std::atomic<std::uint64_t> unread_bytes_{0};
   std::atomic<int> awaited_shard_{-1};

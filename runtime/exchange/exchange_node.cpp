@@ -1,3 +1,5 @@
+// Implements the parts of the node of exchange() that do not depend on the type of its elements. With several shards,
+// the node is *active*, and forwards its calls to an Exchange, which sends and receives the elements.
 #include "penstock/detail/exchange/exchange_node.hpp"
 
 #include <algorithm>
@@ -54,6 +56,7 @@ std::shared_ptr<RoutedKeys> ExchangeNode::show_route() {
 }
 
 void ExchangeNode::pass_with_route(absl::FunctionRef<std::uint64_t()> hash, absl::FunctionRef<void()> pass) {
+  // A function downstream may emit into this node again, so the hash of the outer element is restored afterwards.
   const absl::Cleanup restore = [this, outer = std::exchange(routed_->hash, std::nullopt)] { routed_->hash = outer; };
   try {
     routed_->hash = hash();
@@ -76,6 +79,7 @@ void ExchangeNode::send_partials() { exchange_->send_partials(); }
 void ExchangeNode::hold(Delivery& delivery) { exchange_->hold(delivery); }
 
 void ExchangeNode::input_ends(Delivery& delivery) {
+  // With one shard, or if persist() has failed, there are no other shards to wait for.
   is_active() && snapshotter() != nullptr ? exchange_->input_ends(delivery) : pass_down(kEndMark, delivery);
 }
 

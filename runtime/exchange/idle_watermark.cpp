@@ -1,3 +1,5 @@
+// Advances the watermark of a shard that has no input, so that it does not keep the windows of all shards open. A first
+// probe checks that the sources have nothing to emit, and a second one waits for the elements in flight.
 #include "runtime/exchange/idle_watermark.hpp"
 
 #include <algorithm>
@@ -15,6 +17,7 @@ IdleWatermark::IdleWatermark(WatermarkMaker& clock)
 
 void IdleWatermark::offer(EventNanos highest) {
   if (is_probing_) return;
+  // A goal stays until the clock has reached it. Only then does `highest` become the next one.
   if (!clock_.is_behind(goal_)) {
     if (!clock_.is_behind(highest)) return;
     goal_ = highest;
@@ -24,6 +27,7 @@ void IdleWatermark::offer(EventNanos highest) {
   Probe probe{roots_};
   probe.visit = [this](NodeBase& root, Delivery& /*delivery*/) { is_quiet_ = has_nothing(root) && is_quiet_; };
   probe.then = [this] {
+    // If all sources are quiet, follow() sends the second probe, so offer() must keep waiting.
     is_probing_ = is_quiet_;
     if (is_quiet_) follow();
   };
@@ -35,6 +39,7 @@ bool IdleWatermark::has_nothing(NodeBase& root) {
   if (has_passed_end(root)) return input_end_of(root) == InputEnd::kComplete;
   const bool is_idle = root.loop() == clock_.loop() && clock_.is_silent(start_);
   auto* const source = root.as_source();
+  // A stream that only emit() feeds counts as empty once it has been silent for idle_after.
   if (source == nullptr) return is_idle;
   if (source->is_finite() || !source->is_running()) return false;
 
@@ -47,6 +52,7 @@ bool IdleWatermark::has_nothing(NodeBase& root) {
   const std::shared_ptr<Partitions> partitions = source->partitions();
   if (!partitions) return is_idle;
   const Partitions::ById all = partitions->all();
+  // A source that is known to have no partition in this shard need not wait for idle_after.
   if (all.empty()) return partitions->version() > 0 || is_idle;
   return is_idle && std::ranges::all_of(all, [](const auto& each) { return each.second.is_caught_up; });
 }

@@ -1,3 +1,5 @@
+// Buffers the batches of elements (*letters*) that all shards send to this one through an exchange(), and chooses which
+// one to deliver next. It prefers the sender that is behind in event time, so that few windows are open at once.
 #include "runtime/exchange/incoming_mail.hpp"
 #include "runtime/state/restore_access.hpp"
 
@@ -15,6 +17,7 @@ IncomingMail::Wanted IncomingMail::wanted() const {
 }
 
 bool IncomingMail::wants_more() const {
+  // A channel wants more when at least half of its room is free.
   return std::ranges::any_of(channels_, [this](const Channel& channel) {
     return channel.fetched < channel.sent && channel.fetched - channel.taken <= share_of(limits_.read_ahead) / 2;
   });
@@ -32,6 +35,7 @@ bool IncomingMail::add(Letter letter) {
   Channel& channel = channels_.at(letter.peer);
   const std::optional<Envelope> envelope = envelope_of(letter);
   if (!envelope || letter.position != channel.fetched) return false;
+  // After a restart, the first letter must be long enough for the part that was already delivered.
   if (channel.letters.empty() && channel.offset > records_of(letter).size()) return false;
   channel.fetched = letter.end();
   channel.letters.emplace_back(std::move(letter), *envelope);
@@ -49,11 +53,14 @@ std::optional<IncomingMail::Reading> IncomingMail::next(bool takes_all) {
   std::optional<std::size_t> chosen;
   for (std::size_t i = 0; i < channels_.size(); ++i) {
     Channel& channel = channels_[i];
+    // Forget the delivered letters that the slowest sender has caught up with. The bytes since the first remaining one
+    // are this sender's lead.
     if (channel.status.watermark <= least) channel.ahead.clear();
     while (!channel.ahead.empty() && channel.ahead.front().first <= least) channel.ahead.pop_front();
     const bool is_far_ahead =
         !channel.ahead.empty() && channel.taken - channel.ahead.front().second >= share_of(limits_.lead);
     if (channel.letters.empty() || (may_wait && is_far_ahead)) continue;
+    // The smallest watermark comes first. Among equal ones, the sender with the fewest delivered bytes comes first.
     const auto turn_of = [](const Channel& each) { return std::pair(each.status.watermark, each.taken); };
     if (!chosen || turn_of(channel) < turn_of(channels_[*chosen])) chosen = i;
   }
@@ -120,6 +127,7 @@ void IncomingMail::saves(SavedState& saved) {
     saved.numbers(channel.taken, channel.offset, channel.status.watermark, channel.status.flags);
     if (!saved.is_loading()) continue;
     channel.sent = channel.fetched = channel.taken;
+    // The restore may reject a saved watermark that is too far ahead.
     channel.status.watermark = restore_of(saved).unless_too_late(channel.status.watermark);
   }
   unsaved_ = 0;

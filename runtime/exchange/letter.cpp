@@ -1,3 +1,5 @@
+// Appends the envelope and the checksum to a batch of elements for another shard, and checks them when it arrives. So
+// the receiver notices a letter that is damaged, or is at the wrong position.
 #include "runtime/exchange/letter.hpp"
 
 #include <cstring>
@@ -7,6 +9,7 @@
 namespace penstock::detail {
 namespace {
 
+// The envelope and the checksum take this many bytes at the end of each letter.
 constexpr std::size_t kAfterRecords = sizeof(Envelope) + sizeof(std::uint64_t);
 
 std::uint64_t checksum_of_letter(std::uint64_t position, std::string_view bytes) {

@@ -1,3 +1,5 @@
+// Packs the elements that an exchange() sends to each shard into batches (*letters*), and keeps these until a snapshot
+// has committed them. It also counts the bytes that wait, so that the exchange can pause its input.
 #include "runtime/exchange/outgoing_mail.hpp"
 
 #include <algorithm>
@@ -9,8 +11,8 @@ void OutgoingMail::seal(std::size_t target, const Envelope& envelope) {
   Channel& channel = channels_[target];
   const bool has_records = !channel.records.empty();
   if (!has_records && envelope.status == channel.status) return;
-  // The clock can move a watermark while the sources are paused. So a full channel gets no empty letter for a watermark
-  // alone.
+  // A watermark can advance by the time of day while the sources are paused, and empty letters would then pile up. So a
+  // full channel gets no empty letter for a watermark alone.
   const bool has_room = channel.unread() < limits_.unread / channels_.size();
   if (!has_records && !has_room && envelope.status.flags == channel.status.flags) return;
 

@@ -30,6 +30,7 @@ struct Exchange::Answer {
 // shards waits until those letters are taken.
 bool Exchange::is_listening() const { return !has_ended_ || (has_left_ && any_source_runs(*node_.graph())); }
 
+// Takes the letters without elements that come after the end. next(true) holds back no sender that is ahead.
 void Exchange::skip_empty_letters() {
   for (auto next = incoming_.next(true); next && next->records.empty(); next = incoming_.next(true))
     incoming_.advance(next->sender, 0);
@@ -44,12 +45,15 @@ void Exchange::poll() {
   const auto ask = [answer, mailbox = reader_->mailbox, channel = channel_] {
     answer->positions = mailbox->look(channel);
     auto& [from, to] = answer->wanted;
+    // Ask only for letters that were sent, so that take() can treat any gap as a loss.
     for (std::size_t i = 0; i < to.size(); ++i) to[i] = std::clamp(answer->positions.sent[i], from[i], to[i]);
     if (from != to) answer->letters = mailbox->fetch(channel, from, to);
   };
   const auto then = [this, answer](const std::exception_ptr& error) {
     is_polling_ = false;
     if (!is_listening()) return;
+    // This condition updates is_in_outage_, and is true only at the beginning of an outage. A reshard gets no warning
+    // here.
     if (!std::exchange(is_in_outage_, is_outage(error)) && is_in_outage_ && !is_shard_replaced(error))
       log(LogLevel::kWarning, "persist",
           "'" + node_.name() + "' waits for the end of an outage: " + text_of_cause(error));
@@ -106,6 +110,7 @@ bool Exchange::may_deliver() {
   has_begun_ = has_begun_ || has_input_ended_ || takes_emits_ || any_source_runs(*node_.graph());
   const bool is_paused_by_join = !throttles_.empty() && std::ranges::all_of(throttles_, &SourceThrottle::is_paused) &&
                                  std::ranges::none_of(all_, &Exchange::is_full_);
+  // A reshard pauses all sources and needs an empty mailbox, so mail is delivered then in spite of the pause.
   return is_draining() || (has_begun_ && !is_paused_by_join);
 }
 

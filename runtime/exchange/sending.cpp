@@ -26,6 +26,7 @@ void Exchange::post(std::size_t target, absl::FunctionRef<void(std::string&)> wr
   // the exchange folds, it has only the watermark from before those results.
   outgoing_.seal(target, {{node_.may_fold_ ? folded_since_ : node_.watermark_},
                           writes_partials_ ? partial_signature_.value_or(0) : element_signature_});
+  // seal_everything() is running, and the checks below must wait until it has finished.
   if (writes_partials_) return;
   if (outgoing_.unsaved() >= limits_.until_snapshot) ask_for_snapshot();
   limit_input();
@@ -50,6 +51,8 @@ SenderStatus Exchange::status() const {
 void Exchange::seal_everything() {
   if (!node_.may_fold_) return outgoing_.seal_all({status(), element_signature_});
   try {
+    // A letter has only one kind of record. So the single elements are sealed first, with the watermark from before the
+    // partial results. The present status travels only with the last letters.
     for (std::size_t target = 0; target < node_.shards_; ++target) {
       if (!outgoing_.records(target).empty()) outgoing_.seal(target, {{folded_since_}, element_signature_});
     }
@@ -75,6 +78,7 @@ void Exchange::limit_input() {
     feeder->step_soon();
   }
   if (is_full) return ask_for_snapshot();
+  // Destroying the held deliveries lets their calls of emit() return.
   const std::vector<Delivery> released = std::exchange(held_emits_, {});  // an emit that ends may emit again
 }
 

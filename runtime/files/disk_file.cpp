@@ -1,3 +1,5 @@
+// Wraps the system calls that read, write and sync local files. It repeats interrupted and partial calls, and throws a
+// DiskError with the name of the file if a call fails.
 #include "runtime/files/disk_file.hpp"
 
 #include <unistd.h>
@@ -12,6 +14,7 @@
 namespace penstock::detail {
 namespace {
 
+// Repeats a system call as long as a signal interrupts it.
 template <class Call>
 auto despite_signals(Call call) {
   auto result = call();
@@ -60,6 +63,7 @@ DiskFile::~DiskFile() {
   }
 }
 
+// Linux closes the descriptor even if a signal interrupts the call, so EINTR is no error.
 void DiskFile::close() { require(file_ < 0 || ::close(std::exchange(file_, -1)) == 0 || errno == EINTR, "close"); }
 
 void DiskFile::require(bool has_worked, const char* action) const {
@@ -76,9 +80,11 @@ bool DiskFile::is_deleted_or_replaced(const std::string& path) const {
   struct stat own {};
   struct stat named {};
   if (::fstat(file_, &own) != 0) {
+    // A network file system reports ESTALE for a file that another machine has deleted.
     require(errno == ESTALE, "look at");
     return true;
   }
+  // If nothing is at the path, the file was either moved, or deleted and so has no links.
   if (::stat(path.c_str(), &named) != 0) return own.st_nlink == 0;
   return named.st_dev != own.st_dev || named.st_ino != own.st_ino;
 }
@@ -129,6 +135,7 @@ void DiskFile::sync() const {
 void DiskFile::sync_entries() const {
   if (despite_signals([this] { return ::fsync(file_); }) == 0) return;
   const int code = errno;
+  // With these codes, file systems say that they cannot sync a folder.
   require(code == EINVAL || code == EOPNOTSUPP || code == ENOSYS || code == EBADF, "synchronise");
   static std::atomic<bool> has_warned{false};
   if (!has_warned.exchange(true))

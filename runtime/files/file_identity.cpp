@@ -1,3 +1,5 @@
+// Reads the metadata by which sources and sinks recognise a file after a rename, and tell it from a later file with the
+// same name or the same inode.
 #include "runtime/files/file_identity.hpp"
 
 #include <fcntl.h>
@@ -18,7 +20,8 @@ std::uint64_t nanoseconds_of_stamp(const statx_timestamp& time) {
   return static_cast<std::uint64_t>(time.tv_sec) * 1'000'000'000 + time.tv_nsec;
 }
 
-// The handle of a file contains a number that changes when its inode is reused.
+// Returns a hash of the kernel's handle for a file, or 0 if there is none. That handle contains a number that changes
+// when the inode is reused.
 std::uint64_t generation_at(int descriptor, const char* path, int flags) {
   alignas(file_handle) std::array<char, sizeof(file_handle) + MAX_HANDLE_SZ> bytes{};
   auto* const handle = new (bytes.data()) file_handle{};
@@ -28,6 +31,7 @@ std::uint64_t generation_at(int descriptor, const char* path, int flags) {
   return Checksum().add({bytes.data(), sizeof(file_handle) + handle->handle_bytes}).value();
 }
 
+// Takes the arguments of statx(). Returns nothing if that call fails, and errno then has the reason.
 std::optional<FileStamp> stamp_at(int descriptor, const char* path, int flags) {
   struct statx status {};
   if (::statx(descriptor, path, flags, STATX_BASIC_STATS | STATX_BTIME, &status) != 0) return std::nullopt;

@@ -1,3 +1,5 @@
+// Walks the folders in which the files of a pattern may be, and reports their entries and changes. It reads a folder
+// again only if the kernel's reports do not cover it, or may have been lost.
 #include "runtime/files/file_lister.hpp"
 
 #include <filesystem>
@@ -50,6 +52,7 @@ void FileLister::reset() {
 }
 
 bool FileLister::apply(const FolderChange& change) {
+  // The kernel has dropped reports, so any folder may have changed.
   if (change.kind == FolderChange::Kind::kOverflow) {
     for (auto& [name, folder] : folders_) distrust(name, folder);
     return true;
@@ -63,6 +66,7 @@ bool FileLister::apply(const FolderChange& change) {
   }
   const FilePattern::States next = pattern_.step(
       folder.states, change.name, change.is_folder ? FilePattern::Entry::kFolder : FilePattern::Entry::kFile);
+  // A subfolder in which files may match has come or gone. The next poll() examines it.
   if (pattern_.may_go_on(next) && (change.is_folder || pattern_.is_of_names())) {
     folder.reported.insert(change.name);
     polled_.insert(name);
@@ -82,6 +86,8 @@ void FileLister::distrust(const std::string& name, Folder& folder) {
 
 void FileLister::poll() {
   for (const std::string& name : std::vector(polled_.begin(), polled_.end())) {
+    // An earlier visit of this loop may have forgotten the folder. `false` reads only the folders that may have
+    // changed.
     if (folders_.contains(name)) visit(name, false);
   }
 }
@@ -93,8 +99,11 @@ void FileLister::visit(const std::string& name, bool reads_all) {
   Folder& folder = folders_.at(name);
   const std::string path = pattern_.path_of(name);
   const int watch = watch_ != nullptr ? watch_->note_folder(path, with_writes_) : ChangeWatch::kNoWatch;
+  // A new watch knows nothing of earlier changes, so the folder must be read.
   if (std::exchange(folder.watch, watch) != watch || reads_all) folder.polls_left = 0;
   const auto is_trusted = [&folder] { return folder.is_local && folder.watch != ChangeWatch::kNoWatch; };
+  // Read the folder if that is due. An untrusted folder also counts down to its next regular reading, and is read
+  // earlier if its time of change differs.
   if (folder.polls_left == 0 || (!is_trusted() && (--folder.polls_left == 0 || time_of_change(path) != folder.changed)))
     scan(name, folder);
   for (const std::string& entry : std::exchange(folder.reported, {})) {

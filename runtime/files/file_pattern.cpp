@@ -1,3 +1,5 @@
+// Splits a path such as "in/**/*.csv" into a fixed folder and parts with wildcards, and matches the names of files
+// against these parts. Wildcards skip hidden and unfinished files, so that a source reads only data.
 #include "runtime/files/file_pattern.hpp"
 
 #include <fnmatch.h>
@@ -12,6 +14,7 @@
 namespace penstock::detail {
 namespace {
 
+// Each part needs a bit in FilePattern::States, which has 64.
 constexpr std::size_t kMostPartsOfPattern = 60;
 
 }  // namespace
@@ -26,9 +29,11 @@ FilePattern::FilePattern(const std::string& path, bool is_one_file, Content cont
     return;
   }
   std::error_code ignored;
+  // A folder that exists is taken literally, even if its name has a character such as [.
   while (has_wildcards(folder_) && !std::filesystem::is_directory(folder_, ignored)) split_off_name();
   is_folder_ = parts_.empty();
   if (is_folder_ && content == Content::kColumns) parts_ = {"**"};  // such datasets have a folder for each partition
+  // A path that ends with a folder, a slash or ** stands for all files there, so it gets the last part "*".
   if (parts_.empty() || parts_.back() == "**") parts_.emplace_back();
   if (parts_.back().empty()) parts_.back() = "*";
   std::erase(parts_, ".");
@@ -56,11 +61,13 @@ FilePattern FilePattern::of_names(const std::filesystem::path& pattern, MissingP
   return names;
 }
 
+// Moves the last name of folder_ to the front of parts_.
 void FilePattern::split_off_name() {
   parts_.insert(parts_.begin(), folder_.filename());
   folder_ = folder_.parent_path();
 }
 
+// Completes the construction. Throws Error if the pattern has too many parts.
 void FilePattern::finish(const std::string& subject) {
   root_ = folder_ / "";
   if (parts_.size() <= kMostPartsOfPattern) return;
@@ -74,14 +81,17 @@ void FilePattern::finish(const std::string& subject) {
 bool FilePattern::skips(std::string_view name, bool is_folder, std::string_view part) const {
   if (is_of_names()) return false;
   const auto has = [name](std::string_view text) { return name.find(text) != std::string_view::npos; };
+  // Whether the name may be that of metadata beside the files of a dataset, such as _manifest.json.
   const bool describes_dataset = content_ == Content::kColumns
                                      ? !is_folder && part == "*" && !has(".parq") && !has(".pq")
                                      : content_ == Content::kRecords && name == "_manifest.json";
   // Hive and Spark give their work folders names such as _tmp.-ext-10000, and Hive gives its unfinished files
   // _tmp.000000_0.
   const bool is_work = is_folder || name.starts_with("_tmp.");
+  // A name such as _year=2026 is a partition of a dataset, and a file such as _sales.csv is data.
   const bool is_marker = name.starts_with('_') && !has("=") && (!has(".") || is_work || describes_dataset);
   if ((is_marker || name.starts_with("~$") || name == "lost+found") && !part.starts_with(name.front())) return true;
+  // A finished name has an empty ending, with which each part ends.
   return !part.ends_with(unfinished_ending(name, is_folder));
 }
 
@@ -95,6 +105,7 @@ FilePattern::States FilePattern::with_empty_matches(States states) const {
 
 // As in a shell, ** follows no link. A link such as "latest" would lead to the same files again.
 FilePattern::States FilePattern::step(States states, const std::string& name, Entry entry) const {
+  // The only part must equal the name. 1 is the state at the start, and 2 is the state after a match.
   if (is_one_file_) return states == 1 && parts_.front() == name ? 2 : 0;
   const bool may_skip = entry != Entry::kAny;
   States next = 0;
@@ -102,6 +113,7 @@ FilePattern::States FilePattern::step(States states, const std::string& name, En
     const std::string& part = parts_[i];
     if ((states >> i & 1U) == 0 || ::fnmatch(part.c_str(), name.c_str(), may_skip ? FNM_PERIOD : 0) != 0) continue;
     if (may_skip && skips(name, entry != Entry::kFile, part)) continue;
+    // An ordinary part is used up by the name, so the next part follows. ** stays, and may match further folders.
     if (part != "**") {
       next |= States{2} << i;
     } else if (entry != Entry::kLinkToFolder) {
@@ -111,6 +123,7 @@ FilePattern::States FilePattern::step(States states, const std::string& name, En
   return with_empty_matches(next);
 }
 
+// Returns the states after all names of a relative path. Only `looks_for_links` makes it ask the file system.
 FilePattern::States FilePattern::states_of(const std::filesystem::path& name, bool looks_for_links) const {
   States states = start();
   std::string folder = root_;
@@ -129,6 +142,7 @@ bool FilePattern::finds(const std::filesystem::path& file) const {
   std::error_code ignored;
   const std::filesystem::path spelled =
       (std::filesystem::absolute(file, ignored) / "").lexically_normal().parent_path();
+  // Try the path with its links resolved, and as it is spelled. One of its parents must be the folder of the pattern.
   for (const std::filesystem::path& path : {real_path(file), spelled}) {
     for (std::filesystem::path above = path; above.has_relative_path();) {
       above = above.parent_path();

@@ -1,3 +1,5 @@
+// Replaces the old content of a sink's file as late as possible, so that a job which fails does not destroy it. It
+// either empties the file once, or lets the sinks write to a second file (the *draft*) that replaces it at the end.
 #include "runtime/files/truncation.hpp"
 
 #include <sys/xattr.h>
@@ -22,6 +24,8 @@ void warn_of_incomplete_output(const std::string& sink, InputEnd end, const std:
 }
 
 std::shared_ptr<Truncation> Truncation::of(const DiskFile& file, bool is_wanted) {
+  // `all` has the truncation of each file in this process, by device and inode. Both objects are never destroyed, so
+  // that sinks can use them while the process exits.
   static auto& mutex = *new Mutex;
   static auto& all = *new std::map<std::pair<dev_t, ino_t>, std::weak_ptr<Truncation>>;
   const struct stat status = file.status();
@@ -31,6 +35,7 @@ std::shared_ptr<Truncation> Truncation::of(const DiskFile& file, bool is_wanted)
   auto& known = all[{status.st_dev, status.st_ino}];
   if (auto waiting = known.lock()) {
     const MutexLock own(waiting->mutex_);
+    // A new sink shares a pending truncation, unless an incomplete input has already spoiled its draft.
     if (!waiting->is_over_ && waiting->worst_end_ == InputEnd::kComplete) return waiting;
   }
   auto made = is_wanted ? std::make_shared<Truncation>() : nullptr;
@@ -52,6 +57,7 @@ void Truncation::cancel() {
 void Truncation::apply_if_unwritten(const std::string& path) try {
   if (!FileStamp::of_regular(path)) return;
   const DiskFile file(path, O_WRONLY);
+  // With `false`, of() only finds a pending truncation, and makes no new one.
   if (const auto waiting = of(file, false); waiting && !waiting->has_writers()) waiting->apply(file);
 } catch (const DiskError& error) {
   log(LogLevel::kWarning, "stream", error.what() + std::string(". It may still have the lines of an earlier run"));
@@ -88,6 +94,7 @@ void Truncation::close_draft(const DiskFile& file, InputEnd end, const std::stri
   const MutexLock lock(mutex_);
   worst_end_ = std::max(worst_end_, end);
   if (--writers_ > 0 || draft_.empty()) return;
+  // This was the last sink. One incomplete input is enough to keep the old content.
   worst_end_ == InputEnd::kComplete ? publish_draft(file) : warn_of_incomplete_output(sink, worst_end_, draft_);
 }
 
@@ -104,6 +111,8 @@ bool Truncation::rename_draft(const DiskFile& file, const DiskFile& draft) {
   return ::fchmod(draft.descriptor(), old.st_mode & ALLPERMS) == 0 && std::rename(draft_.c_str(), path.c_str()) == 0;
 }
 
+// Puts the lines of the draft into the file, by a rename if possible, and otherwise by copying. If the truncation is
+// already over, the file keeps its content, and the lines are added to it.
 void Truncation::publish_draft(const DiskFile& file) {
   const DiskFile draft(draft_, O_RDONLY);
   if (!is_over_ && rename_draft(file, draft)) {

@@ -1,3 +1,5 @@
+// Parses and prints single values, such as the cells of a CSV file. It handles strings, characters, bools and the names
+// of enums itself, and passes numbers and times on to their own parsers.
 #include "runtime/formats/cells.hpp"
 
 #include <algorithm>
@@ -73,6 +75,7 @@ Refusal read_cell(std::string_view text, const Shape& shape, void* to, const Spe
 }
 
 Refusal read_lone_cell(std::string_view text, const Shape& shape, void* to, const Spelling& spelling) {
+  // No other cell can show the decimal mark, so a floating-point number is assumed to have a point.
   DialectEvidence evidence{.assumed = shape.kind == Shape::Kind::kFloat ? DialectEvidence::kPoint : 0};
   return read_cell(text, shape, to, spelling, evidence);
 }
@@ -97,8 +100,11 @@ void write_cell(const Shape& shape, const void* from, std::string& out) {
 }
 
 bool means_nothing(std::string_view text, const Shape& shape) {
+  // Most cells begin with a digit, which none of the words below does.
   if (!text.empty() && text.front() >= '0' && text.front() <= '9') return false;
   text = without_spaces(text);
+  // "nan" is a value for a floating-point member. Likewise, a word such as "none" is a value if the member's enum has
+  // it.
   const bool is_mark =
       is_any_of(text, {"", "na", "n/a", "#n/a", "null", "none", "\\N", "<na>", "nat", "(null)", "nil"}) ||
       (shape.kind != Shape::Kind::kFloat && is_any_of(text, {"nan"}));

@@ -1,3 +1,5 @@
+// Finds the column for each member of a struct by their names, and notices when the choice is ambiguous.
+//
 // bind_columns() makes one pass over the members for each Likeness (names.hpp), from the closest to the loosest. kExact
 // needs equal names, kLoose ignores letter case and separators such as spaces, and kBare ignores other punctuation too.
 // A later pass only serves the members that have no column of their own yet.
@@ -21,6 +23,7 @@ bool begin_with_different_letters(std::string_view a, std::string_view b) {
 // The state of one call of bind_columns(). `taken` has the likeness with which each column was bound, so that a looser
 // match cannot take it again.
 struct ColumnBinder {
+  // Returns whether the names match with this likeness, and no member has a name that is closer to the column's.
   bool matches(std::string_view column, std::string_view member, Likeness likeness) const {
     if (likeness == Likeness::kExact) return column == member;
     if (!is_same_name(column, member, likeness)) return false;
@@ -29,11 +32,15 @@ struct ColumnBinder {
     return !(rules.has_titles && column.ends_with(':')) && std::ranges::none_of(members, is_closer);
   }
 
+  // Looks for the member's column with one likeness, and updates `binding` and `taken`.
   void search(std::string_view member, Likeness likeness, ColumnBinding& binding) {
     for (std::size_t i = 0; i < columns.size(); ++i) {
+      // Skip a column that an earlier pass has bound. A column that this pass has bound can still be shared.
       if (taken[i].value_or(likeness) != likeness || begin_with_different_letters(columns[i], member) ||
           !matches(columns[i], member, likeness))
         continue;
+      // Take the column if it is the first match, if it is free and the present one is shared, or if it is a repeated
+      // name that wins. Any other free match is a rival, unless a second member of the same name may take it.
       if (!binding.column || (binding.is_shared && !taken[i]) ||
           (rules.last_repeat_wins && columns[*binding.column] == columns[i])) {
         binding.column = i;

@@ -1,3 +1,5 @@
+// Connects to PostgreSQL and runs statements with the non-blocking calls of libpq, so that each wait can be cancelled.
+// It also sorts the server's errors into outages and refusals, and logs why a statement is slow.
 #include "runtime/connectors/postgres/connection.hpp"
 
 #include <poll.h>
@@ -15,12 +17,17 @@
 namespace penstock::postgres {
 namespace {
 
+// A wait checks this often whether its call was cancelled.
 constexpr int kLookForCancelMs = 50;
+// The text of an error is cut after this many bytes.
 constexpr std::size_t kLongestMessage = 2000;
+// When a statement has taken this long, an *inquiry* asks the server for the cause, on a second connection. The next
+// two constants limit the duration of an inquiry, and the pause between two of them.
 constexpr std::chrono::seconds kLongWait{5};
 constexpr std::chrono::seconds kLongestInquiry{4};  // less than kLongWait, so an inquiry starts no further one
 constexpr std::chrono::seconds kBetweenInquiries{60};
 
+// This advice ends the warning about a statement that the server does not even begin.
 constexpr const char* kPoolAdvice =
     "If the address leads to a pooler such as PgBouncer, its pool is probably full. Raise its size: a copy needs "
     "one connection for its state, one for its exchanges, one for each source or sink in PostgreSQL, and "
@@ -128,6 +135,7 @@ void Connection::open() {
 }
 
 void Connection::begin(const std::string& statements) {
+  // The server may have closed the idle connection unnoticed, so an outage here gets one more attempt on a new one.
   if (link_ && PQtransactionStatus(link_.get()) == PQTRANS_IDLE) {
     try {
       return run(statements);
@@ -140,6 +148,7 @@ void Connection::begin(const std::string& statements) {
 }
 
 void Connection::connect(std::vector<Host> hosts) {
+  // libpq moves on by itself if a host refuses the connection. The body of this loop runs when a host stays silent.
   for (start_connecting(hosts); !finish_connecting(); start_connecting(hosts)) {
     hosts = further_hosts(link_.get());
     const std::string why =
@@ -169,6 +178,7 @@ void Connection::start_connecting(const std::vector<Host>& hosts) {
   const bool locks = address_.lock_timeout.has_value();
   const std::string timeout = std::to_string(address_.lock_timeout.value_or(std::chrono::minutes{1}).count());
   const Host lists = as_lists(hosts);
+  // Each value belongs to the key at the same index. A session with a lock must notice a dead server sooner.
   const std::array<const char*, 12> values{"penstock",
                                            locks ? "1" : "10",
                                            locks ? "1" : "5",
@@ -194,6 +204,7 @@ bool Connection::finish_connecting() {
   auto deadline = Clock::now() + patience;
   for (auto state = PGRES_POLLING_WRITING; state != PGRES_POLLING_OK;) {
     if (state == PGRES_POLLING_FAILED || PQstatus(link_.get()) == CONNECTION_BAD) fail_to_connect();
+    // Each host that libpq moves on to gets the full time.
     if (const Host current = current_host(link_.get()); std::exchange(host, current) != current)
       deadline = Clock::now() + patience;
     if (wait(state == PGRES_POLLING_READING ? POLLIN : POLLOUT)) {
@@ -240,6 +251,7 @@ bool Connection::wait(short events) {
   return ::poll(&socket, 1, kLookForCancelMs) > 0;
 }
 
+// Remembers the statement that is about to be sent, so that an inquiry can find it if it is slow.
 void Connection::note_start(const std::string& statement) {
   constexpr std::size_t kEnoughToIdentify = 100;
   first_words_.assign(statement, 0, statement.rfind(' ', kEnoughToIdentify));
@@ -252,6 +264,7 @@ void Connection::wait_for_server(short events) {
   if (Clock::now() < next_inquiry_) return;
   const std::string cause = cause_of_wait(events);
   const auto waited = std::chrono::floor<std::chrono::seconds>(Clock::now() - started_);
+  // While the inquiries find nothing, the pauses between them double, up to their limit.
   next_inquiry_ = Clock::now() + (cause.empty() ? std::min(waited, kBetweenInquiries) : kBetweenInquiries);
   if (cause.empty()) return;
   detail::log(LogLevel::kWarning, "postgres",
@@ -284,6 +297,7 @@ std::string Connection::cause_of_wait(short events) {
     if (!holders.empty()) return "a lock" + (table.empty() ? "" : " on " + table) + ". It is blocked by " + holders;
     return is_very_long ? "a statement that the server still runs" : "";
   } catch (const Error&) {
+    // The inquiry has failed. If it has run out of time, that is a finding too.
     if (Clock::now() > deadline && !is_over()) {
       return is_connected ? std::string("the server, and a second connection waits too. ") + kPoolAdvice
                           : "the server, which does not accept a second connection either";
@@ -292,8 +306,10 @@ std::string Connection::cause_of_wait(short events) {
   }
 }
 
+// Sends all buffered output. It reads meanwhile, because the server may not read until its own output is taken.
 void Connection::flush() {
   for (int left = 0; (left = PQflush(link_.get())) != 0;) {
+    // PQflush() returns 1 if data is left, and -1 for an error.
     check(left);
     wait_for_server(POLLIN | POLLOUT);
   }
@@ -311,7 +327,9 @@ Result Connection::last_result() {
   Result failed;
   while (Result result = next_result()) {
     const ExecStatusType status = PQresultStatus(result.get());
+    // The server now waits for the data of copy(), so no further result will come yet.
     if (status == PGRES_COPY_IN) return result;
+    // Until the first error, each result replaces `last`. That error goes to `failed`, and later results are dropped.
     if (!failed) (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK ? last : failed) = std::move(result);
     if (PQstatus(link_.get()) == CONNECTION_BAD) break;
   }
@@ -320,6 +338,7 @@ Result Connection::last_result() {
   return last;
 }
 
+// Closes the connection and throws Unavailable for an outage. Throws ServerError for any other error.
 void Connection::throw_error_of(Result result) {
   const auto field = [&result](int which) { return field_of_error(result.get(), which); };
   const std::string code = field(PG_DIAG_SQLSTATE);
@@ -334,6 +353,7 @@ void Connection::throw_error_of(Result result) {
   // resources, a shutdown or cancellation, a system error, a lock timeout, an object in use, a read-only server, and an
   // idle timeout.
   const bool is_outage = is_full || has_class(code, {"08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03"});
+  // Closing a session would free the lock of its state. So such a session stays open unless it is broken.
   if ((!address_.lock_timeout && is_outage) || PQstatus(link_.get()) == CONNECTION_BAD) fail(text);
   throw ServerError(message(text), std::move(result));
 }

@@ -1,3 +1,5 @@
+// Compares the C++ type of a member with the type of its PostgreSQL column, and chooses the kind of text in which its
+// values travel. So a mismatch is reported once, before any row is converted.
 #include "runtime/connectors/postgres/conversion.hpp"
 
 #include <algorithm>
@@ -37,8 +39,10 @@ class ConversionPlanner {
     to.family = type.family;
     to.delimiter = type.delimiter;
     to.rounding = rounding_;
+    // The server silently cuts a text for a type of fixed size, such as `name`.
     if (type.family == Family::kText && type.bytes > 0)
       to.most_bytes = static_cast<std::size_t>(std::max(type.bytes - 1, 1));
+    // The first case that applies decides. A case that sets no form keeps Form::kCell, the text that CSV would have.
     if (shape.kind == Is::kString || shape.kind == Is::kText) {
       require(writes_ || !is_part || !is_any(type, {Family::kArray, Family::kComposite, Family::kObject}));
       to.form = Form::kString;
@@ -81,17 +85,20 @@ class ConversionPlanner {
     return is_any(type, {Family::kText, Family::kBytes, Family::kUnknown});
   }
 
+  // Throws the Error that the member does not fit its column, unless `fits` is true.
   void require(bool fits, const std::string& why = "") const {
     if (fits) return;
     throw Error(connection_.message(column_ + ", which does not fit " + member_ + why + ". Change one of them" +
                                     (writes_ ? "" : ", or cast the column in the query")));
   }
 
+  // Plans a number. For money and numeric columns, it finds out how many digits they keep after the decimal mark.
   void plan_number(const detail::Shape& shape, const ColumnType& type, Conversion& to) {
     require(is_number(type) || is_any(type, {Family::kBool, Family::kBits}) ||
             (writes_ && type.family == Family::kMoney));
     const bool is_real = shape.kind == Is::kFloat;
     if (type.family == Family::kMoney) {
+      // The decimal mark and the digits of money depend on the server's locale.
       const Result sample =
           connection_.ask("SELECT 1.5::money::text LIKE '%1,5%', pg_catalog.scale(1::money::numeric)");
       to.decimal_mark = cell_of(sample, 0, 0) == "t" ? ',' : '.';
@@ -101,6 +108,7 @@ class ConversionPlanner {
     }
     const bool is_exact = is_real ? type.family == Family::kDouble || type.family == Family::kNumeric
                                   : !is_any(type, {Family::kReal, Family::kDouble});
+    // Form::kNumber checks each value for rounding. Writing to a column that keeps all digits needs no such check.
     if (!writes_ || !is_exact || to.scale) to.form = Form::kNumber;
   }
 
@@ -112,6 +120,7 @@ class ConversionPlanner {
   }
 
   void plan_interval(const detail::Shape& shape, const ColumnType& type, bool is_part, Conversion& to) {
+    // The unit is 0 for a plain number, which is no std::chrono::duration. It fits only as a part of a written value.
     if (shape.unit == 0 && writes_ && is_part)
       return all_.warning(column_ + ", so the numbers in " + member_ + " count as seconds. Use durations")->log();
     to.form = Form::kInterval;
@@ -119,7 +128,8 @@ class ConversionPlanner {
     require(shape.unit != 0 && to.resolution != 0);
   }
 
-  // A value is written as the label that would be read as this value.
+  // Plans a column of an enum type, by parsing each of its labels as a value of the member. A value is then written as
+  // the label that would be read as this value.
   void plan_labels(const detail::Shape& shape, const ColumnType& type, Conversion& to) const {
     require(!writes_ || (shape.kind != Is::kFloat && shape.kind != Is::kTime && shape.kind != Is::kDate));
     for (const std::string& label : type.names) {
@@ -128,6 +138,7 @@ class ConversionPlanner {
       std::string usual;
       detail::write_cell(shape, &value, usual);
       std::string& chosen = to.labels[static_cast<std::int64_t>(detail::load_integer(shape, &value))];
+      // If several labels have one value, as "yes" and "true" do, the usual spelling of that value wins.
       if (chosen.empty() || label == usual) chosen = label;
     }
     require(!to.labels.empty(), ", because no label names one of its values");
@@ -140,6 +151,7 @@ class ConversionPlanner {
     if (type.family == Family::kArray && is_list(shape)) return plan_array(shape, type, to);
     if (type.family == Family::kComposite && shape.first_member != nullptr) return plan_composite(shape, type, to);
     to.form = Form::kJson;
+    // The remaining checks say which other columns can take or give JSON. A column of text always can.
     if (takes_any_cell(type)) return require(type.family != Family::kBytes || !is_list(shape));
     const bool is_object = shape.kind == Is::kStruct || shape.kind == Is::kMap;
     if (writes_) return require(type.family == Family::kBracketed && !is_object);
@@ -147,6 +159,8 @@ class ConversionPlanner {
             (is_object ? is_any(type, {Family::kObject, Family::kComposite}) : type.family == Family::kArray));
   }
 
+  // Plans a list for an array column. PostgreSQL has one type for arrays of any number of dimensions, so an inner list
+  // is planned with the type of the whole array again.
   void plan_array(const detail::Shape& shape, const ColumnType& type, Conversion& to) {
     const ColumnType& item_type = type.parts.front();
     const detail::Shape& item = plain_shape(shape.item());
@@ -159,6 +173,8 @@ class ConversionPlanner {
     to.parts.front().is_dimension = is_dimension;
   }
 
+  // Plans a struct or a tuple for a composite type. A struct matches the attributes by name, and a tuple by their
+  // order.
   void plan_composite(const detail::Shape& shape, const ColumnType& type, Conversion& to) {
     const auto members = shape.members();
     const bool is_tuple = shape.kind == Is::kTuple;
@@ -170,6 +186,7 @@ class ConversionPlanner {
     for (std::size_t i = 0; i < members.size(); ++i) {
       const detail::MemberShape& member = members[i];
       const std::size_t at = is_tuple ? i : bindings[i].column.value_or(names.size());
+      // The type has no attribute for this member. For reading, an optional member needs none.
       if (at == names.size() && !writes_ && member.shape().kind == Is::kOptional) continue;
       require(is_tuple || (at < names.size() && bindings[i].doubt(names, "").empty()),
               ", because it needs exactly one attribute for " + detail::quoted_start(member.name));
@@ -181,6 +198,7 @@ class ConversionPlanner {
   Connection& connection_;
   Conversions& all_;
   const bool writes_;
+  // The next two texts describe the column and the member in messages.
   const std::string column_;
   const std::string member_;
   const std::shared_ptr<SingleWarning> rounding_;
@@ -199,6 +217,7 @@ std::shared_ptr<SingleWarning> Conversions::warning(const std::string& text) {
 }
 
 ColumnType Conversions::describe(Oid type, int modifier) {
+  // Types with lower numbers are built in. A migration may change the others, so they are not cached.
   constexpr Oid kFirstChangeableType = 10'000;
   if (const auto known = built_in_.find({type, modifier}); known != built_in_.end()) return known->second;
   ColumnType described = describe_type(connection_, type, modifier);
@@ -208,6 +227,7 @@ ColumnType Conversions::describe(Oid type, int modifier) {
 
 ColumnType Conversions::for_writing(Field& field, Oid type, int modifier, const std::string& column) {
   ColumnType described = describe(type, modifier);
+  // `true` plans for writing.
   ConversionPlanner planner(connection_, *this, true, field, column, described);
   field.conversion = std::make_shared<Conversion>(planner.plan(field.member->shape(), described));
   return described;
@@ -215,6 +235,7 @@ ColumnType Conversions::for_writing(Field& field, Oid type, int modifier, const 
 
 std::string Conversions::for_reading(Field& field, Oid type, const std::string& column, const std::string& expression) {
   const ColumnType described = describe(type, -1);
+  // `false` plans for reading.
   ConversionPlanner planner(connection_, *this, false, field, column, described);
   field.conversion = std::make_shared<Conversion>(planner.plan(field.member->shape(), described));
   return (is_read_as_json(*field.conversion) ? "pg_catalog.to_json(" : "(") + expression + ")";

@@ -101,11 +101,14 @@ class QueryReader final : public detail::PostgresReader {
   QueryReader& operator=(const QueryReader&) = delete;
 
   asio::awaitable<Step> next() override {
+    // The source has emitted its only result before, so it ends without rows.
     if (!only_refreshes() && progress_.position.is_complete) {
       co_await check_complete_result();
       co_return Step{.is_end = true};
     }
+    // The flag stays false if the fetch fails, so that the next call runs the query again.
     const bool is_first = !std::exchange(is_in_result_, false);
+    // There is no filter before the first result since start().
     const RowRange range = query_.has_position() ? range_after(progress_, !filter_) : RowRange();
     const auto fetch = [this, is_first, range] { return is_first ? cursor_.first(range) : cursor_.next(); };
     piece_ = {};
@@ -121,6 +124,8 @@ class QueryReader final : public detail::PostgresReader {
     co_return after_piece();
   }
 
+  // Moves the progress past one row of the piece, and converts the row into `element`. Returns false if there is
+  // nothing to emit, because a refresh has found the row unchanged, or because the row has failed.
   bool take(std::size_t index, void* element) override {
     if (node_.life()->closed()) throw std::system_error(asio::error::operation_aborted);
     const ResultRow& row = piece_.rows[index];
@@ -135,6 +140,7 @@ class QueryReader final : public detail::PostgresReader {
     return read(row.cells, element);
   }
 
+  // Records the end of a result, after the rows of its last piece were emitted.
   void finish_step() override {
     if (!piece_.is_last) return;
     // look_up() drops its old rows a moment after the first result.
@@ -164,6 +170,8 @@ class QueryReader final : public detail::PostgresReader {
     Position& position = progress_.position;
     const bool has_other_query = progress_.origin.query != 0 && progress_.origin.query != query_.digest;
     const bool has_other_column = position.column != query_.options.position;
+    // A source that only fills tables of look_up() continues only if it has a position, the query and the column are
+    // the same, and no earlier reload is unfinished.
     if (may_read_again_ &&
         (!query_.has_position() || has_other_query || has_other_column || progress_.origin.is_reloading))
       rewind();
@@ -186,6 +194,7 @@ class QueryReader final : public detail::PostgresReader {
 
   // Warns if the source emits nothing because it has read its whole result, although the table has other rows now.
   asio::awaitable<void> check_complete_result() {
+    // adopt_progress() has already warned of another query. Without saved statistics, there is nothing to compare.
     if (progress_.origin.query != query_.digest || progress_.origin.storage.tables == 0) co_return;
     const auto origin = std::make_shared<Origin>(progress_.origin);
     const auto compare = [this, origin] { return has_other_result(cursor_, *origin); };
@@ -211,6 +220,7 @@ class QueryReader final : public detail::PostgresReader {
     passed_ = {};
     const TableInspection& inspection = piece_.inspection;
     if (only_refreshes()) node_.begin_refresh();
+    // If the cursor has found by counting that the table is unchanged, the result has no rows to filter.
     if (!query_.has_position() || inspection.is_unchanged) return;
     if (!filter_ && inspection.selection->plan().is_limited && (query_.repeats() || node_.snapshotter() != nullptr)) {
       warn_(Kind::kLimit,
@@ -230,6 +240,7 @@ class QueryReader final : public detail::PostgresReader {
     } else if (!query_.has_position()) {
       drop_emitted();
     } else if (!piece_.inspection.is_unchanged && !filter_->keep_new(piece_)) {
+      // The position is not valid for this table. An empty step makes next() run the query from the beginning.
       rewind();
       piece_ = {};
       return {};
@@ -254,6 +265,7 @@ class QueryReader final : public detail::PostgresReader {
     const Position& position = progress_.position;
     auto first = piece_.rows.begin();
     while (first != piece_.rows.end() && passed_.rows < position.rows) pass(*first++);
+    // The rows have changed if the result ends before all of them have come, or if they have another digest.
     if (passed_.rows < position.rows ? piece_.is_last : passed_.digest != position.digest) {
       throw Unavailable(
           query_.address.subject + ": it cannot continue, because the first " + std::to_string(position.rows) +
@@ -281,6 +293,7 @@ class QueryReader final : public detail::PostgresReader {
     return true;
   }
 
+  // Passes a row that cannot be converted to the node's error policy, as a RecordError.
   void refuse(const Cells& cells, const std::string& member, const char* why) {
     const std::string message =
         query_.address.subject + ": cannot read '" + member + "' in the row " + text_of(cells) + ": " + why;

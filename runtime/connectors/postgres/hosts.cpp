@@ -1,3 +1,5 @@
+// Works out which host of a connection string libpq is trying, and which hosts remain. So a Connection can give up on a
+// silent host, and connect again with only the remaining ones.
 #include "runtime/connectors/postgres/hosts.hpp"
 
 #include <netdb.h>
@@ -17,6 +19,7 @@ namespace {
 std::string or_empty(const char* text) { return text != nullptr ? text : ""; }
 std::string or_usual_port(const std::string& port) { return port.empty() ? "5432" : port; }
 
+// Returns the value that libpq uses for an option of this connection, or an empty text.
 std::string option_of(PGconn* link, std::string_view key) {
   const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> options(PQconninfo(link), PQconninfoFree);
   if (!options) throw std::bad_alloc();
@@ -26,6 +29,7 @@ std::string option_of(PGconn* link, std::string_view key) {
   return "";
 }
 
+// Resolves the host's name, and returns a Host for each IP address except the one that `host` has.
 std::vector<Host> other_addresses_of(const Host& host) {
   addrinfo wanted{};
   wanted.ai_socktype = SOCK_STREAM;
@@ -58,12 +62,14 @@ std::vector<Host> further_hosts(PGconn* link) {
   std::vector<Host> further;
   bool is_after_current = false;
   for (std::size_t i = 0; i < names.size(); ++i) {
+    // A single port applies to all hosts.
     const Host host{names[i], addresses[i], or_usual_port(ports[std::min(i, ports.size() - 1)])};
     if (is_after_current) {
       further.push_back(host);
     } else if (host.port == current.port &&
                (host.address.empty() ? host.name == current.name : host.address == current.address)) {
       is_after_current = true;
+      // The entry has a name and no fixed address, so the name may have further addresses.
       if (host.address.empty()) further = other_addresses_of(current);
     }
   }

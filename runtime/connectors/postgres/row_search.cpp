@@ -1,3 +1,5 @@
+// Finds the rows that have made PostgreSQL reject a batch of to_postgres(), so that the other rows can be written.
+//
 // The search halves the batch until each rejected row is alone, so each row is judged after all good rows before it.
 //
 // A rejected row may only lack another row, as when an order comes before its customer. If another sink may write the
@@ -41,13 +43,16 @@ class RowSearch {
 
   void run() {
     writer_.check_encoding();
+    // First, write the good rows, and judge each row that the server rejects alone.
     halve(writer_.remaining());
     if (!stray_rows_.empty()) detail::log(LogLevel::kWarning, "postgres", stray_rows_.front() + " That row fails");
+    // A suspect may depend on a postponed row, so the suspects wait too.
     if (!shipment_.postponed.empty()) {
       for (const std::size_t index : suspects()) shipment_.postpone(index);
       return postpone_later_rows_of_keys();
     }
     drop_replaced_suspects();
+    // The other rows are written now, so try the suspects again. attempt() returns an error, or nothing on success.
     if (suspects_.empty() || !writer_.attempt(suspects())) return;
     retry_in_groups();
     blame_by_message();
@@ -74,7 +79,9 @@ class RowSearch {
     suspects_.erase(index);
   }
 
-  // Writes the rows, and if the server rejects them, each half in turn, down to single rows.
+  // Writes the rows, and if the server rejects them, each half in turn, down to single rows. It leaves out the rows
+  // that have the key of a postponed row. When the outbox sends a batch for the first time, one postponed row is enough
+  // to make it wait, so the search then stops early.
   void halve(std::vector<std::size_t> indices) {
     const bool is_first_attempt = shipment_.patience == detail::Shipment::Patience::kFirstAttempt;
     std::erase_if(indices, [this](std::size_t index) { return postponed_keys_.contains(writer_.key_of(index)); });
@@ -91,14 +98,19 @@ class RowSearch {
   // Decides whether a row that was rejected alone is postponed, becomes a suspect, or is refused.
   void judge(std::size_t index, const RowWriter::Rejection& rejection) {
     const ServerError& error = rejection.error;
+    // An error that no value of the row explains is the fault of the setup, and ends the search.
     if (!error.is_of_row() && !writer_.has_invalid_value(index)) throw Error(error.what());
     check_table(index, error);
+    // This function of the server raises the error that no partition takes the row.
     if (error.field(PG_DIAG_SOURCE_FUNCTION) == "ExecFindPartition") note_stray_row(error.what());
     const bool is_foreign = violates_foreign_key(error);
+    // An earlier row that is not written yet might have removed the value with which this row collides.
     const bool follows_suspect = collides(error) && (!suspects_.empty() || !postponed_keys_.empty());
     if (may_need_other_table(error) && shipment_.postpone(index)) {
       postponed_keys_.insert(writer_.key_of(index));
     } else if (is_foreign || rejection.is_deferred || follows_suspect) {
+      // The two flags are may_need_later_row and may_need_group. A later row of this batch can satisfy a foreign key
+      // only if the table refers to itself.
       suspects_[index] = {error.what(), !is_foreign || table_.base().refers_to_itself, !is_foreign && !collides(error)};
     } else {
       refuse(index, error.what());
@@ -109,6 +121,8 @@ class RowSearch {
   // server is asked only once for each.
   void check_table(std::size_t index, const ServerError& error) {
     const std::string rule = error.field(PG_DIAG_CONSTRAINT_NAME) + '\0' + error.field(PG_DIAG_COLUMN_NAME);
+    // `rule` has only its separator if the error names neither a constraint nor a column. Such errors are always
+    // checked.
     if (writer_.deletes(index) || (rule.size() > 1 && !checked_rules_.insert(rule).second)) return;
     table_.base().check_own_fault(connection_, error,
                                   [&](std::size_t field) { return writer_.value_of(index, field); });
@@ -152,6 +166,7 @@ class RowSearch {
   // Tries each suspect again, first alone, and then together with the next suspects if that can help.
   void retry_in_groups() {
     const std::vector<std::size_t> all = suspects();
+    // A group begins at the first row of `rest`, and grows until it is written or has reached its limit.
     for (Indices rest = all; !rest.empty(); rest = rest.subspan(1)) {
       for (std::size_t size = 1; size <= std::min(kLargestGroup, rest.size()) && suspects_.contains(rest.front());
            ++size) {
@@ -174,6 +189,7 @@ class RowSearch {
       const auto rejection = writer_.attempt(all);
       if (!rejection) return;
       const auto matches = [&](std::size_t index) { return suspects_[index].message == rejection->error.what(); };
+      // If no message matches, or the search has taken too long, all remaining suspects are refused.
       const bool can_tell = retried < kMostRetriedRows && std::ranges::any_of(all, matches);
       for (const std::size_t index : all) {
         if (!can_tell || matches(index)) refuse(index, suspects_[index].message);

@@ -1,3 +1,5 @@
+// Turns the rows of one batch of to_postgres() into COPY, INSERT and DELETE statements, and sends them. Each attempt
+// runs under an SQL savepoint, so the transaction survives a rejected row.
 #include "runtime/connectors/postgres/row_writer.hpp"
 
 #include <algorithm>
@@ -9,12 +11,15 @@
 namespace penstock::postgres {
 namespace {
 
+// COPY sends its text in pieces of about this size.
 constexpr std::size_t kCopyPieceBytes = std::size_t{64} << 10;
+// The next four constants limit one INSERT or DELETE. More rows are divided among several statements.
 constexpr std::size_t kMostInsertRows = 500;
 constexpr std::size_t kMostDeleteRows = 100;
 constexpr std::size_t kMostInsertBytes = std::size_t{16} << 20;
 constexpr std::size_t kMostParameters = 32'767;
 
+// Escapes the text from `begin` to its end for the text format of COPY.
 void escape_for_copy(std::string& text, std::size_t begin) {
   const auto is_special = [](char c) { return c == '\\' || c == '\t' || c == '\n' || c == '\r'; };
   if (std::none_of(text.begin() + static_cast<std::ptrdiff_t>(begin), text.end(), is_special)) return;
@@ -38,6 +43,7 @@ RowWriter::RowWriter(Connection& connection, const Table& table, const detail::R
 // Fills keys_ and deletes_. A row with a NULL in its key matches no other row unless the index has NULLS NOT DISTINCT.
 // Such a row is appended, or refused if it is a deletion or a restart may repeat it.
 void RowWriter::find_keys(const detail::RowPredicate& deleted) {
+  // Each row starts with its own index as its key. Rows with equal keys then get the index of the first of them.
   keys_ = remaining();
   deletes_.resize(rows_.count);
   std::unordered_map<std::string, std::size_t> first_rows;
@@ -100,6 +106,7 @@ void RowWriter::check_encoding() {
 }
 
 std::optional<RowWriter::Rejection> RowWriter::attempt(Indices indices) {
+  // Deferrable constraints are checked only after the last row, because a row may need a later one.
   connection_.run("SAVEPOINT part; SET CONSTRAINTS ALL DEFERRED");
   bool is_written = false;
   try {
@@ -124,6 +131,7 @@ bool RowWriter::has_invalid_value(std::size_t index) {
     is_invalid = true;
   }
   connection_.run("ROLLBACK TO part; RELEASE part");
+  // This call throws if the statement fails for any values, as it does without a permission.
   table_.check_statements(connection_);
   return is_invalid;
 }
@@ -155,6 +163,7 @@ void RowWriter::copy(Indices indices) {
     const auto write_line = [&](const void* row) {
       for (const Field& field : table_.fields()) {
         const std::size_t begin = text.size();
+        // write_value() returns false for NULL, which COPY spells as \N.
         write_value(field, row, text) ? escape_for_copy(text, begin) : static_cast<void>(text += "\\N");
         text += '\t';
       }
@@ -162,6 +171,7 @@ void RowWriter::copy(Indices indices) {
     };
     for (; !indices.empty() && text.size() < kCopyPieceBytes; indices = indices.subspan(1)) {
       const std::size_t begin = text.size();
+      // A refused row may have left a part of its line.
       if (!encode(indices.front(), write_line)) text.resize(begin);
     }
     return !indices.empty();
@@ -176,6 +186,8 @@ void RowWriter::send(Indices indices, const char* prefix) {
       std::min(are_deleted ? kMostDeleteRows : kMostInsertRows, kMostParameters / fields.size()) * fields.size();
   while (!indices.empty()) {
     std::string text;
+    // `text` has the parameters of one statement, each with a final NUL. `offsets` has their starts, or nothing for
+    // NULL.
     std::vector<std::optional<std::size_t>> offsets;
     const auto write_values = [&](const void* row) {
       for (const std::size_t field : fields) {

@@ -1,3 +1,5 @@
+// Looks up the table of a to_postgres() on the server, matches its columns with the members of the user's struct, and
+// builds the INSERT and DELETE statements. So a wrong setup is found before any row is sent.
 #include "runtime/connectors/postgres/table.hpp"
 
 #include <algorithm>
@@ -19,10 +21,12 @@ constexpr const char* kTableQuery =
     "FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace "
     "WHERE c.oid = coalesce(pg_catalog.to_regclass($1), pg_catalog.to_regclass($2))";
 
+// This query returns the name, the type and the type's modifier (such as a precision) of each column.
 constexpr const char* kColumnQuery =
     "SELECT attname, atttypid, atttypmod FROM pg_catalog.pg_attribute "
     "WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum";
 
+// Joins the types and modifiers from kColumnQuery into one text, which changes when a migration changes a type.
 std::string types_in(const Result& columns) {
   std::string types;
   for (int i = 0; i < PQntuples(columns.get()); ++i)
@@ -67,6 +71,7 @@ Table::Table(Connection& connection, Conversions& conversions, const detail::Pos
   const std::vector<std::string> all = first_column_of(facts);
   const detail::MemberShape* const mark = mark_of_deletion(target.deleted, row, all);
   fields_ = match_columns(row, all, target.address.subject, mark);
+  // A negative offset means that `deleted` is a function. The omitted member is then only a guess, so the user is told.
   if (mark != nullptr && target.deleted.offset < 0) {
     conversions
         .warning("the member " + detail::quoted_start(mark->name) + " has no column, so it is not written. " +
@@ -92,6 +97,7 @@ bool Table::has_same_types(Connection& connection) const {
 }
 
 void Table::check_statements(Connection& connection) const {
+  // EXPLAIN checks a statement without running it.
   std::string nulls;
   for (std::size_t i = 0; i < fields_.size(); ++i) add_to_list(nulls, "NULL");
   connection.ask("EXPLAIN INSERT INTO " + name_ + " (" + list_ + ") OVERRIDING SYSTEM VALUE SELECT " + nulls +
@@ -99,6 +105,8 @@ void Table::check_statements(Connection& connection) const {
   if (deletes_) connection.ask("EXPLAIN " + delete_statement(1), std::vector<const char*>(key_.size()));
 }
 
+// Finds the table on the server, and notes its name and kind. A name such as "a.b" means the table b in the schema a,
+// or else a table with a dot in its name.
 void Table::find(Connection& connection, const detail::PostgresTarget& target) {
   const std::string whole = quoted_name(target.table);
   const std::size_t dot = target.table.find('.');
@@ -115,10 +123,12 @@ void Table::find(Connection& connection, const detail::PostgresTarget& target) {
   name_ = schema_ + "." + quoted_name(cell_of(found, 0, 1));
 }
 
+// Finds the columns that the option `key` names, and builds the ON CONFLICT clause that makes an INSERT an upsert.
 void Table::choose_key(const detail::PostgresTarget& target) {
   std::string key;
   for (const std::string& name : target.key) {
     auto column = columns_.end();
+    // An exact name is preferred to one that differs in case or punctuation.
     for (const detail::Likeness likeness : detail::kLikenesses) {
       const auto is_it = [&](const std::string& each) { return detail::is_same_name(each, name, likeness); };
       if (column == columns_.end()) column = std::ranges::find_if(columns_, is_it);
@@ -145,6 +155,7 @@ std::string Table::insert_statement(std::size_t rows) const {
   return text + ")" + on_conflict_;
 }
 
+// For two rows and the key (a, b), the condition is `(a = $1) AND (b = $2) OR (a = $3) AND (b = $4)`.
 std::string Table::delete_statement(std::size_t rows) const {
   std::string text = "DELETE FROM " + name_;
   for (std::size_t i = 0; i < rows * key_.size(); ++i) {

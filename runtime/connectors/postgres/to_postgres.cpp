@@ -70,6 +70,8 @@ class TableWriter final : public detail::PostgresWriter {
     if (id.empty()) return "";
     markers_ = table_->schema() + ".penstock_markers";
     create_markers();
+    // This statement creates the sink's row or returns its marker. The update changes nothing, but it waits for any
+    // open transaction that has written the row.
     const std::array own{id_.c_str()};
     const Result found = connection_.ask(
         "INSERT INTO " + markers_ + " VALUES ($1, '') ON CONFLICT (id) DO UPDATE SET id = excluded.id RETURNING marker",
@@ -112,6 +114,7 @@ class TableWriter final : public detail::PostgresWriter {
     if (!base.required_column.empty()) {
       const std::string text = connection_.message("the column " + detail::quoted_start(base.required_column) +
                                                    " is NOT NULL. Give it a default, or add a member for it");
+      // If the table was fine before, a migration may be under way, so the sink waits.
       if (table_) throw Unavailable(text);
       throw Error(text);
     }
@@ -174,6 +177,7 @@ class TableWriter final : public detail::PostgresWriter {
         warn_once(
             "a row has NULL in its key, so it is appended and replaces no row. To change that, give the index NULLS "
             "NOT DISTINCT");
+      // This is the usual case: attempt() returns no error, no row was refused, and the columns still have their types.
       if (!writer.attempt(writer.remaining()) && shipment.is_accepted() && table_->has_same_types(connection_)) return;
     }
     // A migration may have changed the table, so no row is judged by the old description.
@@ -230,6 +234,7 @@ class TableWriter final : public detail::PostgresWriter {
   Conversions conversions_{connection_};
   std::unique_ptr<Table> table_;
   std::string markers_;  // the name of the table of markers
+  // These are the key of the sink's row in that table, and the last marker that the sink has committed.
   std::string id_;
   std::string marker_;
 };

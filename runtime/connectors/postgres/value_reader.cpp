@@ -47,6 +47,7 @@ std::vector<std::string_view> parts_of_json(std::string_view json) {
     } else if (is_in_string) {
       if (c == '\\') ++i;
     } else if (depth == 0 && (c == ',' || c == ':' || i + 1 == json.size())) {
+      // A part ends here. A part before a colon is the name of an attribute, and is skipped.
       begin = json.find_first_not_of(" \t\r\n", begin);
       if (c != ':' && begin < i) parts.push_back(json.substr(begin, i - begin));
       begin = i + 1;
@@ -77,6 +78,7 @@ Refusal read_as_number(const Conversion& how, const Shape& shape, std::string_vi
   if (how.family == ColumnType::Family::kBool) text = text.starts_with('t') ? "1" : "0";
   if (const Refusal why = read_as_cell(shape, text, value)) return why;
   if (shape.kind != Shape::Kind::kFloat || how.family == ColumnType::Family::kReal) return nullptr;
+  // Parse the text again with a wider type than the member's, to see whether digits were lost.
   double number = detail::load_real(shape, value);
   if (shape.size == sizeof(float)) {
     std::from_chars(text.begin(), text.end(), number);
@@ -102,6 +104,7 @@ WideInteger ticks_in(WideInteger nanoseconds, std::int64_t tick, const Conversio
 // That suits both to_postgres(), which writes a day as midnight in UTC, and date_trunc(), which gives midnight in the
 // session's zone.
 Refusal read_as_time(const Conversion& how, const Shape& shape, std::string_view text, void* value) {
+  // This limit keeps the year within the range of std::chrono::year.
   constexpr int kMostDays = 30'000 * 365;
   const std::optional<LocalTime> time = parse_timestamp(text);
   if (!time) return detail::kOutOfRange;
@@ -126,6 +129,7 @@ void read_from_json(const Conversion& how, std::string_view json, void* value);
 Refusal read_as_array(const Conversion& item, const Shape& shape, std::string_view json, char* value) {
   if (!json.starts_with('[')) return "is not an array";
   const std::vector<std::string_view> parts = parts_of_json(json);
+  // A std::array has a fixed number of items. Any other list is filled item by item.
   if (shape.kind == Shape::Kind::kArray) {
     if (std::ssize(parts) != shape.count) return "has another number of items than its member";
     for (std::size_t i = 0; i < parts.size(); ++i) read_from_json(item, parts[i], value + i * shape.size);
@@ -187,6 +191,7 @@ void read_from_text(const Conversion& how, const Shape& shape, std::optional<std
 void read_from_json(const Conversion& how, std::string_view json, void* value) {
   const Shape& shape = plain_shape(*how.shape);
   const bool is_document = how.family == ColumnType::Family::kJson;
+  // A JSON document needs no unpacking, so it goes to the JSON parser as it is.
   if (how.form == Conversion::Form::kJson && (is_document || shape.kind == Shape::Kind::kJson))
     return detail::read_json(json, *how.shape, value, nullptr);
   if (json == "null") return read_from_text(how, *how.shape, std::nullopt, value);
@@ -194,6 +199,8 @@ void read_from_json(const Conversion& how, std::string_view json, void* value) {
     throw Error(detail::quoted_start(json) + " is not a single value");
   if (!json.starts_with('"')) return read_from_text(how, *how.shape, json, value);
   const auto text = parse_json<std::string>(json);
+  // The two shapes differ if the member is a std::optional. A text such as "N/A" then makes it empty, unless it takes
+  // texts.
   if (&shape != how.shape && is_cell(shape) && !detail::is_text(shape) && detail::means_nothing(text, shape))
     return how.shape->clear(value);
   read_from_text(how, *how.shape, text, value);

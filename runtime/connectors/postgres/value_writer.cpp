@@ -84,6 +84,7 @@ class ValueWriter {
     out_ += text;
   }
 
+  // Appends a number as plain digits, such as 100000 for 1e+05, because integer and money columns accept no exponent.
   void write_without_exponent(const detail::Shape& shape, const void* value) {
     const std::size_t begin = out_.size();
     detail::write_number(shape, value, out_);
@@ -102,6 +103,7 @@ class ValueWriter {
     const std::size_t last = digits.find_last_of("123456789");
     if (last == std::string_view::npos) return false;
     const int after_mark = static_cast<int>(last) - static_cast<int>(std::min(digits.find('.'), digits.size()));
+    // The last digit that is not 0 needs the scale 2 in 0.25, the scale 0 in 25, and the scale -2 in 2500.
     return (after_mark > 0 ? after_mark : after_mark + 1) > scale;
   }
 
@@ -126,6 +128,7 @@ class ValueWriter {
     const std::size_t begin = out_.size();
     detail::write_cell(shape, value, out_);
     if (out_[begin] == '-') refuse("a time before the year 1");
+    // write_cell() ends a time with Z, but not a date. The column rounds a time that is no multiple of its resolution.
     if (out_.back() != 'Z') {
       out_ += " 00:00Z";  // otherwise a day would begin in the server's time zone
     } else if (shape.count < how.resolution && !how.rounding->is_logged() &&
@@ -135,6 +138,7 @@ class ValueWriter {
   }
 
   void write_duration(const Conversion& how, const detail::Shape& shape, const void* value) {
+    // This limit in nanoseconds keeps the exact computation below from overflowing.
     constexpr long double kLongest = 1e24L;
     const bool is_real = shape.kind == Is::kFloat;
     const long double ticks =
@@ -171,6 +175,7 @@ class ValueWriter {
       if (out_.size() > begin) out_ += how.parts.front().delimiter;
       if (!write_part(how.parts.front(), item)) out_ += "NULL";
     };
+    // A list has the function `each`, and a count of 0. A std::array has only its count.
     if (shape.each != nullptr) shape.each(value, write_item);
     for (std::size_t i = 0; i < static_cast<std::size_t>(shape.count); ++i)
       write_item(nullptr, static_cast<const char*>(value) + i * shape.size);

@@ -1,3 +1,5 @@
+// Finds the column of each member of the user's struct for to_postgres() and from_postgres(), and reports members
+// without a column or with several. It also has the helpers that reading and writing values share.
 #include "runtime/connectors/postgres/values.hpp"
 
 #include <array>

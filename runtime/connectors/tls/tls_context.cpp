@@ -1,3 +1,5 @@
+// Builds the OpenSSL context of a connector from its option `tls`, and explains invalid options and files. Before each
+// new connection, it checks whether the files have changed, so that certificates can be renewed without a restart.
 #include "runtime/connectors/tls/tls_context.hpp"
 
 #include <openssl/err.h>
@@ -32,6 +34,7 @@ class PemFile {
       throw Error(subject_ + " must be the name of a file, not its content");
     }
     std::FILE* const file = std::fopen(path_.c_str(), "re");
+    // A folder can be opened, so only reading a byte shows that the path is a readable file.
     const int error = file == nullptr || (std::fgetc(file) == EOF && std::ferror(file) != 0) ? errno : 0;
     if (file != nullptr) std::fclose(file);
     if (error != 0) fail("cannot be read: " + std::generic_category().message(error));
@@ -48,6 +51,7 @@ class PemFile {
   std::string path_;
 };
 
+// Makes the context trust the authorities in the user's file, or those of the system if there is no such file.
 void load_authorities(SSL_CTX* context, const TlsContext::Settings& settings) {
   if (settings.authority_file.empty()) {
     SSL_CTX_set_default_verify_paths(context);
@@ -140,6 +144,7 @@ bool expect_host(SSL* ssl, std::string name) {
   return SSL_set1_host(ssl, name.c_str()) == 1 && SSL_set_tlsext_host_name(ssl, name.c_str()) == 1;
 }
 
+// Makes a client offer this application protocol through ALPN, whose list has a byte with the length before each name.
 bool offer_protocol(SSL* ssl, const std::string& name) {
   std::vector<unsigned char> list(name.begin(), name.end());
   list.insert(list.begin(), static_cast<unsigned char>(name.size()));
@@ -255,6 +260,7 @@ bool TlsContext::adopt(SSL* ssl) {
   const SslContext context = current();
   if (SSL_set1_param(ssl, SSL_CTX_get0_param(context.get())) != 1) return false;
   if (!settings_.is_server) {
+    // Remove any server name that the creator of the connection has set.
     SSL_set_tlsext_host_name(ssl, nullptr);
     if (!expect_host(ssl, settings_.host_name)) return false;
     if (!settings_.alpn.empty() && !offer_protocol(ssl, settings_.alpn)) return false;
@@ -268,6 +274,8 @@ std::string TlsContext::reload() {
   const std::string known = std::exchange(problem_, "");
   const std::string authority_version = version_of(settings_.authority_file);
   try {
+    // First, try all files. They replace the old ones only if they are no worse: they must have no new flaw in the
+    // certificate, and no new byte order mark.
     SslContext next = load(settings_);
     if (const std::string why = objection_to(next.get(), context_.get(), settings_.is_server); !why.empty()) {
       throw Error(settings_.call + ": tls.certificate_file '" + settings_.certificate_file + "' " + why);
@@ -281,12 +289,14 @@ std::string TlsContext::reload() {
   } catch (const Error& error) {
     problem_ = error.what();
   }
-  // The cause may pass without a change of the files, such as a lack of descriptors or a date in the future.
+  // The files are unusable. The cause may pass without a change of the files, such as a lack of descriptors or a date
+  // in the future, so current() tries again. Meanwhile, new authorities alone may be usable.
   retry_at_ = std::chrono::steady_clock::now() + std::chrono::seconds(1);
   if (authority_version != authority_version_ && reload_authorities()) {
     authority_version_ = authority_version;
     return problem_ + "; the previous certificate and key stay in use, with the new authorities";
   }
+  // A retry that fails for the same reason gives no second warning.
   return problem_ == known ? "" : problem_ + "; the previous files stay in use";
 }
 

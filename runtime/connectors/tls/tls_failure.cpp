@@ -1,3 +1,5 @@
+// Explains why a TLS connection has failed, and which option may help. The cause is either a certificate that this side
+// has rejected, an alert with which the peer has ended the connection, or another error of OpenSSL.
 #include "runtime/connectors/tls/tls_failure.hpp"
 
 #include <openssl/err.h>
@@ -49,6 +51,7 @@ std::string openssl_reason() {
 std::string explain_failure(const TlsContext::Settings& settings, const SSL* ssl) {
   const unsigned long error = ERR_peek_last_error();
   const int reason = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
+  // OpenSSL reports an alert of the peer as a reason in this range.
   if (reason >= SSL_AD_REASON_OFFSET && reason < SSL_AD_REASON_OFFSET + 256) {
     return explain_alert(settings, reason - SSL_AD_REASON_OFFSET);
   }
@@ -58,6 +61,7 @@ std::string explain_failure(const TlsContext::Settings& settings, const SSL* ssl
   }
   if (reason == SSL_R_UNSUPPORTED_PROTOCOL)
     return peer_of(settings) + " supports only versions of TLS that are too old";
+  // The client has sent its first message and got no valid answer, which suggests a server without TLS.
   if (!settings.is_server && SSL_get_state(ssl) == TLS_ST_CW_CLNT_HELLO) {
     if (reason == SSL_R_UNEXPECTED_EOF_WHILE_READING) return kClosedInHandshake;
     if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER) return kServerWithoutTls;

@@ -1,3 +1,5 @@
+// Checks a renewed certificate and key before they replace those in use. It objects if peers would refuse them, for
+// example because the certificate has expired or its chain is incomplete.
 #include "runtime/connectors/tls/tls_identity.hpp"
 
 #include <openssl/err.h>
@@ -60,13 +62,15 @@ std::string flaw_of(SSL_CTX* context, bool is_server) {
 std::string objection_to(SSL_CTX* next, SSL_CTX* current, bool is_server) {
   if (SSL_CTX_get0_certificate(next) == nullptr) return "";
   std::string flaw = flaw_of(next, is_server);
-  // The peers' roots are unknown here, but the previous chain shows what they need.
+  // The peers' roots are unknown here, but the previous chain shows what they need. If it has the new certificate's
+  // issuer, and that is no self-signed root, the new chain must have it too.
   const std::vector<X509*> chain = own_chain(next);
   std::vector<X509*> intermediates = own_chain(current);
   std::erase_if(intermediates, [](X509* each) { return X509_check_issued(each, each) == X509_V_OK; });
   if (flaw.empty() && has_issuer_of(chain.front(), intermediates) && !has_issuer_of(chain.front(), chain)) {
     flaw = "lacks the intermediate certificate of its issuer";
   }
+  // If the certificate in use has a flaw too, keeping it gains nothing.
   if (!flaw.empty() && !flaw_of(current, is_server).empty()) flaw.clear();
   ERR_clear_error();
   return flaw;

@@ -1,3 +1,5 @@
+// Sorts the rows at the last emitted position of a from_postgres() into those that were emitted, those that were
+// updated since, and new ones. It compares them with the *marks*, which are the saved hashes of the emitted rows.
 #include "runtime/connectors/postgres/source/equal_positions.hpp"
 
 #include <utility>
@@ -5,8 +7,8 @@
 namespace penstock::postgres {
 namespace {
 
-// This value replaces the key 0 in the mark of a deleted row. The row is recognised if it comes back, but no other row
-// is its update.
+// Rows without a key have the key 0. When such a row is deleted, its mark gets this key instead. So the row is
+// recognised if it comes back, but no other row counts as its update.
 constexpr std::uint64_t kKeyOfDeleted = 1;
 
 }  // namespace
@@ -37,6 +39,8 @@ EqualPositions::Outcome EqualPositions::finish() {
     std::vector<RowMark> missing;
     std::size_t unknown = 0;
   };
+  // First, collect for each key the marks that matched no row, and count the rows that matched no mark. If the keys are
+  // not comparable, all of them count as the key 0.
   std::unordered_map<std::uint64_t, OfKey> keys;
   const auto of_key = [&](std::uint64_t key) -> OfKey& { return keys[has_same_keys_ ? key : 0]; };
   for (const RowMark mark : progress_.marks.all()) {
@@ -47,6 +51,7 @@ EqualPositions::Outcome EqualPositions::finish() {
   }
   for (const ResultRow& row : unknown_) ++of_key(row.key).unknown;
 
+  // Second, decide about the unknown rows. Those of a key are updates if a missing mark accounts for each of them.
   Outcome outcome;
   for (ResultRow& row : unknown_) {
     const OfKey& same = of_key(row.key);
@@ -58,7 +63,8 @@ EqualPositions::Outcome EqualPositions::finish() {
     (is_updated ? outcome.updated : outcome.added).push_back(std::move(row));
   }
 
-  // The marks of deleted rows stay, so that these rows are not emitted again if they come back.
+  // Last, replace the saved marks if necessary. The marks of deleted rows stay, so that these rows are not emitted
+  // again if they come back.
   bool has_changed = !has_same_keys_;
   for (const auto& [key, same] : keys) {
     if (!same.missing.empty() && (key == 0 || same.unknown > 0)) has_changed = true;

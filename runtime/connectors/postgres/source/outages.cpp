@@ -1,3 +1,5 @@
+// Decides whether from_postgres() waits and retries after a failed query, or stops. It tells the user when such a wait
+// begins and ends.
 #include "runtime/connectors/postgres/source/outages.hpp"
 
 #include <chrono>
@@ -9,6 +11,7 @@
 namespace penstock::postgres {
 namespace {
 
+// The source waits this long for a table, a column or a permission that a migration may have removed for a moment.
 constexpr std::chrono::seconds kLongestRebuild{10};
 constexpr std::chrono::minutes kBetweenOutageNotices{1};
 
@@ -25,6 +28,7 @@ bool may_be_rebuilt(const Error& error) {
 Duration SourceOutages::failed(const Error& error, TimePoint now) {
   std::string text = "waits for the end of an outage: ";
   if (!error.is_outage()) {
+    // Any other error is retried only if the query has worked before, and a migration may explain the error.
     if (!missing_since_) missing_since_ = now;
     if (!has_succeeded_ || !may_be_rebuilt(error) || now - *missing_since_ >= kLongestRebuild)
       throw Unavailable(error.what());
@@ -49,6 +53,7 @@ void SourceOutages::succeeded() {
   missing_since_.reset();
   backoff_.connected();
   health_probe_.set_in_outage(false);
+  // The end of an outage is announced only if its beginning was.
   if (std::exchange(last_notice_, std::nullopt)) detail::notice(options_, "from_postgres", subject_ + "reads again");
 }
 

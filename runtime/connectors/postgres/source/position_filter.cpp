@@ -1,3 +1,5 @@
+// Removes the rows that from_postgres() has already emitted from a result that is sorted by the position column. It
+// compares these old rows with saved hashes, to notice that the table was replaced or that rows have appeared late.
 #include "runtime/connectors/postgres/source/position_filter.hpp"
 
 #include <algorithm>
@@ -16,6 +18,7 @@ using Warning = SourceWarnings::Kind;
 constexpr std::uint64_t kMostUncountedRows = 1000;
 
 void add_to(RowGroup& group, const ResultRow& row) {
+  // Each row counts as this many bytes more than its cells, because even a tiny row takes time to read again.
   constexpr std::uint64_t kRowOverhead = 64;
   ++group.rows;
   group.content += row.content;
@@ -33,6 +36,7 @@ bool names_time_of_change(const std::string& column) {
 
 RowRange range_after(const Progress& progress, bool is_first) {
   const Origin& origin = progress.origin;
+  // No hashes of earlier groups are saved, so the query need not begin before the position.
   if (origin.content_columns == 0) return {progress.position.value, progress.position.value};
   const std::uint64_t rows = origin.recent.groups.empty() ? 0 : origin.recent.groups.back().rows;
   const bool counts = rows > kMostUncountedRows && !is_first && !origin.is_inside_group;
@@ -76,9 +80,11 @@ bool PositionFilter::keep_new(Piece& piece) {
       compare(row);
       continue;
     }
+    // At the first row after the position, all old rows have been compared.
     if (!is_past_old_rows_ && !finish_old_rows(piece.rows)) return false;
     piece.rows.push_back(std::move(row));
   }
+  // The rest of this function handles a result that has ended without any row after the position.
   if (!piece.is_last || is_past_old_rows_) return true;
   if (has_old_rows_ || !is_comparable_) return finish_old_rows(piece.rows);
   // Only the next rows can show whether an empty table continues, gets its old rows back, or starts again.
@@ -111,9 +117,11 @@ void PositionFilter::compare_group(bool is_at_position) {
     found_.groups.push_back(group_);
     found_.trim();
   }
+  // A group before the position is late if it is new or has grown. The warning names the first such group.
   if (!is_at_position && (known_ == nullptr || group_.rows > known_->rows) && late_++ == 0)
     first_late_ = group_.position;
   if (known_ == nullptr || known_->rows == 0) return;
+  // The group at the position may grow, so it counts as the same if it still has one of the emitted rows.
   const bool is_same = group_.content == known_->content || (is_at_position && emitted_.rows > 0);
   if (is_same) ++same_;
   if (!is_same && (is_at_position || group_.rows == known_->rows)) ++changed_;
@@ -126,6 +134,7 @@ void PositionFilter::compare_group(bool is_at_position) {
 // `added`. Returns false if the source must read from the beginning.
 bool PositionFilter::finish_old_rows(std::vector<ResultRow>& added) {
   is_past_old_rows_ = true;
+  // First, decide whether the position is still valid for this table.
   if (may_read_again_ && is_comparable_ && looks_replaced()) return false;
   if (progress_.position.value && before_.content_columns == 0 && inspection_.selection->has_local_position()) {
     warn_(Warning::kQuery, "continues after " + position_text() +
@@ -138,6 +147,7 @@ bool PositionFilter::finish_old_rows(std::vector<ResultRow>& added) {
                                    "rows from the beginning. The old rows stay in the results");
     return false;
   }
+  // Second, tell the new rows at the position from updated ones, and warn of rows that are skipped or repeated.
   EqualPositions::Outcome equal = equal_.finish();
   for (const ResultRow& row : equal.updated) add_to(emitted_, row);
   if (known_ != nullptr && known_->content == emitted_.content) equal.updated.clear();  // only volatile columns differ
@@ -149,6 +159,7 @@ bool PositionFilter::finish_old_rows(std::vector<ResultRow>& added) {
     row.begins_group = false;
     row.ends_group = &row == &added.back();
   }
+  // Last, save the groups and the statistics of this result, with which the next result is compared.
   if (emitted_.rows > 0 || !added.empty()) found_.groups.push_back(emitted_);
   if (!has_old_rows_) found_.floor.reset();
   found_.trim();
@@ -175,6 +186,7 @@ bool PositionFilter::has_started_again() const {
   const std::optional<ResultRow>& first = inspection_.first_row;
   if (changed_ == 0 && (!first || first->position != before_.first.position || first->content == before_.first.content))
     return false;
+  // The source has either seen the empty table, or the statistics must show a TRUNCATE followed only by inserts.
   if (before_.was_empty) return true;
   return !before_.recent.groups.empty() && now.files != old.files && now.server == old.server &&
          now.updates == old.updates && now.deletes == old.deletes && now.inserts > old.inserts;
@@ -182,6 +194,7 @@ bool PositionFilter::has_started_again() const {
 
 // Returns whether the rows up to the position differ in a way that updates and deletes do not explain.
 bool PositionFilter::looks_replaced() const {
+  // There is nothing to compare, or the newest group and most of the compared groups are unchanged.
   if (!has_old_rows_ || before_.recent.groups.empty() || (is_newest_same_ && same_ > changed_)) return false;
   const Storage& old = before_.storage;
   const Storage& now = inspection_.storage;
@@ -191,11 +204,15 @@ bool PositionFilter::looks_replaced() const {
   const bool is_same_storage = now.tables == old.tables && now.files == old.files && now.sequence == old.sequence;
   if (is_same_storage && has_newest_ && found_.groups.empty())
     return false;  // a queue has got another row at the position
+  // For a table that is new, restarted or emptied, a changed group or the lack of the newest one is proof enough.
   if (now.tables != old.tables || now.sequence != old.sequence || was_emptied) return changed_ > 0 || !has_newest_;
+  // Otherwise the table must have been rewritten or the server restarted, and the counted updates and deletes must be
+  // too few for the differences.
   if (now.files == old.files && now.server == old.server) return false;
   return changed_ > updates || (!has_newest_ && updates + deletes == 0);
 }
 
+// Gives at most one warning about old rows that differ from the emitted ones. The most serious cause comes first.
 void PositionFilter::warn_of_changes(const EqualPositions::Outcome& equal) {
   if (looks_replaced()) {
     warn_(Warning::kReplaced, "continues after " + position_text() +

@@ -1,3 +1,5 @@
+// Saves and loads how far a from_postgres() has read. It also limits the recent rows that each query reads again to
+// check that the table is still the same.
 #include "runtime/connectors/postgres/source/progress.hpp"
 
 #include <utility>
@@ -10,8 +12,10 @@
 namespace penstock::postgres {
 namespace {
 
+// These two constants limit the groups that are read again. The newest group always stays, whatever its size.
 constexpr std::size_t kMostRecentGroups = 16;
 constexpr std::uint64_t kMostRecentBytes = std::uint64_t{64} << 10;
+// This many marks form one block, which a snapshot writes only once.
 constexpr std::size_t kMarksInBlock = 1024;
 
 // Saves or loads a value as an encoded text. SavedState::keep() would add a type to the signature of the node, which
@@ -66,6 +70,7 @@ void RowMarks::saves(SavedState& saved, bool is_in_file) {
 
 void Progress::rewind() {
   position = {std::move(position.column), std::nullopt};
+  // This statement resets all of `origin` except its query.
   origin.query = std::exchange(origin, {}).query;
   marks.clear();
 }
@@ -74,9 +79,11 @@ void Progress::saves(SavedState& saved) {
   std::string signature = signature_of<Position>();
   saved.text(signature);
   keep_as_text(saved, position);
+  // An older state file ends after the position.
   const bool has_origin = saved.has_more();
   if (has_origin) keep_as_text(saved, origin);
   marks.saves(saved, has_origin);
+  // The snapshot also gets the position as a text for people to read.
   if (saved.is_saving() && has_begun())
     detail::snapshot_of(saved).set_position(detail::printable(position.value.value_or(std::to_string(position.rows))));
 }

@@ -1,3 +1,6 @@
+// Checks and analyses the query of a from_postgres(), so that the source can warn if the query has changed since the
+// last run, or does not suit the option `position`.
+//
 // This file has two small parsers. The first splits SQL into tokens, so that the digest ignores spaces and comments,
 // and a final semicolon can be cut off. The second reads the indented lines of EXPLAIN as a tree. It ignores a LIMIT or
 // an aggregate in a branch that only looks up values for the rows of another branch.
@@ -15,6 +18,7 @@
 namespace penstock::postgres {
 namespace {
 
+// These texts in a plan show a column whose value may differ each time that the query runs.
 constexpr std::array kVolatileCalls{"now()", "_timestamp()", "CURRENT_", "LOCALTIME", "random()", "uuid()"};
 
 bool is_part_of_word(char c) {
@@ -52,6 +56,7 @@ std::string_view first_token(std::string_view text) {
   if (text.starts_with('\'') || text.starts_with('"')) return text.substr(0, quoted_length(text, 0));
   if (text.starts_with("e'") || text.starts_with("E'")) return text.substr(0, quoted_length(text, 1));
   const std::string_view word(text.begin(), std::ranges::find_if_not(text, is_part_of_word));
+  // A literal such as $tag$text$tag$ lasts until its tag comes again.
   if (word.starts_with('$') && word.find('$', 1) != std::string_view::npos) {
     const std::string_view tag = word.substr(0, word.find('$', 1) + 1);
     return text.substr(0, std::min(text.find(tag, tag.size()), text.size()) + tag.size());
@@ -84,6 +89,7 @@ Query::Query(const std::string& connection, const std::string& statement, FromPo
     if (token == ";" || token.starts_with("--") || token.starts_with("/*") ||
         absl::ascii_isspace(static_cast<unsigned char>(token.front())))
       continue;
+    // The case of letters matters only in literals and quoted names.
     if (token.find_first_of("'\"$") == std::string::npos) absl::AsciiStrToLower(&token);
     tokens.add(token);
     end = text.size();
@@ -106,11 +112,13 @@ void Query::check_limit(std::uint64_t rows, const char* which) const {
 QueryPlan plan_of(Connection& connection, const Query& query) {
   const Result lines = connection.ask("EXPLAIN VERBOSE SELECT *" + query.from);
   QueryPlan plan;
+  // `path` leads from an artificial root to the current line.
   std::vector<PlanNode> path(1);
   for (int i = 0; i < PQntuples(lines.get()); ++i) {
     std::string_view line = cell_of(lines, i, 0);
     const std::size_t indent = std::min(line.find_first_not_of(' '), line.size());
     line.remove_prefix(indent);
+    // An arrow begins a node that feeds its parent. The other lines are details, such as "Output: ", or head a subplan.
     const bool is_input = i == 0 || line.starts_with("->  ");
     if (is_input && i > 0) line.remove_prefix(4);
     while (path.size() > 1 && path.back().indent >= indent) path.pop_back();
@@ -118,11 +126,13 @@ QueryPlan plan_of(Connection& connection, const Query& query) {
     const auto is = [line](const char* name) { return line.starts_with(name); };
     const auto has = [line](const char* part) { return line.find(part) != std::string_view::npos; };
     const bool is_inner = is_input && ++parent.inputs > 1 && parent.is_loop;
+    // The three flags are is_lookup, is_joined and is_loop.
     const PlanNode node{indent, parent.is_lookup || is_inner || is("InitPlan") || is("SubPlan"),
                         parent.is_joined || is("Nested Loop") || has(" Join  ("), is("Nested Loop")};
     path.push_back(node);
     if (is("Output: ") && std::ranges::any_of(kVolatileCalls, has)) plan.has_volatile_column = true;
     if (!is_input || node.is_lookup) continue;
+    // A LIMIT of one row within a join counts as a lookup too.
     if (is("Limit  (") && !(node.is_joined && has(" rows=1 "))) plan.is_limited = true;
     if (!node.is_joined && std::ranges::any_of(std::array{"Aggregate  (", "WindowAgg  (", "Unique  ("}, has))
       plan.combines_rows = true;

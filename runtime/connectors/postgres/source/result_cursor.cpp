@@ -1,3 +1,5 @@
+// Runs the query of a from_postgres() through a cursor on the server, and fetches its rows in pieces of limited size.
+// While a result is open, it releases the cursor's locks if another session waits for them.
 #include "runtime/connectors/postgres/source/result_cursor.hpp"
 
 #include <algorithm>
@@ -6,10 +8,14 @@
 namespace penstock::postgres {
 namespace {
 
+// The rows of a FETCH start at the first number, and double up to the second. They halve after a piece with more than
+// kPieceBytes.
 constexpr int kFirstPieceRows = 32;
 constexpr int kMostPieceRows = 2048;
 constexpr std::size_t kPieceBytes = std::size_t{2} << 20;
+// The cursor checks this often whether its locks block another session.
 constexpr std::chrono::milliseconds kLookForWaiters{500};
+// The cursor looks for rows whose position is NULL at most this often.
 constexpr std::chrono::seconds kLookForNull{10};
 
 // These statements begin a transaction for reading. Back-pressure can keep it idle, so it has no idle timeout. A scan
@@ -44,6 +50,7 @@ void ResultCursor::begin() {
   failure_ = nullptr;
   held_.reset();
   connection_.begin(kBeginReading);
+  // This statement shows the present columns. It also locks the query's tables, which is how storage_of() finds them.
   const Result empty = connection_.ask("SELECT *" + query_.from + " LIMIT 0");
   std::shared_ptr<const Selection> selection = inspection_.selection;
   if (!selection || !selection->fits(empty)) {
@@ -51,6 +58,7 @@ void ResultCursor::begin() {
     sees_locks_ = may_see_locks(connection_);
   }
   inspection_ = {.selection = selection, .is_utf8 = has_utf8_database(connection_)};
+  // A source that only refreshes compares whole rows, so it needs no statistics.
   if (sees_locks_ && (query_.has_position() || !query_.repeats()))
     inspection_.storage = selection->storage(connection_);
 }
@@ -68,6 +76,7 @@ std::uint64_t ResultCursor::count(const std::string& condition, const std::vecto
   return number_of<std::uint64_t>(connection_.ask("SELECT count(*) FROM (" + rows + ") AS r", values), 0, 0);
 }
 
+// Returns whether counting shows that there are no new rows, which saves reading a large group again.
 bool ResultCursor::is_unchanged(const RowRange& range) {
   return range.position && range.known_rows > 0 && range.storage == inspection_.storage &&
          count("> $1", {range.position->c_str()}, 1) == 0 &&
@@ -80,8 +89,10 @@ Piece ResultCursor::first(const RowRange& range) {
   if (is_unchanged(range)) {
     connection_.run("COMMIT");
     inspection_.is_unchanged = true;
+    // The result is one empty, last piece.
     return {{}, inspection_, true};
   }
+  // The parameter $1 is the position, and $2 is the floor, which is the least position to read.
   std::vector<const char*> values;
   if (range.position) values.push_back(range.position->c_str());
   if (range.position && range.floor) values.push_back(range.floor->c_str());
@@ -94,11 +105,13 @@ Piece ResultCursor::first(const RowRange& range) {
       values);
   Piece piece = fetch();
   const auto is_old = [](const ResultRow& row) { return row.place != ResultRow::Place::kAfter; };
-  // This statement has a later snapshot than the cursor, so it must repeat the cursor's finding.
+  // If the recent rows are gone, find out whether the table still has older ones. This statement sees a later state of
+  // the database than the cursor, so it checks again that there are no recent rows.
   if (values.size() == 2 && std::ranges::none_of(piece.rows, is_old) && !(held_ && is_old(*held_))) {
     const std::string recent = inspection_.selection->rows_where("BETWEEN $2 AND $1");
     inspection_.has_only_older_rows = count("< $2 AND NOT EXISTS (" + recent + ")", values, 1) > 0;
   }
+  // After a restart of the sequence, the table's first row tells the PositionFilter whether the rows are new ones.
   if (inspection_.has_only_older_rows && inspection_.storage.sequence != range.storage.sequence &&
       inspection_.is_utf8) {
     for (Cells& cells : cells_of(connection_.ask(inspection_.selection->select(connection_, 0) + " LIMIT 1"))) {
@@ -132,6 +145,7 @@ Piece ResultCursor::fetch() {
     if (is_timeout(outage)) piece_rows_ = most_piece_rows_ = std::max(piece_rows_ / 4, 1);
     throw;
   }
+  // The piece is the last one if the server has returned fewer rows than were asked for.
   Piece piece{{}, {}, std::cmp_less(fetched.size(), piece_rows_)};
   std::size_t bytes = 0;
   for (Cells& cells : fetched) {
@@ -165,6 +179,7 @@ void ResultCursor::mark_groups(std::vector<Cells>& fetched, Piece& piece) {
   if (piece.is_last) release(true);
 }
 
+// Adds the facts about the table to the piece. After the last piece, it also ends the transaction.
 void ResultCursor::finish(Piece& piece) {
   if (piece.is_last) connection_.run("CLOSE result; COMMIT");
   piece.inspection = inspection_;
@@ -182,6 +197,7 @@ void ResultCursor::give_way() {
   next_look_ = std::chrono::steady_clock::now() + kLookForWaiters;
 }
 
+// This is the function of the watcher thread. It calls give_way() regularly, and leaves an error for next() to throw.
 void ResultCursor::watch() {
   detail::UniqueLock lock(mutex_);
   while (!closed_.wait_for(lock.native(), kLookForWaiters, [this]() PENSTOCK_REQUIRES(mutex_) { return is_closed_; })) {

@@ -1,3 +1,5 @@
+// Writes the SELECT that from_postgres() wraps around the user's query, and takes its rows apart. An inner select
+// filters and sorts by the position, and an outer select prints the values in a form that the source can parse.
 #include "runtime/connectors/postgres/source/selection.hpp"
 
 #include <algorithm>
@@ -26,6 +28,7 @@ constexpr std::array<Oid, 11> kTypesWithoutSettings{20, 21, 23, 16, 25, 114, 104
 // The statement names the query's columns by their index, because the names of a result need not be unique.
 std::string alias_of(std::size_t column) { return "c" + std::to_string(column); }
 
+// Returns whether the member is a date, or a time point that counts whole days.
 bool is_day_member(const detail::Shape& member) {
   const detail::Shape& shape = plain_shape(member);
   return shape.kind == detail::Shape::Kind::kDate ||
@@ -85,6 +88,8 @@ void Selection::note_needs(const Conversion& how) {
   }
 }
 
+// Finds the position column and the key, and selects them after the cells of the members. Throws Error unless exactly
+// one column has the name of the position.
 void Selection::add_position(Connection& connection) {
   const std::string& name = query_.options.position;
   if (const auto count = std::ranges::count(columns_, name, &Column::name); count != 1) {
@@ -93,6 +98,7 @@ void Selection::add_position(Connection& connection) {
   }
   position_ = static_cast<std::size_t>(std::ranges::find(columns_, name, &Column::name) - columns_.begin());
   has_rank_ = std::ranges::count(kTypesWithOneText, columns_[position_].type) == 0;
+  // The text of the switch mentions the time zone only if the session's zone is not UTC.
   has_local_position_ = columns_[position_].table == 0 &&
                         std::ranges::count(kDateAndTimestamps, columns_[position_].type) > 0 &&
                         text_switch_for(connection, {}).on.find("timezone") != std::string::npos;
@@ -106,6 +112,8 @@ void Selection::add_position(Connection& connection) {
   for (const std::size_t column : key_) add(alias_of(column));
   used_.push_back(position_);
   used_.insert(used_.end(), key_.begin(), key_.end());
+  // If the query calls a function such as now(), any computed column may change by itself. The hash of a row's content
+  // then covers only the columns of tables.
   for (std::size_t i = 0; i < fields_.size(); ++i) {
     if (!plan_.has_volatile_column || columns_[fields_[i].column].table != 0) content_.push_back(i);
   }
@@ -128,6 +136,7 @@ void Selection::find_key(Connection& connection) {
   };
   for (int i = 0; i < PQntuples(key.get()); ++i)
     add([&](const Column& each) { return each.table == position.table && each.number == number_of<int>(key, i, 0); });
+  // A part of a key identifies no row, so the query must select all of its columns.
   if (std::cmp_less(key_.size(), PQntuples(key.get()))) key_.clear();
   if (key_.empty()) add([](const Column& each) { return each.name == "id" && each.table != 0; });
 }
@@ -136,6 +145,8 @@ Storage Selection::storage(Connection& connection) const {
   return storage_of(connection, query_.has_position() ? columns_[position_].table : 0, columns_[position_].number);
 }
 
+// Returns the select that filters and sorts the rows by their position. `parameters` has the same meaning as in
+// select().
 std::string Selection::inner_select(std::size_t parameters) const {
   std::set<std::string> list;
   for (const std::size_t column : used_) list.insert(alias_of(column));
@@ -145,6 +156,7 @@ std::string Selection::inner_select(std::size_t parameters) const {
   const std::string order = " ORDER BY " + column;
   const std::string rank = has_rank_ ? ", dense_rank() OVER (" + order + ") AS rank" : "";
   if (parameters == 0) return absl::StrCat(start, rank, ", 2 AS place", from_, order);
+  // The sum of the two comparisons is the place: 0 before $1, 1 at $1, and 2 after it.
   return absl::StrCat(start, rank, ", (", column, " >= $1)::int + (", column, " > $1)::int AS place", from_, " WHERE ",
                       column, parameters == 1 ? " IS NOT NULL" : " >= $2", order);
 }
@@ -179,6 +191,7 @@ void Selection::drop_switches(Cells& cells) const {
 }
 
 std::string Selection::group_of(const Cells& cells) const {
+  // The position, the place and the rank follow the cells of the members. The rank, if there is one, names the group.
   if (cells[fields_.size()]) return cells[fields_.size() + (has_rank_ ? 2 : 0)].value_or("");
   throw Error(query_.address.subject + ": the position is NULL in the row " +
               text_of({cells.begin(), cells.begin() + std::ssize(fields_)}) + ". Leave such rows out");
@@ -203,6 +216,7 @@ bool Selection::has_integer_position() const { return std::ranges::count(kIntege
 
 std::uint64_t Selection::content_columns() const {
   Digest digest(query_.digest);
+  // The text of a date or a time depends on its type, so a change of that type makes the saved groups incomparable.
   if (!has_rank_ && !has_integer_position()) digest.add(std::to_string(columns_[position_].type));
   for (const std::size_t field : content_) digest.add(columns_[fields_[field].column].name);
   return digest.value();

@@ -1,3 +1,5 @@
+// Queries the server's catalogs and locks for from_postgres(). The answers show whether the tables of its query were
+// replaced or only updated, and whether the source blocks another session.
 #include "runtime/connectors/postgres/source/storage.hpp"
 
 #include <array>
@@ -8,7 +10,7 @@
 namespace penstock::postgres {
 
 // The objects of users have numbers from 16384 on. The transaction that has created the row type of a table tells two
-// servers apart whose tables have equal numbers.
+// servers apart whose tables have equal numbers. The columns of the result are the members of Storage, in their order.
 Storage storage_of(Connection& connection, Oid table, int column) {
   const std::string table_text = std::to_string(table);
   const std::string column_text = std::to_string(column);

@@ -1,3 +1,5 @@
+// Gets the values of a result of from_postgres() as UTF-8 texts of a fixed form, whatever the settings of the session
+// and the encoding of the database are.
 #include "runtime/connectors/postgres/source/texts.hpp"
 
 #include <algorithm>
@@ -21,6 +23,7 @@ void convert_to_utf8(Connection& connection, std::span<std::string* const> texts
                        std::array{list.c_str()}, /*wants_binary=*/true);
     for (std::size_t i = 0; i < texts.size(); ++i) *texts[i] = cell_of(result, static_cast<int>(i), 0);
   } catch (const ServerError& error) {
+    // The codes of class 22 mean invalid data. fetch_texts() has set the savepoint.
     if (!error.code().starts_with("22")) throw;
     connection.run("ROLLBACK TO texts");
     if (texts.size() == 1) return;
@@ -44,6 +47,8 @@ std::vector<Cells> cells_of(const Result& result) {
 }
 
 TextSwitch text_switch_for(Connection& connection, TextNeeds needs) {
+  // The query lists each setting with the value that the source needs, and a pattern for the values that are good
+  // enough. It switches only the settings that do not match. An empty pattern matches any value.
   const std::array<const char*, 2> patterns{needs.has_local_days ? "" : "^(Etc/)?(UTC|GMT)$",
                                             needs.parses_intervals ? "^postgres$" : ""};
   const Result result = connection.ask(R"(
@@ -71,6 +76,7 @@ std::vector<Cells> fetch_texts(Connection& connection, bool is_utf8_database, in
   std::vector<std::string*> texts;
   for (Cells& cells : rows) {
     for (Cell& cell : cells) {
+      // Plain ASCII needs no conversion.
       if (cell && std::ranges::any_of(*cell, [](char c) { return static_cast<unsigned char>(c) >= 0x80; }))
         texts.push_back(&*cell);
     }

@@ -1,3 +1,5 @@
+// Asks PostgreSQL which copies of the program run the shards of a state, and which ones wait as standbys. It reports
+// that for the dashboard, and warns of shards that no copy runs.
 #include "runtime/connectors/postgres/state/copy_membership.hpp"
 
 #include <string>
@@ -9,6 +11,7 @@
 namespace penstock::postgres {
 
 detail::CopiesReport CopyMembership::take(StateSession& session, std::size_t own, bool is_last) {
+  // These are the columns of the first query.
   enum Fact : std::uint8_t { kShard, kHolder, kPrevious, kAgeMs, kSample, kSnapshot };
   due_ = Clock::now() + std::chrono::milliseconds(1000 + 20 * claim_.shards);  // each shard reads the rows of all
   detail::CopiesReport report{claim_.name, own, std::chrono::steady_clock::now()};
@@ -27,6 +30,7 @@ detail::CopiesReport CopyMembership::take(StateSession& session, std::size_t own
     if (!cell_of(rows, row, kAgeMs).empty())
       shard.takeover = std::chrono::steady_clock::now() - std::chrono::milliseconds(number_in_cell(rows, row, kAgeMs));
     if (index != own) samples_.compare(index, cell_of(rows, row, kSample));
+    // The shard is vacant if it has no holder. The warning is urgent if this run ends and that shard has no snapshot.
     if (must_warn(index, shard.holder.empty(), is_last && number_in_cell(rows, row, kSnapshot) == 0))
       vacant += (vacant.empty() ? "" : ", ") + std::to_string(index);
   }
@@ -35,6 +39,7 @@ detail::CopiesReport CopyMembership::take(StateSession& session, std::size_t own
                 "nobody runs shard " + vacant + " of '" + claim_.name +
                     "', so a part of the input is not read. Run at least " + std::to_string(claim_.shards) + " copies");
   }
+  // A standby shows itself with a lock on the negative id of the state, and has its name in application_name.
   const Result standbys =
       session.ask("SELECT substr(application_name, length('penstock ') + 1) FROM penstock_states JOIN " +
                       state_locks() + "ON key = -id JOIN pg_stat_activity USING (pid) WHERE name = $1 ORDER BY 1",

@@ -1,3 +1,6 @@
+// Changes the number of shards of a state in PostgreSQL. It has the command `penstock state reshard`, which files the
+// request, and the steps by which any copy of the program replaces the old (*former*) shards with new ones.
+//
 // In the table penstock_states, the former shard i has the number -1 - i. The advisory lock x'50656E73' ("Pens") lets
 // only one session at a time file a request, replace shards or register a state.
 #include "runtime/connectors/postgres/state/generations.hpp"
@@ -15,6 +18,7 @@
 namespace penstock::postgres {
 namespace {
 
+// This subquery selects all shards of the state $1, including the former ones.
 constexpr const char* kIdsOfName = "(SELECT id FROM penstock_states WHERE name = $1)";
 // This condition is true if an exchange has unread mail for the shard `s`. A letter of 32 bytes has no elements, and
 // the flag 2 in its byte 8 is SenderStatus::kHasLeft (runtime/exchange/letter.hpp). An exchange sends that flag to all
@@ -24,8 +28,10 @@ constexpr const char* kHasMail =
     "EXISTS (SELECT FROM penstock_mail m JOIN penstock_states ON id = state WHERE name = s.name AND target = s.shard "
     "AND (length(bytes) > 32 OR NOT EXISTS (SELECT FROM penstock_mail WHERE state = s.id AND node = m.node AND "
     "target = s.shard AND CASE WHEN length(bytes) = 32 THEN get_byte(bytes, 8) & 2 > 0 END)))";
+// This query locks the rows of the present shards, so that none of them can write a snapshot.
 constexpr const char* kLockShards = "SELECT FROM penstock_states WHERE name = $1 AND shard >= 0 ORDER BY id FOR UPDATE";
 
+// Extracts a shard's Readiness from the text in its column key_sample.
 detail::Readiness readiness_in(std::string_view key_sample) {
   const std::string_view mark = kBeforeReadiness;
   const std::size_t at = key_sample.find(mark);
@@ -76,6 +82,7 @@ void replace_shards(StateSession& session, const std::string& name) {
     detail::log(LogLevel::kWarning, "persist", "'" + name + "' keeps its number of shards. " + verdict.refusal);
     return withdraw_request(session, name);
   }
+  // A later call tries again if a shard is not ready, or if its row was skipped because a snapshot has locked it.
   if (!verdict.delay.empty() || std::cmp_not_equal(PQntuples(locked.get()), now.shards)) return;
   withdraw_request(session, name);
   session.ask("UPDATE penstock_states SET shard = -1 - shard, shards = -shards WHERE name = $1", {name});
@@ -114,6 +121,7 @@ class ReshardCommand {
   ReshardCommand(const std::string& address, const detail::ReshardRequest& request)
       : request_(request),
         name_(request.name),
+        // The command is never cancelled, and has no lease that the server's answers would renew.
         session_(
             with_timeout({"PostgreSQL", address}), [] { return false; }, [](Duration /*sent*/) {}) {}
 
@@ -121,9 +129,11 @@ class ReshardCommand {
     session_.open();
     if (!has_state_tables(session_) || look().shards == 0)
       throw Error("the database has no state '" + name_ + "'. Check the address and --name");
+    // First, finish an earlier reshard whose new shards all have a snapshot.
     while (look().former > 0 && look().unsaved == 0) delete_some_former_pages(session_, name_);
     bool is_pending = false;
     exclusively([&] {
+      // A request for 0 shards means --cancel.
       is_pending = request_.shards == 0 ? cancel() : ask();
       replaced_id_ = first_id();
     });
@@ -189,11 +199,14 @@ class ReshardCommand {
     return verdict.delay;
   }
 
+  // Returns the id of the row of shard 0, which changes when the shards are replaced.
   std::uint64_t first_id() {
     return number_in_cell(session_.ask("SELECT max(id) FROM penstock_states WHERE name = $1 AND shard = 0", {name_}), 0,
                           0);
   }
 
+  // Advances the reshard until the request is gone, and regularly tells the user what delays it. Throws Error after the
+  // timeout, or if the request has ended without the change.
   void wait() {
     using Clock = std::chrono::steady_clock;
     constexpr Duration kBetweenLooks = std::chrono::milliseconds{20};
@@ -207,6 +220,7 @@ class ReshardCommand {
       if (request_.tell && !delay.empty()) request_.tell(delay);
       next_notice = Clock::now() + kBetweenNotices;
     }
+    // The request is gone: it was carried out, or a copy has refused it, or another command has cancelled it.
     if (first_id() != replaced_id_ && look().shards == request_.shards) return;
     check_is_divisible();
     throw Error("another command has cancelled the change");

@@ -1,3 +1,5 @@
+// Lets a copy of the program that cannot reach one of its servers hand its shard to a standby that can. The two copies
+// negotiate through advisory locks in PostgreSQL: the holder *calls* for help, and the standby *offers* it.
 #include "runtime/connectors/postgres/state/handover.hpp"
 
 #include <algorithm>
@@ -10,6 +12,7 @@
 namespace penstock::postgres {
 namespace {
 
+// The attempts to reach the servers begin at least this far apart.
 constexpr std::chrono::seconds kBetweenProbes{1};
 
 // Returns SQL for the keys of the calls and offers of other sessions.
@@ -60,14 +63,18 @@ void Handover::offer_help(StateSession& session, const std::vector<std::size_t>&
   if (claim_.servers.empty()) return;
   std::string list;
   for (const std::size_t shard : shards) list += (list.empty() ? "" : ",") + std::to_string(shard);
+  // The query finds a shard whose holder calls, or one that has our offer and no holder any more. It skips shards with
+  // an offer of another standby, and prefers the shard that has our offer.
   const Result calls =
       session.ask("SELECT id FROM penstock_states WHERE name = $1 AND shard = ANY($2) AND (id IN " +
                       signals_of_others() + "OR (-id = $3 AND " + present_holder() + "= '')) AND -id NOT IN " +
                       signals_of_others() + "ORDER BY -id <> $3, id LIMIT 1",
                   {claim_.name, "{" + list + "}", std::to_string(signal_)});
   const auto caller = static_cast<std::int64_t>(PQntuples(calls.get()) > 0 ? number_in_cell(calls, 0, 0) : 0);
+  // Without a call, a standby probes only until it has reached its servers once.
   if (caller == 0 && has_reached_) return reset(session);
   const std::optional<std::string> failure = probe(claim_.servers);
+  // No probe has ended yet. After one has, an empty text means that it has reached all servers.
   if (!failure) return;
   signal(session, failure->empty() ? -caller : 0);
   has_reached_ = has_reached_ || failure->empty();
@@ -83,6 +90,7 @@ bool Handover::is_promised(StateSession& session, std::uint64_t id) {
 // again. The holder therefore calls for help only if each such source has lost its server too. It gives up only after a
 // whole snapshot has followed the last elements of these sources.
 std::string Handover::call_for_help(StateSession& session, std::uint64_t id, std::uint64_t saved) {
+  // A null entry stands for a source without a server.
   const auto works = [](const std::shared_ptr<detail::HealthProbe>& server) {
     return !server || !server->is_in_outage();
   };
@@ -93,6 +101,7 @@ std::string Handover::call_for_help(StateSession& session, std::uint64_t id, std
     reset(session);
     return "";
   }
+  // The call stands while this copy's own probes fail. The wait for takeover_after begins when a standby offers help.
   const std::optional<std::string> failure = probe(std::move(failing));
   if (!failure) return "";
   signal(session, failure->empty() ? 0 : static_cast<std::int64_t>(id));
@@ -101,6 +110,7 @@ std::string Handover::call_for_help(StateSession& session, std::uint64_t id, std
     return "";
   }
   if (!offered_at_) offered_at_ = Clock::now();
+  // The next two snapshots may have begun before the last elements came, so only the third one counts.
   const bool is_saved = claim_.servers_without_replay.empty() || saved > saved_before_outage_ + 2;
   if (!is_saved || probed_at_ < *offered_at_ + claim_.takeover_after) return "";
   return "it hands over to a standby, which reaches a server that this copy does not: " + *failure;

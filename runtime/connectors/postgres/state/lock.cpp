@@ -1,3 +1,5 @@
+// Takes and keeps the lock that lets one copy of a program run a shard of a state in PostgreSQL. The copy waits as a
+// standby until a shard is free. Then a thread sends heartbeats, and takes the lock again after an outage.
 #include "runtime/connectors/postgres/state/lock.hpp"
 
 #include <algorithm>
@@ -14,15 +16,20 @@
 namespace penstock::postgres {
 namespace {
 
+// A standby waits at most this long between two attempts to take a shard.
 constexpr Duration kStandbyPause = std::chrono::milliseconds{100};
+// The next two constants are the pauses between heartbeats. The shorter one applies while the sources are paused for a
+// reshard, because each heartbeat also advances the reshard.
 constexpr Duration kLongestHeartbeatPause = std::chrono::milliseconds{250};
 constexpr Duration kHeartbeatPauseOfDraining = std::chrono::milliseconds{20};
+// transact() gives up when outages have broken its transaction this many times.
 constexpr int kMostBrokenTransactions = 5;
 
 // This query locks a shard that is free. A restart of the server frees all locks, although their holders may be well
 // and their leases valid. So these holders have takeover_after to come back. The shard that has rested longest comes
 // first, so that finite jobs get to all shards. Because of the leases, a new shard also waits until the copies of all
-// former shards have left.
+// former shards have left. The parameters are the name, the wanted shard or -1 for any, the end of this copy's last
+// outage, and the number of shards.
 constexpr const char* kTakeFreeShard =
     "WITH free AS MATERIALIZED (SELECT s.tableoid::int AS space, id, shard FROM penstock_states s, "
     "greatest(pg_postmaster_start_time(), to_timestamp($3::float8)) AS restart "
@@ -34,7 +41,9 @@ constexpr const char* kTakeFreeShard =
     "ORDER BY locked_at NULLS FIRST, shard) "
     "SELECT id, shard, space FROM free WHERE pg_try_advisory_lock(space, id) LIMIT 1";
 
-// This statement writes the token and the name of this copy into the row of the shard that it has locked.
+// This statement writes the token and the name of this copy into the row of the shard that it has locked. It counts as
+// a takeover if the last holder has left its token behind, or if this copy has waited ($5) for an earlier holder. The
+// last result is the time at which the shards began, which a new row has in key_sample.
 constexpr const char* kNoteHolder =
     "UPDATE penstock_states s SET token = $2, holder = $3, locked_at = now(), takeover_after = $4, "
     "previous_holder = CASE WHEN is_takeover THEN holder ELSE previous_holder END, "
@@ -85,6 +94,7 @@ StateLock::~StateLock() {
     closing_.notify_all();
   }
   keeper_.join();
+  // An orderly end is no loss that anybody must be told of. The empty token then frees the shard for the next copy.
   lease_->when_lost(nullptr);
   try {
     if (has_lock_) {
@@ -111,6 +121,8 @@ void StateLock::tell(const std::string& news) const {
     detail::write_log(LogLevel::kInfo, "persist", "this copy " + news);
 }
 
+// Blocks until this copy has the lock of a shard. The outer loop connects again after each outage, and the inner loop
+// waits for a free shard. A tool, unlike a program (claim_.is_program), waits for neither, and throws instead.
 void StateLock::wait_as_standby() {
   constexpr unsigned kAttemptsPerCheck = 5;
   bool has_waited = false;
@@ -119,6 +131,7 @@ void StateLock::wait_as_standby() {
       session_.open();
       register_state(session_, claim_);
       handover_.reset(session_);
+      // `outage` has the message of the last outage until the connection is back.
       const std::string reconnected_at(
           std::exchange(outage, "").empty() ? "0" : cell_of(session_.ask("SELECT extract(epoch FROM now())"), 0, 0));
       if (try_to_take(has_waited, reconnected_at)) return;
@@ -126,6 +139,7 @@ void StateLock::wait_as_standby() {
         throw Error(session_.message("a program runs '" + claim_.name + "'. Stop it first"));
       look_around();
       if (!std::exchange(has_waited, true)) tell("waits as a standby for '" + claim_.name + "'");
+      // `true` says that this copy has waited as a standby.
       for (unsigned attempt = 1; !try_to_take(true, reconnected_at); ++attempt) {
         if (attempt % kAttemptsPerCheck == 0) {
           look_around();
@@ -164,11 +178,13 @@ bool StateLock::try_to_take(bool has_waited, const std::string& reconnected_at) 
   start_of_shards_.reset();
   if (const std::uint64_t since = number_in_cell(noted, 0, 3))
     start_of_shards_.emplace(std::chrono::milliseconds(since));
+  // Release the shared lock with which look_around() has shown this copy as a standby.
   if (has_waited) {
     session_.ask("SELECT pg_advisory_unlock_shared('penstock_states'::regclass::int, key) FROM " + state_locks() +
                  "WHERE key < 0 AND pid = pg_backend_pid()");
   }
   hold();
+  // If a reshard is pending, the sources stay paused from the start.
   drain_order_->set(is_draining_ = generations_of(session_, claim_.name).wanted != 0);
   tell(cell_of(noted, 0, 1) == "t" ? "takes over " + title() + " from " + std::string(cell_of(noted, 0, 2))
                                    : "runs " + title());
@@ -190,6 +206,7 @@ bool StateLock::is_reserved() {
 // It also shows this standby to the other copies with a shared lock, also in a table that was restored meanwhile.
 void StateLock::look_around() {
   const Generations now = advance_generations(session_, claim_.name);
+  // A standby for a pending reshard may see another number of shards at first. It ends if its own number is replaced.
   const bool had_own_number = std::exchange(has_own_number_, now.shards == claim_.shards);
   if (had_own_number && !has_own_number_ && now.shards != 0) throw Error(news_of_reshard(claim_, now.shards));
   check_number_of_shards(session_, claim_, now);
@@ -210,12 +227,13 @@ void StateLock::look_around() {
                       0,
                       std::string(cell_of(rows, row, 2))});
   }
+  // The callback of persist() returns the shards whose snapshots this program could load.
   if (claim_.while_waiting)
     handover_.offer_help(session_, claim_.while_waiting(std::move(states), handover_.has_reached()));
 }
 
 // Loses the lock and throws, unless the row is as this copy has left it. A commit whose answer was lost may have
-// advanced the row's snapshot.
+// advanced the row's snapshot. With `is_for_update`, the function also locks the row until the end of the transaction.
 void StateLock::check_row(bool is_for_update) {
   const Result tables = session_.ask("SELECT to_regclass('penstock_states')::int, to_regclass('penstock_reshards')");
   may_reshard_ = !cell_of(tables, 0, 1).empty();
@@ -243,6 +261,7 @@ bool StateLock::lose_if_replaced() {
   const std::string news = news_of_reshard(claim_, number_in_cell(now, 0, 0));
   detail::log(LogLevel::kWarning, "persist", news);
   has_lock_ = false;
+  // `true` marks the loss as a reshard, so that it is thrown as ShardReplaced.
   lease_->lose(news, true);
   session_.close();
   return true;
@@ -305,6 +324,7 @@ void StateLock::keep() {
   while (!closing_.wait_for(lock.native(), is_draining_ && has_lock_ ? kHeartbeatPauseOfDraining : pause,
                             [this] { return is_closing_.load(); })) {
     try {
+      // The lock is either lost for good, or held, or in doubt because of an outage.
       if (const std::string loss = lease_->loss(); !loss.empty()) {
         lease_->lose(loss);  // also stops sources that have started since
       } else if (has_lock_) {
@@ -317,6 +337,7 @@ void StateLock::keep() {
     } catch (const Unavailable& error) {
       note_outage(error.what());
     } catch (const ServerError& error) {
+      // A refused statement leaves the session and its lock intact, so a holder goes on.
       if (!has_lock_) lose(error.what());
     } catch (const std::exception& error) {
       lose(error.what());
@@ -333,7 +354,9 @@ void StateLock::take_again() {
   const Result locked = session_.ask(
       "SELECT pg_try_advisory_lock(tableoid::int, id), tableoid::int FROM penstock_states WHERE id = $1 AND token = $2",
       {id, token_});
+  // The token is still ours, but another session has the lock.
   if (PQntuples(locked.get()) == 1 && cell_of(locked, 0, 0) != "t") return session_.close();
+  // The following checks find out whether anything has happened to the shard during the outage.
   if (lose_if_replaced()) return;
   const Result row = session_.ask("SELECT snapshot, token, holder FROM penstock_states WHERE id = $1", {id});
   if (PQntuples(row.get()) == 0) return lose("its state was deleted");
@@ -379,6 +402,7 @@ void StateLock::transact(Work work) {
   for (int broken = 0;;) {
     if (!lease_->wait()) std::rethrow_exception(lease_->error());
     const detail::MutexLock lock(mutex_);
+    // The heartbeat thread has noticed an outage since the wait.
     if (!has_lock_) continue;
     try {
       try {

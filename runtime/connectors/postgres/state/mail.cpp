@@ -1,3 +1,5 @@
+// Carries the elements of exchange() between shards through tables in PostgreSQL. A shard writes its batches
+// (*letters*) in the transaction of a snapshot, and the receiving shard polls for them on a separate connection.
 #include "runtime/connectors/postgres/state/mail.hpp"
 
 #include <algorithm>
@@ -20,6 +22,8 @@ namespace {
 // silent copy loses its shard.
 constexpr std::size_t kMailPerStatement = std::size_t{4} << 20;
 
+// The mailbox checks the size of the table this often. It warns if the table has at least kLeastBloatedBytes, and
+// kBloatFactor times as many bytes as its unread mail.
 constexpr std::chrono::seconds kBetweenSizeChecks{5};
 constexpr std::uint64_t kLeastBloatedBytes = std::uint64_t{64} << 20;
 constexpr std::uint64_t kBloatFactor = 10;
@@ -60,6 +64,7 @@ detail::MailPositions positions_in(const Result& rows, std::size_t shards) {
   return all;
 }
 
+// Writes the letters with COPY. It skips those before the positions `from`, which an earlier snapshot has committed.
 void insert_letters(StateSession& session, std::uint64_t state, const detail::MailChanges& mail,
                     const std::vector<std::uint64_t>& from) {
   constexpr unsigned kColumns = 5;
@@ -101,6 +106,7 @@ class PostgresMailbox final : public detail::Mailbox {
         session_(
             address_of_mailbox(claim), [this] { return is_cancelled_.load(); }, [](Duration /*sent*/) {}) {}
 
+  // Returns how far each shard has sent mail to this one, and how far it has taken the mail from this one.
   detail::MailPositions look(const std::string& node) override {
     const Result rows = ask("EXECUTE look(" + state_ + ", '" + absl::BytesToHexString(node) + "')", {}, false);
     if (PQntuples(rows.get()) == 0)
@@ -109,6 +115,8 @@ class PostgresMailbox final : public detail::Mailbox {
     return positions_in(rows, shards_);
   }
 
+  // Returns the letters to this shard between these positions, which have an entry for each sender. The result comes in
+  // the binary format. Its column xmin identifies the transaction that has written a letter.
   std::vector<detail::Letter> fetch(const std::string& node, const std::vector<std::uint64_t>& from,
                                     const std::vector<std::uint64_t>& to) override {
     const Result rows = ask(std::string("SELECT peer.shard, m.position, m.bytes, m.xmin FROM penstock_mail m, ") +
@@ -169,6 +177,7 @@ class PostgresMailbox final : public detail::Mailbox {
     read_->check(session_);  // this may be another server
   }
 
+  // Runs a query between two checks of the lease, and connects first if necessary.
   Result ask(const std::string& statement, const std::vector<std::string>& parameters, bool wants_binary) try {
     check_lease();
     if (session_.socket() < 0) connect();

@@ -1,3 +1,5 @@
+// Searches the other schemas of the database for a state with the same name as this copy's. Such a state suggests that
+// two copies of one job use different tables, and so process each element twice.
 #include "runtime/connectors/postgres/state/namesakes.hpp"
 
 #include <cstdint>
@@ -11,6 +13,7 @@ namespace penstock::postgres {
 // tests and one for production, may well have states with equal names.
 std::string meet_namesakes(StateSession& session, const std::string& name, std::size_t shard) try {
   enum Fact : std::uint8_t { kTable, kSchema, kOwnSchema, kIsRunning, kIsReadable };
+  // All copies that run this shard of this name compute the same key, whichever schema they use.
   const std::string key = std::to_string(static_cast<std::int32_t>(detail::Checksum().add(name).add(shard).value()));
   session.ask("SELECT pg_try_advisory_lock('penstock_format'::regclass::int, $1)", {key});
   const Result others = session.ask(
@@ -29,6 +32,7 @@ std::string meet_namesakes(StateSession& session, const std::string& name, std::
     const auto has_row = [&] {
       return PQntuples(session.ask("SELECT FROM " + fact(kTable) + " WHERE name = $1", {name}).get()) > 0;
     };
+    // The other schema has such a state if a copy holds that lock there, or if its table is readable and has the name.
     if (fact(kIsRunning) != "t" && (fact(kIsReadable) != "t" || !has_row())) continue;
     return "this copy keeps '" + name + "' in the schema " + fact(kOwnSchema) + ", but the schema " + fact(kSchema) +
            " has a state of that name too. If both belong to one job, each element is processed twice: connect all "

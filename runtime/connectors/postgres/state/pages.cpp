@@ -1,3 +1,5 @@
+// Stores the snapshots of one shard in PostgreSQL, and reads them back with checks for damage. It groups the saved
+// values into *pages* and appends only their changes, because a table row for each value would be too slow.
 #include "runtime/connectors/postgres/state/pages.hpp"
 
 #include <algorithm>
@@ -11,9 +13,12 @@
 namespace penstock::postgres {
 namespace {
 
+// The low bits of a value's key are its slot, and the other bits choose its page within the node. The number of a page
+// in the table has the node's id above those bits.
 constexpr unsigned kSlotBits = 12;
 constexpr std::uint64_t kPageSlots = std::uint64_t{1} << kSlotBits;
 constexpr unsigned kPageBits = detail::kKeyBits - kSlotBits;  // the bits that number a page within its node
+// One table row, a *piece*, has at most this many bytes of a page.
 constexpr std::size_t kPagePieceBytes = std::size_t{64} << 10;
 // A statement must be much shorter than takeover_after, the time after which a silent copy loses its shard.
 constexpr int kPiecesPerStatement = 64;
@@ -105,6 +110,7 @@ std::uint64_t StatePages::bytes() const {
   return sum;
 }
 
+// Counts the pieces of all pages except page 0, which stores this count so that read() notices a missing piece.
 std::uint64_t StatePages::pieces_of_entries() const {
   std::uint64_t sum = 0;
   for (const auto& [number, page] : pages_) sum += number > 0 ? page.pieces : 0;
@@ -147,6 +153,7 @@ detail::StoredState StatePages::read(StateSession& session) {
   std::uint64_t expected_pieces = 0;
   fetch(session, "true", [&](std::uint64_t number, std::uint64_t pieces, std::string& content) {
     pages_[number] = {{}, 0, content.size(), pieces};
+    // Page 0 comes first and lists the nodes. The rows of a node point into the copy of their page in state.blocks.
     if (number > 0) return read_entries(number, state.blocks.emplace_back(content), state);
     expected_pieces = read_page_zero(content, state);
   });
@@ -158,6 +165,7 @@ detail::StoredState StatePages::read(StateSession& session) {
   return state;
 }
 
+// Adds the present entries of one page to the rows of their node, and records their sizes.
 void StatePages::read_entries(std::uint64_t number, std::string_view content, detail::StoredState& state) {
   const std::uint64_t id = number >> kPageBits;
   const auto node = std::ranges::find(state.nodes, id, [](const detail::StoredNode& each) { return each.header.id; });
@@ -171,11 +179,13 @@ void StatePages::read_entries(std::uint64_t number, std::string_view content, de
 
 void StatePages::write(StateSession& session, std::uint64_t number, const detail::FileHeader& header,
                        const detail::SnapshotContent& snapshot, const std::vector<std::size_t>& stored) {
+  // First, delete all pages of the nodes that the program no longer has.
   for (const std::uint64_t id : header.dropped) {
     for (auto page = pages_.lower_bound(id << kPageBits); page != pages_.end() && page->first >> kPageBits == id;
          page = pages_.erase(page))
       clear(page->first);
   }
+  // Second, write the changed rows of each node, one run of rows with the same page at a time.
   PageZero zero{number, std::chrono::nanoseconds(snapshot.taken_at.time_since_epoch()).count(), 0, {}};
   for (const std::size_t i : stored) {
     const detail::NodeChanges& node = snapshot.nodes[i];
@@ -186,6 +196,7 @@ void StatePages::write(StateSession& session, std::uint64_t number, const detail
       write_page(session, (header.nodes[i].id << kPageBits) + first->key / kPageSlots, node, {first, last});
     }
   }
+  // Last, replace page 0.
   zero.pieces = pieces_of_entries();
   std::string content;
   penstock::encode(zero, content);
@@ -198,6 +209,7 @@ void StatePages::write(StateSession& session, std::uint64_t number, const detail
 void StatePages::write_page(StateSession& session, std::uint64_t number, const detail::NodeChanges& node,
                             std::span<const detail::RowChange> rows) {
   Page& page = pages_[number];
+  // Empty the slots that change, so that present_bytes counts only the entries that stay. A turn of 0 erases its row.
   std::uint64_t added = 0;
   for (const detail::RowChange& row : rows) {
     page.set_size(row.key % kPageSlots, 0);
@@ -208,6 +220,7 @@ void StatePages::write_page(StateSession& session, std::uint64_t number, const d
                                             3 * (page.present_bytes + added) + 8 * kWeightOfPiece;
   std::string content;
   content.reserve(added);
+  // To rewrite the page, read the entries that stay back from the table.
   if (keeps_entries && !appends) {
     fetch(session, "page = " + std::to_string(number), [&](std::uint64_t, std::uint64_t pieces, std::string& old) {
       require_sound_pages(pieces == page.pieces, "a page is incomplete");
@@ -220,18 +233,21 @@ void StatePages::write_page(StateSession& session, std::uint64_t number, const d
   if (!appends) clear(number);
   for (const detail::RowChange& row : rows) {
     if (row.turn != 0) page.set_size(row.key % kPageSlots, sizeof(EntryHead) + row.size);
+    // An erased row needs an entry only if its old entry stays in the page.
     if (row.turn != 0 || appends) add_page_entry(content, row.key, row.turn, node.value_of(row));
   }
   append(session, number, content);
   if (page.pieces == 0) pages_.erase(number);
 }
 
+// Makes the next flush() delete the stored pieces of this page.
 void StatePages::clear(std::uint64_t number) {
   Page& page = pages_[number];
   if (page.pieces > 0) cleared_ += (cleared_.empty() ? "" : ",") + std::to_string(number);
   page.pieces = page.bytes = 0;
 }
 
+// Adds the content to a page as new pieces. It flushes when enough of them have gathered for one statement.
 void StatePages::append(StateSession& session, std::uint64_t number, std::string_view content) {
   constexpr unsigned kColumns = 5;
   Page& page = pages_[number];
@@ -248,6 +264,7 @@ void StatePages::append(StateSession& session, std::uint64_t number, std::string
   }
 }
 
+// Sends the collected changes. The deletions come first, because a rewritten page reuses the numbers of its pieces.
 void StatePages::flush(StateSession& session) {
   if (!cleared_.empty()) {
     session.ask("DELETE FROM penstock_pages WHERE state = $1 AND page = ANY($2)",

@@ -1,3 +1,5 @@
+// Checks that PostgreSQL still has the last batch of elements (*letter*) that this shard has read from each other
+// shard. A failover may lose letters, and this copy must then stop before it saves their effects.
 #include "runtime/connectors/postgres/state/read_letters.hpp"
 
 #include <algorithm>
@@ -9,6 +11,7 @@
 namespace penstock::postgres {
 namespace {
 
+// Each letter ends with a checksum of this size.
 constexpr std::size_t kChecksumBytes = 8;
 
 // This query returns the senders of the letters that are gone. The arrays $3 to $6 describe the letters of the node $2
@@ -35,9 +38,11 @@ void ReadLetters::note(const std::string& node, const detail::Letter& letter, st
 
 void ReadLetters::check(StateSession& session) const {
   detail::UniqueLock lock(mutex_);
+  // The queries use a copy, so that note() need not wait for the server.
   const auto all = last_;
   lock.unlock();
   for (const auto& [node, letters] : all) {
+    // The last four parameters become SQL arrays such as {0,1}, each with one entry for each sender.
     std::vector<std::string> parameters{std::to_string(state_), node, "{", "{", "{", "{"};
     for (const auto& [sender, last] : letters) {
       const char* const end = sender == letters.rbegin()->first ? "}" : ",";

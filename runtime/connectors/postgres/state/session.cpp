@@ -1,3 +1,5 @@
+// Runs the statements of persist() on one connection to PostgreSQL, and reports each answer, because an answer proves
+// that the session still has its lock. It also sets up such a session, and refuses a proxy that would break the lock.
 #include "runtime/connectors/postgres/state/session.hpp"
 
 #include <unistd.h>
@@ -12,6 +14,7 @@
 namespace penstock::postgres {
 namespace {
 
+// This query returns the id of the server's process that serves the session.
 constexpr const char* kOwnProcess = "SELECT pg_backend_pid()";
 
 // This query sets up a session that takes a lock. Output is published after a commit, so a crash or a failover must not
@@ -60,6 +63,7 @@ void StateSession::open() {
   connection_.open();
   if (!address_.lock_timeout) return;
   process_ = number_in_cell(ask(kOwnProcess), 0, 0);
+  // A pooler announces a made-up process id at the login, so a difference reveals it.
   if (std::cmp_not_equal(process_, connection_.announced_process())) check_pooler();
   ask(kSessionSettings, {std::to_string(address_.lock_timeout->count()), name_of_copy()});
 }
@@ -70,6 +74,7 @@ void StateSession::check_pooler() {
   constexpr int kRounds = 5;
   Connection second(address_, [this] { return is_late(); });
   second.open();
+  // ping() throws if this session has got another process.
   for (int round = 0; round < kRounds; ++round) {
     ping();
     if (number_in_cell(second.ask(kOwnProcess), 0, 0) == process_) refuse_pooler();
@@ -108,6 +113,7 @@ Result StateSession::ask(const std::string& statement, const std::vector<std::st
 void StateSession::copy(const std::string& statement, std::string bytes) {
   sent_ = detail::Lease::now();
   connection_.copy(statement, [&bytes](std::string& text) {
+    // All bytes go as one piece, and false says that no further piece follows.
     text.swap(bytes);
     return false;
   });

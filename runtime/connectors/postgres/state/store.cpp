@@ -29,6 +29,7 @@ class PostgresStore final : public detail::StateStore {
     lock_.transact([&](StateSession& session) {
       state = pages_.read(session);
       state.readiness = readiness_of_state(session, lock_.id());
+      // A shard without a snapshot may be new after a reshard. It then starts from the states of the former shards.
       if (state.number == 0) state.former = read_former_shards(session, lock_.claim().name);
     });
     knows_pages_ = true;
@@ -56,6 +57,8 @@ class PostgresStore final : public detail::StateStore {
               const std::vector<std::size_t>& stored) override {
     lock_.commit(number_ + 1, snapshot, readiness_, [&](StateSession& session) {
       read_letters_->check(session);
+      // The flag stays false until the commit has succeeded, so another attempt first reads the pages from the table
+      // again.
       if (!std::exchange(knows_pages_, false)) pages_.read(session);
       pages_.write(session, number_ + 1, header, snapshot, stored);
       for (const detail::NodeChanges& node : snapshot.nodes) {
@@ -101,6 +104,9 @@ class PostgresStates final : public detail::StateServer {
     StateViewer session(address);
     if (!has_state_tables(session)) return {};
     const bool is_format_2 = has_format_2(session);
+    // The query lists the former shards only while a new shard has no snapshot. Its columns are the name, the shard,
+    // the number of shards, the snapshot, its bytes, the holder, whether the shard is a former one, and
+    // kFactsOfFormat2.
     const Result rows = session.ask(
         "SELECT name, greatest(shard, -1 - shard), abs(shards), snapshot, (SELECT sum(length(bytes)) FROM "
         "penstock_pages "

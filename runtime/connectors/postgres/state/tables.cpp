@@ -1,3 +1,5 @@
+// Creates the tables in which PostgreSQL keeps the states of persist(), and adds the rows for the shards of a new
+// state. It also checks that existing tables have a known format, and the number of shards that the program expects.
 #include "runtime/connectors/postgres/state/tables.hpp"
 
 #include <chrono>
@@ -115,6 +117,8 @@ void register_state(StateSession& session, const detail::StateClaim& claim) {
   check_number_of_shards(session, claim, generations);
   if (claim.has_exchange) use_format_2(session);
   const Result known = session.ask("SELECT count(*) FROM penstock_states WHERE name = $1 AND shard >= 0", {claim.name});
+  // Add the missing shards, unless a pending reshard will do so. Until its first snapshot, each of several shards has
+  // their common start time in the column key_sample.
   if (generations.wanted == 0 && number_in_cell(known, 0, 0) < claim.shards) {
     const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
     session.ask(

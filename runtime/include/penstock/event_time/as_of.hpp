@@ -69,11 +69,13 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
     auto& lefts = std::get<0>(waiting_);
     while (lefts.has_before(watermark)) {
       auto left = lefts.take_first();
+      // A right element with the same time as the left one counts too.
       take_rights_before(left.time + 1);
       const WithStamp own(delivery, {std::move(left.item.token), left.time});
       guarded(*this, delivery, [&] { emit(left.item, delivery); });
     }
     take_rights_before(watermark);
+    // Drop the right elements that are too old for any left element that can still come.
     while (latest_.size() > 0 && (watermark == kEndOfTime || is_too_old(latest_.oldest(), watermark)))
       latest_.drop_oldest();
   }
@@ -129,6 +131,7 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
   }
 
   bool is_too_old(const Right& right, EventNanos time) const {
+    // setup_.lower is the negative tolerance.
     return right->time < time_plus(time, this->setup_.lower);
   }
 
@@ -137,6 +140,7 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
     while (rights.has_before(time)) set_latest(rights.take_first());
   }
 
+  // Pushes the pair for one left element. A pair with a right element has the tokens of both.
   void emit(Item<A>& left, Delivery& delivery) {
     const Right* const right = latest_.find(left.key);
     if (right == nullptr || is_too_old(*right, delivery.event_time()))

@@ -65,8 +65,10 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
     const EventNanos time = delivery.event_time();
     const EventNanos first = time_plus(time, kSide == 0 ? this->setup_.lower : -this->setup_.upper);
     const EventNanos last = time_plus(time, kSide == 0 ? this->setup_.upper : -this->setup_.lower);
+    // Collect the pairs. `matches` may have old pairs from spare_, so only the first `count` of them are valid.
     std::vector<Match> matches;
     std::size_t count = 0;
+    // `owner` is the entry of this key, which the buffers of both sides share.
     auto& owner = *by_key_.try_emplace(std::move(key)).first;
     std::get<1 - kSide>(buffers_).each(owner, first, last, [&](const auto& other, Stamp stamp) {
       if (count == 0) matches.swap(spare_);
@@ -77,6 +79,7 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
         set_match(matches, count++, other, value).stamp = std::move(stamp);
       }
     });
+    // The last argument says that the element has no partner so far.
     std::get<kSide>(buffers_).add(owner, std::forward<T>(value), time, delivery.token(), count == 0);
     if (count == 0) return;
     for (std::size_t i = 0; i < count; ++i) {
@@ -89,6 +92,7 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
 
   void close_until(EventNanos watermark, Delivery& /*delivery*/) {
     const bool is_end = watermark == kEndOfTime;
+    // `alone` counts the elements that leave without ever having had a partner.
     std::size_t alone =
         std::get<0>(buffers_).drop_before(is_end ? watermark : time_plus(watermark, -this->setup_.upper));
     alone += std::get<1>(buffers_).drop_before(is_end ? watermark : time_plus(watermark, this->setup_.lower));
@@ -117,6 +121,7 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
   static constexpr bool kArePlain = insight_into<std::pair<A, B>>() != Insight::kNone;
   static constexpr std::size_t kMostSpare = 16;
 
+  // Puts a pair at this index. It overwrites an old pair if there is one, which reuses its memory.
   static Match& set_match(std::vector<Match>& matches, std::size_t index, const A& left, const B& right) {
     if constexpr (kArePlain) {
       if (index < matches.size()) {

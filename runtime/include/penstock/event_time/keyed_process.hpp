@@ -142,6 +142,7 @@ class KeyedProcessNode
     if (is_late && !processes_late_) return late_.take<T>(std::forward<U>(value), figures_.watermark(), delivery);
     waiting_.add(delivery.event_time(),
                  Item{keep<T>(std::forward<U>(value)), delivery.token(), without_partition(delivery.origin())});
+    // A late element is before the watermark, so this call processes it at once. `true` marks it as late.
     if (is_late) run_until(figures_.watermark(), true, delivery);
   }
 
@@ -171,6 +172,7 @@ class KeyedProcessNode
     const auto elements = saved.type<T>();
     const auto keys = saved.keys<K>();
     const auto states = saved.type<State>();
+    // Each waiting element is saved with the hash of its key, so that a reshard can give it to the shard of that key.
     const auto note_key = [&](const T& value) {
       saved.row_key([&] { return hash_as_key<K>(detail::key_of(key_, value)); });
     };
@@ -215,6 +217,8 @@ class KeyedProcessNode
     for (;;) {
       const bool has_element = waiting_.has_before(watermark);
       if (const auto timer = timers_.take_until(has_element ? waiting_.first_time() : watermark)) {
+        // A timer that is due no later than the next element comes first. It fires only because of the end if no
+        // element is left and the stream has ended.
         wake(*static_cast<Slot&>(*timer->own).row, timer->time, !has_element && watermark == kEndOfTime, delivery);
       } else if (has_element) {
         process_first(is_late, delivery);
@@ -239,6 +243,7 @@ class KeyedProcessNode
   }
 
   void process(const T& element, bool is_late, Delivery& delivery) {
+    // lend() keeps the element alive for results that refer to it, such as a std::string_view.
     input_.lend(*this, element, delivery, [&](const T& value) {
       const auto on_element = [&](State& state, Context& context) {
         context.is_late_ = is_late;
@@ -247,6 +252,7 @@ class KeyedProcessNode
       DueResults<Out> due;
       {
         const Change change(*this);
+        // `false` says that the end of the stream has not caused this call.
         call(slot_of(detail::key_of(key_, value)), false, delivery, on_element, due);
       }
       due.push(*this, delivery);
@@ -264,11 +270,13 @@ class KeyedProcessNode
       }
       due.push(*this, delivery);
     } catch (...) {  // within receive(), handle_error() would blame the late element, and keep only one error
+      // The error belongs to no element, so the figures must not count a failed one.
       note_rowless_error(*this);
       this->give_up(std::current_exception(), {}, delivery);
     }
   }
 
+  // Returns the slot of the key, and adds one for a new key. Throws if that would exceed max_keys.
   Row& slot_of(const K& key) {
     if (const auto found = slots_.find(checked_key(key)); found != slots_.end()) return found->second;
     if (slots_.size() >= max_keys_) refuse_more(*this, "keys", "max_keys, call context.forget()", max_keys_);

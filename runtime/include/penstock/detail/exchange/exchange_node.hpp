@@ -106,7 +106,8 @@ class ExchangeNode : public NodeBase {
 
  protected:
   // Returns whether the element went into a partial result. An element behind the watermark never does: it may be late,
-  // which only its own shard can decide.
+  // which only its own shard can decide. As a side effect, the function holds the delivery while too much mail waits,
+  // so that emit() blocks.
   bool folds(const void* element, Delivery& delivery) {
     if (holds_emits_) [[unlikely]]
       hold(delivery);
@@ -129,6 +130,7 @@ class ExchangeNode : public NodeBase {
 
   const bool has_key_;
   EventNanos earlier_watermark_ = kUntimed;  // the output's watermark in the last run, which may be ahead of the input
+  // Whether the node may send partial results instead of elements. persist() decides that.
   bool may_fold_ = false;
   bool has_warned_ = false;
   // Whether emit() must wait, because too much mail is uncommitted or unread.
@@ -157,6 +159,7 @@ class RoutingNode final : public ExchangeNode, public Receiver<RoutingNode<T, Ro
   void receive(U&& value, Delivery& delivery) {
     const auto pass = [&] { this->push_down(std::forward<U>(value), delivery); };
     const auto hash = [&] { return detail::stable_hash<K>(detail::key_of(route_, std::as_const(value))); };
+    // With one shard, the element passes at once. routed_ is set only if persist() has called show_route().
     if (!is_active()) return routed_ ? pass_with_route(hash, pass) : pass();
     if constexpr (MayHaveSpellings<K>) {
       if (spellings_.wants_next() && spellings_.has_another(detail::key_of(route_, std::as_const(value))))

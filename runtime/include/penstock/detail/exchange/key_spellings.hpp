@@ -44,6 +44,7 @@ class KeySpellings<K> {
   }
 
  private:
+  // All of the first elements are checked, and then one in kStride. The sample starts again when it has kMostKeys keys.
   static constexpr std::uint64_t kFirstElements = 100'000;
   static constexpr std::uint64_t kStride = 61;
   static constexpr std::size_t kMostKeys = 10'000;

@@ -54,6 +54,8 @@ class PartialResultsOf final : public PartialResults {
       const K& key = detail::key_of(key_, element);
       const auto input = fold_.input(element, time);
       Lane& lane = lane_at(time);
+      // There are four cases. A new key begins a group. An element for another shard than its group's travels itself.
+      // An element that fits its group is folded into it. An element of another session begins a new group for its key.
       if (const auto found = lane.open.find(checked_key(key)); found == lane.open.end()) {
         Groups::begin(lane, key, Group{exchange_.shard_of(element), {time, time, 1}, fold_.first(input)});
         ++size_;
@@ -68,6 +70,8 @@ class PartialResultsOf final : public PartialResults {
         ++size_;
       }
     } catch (...) {
+      // If no group was touched, the element can still travel itself. Otherwise it fails here, as an error of the
+      // window.
       if (!has_changed) return false;  // The element fails again, in the node whose function has thrown.
       count(exchange_, {time, time, 1});
       window_.handle_error(std::current_exception(), delivery);
@@ -107,6 +111,7 @@ class PartialResultsOf final : public PartialResults {
  private:
   static constexpr bool kIsGrid = std::is_same_v<Bounds, Grid>;
   static constexpr bool kIsSession = std::is_same_v<Bounds, Gap>;
+  // At either of these limits, the partial results are sent without waiting for a snapshot, which bounds their memory.
   static constexpr std::size_t kMostGroups = 500'000;
   static constexpr std::size_t kMostElements = 2'000'000;  // This limit applies to states that may grow.
 
@@ -189,6 +194,8 @@ struct AfterExchange {
 
   template <class Node, class T, class Bounds, class Key, class M>
   auto add(const Stream<T>& stream, const Bounds& bounds, const Key& key, M measure) const {
+    // The window gets no partial results if it keeps all elements, if its fold copies the state for each element, or if
+    // the exchange cannot have its own copy of the aggregate.
     if constexpr (kCollects<M> || Node::Fold::kCopies || !std::is_copy_constructible_v<M>) {
       return where.template add<Node>(stream, bounds, key, std::move(measure));
     } else {
