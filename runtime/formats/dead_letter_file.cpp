@@ -30,6 +30,7 @@ namespace {
 struct KnownElements {
   Mutex mutex;
   std::vector<const KnownElement*> all PENSTOCK_GUARDED_BY(mutex);
+  // Only the first type that is not registered causes a warning.
   bool has_warned PENSTOCK_GUARDED_BY(mutex) = false;
 };
 
@@ -60,6 +61,7 @@ void write_with_bytes(const Shape& shape, const void* element, std::string& line
   if (!texts.empty()) line += ",\"base64\":{" + texts + "}";
 }
 
+// The record that the sink gives to its RecordFile, and that write_letter() gets back.
 struct DeadLetter {
   const Failure& failure;
   ElementOrigin origin;
@@ -71,6 +73,7 @@ void write_letter(const void* record, std::string& line) {
       "{\"time\":" + penstock::to_json(std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now()));
   line += ",\"node\":" + penstock::to_json(failure.node) + ",\"message\":" + penstock::to_json(failure.message());
   try {
+    // The error of a bad record knows its own file, line and column.
     std::rethrow_exception(failure.error);
   } catch (const RecordError& error) {
     write_origin(error.line() > 0 ? ElementOrigin{error.file(), error.line(), origin.row} : origin, line);
@@ -103,6 +106,7 @@ class DeadLetterSink : public Operator<DeadLetterSink, Failure, Nothing> {
   }
   void report(NodeReport& report) const override { report.dead_letter_file = path_; }
   void saves(SavedState& saved) override {
+    // The user cannot name these sinks, so all sinks of one file save their state under one name.
     if (StateSpec* const spec = spec_of(saved)) spec->shared_name = "dead letters in " + path_;
     file_.saves(saved);
   }
@@ -124,7 +128,7 @@ KnownElement::KnownElement(const std::type_info& type, ShapeOf shape, Open open)
     : type_(type), shape_(shape), open_(open) {
   const MutexLock lock(known_elements().mutex);
   known_elements().all.push_back(this);
-  element_writer() = &write_start;
+  element_writer() = &write_start;  // lets the monitor show elements as JSON too
 }
 
 KnownElement::~KnownElement() {

@@ -16,7 +16,7 @@
 namespace penstock::detail {
 namespace {
 
-using Decompressed = std::array<char, std::size_t{64} << 10>;
+using Decompressed = std::array<char, std::size_t{64} << 10>;  // the buffer for the result of one take()
 
 // Decompresses gzip with zlib, and starts again after each complete part.
 class Gzip final : public Decompressor {
@@ -30,7 +30,7 @@ class Gzip final : public Decompressor {
   Gzip& operator=(const Gzip&) = delete;
 
   std::string_view take(std::string_view& input) override {
-    if (is_complete_) {
+    if (is_complete_) {                                                            // another part may follow
       input.remove_prefix(std::min(input.find_first_not_of('\0'), input.size()));  // zeros may pad the end of a part
       if (input.empty()) return {};
       inflateReset(&stream_);

@@ -1,3 +1,5 @@
+// Finds folders such as day=2026-03-04 in the path of a file, and parses their values for the members of the same
+// names. So records get the columns that a dataset has only in its paths.
 #include "runtime/formats/folder_columns.hpp"
 
 #include <algorithm>
@@ -87,7 +89,8 @@ FolderColumns::FolderColumns(const std::string& source, const std::string& file,
   if (file.find('=') == std::string::npos) return;
   std::vector<std::string> folders = names_in_path(file);
   folders.pop_back();
-  // `first` becomes the first folder that counts as a part of the dataset.
+  // `first` becomes the first folder that counts as a part of the dataset. It starts below the path of the source, and
+  // moves up over the name=value folders with which that path ends.
   auto first = std::ranges::mismatch(folders, names_in_path(source)).in1;
   while (first != folders.begin() && first[-1].find('=') != std::string::npos) --first;
   for (auto folder = folders.begin(); folder != folders.end(); ++folder) {
@@ -96,6 +99,7 @@ FolderColumns::FolderColumns(const std::string& source, const std::string& file,
     const std::string name = without_percent_codes(folder->substr(0, sign));
     const auto bindings = bind_columns(members, std::array{std::string_view(name)});
     for (std::size_t i = 0; i < members.size(); ++i) {
+      // The kinds from kOptional on, such as lists and structs, do not fit into one name.
       if (!bindings[i].column || shape_of_value(members[i]).kind >= Shape::Kind::kOptional) continue;
       (folder < first ? above_ : values_)
           .insert_or_assign(i, FolderValue(members[i], folder->substr(sign + 1), spellings[i]));

@@ -40,7 +40,7 @@ class FolderValue {
   std::string text_;
   std::uint64_t bytes_ = 0;  // large enough for any number or time
   bool is_null_;
-  std::string mistake_;
+  std::string mistake_;  // why the value does not fit its member, or empty
 };
 
 // The values that the path of one file has for the members of a struct. All name=value folders below the path of the

@@ -1,3 +1,5 @@
+// Compares the names of columns and members while it ignores letter case and punctuation, and shortens texts for
+// messages. It also finds the name of a member in a function signature that the compiler has printed.
 #include "runtime/formats/names.hpp"
 
 #include <cstddef>
@@ -9,13 +11,15 @@
 namespace penstock::detail {
 namespace {
 
-constexpr std::size_t kLongestQuoted = 80;
+constexpr std::size_t kLongestQuoted = 80;  // the most bytes of a text that a message shows
 
 // Returns the lower case of the Latin, Greek and Cyrillic letters with two bytes. The C library would need a locale.
 char32_t lower_letter(char32_t code) {
   const auto within = [code](char32_t first, char32_t last) { return code >= first && code <= last; };
+  // In these ranges, the small letters follow all capitals at a fixed distance. 0xD7 is the multiplication sign.
   if ((within(0xC0, 0xDE) && code != 0xD7) || within(0x391, 0x3A9) || within(0x410, 0x42F)) return code + 0x20;
   if (within(0x400, 0x40F)) return code + 0x50;
+  // In Latin Extended-A, each small letter directly follows its capital, which is even here and odd below.
   if (within(0x100, 0x137) || within(0x14A, 0x177)) return code | 1U;
   return within(0x139, 0x148) || within(0x179, 0x17E) ? code + code % 2 : code;
 }
@@ -25,6 +29,7 @@ bool continues_letter(char byte) { return (byte & 0xC0) == 0x80; }
 // Iterates over the letters of a name that count for a Likeness, in lower case.
 class NameLetters {
  public:
+  // next() returns this value, which is beyond Unicode, after the last letter.
   static constexpr char32_t kEnd = 0x110000;
   static constexpr char32_t kOtherByte = 0x800;  // is added to a byte of a longer character
 
@@ -41,6 +46,7 @@ class NameLetters {
             is_bare_ ? absl::ascii_isalnum(byte) : !absl::ascii_isspace(byte) && byte != '_' && byte != '-';
         if (counts) return static_cast<unsigned char>(absl::ascii_tolower(byte));
       } else if ((byte & 0xE0) == 0xC0 && !rest_.empty() && continues_letter(rest_.front())) {
+        // The character has two bytes in UTF-8.
         const char32_t code = (byte & 0x1FU) << 6 | (static_cast<unsigned char>(rest_.front()) & 0x3FU);
         rest_.remove_prefix(1);
         if (code != kNoBreakSpace && !(is_bare_ && code == kDegree)) return lower_letter(code);
@@ -83,7 +89,7 @@ std::string loose_name(std::string_view name, Likeness likeness) {
 std::string quoted_start(std::string_view text) {
   if (text.size() <= kLongestQuoted) return "'" + printable(text) + "'";
   std::size_t size = kLongestQuoted;
-  while (size > kLongestQuoted - 3 && continues_letter(text[size])) --size;
+  while (size > kLongestQuoted - 3 && continues_letter(text[size])) --size;  // does not cut a character
   return "'" + printable(text.substr(0, size)) + "...'";
 }
 

@@ -1,3 +1,5 @@
+// Reads numbers as many countries spell them, such as 1.234,5 or ($7), and writes them in one spelling.
+//
 // read_number() first tries the usual spelling. For other texts, it removes a unit or a currency sign, finds the
 // decimal mark, and checks the *groups*, which are the digits between thousands separators. The result is a Decimal,
 // which is then stored with a check of its range.
@@ -45,6 +47,7 @@ struct Decimal {
   int exponent = 0;
 };
 
+// Removes the sign. Accountants also write a negative number as (7) or 7-.
 std::string_view without_sign(std::string_view text, bool& is_negative) {
   is_negative = true;
   if (text.starts_with('(') && text.ends_with(')')) return text.substr(1, text.size() - 2);
@@ -80,6 +83,7 @@ char shown_mark(std::string_view number) {
 // Parses a number with any marks. `option` is the decimal mark of the options, or '\0'. Without that option, the
 // evidence decides about a text such as 1,234. `is_fraction` says that the member is a float or a double.
 Refusal parse_decimal(std::string_view given, char option, bool is_fraction, DialectEvidence& evidence, Decimal& out) {
+  // First, the Unicode minus becomes -, and all kinds of spaces and apostrophes become kGroupMark.
   if (given.find(kGroupMark) != std::string_view::npos) return kNoNumber;
   const std::string plain = absl::StrReplaceAll(
       absl::string_view(given.data(), given.size()),
@@ -88,13 +92,17 @@ Refusal parse_decimal(std::string_view given, char option, bool is_fraction, Dia
   const bool is_ambiguous = is_ambiguous_number(text);
   if (!take_exponent(text, out.exponent)) return kNoNumber;
   char mark = option != '\0' ? option : shown_mark(text);
+  // In a text such as 1,234, the mark is decimal only if the evidence says so. If the evidence says that it separates
+  // thousands, the other character is the decimal mark. Otherwise the text stays ambiguous.
   if (option == '\0' && is_ambiguous &&
       (evidence.assumed & (mark == '.' ? DialectEvidence::kPoint : DialectEvidence::kComma)) == 0) {
     const unsigned groups = mark == '.' ? DialectEvidence::kPointGroups : DialectEvidence::kCommaGroups;
+    // In an integer, 1,234 suggests thousands. 1,000 does not, because it may mean 1.
     if (!is_fraction && !text.ends_with("000")) evidence.shown |= groups;
     if ((evidence.assumed & groups) == 0) return kAmbiguousNumber;
     mark = mark == '.' ? ',' : '.';
   }
+  // Now the decimal mark is known. Only the digits before it may have groups.
   const std::size_t at = mark == '\0' ? text.size() : std::min(text.find(mark), text.size());
   const std::string_view whole = text.substr(0, at);
   const std::string_view fraction = text.substr(std::min(at + 1, text.size()));
@@ -110,6 +118,7 @@ Refusal parse_decimal(std::string_view given, char option, bool is_fraction, Dia
   return nullptr;
 }
 
+// Stores the number in a member. An integer is computed exactly, because a double would lose digits.
 Refusal store_decimal(Decimal number, const Shape& shape, void* to) {
   if (shape.kind == Shape::Kind::kFloat) {
     const std::string text = (number.is_negative ? "-" : "") + number.digits + "e" + std::to_string(number.exponent);
@@ -122,6 +131,7 @@ Refusal store_decimal(Decimal number, const Shape& shape, void* to) {
   for (; number.exponent < 0 && digits.ends_with('0'); ++number.exponent) digits.pop_back();
   if (digits.empty()) return store_integer(0, shape, to);
   if (number.exponent < 0) return kNotWhole;
+  // No integer of 64 bits has more than 20 digits.
   if (digits.size() + static_cast<std::size_t>(number.exponent) > 20) return kOutOfRange;
   WideInteger value = 0;
   for (const char digit : digits.append(static_cast<std::size_t>(number.exponent), '0'))
@@ -129,7 +139,8 @@ Refusal store_decimal(Decimal number, const Shape& shape, void* to) {
   return store_integer(number.is_negative ? -value : value, shape, to);
 }
 
-// Reads the usual case, in which the text has no doubtful mark. Returns false for other texts.
+// Reads the usual case, in which the text has no doubtful mark. Returns false for other texts. A text such as 7.5 adds
+// the decimal point to the evidence.
 template <class Real>
 bool read_plain_real(std::string_view text, void* to, char decimal, DialectEvidence& evidence) {
   Real value = 0;
@@ -159,6 +170,7 @@ bool take_unit(std::string& text, std::string_view unit) {
   };
   const bool is_before = take(unit, true);
   if (!is_before && !take(unit, false)) {
+    // The unit itself may end with the - or ) that was taken for a sign.
     if (end == text.size() || !text.ends_with(unit)) return false;
     text.resize(text.size() - unit.size());
     return true;
@@ -173,9 +185,10 @@ bool take_unit(std::string& text, std::string_view unit) {
 // mean nothing.
 bool drop_unit(std::string& text, const Spelling& spelling, DialectEvidence& evidence) {
   if (std::ranges::any_of(spelling.units, [&](const std::string& unit) { return take_unit(text, unit); })) return true;
-  if ((evidence.assumed & DialectEvidence::kFirstCurrency) == 0) return true;
+  if ((evidence.assumed & DialectEvidence::kFirstCurrency) == 0) return true;  // currency signs are not allowed
   unsigned bit = DialectEvidence::kFirstCurrency;
   for (const std::string_view sign : {"$", "€", "£", "¥", "₹"}) {
+    // This notes the sign's bit, and tests that it is the only one. The division drops the bits that are no currencies.
     if (take_unit(text, sign))
       return (evidence.shown |= bit) / DialectEvidence::kFirstCurrency == bit / DialectEvidence::kFirstCurrency;
     bit *= 2;
@@ -190,10 +203,10 @@ char* write_short_real(double value, char* to) {
   constexpr std::uint32_t kScale = 1'000'000;
   const double size = std::abs(value);
   if (!(size >= 1e-3 && size < 1e9)) return nullptr;
-  const std::int64_t scaled = (static_cast<std::int64_t>(size * (2 * kScale)) + 1) / 2;
+  const std::int64_t scaled = (static_cast<std::int64_t>(size * (2 * kScale)) + 1) / 2;  // rounds to millionths
   const auto whole = static_cast<std::uint32_t>(scaled / kScale);
   auto fraction = static_cast<std::uint32_t>(scaled % kScale);
-  if (static_cast<double>(scaled) / kScale != size) return nullptr;
+  if (static_cast<double>(scaled) / kScale != size) return nullptr;  // it has more decimals
   if (value < 0) *to++ = '-';
   to = std::to_chars(to, to + 10, whole).ptr;
   if (fraction != 0) *to++ = '.';
@@ -230,6 +243,7 @@ Refusal read_number(std::string_view text, const Shape& shape, void* to, const S
   if (refusal == nullptr) refusal = store_decimal(std::move(number), shape, to);
 
   if (refusal == nullptr || refusal == kAmbiguousNumber) evidence = learned;
+  // A cell such as 7,5 fails in a column of integers. But it shows that a comma does not separate thousands there.
   if (refusal == kNotWhole && !is_ambiguous_number(bare) && shown_mark(bare) != '\0')
     evidence.shown |= shown_mark(bare) == '.' ? DialectEvidence::kPointFraction : DialectEvidence::kCommaFraction;
   return refusal;
@@ -247,7 +261,7 @@ Refusal store_integer(WideInteger value, const Shape& shape, void* to) {
 }
 
 Refusal store_real(double value, const Shape& shape, void* to) {
-  constexpr double kLargestExact = 9007199254740992.0;
+  constexpr double kLargestExact = 9007199254740992.0;  // 2^53; a larger double may have lost digits
   if (shape.kind != Shape::Kind::kFloat) {
     if (value != std::trunc(value)) return kNotWhole;
     return std::abs(value) <= kLargestExact ? store_integer(static_cast<WideInteger>(value), shape, to) : kOutOfRange;

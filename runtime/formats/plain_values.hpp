@@ -49,9 +49,10 @@ class DigitWord {
   // Otherwise it returns 0.
   std::size_t remove_point() {
     if (has_only_digits()) return 0;
-    const int shift = std::countr_zero(others()) - 7;
+    const int shift = std::countr_zero(others()) - 7;  // the first bit of that character
     if ((word_ >> shift & 0xFF) != ('.' ^ '0')) return 0;
     const std::uint64_t before = (std::uint64_t{1} << shift) - 1;
+    // The digits before the point move up by one byte, over the point.
     word_ = (word_ & ~before << 8) | (word_ & before) << 8;
     return static_cast<std::size_t>(7 - shift / 8);
   }
@@ -71,6 +72,7 @@ class DigitWord {
   std::uint64_t word_ = 0;
 };
 
+// Reads up to 18 digits, which always fit. The first piece is the short one, so all later pieces have eight digits.
 inline bool read_plain_digits(std::string_view text, std::int64_t& value) {
   if (text.empty() || text.size() > 18) return false;
   value = 0;

@@ -1,3 +1,5 @@
+// Writes the single file of to_csv(), to_jsonl() and dead_letter_file(): the header first, and then a line for each
+// record. It refuses to append to a file that has another header.
 #include "penstock/detail/formats/record_file.hpp"
 
 #include <optional>
@@ -58,12 +60,14 @@ RecordFile::RecordFile(const Setup& setup, bool has_finite_input) : setup_(setup
   file_.reset(setup_.path == "-" ? new TextFile(setup_.kind)
                                  : new TextFile(setup_.path, setup_.truncate, setup_.kind, has_finite_input));
   if (!setup_.truncate && !is_asked_to_start_afresh()) start_of(setup_, setup_.path);  // checks the header
+  // The file calls this function to get the text that comes before its first line.
   file_->start_with([copy = setup_](const std::string& path) { return start_of(copy, path); });
 }
 
 RecordFile::~RecordFile() = default;
 
 void RecordFile::end(NodeBase& sink, Delivery& delivery) {
+  // call_user() gives an exception to the error policy. Its last argument would use a result, but there is none.
   call_user(
       sink, delivery, [&] { file_->end(sink); }, [] {});
 }
@@ -72,7 +76,7 @@ void RecordFile::saves(SavedState& saved) {
   if (!setup_.header.empty()) saved.setting("header", setup_.header);
   file_->saves(saved);
   StateSpec* const spec = spec_of(saved);
-  if (spec == nullptr) return;
+  if (spec == nullptr) return;  // only the first call, which describes the node to persist(), has a spec
   for (FileUse& file : spec->files) file.has_header = !setup_.header.empty();
 }
 

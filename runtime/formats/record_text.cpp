@@ -1,3 +1,5 @@
+// Converts the bytes of a CSV or JSON Lines file to UTF-8 for its parser, and guesses the encoding if the user has
+// named none. It refuses files that are no text.
 #include "runtime/formats/record_text.hpp"
 
 #include <algorithm>
@@ -13,9 +15,10 @@
 namespace penstock::detail {
 namespace {
 
-constexpr char kNeverInUtf8 = '\xFF';
+constexpr char kNeverInUtf8 = '\xFF';  // replaces a byte that cannot be converted
 // Western words have at most this number of accented letters in a row. Cyrillic and Chinese words have more.
 constexpr std::size_t kLongestWesternRun = 3;
+// A longer sequence of bytes above ASCII is decided without waiting for its end, to bound the memory.
 constexpr std::size_t kLongestRun = std::size_t{64} << 10;
 
 // The first bytes of a file that is no text, and the advice for it.
@@ -30,10 +33,11 @@ constexpr std::array<OtherFormat, 5> kOtherFormats{{
     {"BZh91AY&", "compressed with bzip2. Unpack it. Without persist(), you can pipe bzcat into the path \"-\""},
     {"PAR1\x15", "a Parquet file. Read it with from_parquet()"},
 }};
-constexpr std::size_t kFormatBytes = 8;
+constexpr std::size_t kFormatBytes = 8;  // the longest `start` of kOtherFormats
 
 bool is_above_ascii(char byte) { return (byte & 0x80) != 0; }
 
+// Returns the number of ASCII bytes at the start of the text. It tests eight bytes at a time.
 std::size_t ascii_prefix(std::string_view text) {
   std::size_t at = 0;
   for (std::uint64_t word = 0; at + sizeof word <= text.size(); at += sizeof word) {
@@ -112,7 +116,7 @@ void RecordText::resume(bool is_known_as_utf8) {
           "afresh with PENSTOCK_START_AFRESH=1");
   }
   decoder_.set_plain();
-  start_.assign(kFormatBytes, ' ');
+  start_.assign(kFormatBytes, ' ');  // turns refuse_other_formats() off, because this is not the start of the file
   run_.clear();
   consumed_ = text_.size();
   guess_ = is_known_as_utf8 || given_ ? Guess::kOther : Guess::kNone;
@@ -133,6 +137,7 @@ void RecordText::add(std::string_view decoded) {
     text_.erase(0, consumed_);
     erased_ += std::exchange(consumed_, 0);
   }
+  // ASCII goes directly to the text. Other bytes wait in run_ until ASCII follows, which may be in a later call.
   while (checks_ && !decoded.empty()) {
     const std::size_t ascii = ascii_prefix(decoded);
     if (ascii > 0) add_run();
@@ -154,12 +159,14 @@ void RecordText::add_run() {
   if (run_.empty()) return;
   const bool is_short = run_.size() <= kLongestWesternRun;
   const bool is_valid = is_utf8(run_) && !(guess_ == Guess::kWestern && is_short && (run_[0] & 0xFE) != 0xC2);
+  // The run is not Western, so it stays as it is. If it is invalid, its record fails later.
   if (is_valid || !is_short || guess_ == Guess::kOther) {
     if (guess_ == Guess::kNone) guess_ = Guess::kOther;
     has_invalid_bytes_ = has_invalid_bytes_ || !is_valid;
     text_ += run_;
     return run_.clear();
   }
+  // The run is Western. The first such run opens the converter and logs the warning.
   if (std::exchange(guess_, Guess::kWestern) == Guess::kNone) {
     western_ = converter_from("WINDOWS-1252");
     if (!western_) throw UnreadableFile(subject_ + ": the file is not UTF-8, and this system cannot convert it");

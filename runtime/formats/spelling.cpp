@@ -1,3 +1,5 @@
+// Checks the user's options for numbers and times, and combines those of a source with those of one column. It also
+// limits the warnings about suspicious values to one.
 #include "runtime/formats/spelling.hpp"
 
 #include <algorithm>
@@ -8,6 +10,7 @@
 namespace penstock::detail {
 namespace {
 
+// Points to the flag of the innermost HeldWarnings of this thread, or is null.
 constinit thread_local bool* has_held_warning = nullptr;
 
 bool has_own_times(const ColumnOptions& own) {

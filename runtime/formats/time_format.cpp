@@ -1,3 +1,5 @@
+// Reads times in the format of the user's option time_format. absl::ParseTime() does most of the work, and this file
+// applies or refuses the fields that Abseil would silently ignore.
 #include "runtime/formats/time_format.hpp"
 
 #include <algorithm>
@@ -16,6 +18,7 @@ constexpr std::size_t kLongestTime = 200;  // each word of a text may be tried a
 
 bool is_one_of(char c, std::string_view all) { return all.find(c) != kNowhere; }
 
+// Returns the position of a field such as "%Z". It skips the character after each %, so "%%Z" does not match.
 std::size_t find_field(std::string_view format, std::string_view field) {
   for (std::size_t at = format.find('%'); at != kNowhere; at = format.find('%', at + 2)) {
     if (format.substr(at).starts_with(field)) return at;
@@ -37,9 +40,11 @@ std::optional<absl::Time> parse_in_utc(const std::string& format, std::string_vi
 
 }  // namespace
 
+// Translates the format field by field, and refuses one that would give wrong times without an error.
 TimeFormat::TimeFormat(const std::string& subject, std::string_view format) {
   std::string fields;
   for (std::size_t at = 0; at < format.size();) {
+    // `last` is the letter of the field, after modifiers such as the E4 of %E4Y.
     const std::size_t last = format[at] == '%' ? format.find_first_not_of("EO*:-0123456789", at + 1) : kNowhere;
     if (last == kNowhere) {
       format_ += format[at++];
@@ -49,6 +54,7 @@ TimeFormat::TimeFormat(const std::string& subject, std::string_view format) {
       throw Error(subject + ": time_format cannot read the field %" + format[last] + " of " + quoted_start(format) +
                   ". Read that column as a std::string, and convert it");
     }
+    // %%, %n and %t stand for characters, so they may repeat.
     if (!is_one_of(format[last], "%nt") && fields.find(format[last]) != kNowhere)
       throw Error(subject + ": time_format has the field %" + format[last] + " twice: " + quoted_start(format));
     add(format[last], format.substr(at, last + 1 - at));
@@ -126,6 +132,7 @@ std::optional<absl::Time> TimeFormat::parse_clock(const std::string& format, std
       has_half_days_ ? parse_in_utc(with_field_replaced(format, "%H", "%I"), text) : std::nullopt;
   if (!time) time = parse_in_utc(format, text);
   if (!time || !has_day_of_year_ || has_day_of_month_) return time;
+  // strptime() reads the text up to the end of %j, and reports the day.
   std::tm fields{};
   const std::string start = with_field_replaced(format.substr(0, find_field(format, "%j") + 2), "%E4Y", "%Y");
   fields.tm_yday = -1;

@@ -1,3 +1,5 @@
+// Reads dates and times as people write them, such as "4 Mar 2026 10:20 PM", and writes them in ISO 8601.
+//
 // read_time() reads a text in one of three ways. With the option time_unit, a number counts from 1970. Otherwise the
 // option time_format applies, if it is set. Without that option, WrittenTime recognises the usual spellings. In this
 // file, the *clock* is the time of day, and a *mark* is a character between the parts of a date.
@@ -34,7 +36,7 @@ constexpr char kSkippedTime[] = "does not exist in the option time_zone, because
 constexpr char kRepeatedTime[] =
     "is ambiguous in the option time_zone, because the clocks were put back. It needs an offset";
 
-constexpr std::int64_t kSecond = 1'000'000'000;
+constexpr std::int64_t kSecond = 1'000'000'000;  // this constant and the next are in nanoseconds
 constexpr std::int64_t kDay = 86'400 * kSecond;
 constexpr absl::CivilSecond kEpoch{1970, 1, 1};
 
@@ -80,6 +82,7 @@ class TimeScanner {
     }
   }
 
+  // Takes up to `most_digits` digits. The result has 0 digits if the text begins with none.
   Number number(std::size_t most_digits) {
     Number number;
     for (; number.digits < most_digits && !rest_.empty() && rest_[0] >= '0' && rest_[0] <= '9'; ++number.digits) {
@@ -98,7 +101,8 @@ class TimeScanner {
     }
     return 0;
   }
-  // Returns the digits after a decimal mark as nanoseconds.
+  // Takes a decimal mark and its digits, and returns them as nanoseconds. Digits after the ninth are dropped. Returns 0
+  // if there is no mark, and nothing if a mark has no digits.
   std::optional<std::int64_t> fraction() {
     if (take_one_of(".,") == '\0') return 0;
     Number part = number(9);
@@ -122,6 +126,8 @@ class WrittenTime {
   bool parse() {
     if (!date() || !clock() || !zone() || !in_.is_over()) return false;
     civil = absl::CivilSecond(year_, month_, day_, hour_, minute_, 0);
+    // CivilSecond turns 31 April into 1 May, so a changed field shows an invalid date. The seconds are added
+    // afterwards, because a leap second (60) is valid.
     const bool exists =
         civil.month() == month_ && civil.day() == day_ && civil.hour() == hour_ && civil.minute() == minute_;
     civil += second_;
@@ -137,6 +143,8 @@ class WrittenTime {
   bool has_clock = false;
 
  private:
+  // Takes the date, after an optional weekday. Its start tells the form: the name of a month, a day or month of one or
+  // two digits, or a year. Like clock() and zone(), it returns false for an invalid text.
   bool date() {
     if (in_.name(kWeekdays) != 0) skip_marks();
     if ((month_ = in_.name(kMonths)) != 0) {
@@ -167,8 +175,11 @@ class WrittenTime {
     return year_ >= 1900 && year_ < 2200;
   }
 
+  // A year with two digits is between 1969 and 2068, as in strptime().
   static std::int64_t full_year(std::int64_t year) { return year + (year < 69 ? 2000 : 1900); }
 
+  // Takes the rest of a date such as 4 Mar 2026 or 03/04/26. It first reads the numbers as day, month and year, and
+  // then swaps them if another order applies or is possible.
   bool day_or_month_first(TimeScanner::Number first) {
     skip_ordinal();
     const char mark = in_.take_one_of("-/.");
@@ -184,6 +195,7 @@ class WrittenTime {
     if (!last_year() || order_ == DateOrder::kYearFirst) return false;
     parts = {static_cast<std::uint8_t>(day_), static_cast<std::uint8_t>(month_), 0};
     if (has_short_year_ && order_ == DateOrder::kDetect && first.digits == 2 && may_begin_with_year(mark)) {
+      // The date is read with the year first, so that parse() accepts it and the caller reports the ambiguity.
       std::swap(year_, day_);
       day_ %= 100;
       year_ = full_year(year_);
@@ -200,11 +212,15 @@ class WrittenTime {
     const absl::CivilDay other(full_year(day_), month_, last);
     if (other.month() != month_ || other.day() != last) return false;
     parts[2] = static_cast<std::uint8_t>(last);
+    // With hyphens, or with a first part that is no day, the year may always come first. With points, the day usually
+    // comes first. With slashes, a known order of day and month decides.
     if (mark == '-' || day_ == 0 || day_ > 31) return true;
     return mark == '.' ? (assumed_ & DialectEvidence::kYearMayLead) != 0
                        : (assumed_ & (DialectEvidence::kDayFirst | DialectEvidence::kMonthFirst)) == 0;
   }
 
+  // Decides the order of day and month: by the option, by the date itself, or by the evidence of other dates. Points
+  // mean that the day is first. It sets `shown` if this date proves the order, and `ambiguity` if nothing decides.
   bool is_month_first(char mark) {
     if (order_ != DateOrder::kDetect) return order_ == DateOrder::kMonthFirst;
     if (mark == '.' || day_ == month_) return false;
@@ -231,6 +247,7 @@ class WrittenTime {
     static_cast<void>(in_.take_word("st") || in_.take_word("nd") || in_.take_word("rd") || in_.take_word("th"));
   }
 
+  // Takes the time of day, if one follows. It may lack its colons only after a date such as 20260304.
   bool clock() {
     // Web servers write 04/Mar/2026:10:20:30. But in "Mar 4 10:20:30", 10 is not the year.
     if (in_.take_one_of(has_short_year_ ? "Tt ," : "Tt ,:") == '\0') return true;
@@ -256,6 +273,7 @@ class WrittenTime {
     return hour.value <= 12;
   }
 
+  // Takes Z, UTC or GMT, and an offset such as +01:00, if they follow.
   bool zone() {
     in_.skip_spaces();
     if (in_.take_word("z") || in_.take_word("utc") || in_.take_word("gmt")) offset = 0;
@@ -273,15 +291,16 @@ class WrittenTime {
   const DateOrder order_;
   const unsigned assumed_;
   std::int64_t year_ = 0, month_ = 0, day_ = 0, hour_ = 0, minute_ = 0, second_ = 0;
-  bool is_compact_ = false;
-  bool has_short_year_ = false;
+  bool is_compact_ = false;      // the date is like 20260304
+  bool has_short_year_ = false;  // the date ends with a year of two digits
 };
 
+// Whether the member has no time of day, like year_month_day and sys_days.
 bool has_only_days(const Shape& shape) { return shape.kind == Shape::Kind::kDate || shape.count % kDay == 0; }
 
 Refusal store_time(WideInteger nanoseconds, const Shape& shape, void* to) {
   if (shape.kind == Shape::Kind::kTime) return store_integer(floor_divide(nanoseconds, shape.count), shape, to);
-  constexpr std::int64_t kMostDays = 30'000 * 365;
+  constexpr std::int64_t kMostDays = 30'000 * 365;  // stays within the years that year_month_day can hold
   const WideInteger days = floor_divide(nanoseconds, kDay);
   if (days > kMostDays || days < -kMostDays) return kOutOfRange;
   *static_cast<std::chrono::year_month_day*>(to) =
@@ -293,6 +312,7 @@ Refusal store_time(WideInteger nanoseconds, const Shape& shape, void* to) {
 std::optional<WideInteger> since_1970(std::string_view text, Duration unit) {
   TimeScanner in(text);
   const bool is_negative = in.take('-');
+  // A count of nanoseconds has 19 digits, which may overflow 64 bits. So the last digit is read separately.
   const TimeScanner::Number high = in.number(18);
   const TimeScanner::Number low = in.number(1);
   const auto fraction = in.fraction();
@@ -310,6 +330,7 @@ Refusal store_count(WideInteger time, const Shape& shape, void* to, const Spelli
   constexpr std::int64_t kYear2001 = 1'000'000'000 * kSecond;
   constexpr std::int64_t kYear2039 = 2'200'000'000 * kSecond;
   if (time < kYear1 || time >= kYear10000) return kOtherUnit;
+  // Tries the units that are 1000, a million and a billion times larger, up to one second.
   for (std::int64_t factor = 1000; time < kYear2039 / 1000 && factor <= kSecond; factor *= 1000) {
     if (spelling.time_unit.count() <= kSecond / factor && time >= kYear2001 / factor && time < kYear2039 / factor)
       spelling.warn("a time is in January 1970. If that is wrong, set the option time_unit to a larger unit");
@@ -322,6 +343,7 @@ bool is_name_of_utc(std::string_view name) {
   return upper == "UTC" || upper == "GMT" || upper == "Z" || upper == "UT" || upper == "+00" || upper == "+0000";
 }
 
+// Reads a text with the option time_format, and converts its time to UTC.
 Refusal read_formatted(std::string_view text, const Shape& shape, void* to, const Spelling& spelling) {
   const std::optional<TimeFormat::Parts> parts = spelling.time_format->parse(text);
   if (!parts) return kOtherFormat;
@@ -329,6 +351,8 @@ Refusal read_formatted(std::string_view text, const Shape& shape, void* to, cons
   const absl::TimeZone& zone = spelling.time_zone;
   const absl::CivilSecond civil = absl::ToCivilSecond(parts->clock, absl::UTCTimeZone());
   if (civil.year() > 9999) return kOtherUnit;
+  // There are three cases. A mere date, or a time with an offset or in UTC, needs no zone. A time without the name of a
+  // zone is local time in the option time_zone. A name such as EST must be an abbreviation of that zone.
   absl::Time time = parts->clock;
   if (has_only_days(shape) || parts->offset || is_name_of_utc(parts->zone_name)) {
     if (!has_only_days(shape)) time -= parts->offset.value_or(absl::ZeroDuration());
@@ -338,6 +362,7 @@ Refusal read_formatted(std::string_view text, const Shape& shape, void* to, cons
       return local.kind == local.SKIPPED ? kSkippedTime : kRepeatedTime;
     time += local.pre - absl::FromCivil(civil, absl::UTCTimeZone());
   } else {
+    // `pre` and `post` differ only where the clocks change. The name then chooses between them.
     const absl::TimeZone::CivilInfo named =
         zone.At(zone.At(local.pre).zone_abbr == parts->zone_name ? local.pre : local.post);
     if (named.zone_abbr != parts->zone_name) return kOtherZone;
@@ -349,6 +374,7 @@ Refusal read_formatted(std::string_view text, const Shape& shape, void* to, cons
 
 // Writes the time to `to`, and returns the end of the text, which has at most 40 bytes.
 char* print_time(const Shape& shape, const void* from, char* to) {
+  // Writes the character `before`, if there is one, and then the number with leading zeros up to `width` digits.
   const auto append = [&to](const char* before, std::int64_t number, std::size_t width) {
     if (*before != '\0') *to++ = *before;
     std::size_t digits = 1;
@@ -381,6 +407,7 @@ char* print_time(const Shape& shape, const void* from, char* to) {
   append("T", of_day / 3600, 2);
   append(":", of_day / 60 % 60, 2);
   append(":", of_day % 60, 2);
+  // The fraction gets 0, 3, 6 or 9 digits.
   auto fraction = static_cast<int>(time - seconds * kSecond);
   std::size_t digits = 9;
   for (; digits > 0 && fraction % 1000 == 0; digits -= 3) fraction /= 1000;

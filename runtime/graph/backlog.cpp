@@ -1,3 +1,5 @@
+// Delays the marks of a node that queues elements, so that no mark overtakes an element that came before it.
+//
 // Each waiting mark has a *turn*, like a number in a queue: the count of elements that must have left before the mark
 // may pass. left() increases that count, and passes the marks whose turn has come.
 #include "penstock/detail/graph/backlog.hpp"
@@ -36,9 +38,11 @@ bool Backlog::left(Pass pass) {
   if (marks_) ++marks_->left;
   while (marks_) {
     Marks::Waiting& first = marks_->waiting.front();
+    // The first mark still waits if its turn has not come, or if it is an end that must also wait for later elements.
     if (first.turn > marks_->left || (more && first.mark.is_end() && end_ == End::kLast)) break;
     Marks::Waiting next = std::move(first);
     marks_->waiting.pop_front();
+    // Passing the mark may call this backlog again, so its state is updated first.
     NodeBase& node = marks_->node;
     if (marks_->waiting.empty()) marks_.reset();
     // No emit() waits for a watermark, so it gets a delivery of its own.
@@ -81,6 +85,7 @@ void Backlog::pass_or_overtake(NodeBase& node, Mark mark, Delivery& delivery) {
 Backlog::Watermarks Backlog::watermarks_among(std::size_t stored) const {
   Watermarks watermarks;
   if (!marks_) return watermarks;
+  // The node saves only its newest `stored` elements. `gone` is the turn at which the first of them is the oldest.
   const std::uint64_t gone = marks_->left + size_ - stored;
   for (const Marks::Waiting& each : marks_->waiting) {
     if (each.mark.is_watermark() && each.mark.time != kEndOfTime)
@@ -89,6 +94,8 @@ Backlog::Watermarks Backlog::watermarks_among(std::size_t stored) const {
   return watermarks;
 }
 
+// Counts the loaded elements, and keeps each watermark at its place among them. It counts one extra element at the
+// front, so that all watermarks wait until the node calls left() in on_restored().
 void Backlog::restore(NodeBase& node, std::size_t stored, const Watermarks& watermarks) {
   Delivery none;
   entered(node.graph());

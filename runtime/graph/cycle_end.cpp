@@ -1,3 +1,5 @@
+// Ends a cycle in a graph after its inputs have ended, without losing the elements that still go round or that its
+// nodes store. cycle_end.hpp describes the method.
 #include "runtime/graph/cycle_end.hpp"
 
 #include <algorithm>
@@ -22,7 +24,7 @@ namespace {
 // Bounds the flushes, because each flush of a node may give it a new element, indefinitely.
 constexpr unsigned kMostFlushesOfANode = 1000;
 
-std::atomic<bool> has_any_cycle{false};
+std::atomic<bool> has_any_cycle{false};  // is set by note_cycle()
 
 // Ends one cycle in rounds. Each round probes all nodes, and then probes again, flushes one node, or lets the end enter
 // at the *heads*: the inlets where the cycle closes, or that no stream feeds. The pending callbacks own the object. It
@@ -38,11 +40,14 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
     std::vector<NodeBase*> nodes =
         walk({&node}, Direction::kUp, [&](NodeBase& each) { return inside.contains(&each); });
     inside = {nodes.begin(), nodes.end()};
+    // Only an end from outside of the cycle can begin its end.
     if (nodes.empty() || inside.contains(input)) return nullptr;
 
     auto self = std::make_shared<CycleEnd>();
     bool is_fed_by_stream = false;
     std::unordered_set<NodeBase*> sinks;  // their dead letters may come after their input has ended
+    // This loop finds the heads, and checks that all inputs from outside have ended: first the streams, and then the
+    // nodes whose dead letters come here. A *delayed* end has left its node, but still waits before the inlet.
     for (NodeBase* const each : feeders_first(nodes)) {
       for (Upstreams* const inlet : each->inlets()) {
         bool is_head = inlet->from().empty();
@@ -62,8 +67,10 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
         if (is_head || !inlet->dead_letters_of().empty()) self->entries_.push_back({each->life(), inlet});
       }
     }
+    // The probes also visit those sinks, to wait for their last dead letters.
     nodes.insert(nodes.end(), sinks.begin(), sinks.end());
     self->nodes_ = lives_of(feeders_first(std::move(nodes)));
+    // A cycle that gets only dead letters from outside ends only by close().
     return !self->heads_.empty() && (input == nullptr || is_fed_by_stream) ? self : nullptr;
   }
 
@@ -76,6 +83,7 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
                                             flight = Flight(head->graph())]() mutable { self->begin(held); }));
       return true;
     }
+    // The first head stores whether the cycle is open, ending or ended, so that only one CycleEnd works on it.
     auto& phase = heads_.front().inlet->passage().cycle;
     if (phase != Upstreams::Passage::Cycle::kOpen) return phase == Upstreams::Passage::Cycle::kEnding;
     phase = Upstreams::Passage::Cycle::kEnding;
@@ -110,6 +118,7 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
   // Considers the node for the next flush. Windows in event time come last, because other nodes may still have elements
   // for them. The flush of such a window is *final*: all later elements are late.
   void note(NodeBase& node) {
+    // The first node that stores elements stays chosen, unless its flush is final and that of this node is not.
     if ((storing_ && (!is_flush_final_ || node.has_final_flush())) || !node.awaits_flush()) return;
     storing_ = node.life();
     is_flush_final_ = node.has_final_flush();
@@ -123,12 +132,14 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
     returns_before_ = returns();
     storing_ = {};
     const auto self = shared_from_this();
+    // A graph without a loop needs no probe, so its nodes are asked directly.
     if (head->loop() == nullptr) {
       for (const Shared<NodeLife>& life : nodes_) {
         if (const NodePtr node = life->pin()) note(*node);
       }
       return delivery.add_round([self](Delivery& later) { self->decide(later); });
     }
+    // `held` and `flight` make the sender of the end and drain() wait until the decision.
     auto decide = head->while_alive(
         [self, held = delivery.hold(), flight = Flight(head->graph())]() mutable { self->decide(held); });
     send_probe(*head, {nodes_, probe, [self](NodeBase& node, Delivery&) { self->note(node); },
@@ -140,6 +151,7 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
   void decide(Delivery& delivery) {
     if (returns() != returns_before_) return look(Mark::probe(), delivery);
     const NodePtr node = storing_ ? storing_->pin() : nullptr;
+    // If the chosen node was destroyed meanwhile, another one may still store elements.
     if (!node) return storing_ ? look(Mark::probe(), delivery) : end(delivery);
     if (++flushes_[node->life()->id()] > kMostFlushesOfANode) {
       delivery.fail(std::make_exception_ptr(
@@ -158,6 +170,7 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
     look(Mark::probe(), delivery);
   }
 
+  // Lets the end enter at each head, without waiting for the edges that come back.
   void end(Delivery& delivery) {
     for (const Entry& head : heads_) {
       const NodePtr node = head.life->pin();
@@ -168,11 +181,11 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
   }
 
   NodeLives nodes_;
-  std::vector<Entry> heads_;    // the inlets where the end must enter
-  std::vector<Entry> entries_;  // the inlets where elements can come back
-  std::uint64_t returns_before_ = 0;
-  Shared<NodeLife> storing_;  // the node to flush next
-  bool is_flush_final_ = false;
+  std::vector<Entry> heads_;                   // the inlets where the end must enter
+  std::vector<Entry> entries_;                 // the inlets where elements can come back
+  std::uint64_t returns_before_ = 0;           // the result of returns() at the start of this round
+  Shared<NodeLife> storing_;                   // the node to flush next
+  bool is_flush_final_ = false;                // storing_ is a window in event time
   std::map<std::uint64_t, unsigned> flushes_;  // the number of flushes, by the id of the node
 };
 

@@ -1,3 +1,5 @@
+// Finds the nodes whose work nobody needs any more after a node such as take_until() has ended its stream early, and
+// decides from when on they may drop their elements.
 #include "penstock/detail/graph/early_end.hpp"
 
 #include <algorithm>
@@ -55,11 +57,13 @@ std::vector<NodePtr> Cancellable::mark_before(NodeBase& ended, bool stops_source
     auto* const work = node->as_cancellable();
     NodePtr pinned = work != nullptr ? node->life()->pin() : nullptr;
     if (work == nullptr || !pinned) continue;
+    // Setting outlet_ flags the node, so it comes last. A node that was flagged before keeps its barrier.
     work->has_stopped_source_ = stops_source;
     if (work->outlet_ == nullptr) work->last_needed_barrier_ = last_barrier_before_end(*node);
     work->outlet_ = node->as_outlet();
     marked.push_back(std::move(pinned));
   }
+  // The newest nodes come first, which are usually the ones furthest downstream.
   std::ranges::sort(marked, std::greater(), [](const NodePtr& node) { return node->life()->id(); });
   return marked;
 }

@@ -32,7 +32,7 @@ inline void enter_element(const NodeBase& from, Upstreams& inlet, const ElementO
   if (element.use.is_recorded && !to.snapshotter()->element_enters(inlet, from, element.value, delivery)) return;
   NodeMeter* const meter = element.use.is_measured ? to.meter() : nullptr;
   if (meter == nullptr) return element.calls.push(inlet, element.value, element.may_move, delivery);
-  const NodeRun run(*meter);
+  const NodeRun run(*meter);  // measures the node until this function returns
   ElementObserver* const samples = element.use.is_sampled ? meter->samples.load(std::memory_order_acquire) : nullptr;
   samples != nullptr ? samples->push(inlet, element.value, element.may_move, element.calls, delivery)
                      : element.calls.push(inlet, element.value, element.may_move, delivery);

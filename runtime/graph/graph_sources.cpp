@@ -1,3 +1,5 @@
+// Acts on all sources of a graph together: it stops them after an error, starts them again, and keeps them level while
+// run() starts one after the other.
 #include "runtime/graph/graph_sources.hpp"
 
 #include <algorithm>
@@ -41,6 +43,7 @@ JointStart::JointStart(const std::vector<NodePtr>& nodes) {
   for (const NodePtr& node : nodes) {
     const SourceControl* const source = node->as_source();
     if (source == nullptr || source->is_running()) continue;
+    // A throttle lets other code pause a source. It is null if the source cannot be paused.
     auto throttle = source->throttle();
     if (throttle && throttle->kind() != SourceThrottle::Kind::kRange) {
       throttles.push_back(std::move(throttle));
@@ -48,7 +51,7 @@ JointStart::JointStart(const std::vector<NodePtr>& nodes) {
       return;  // such a source emits all of its elements within start(), and the others must not wait for that
     }
   }
-  if (throttles.size() < 2) return;
+  if (throttles.size() < 2) return;  // a single source cannot get ahead of another
   paused_ = std::move(throttles);
   for (const auto& throttle : paused_) throttle->pause();
 }

@@ -1,3 +1,5 @@
+// Compares the files that the sources and sinks of a graph have declared, so that a stream never reads its own output.
+// It also tells sources to keep the files of failed elements, and empties unused files of dead letters.
 #include "runtime/graph/node_files.hpp"
 
 #include <fnmatch.h>
@@ -18,6 +20,7 @@
 namespace penstock::detail {
 namespace {
 
+// Returns the inputs of the sources for which refuse_own_output() has run.
 NodeFiles::Inputs checked_inputs_of(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
   NodeFiles::Inputs inputs;
   for (NodeBase* const node : graph.borrowed_nodes()) {
@@ -41,6 +44,8 @@ bool leads_to_output(const DeclaredInput& input, const std::filesystem::path& fo
   std::error_code missing;
   if (fs::is_other(output, missing)) return false;
   if (fs::equivalent(found, output, missing)) return true;
+  // For each linked folder in the path, this spells the output by way of that link, and asks whether the source finds
+  // it.
   for (fs::path above = found.parent_path(); above.has_relative_path(); above = above.parent_path()) {
     if (!fs::is_symlink(above, missing)) continue;
     const fs::path rest = fs::relative(output, above, missing);
@@ -57,6 +62,7 @@ void declare_input(NodeBase& source, DeclaredInput input) {
 }
 
 void keep_file_of_failure(NodeBase& node, const ElementOrigin& origin) {
+  // This is needed only with persist(), and only if the element may have waited in a queue after its emit() returned.
   if (node.snapshotter() == nullptr || queues_before(node).empty()) return;
   std::vector<std::function<bool(const std::string&)>> sources;
   {
@@ -65,6 +71,7 @@ void keep_file_of_failure(NodeBase& node, const ElementOrigin& origin) {
       if (before->files() && before->files()->keep_file) sources.push_back(before->files()->keep_file);
     }
   }
+  // If no source knows the file, any recent file may have had the element. The empty path keeps all of them.
   if (!origin.file.empty() && std::ranges::any_of(sources, [&](const auto& keep) { return keep(origin.file); })) return;
   for (const auto& keep : sources) keep("");
 }
@@ -90,6 +97,7 @@ void refuse_own_output(NodeBase& source) {
   if (!input) return;
   source.files()->is_checked = true;
   source.files()->globs_of_graph.clear();
+  // Each sink learns of this input, and the source learns of each output, for the paths that they find later.
   const NodeFiles::Inputs inputs = checked_inputs_of(*source.graph());
   for (NodeBase* const node : source.graph()->borrowed_nodes()) {
     if (!node->files() || node->files()->output.empty()) continue;

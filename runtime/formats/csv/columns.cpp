@@ -1,3 +1,5 @@
+// Matches the columns of a CSV file with the members of the user's struct, and reads rows into that struct, for
+// from_csv(). It also collects the evidence that decides what an ambiguous cell such as 1,234 means.
 #include "runtime/formats/csv/columns.hpp"
 
 #include <algorithm>
@@ -19,6 +21,7 @@ const char* advice_for(std::string_view text, Refusal why, bool is_optional) {
   constexpr std::string_view kOfNumbers = "0123456789.,+-()";
   if (text.find_first_of("0123456789") == std::string_view::npos)
     return is_optional ? ". If it means no value, add it to the option null_marks" : "";
+  // A unit stands at exactly one end of the number. A last e is more likely a broken exponent.
   const bool has_unit = (text.find_first_not_of(kOfNumbers) == 0) !=
                         (text.find_last_not_of(kOfNumbers) == text.size() - 1 && !text.ends_with('e'));
   return why == kNoNumber && has_unit ? ". If it has a unit such as %, add that to the option units" : "";
@@ -37,8 +40,8 @@ bool is_null_mark(const CsvCell& cell, const FromCsvOptions& options) {
   return std::ranges::find(options.null_marks, cell.text) != options.null_marks.end();
 }
 
-// Binds the members to columns, and derives the rules for later rows: their least length, and the key names. The key
-// names are the name of the first member that must have a column, or all names if no member must have one.
+// Binds the members to columns, and derives two rules for later rows: their least length, and the key names. A row
+// without a *key name* cannot be a further header, which makes that test quick.
 CsvColumns::CsvColumns(const CsvSettings& settings, const CsvDialect& dialect, const CsvRow* header)
     : settings_(&settings), members_(&settings.members), dialect_(dialect) {
   const CsvMembers& members = settings.members;
@@ -49,6 +52,7 @@ CsvColumns::CsvColumns(const CsvSettings& settings, const CsvDialect& dialect, c
     bind_header();
   }
   for (const CsvMember& member : members) {
+    // Without a header, the expected members take the columns in their order.
     if (header != nullptr || !member.is_expected) continue;
     bind(member, names_.size());
     names_.push_back(member.name);
@@ -61,6 +65,7 @@ CsvColumns::CsvColumns(const CsvSettings& settings, const CsvDialect& dialect, c
     if (bound != bound_.end() ? bound->optional == nullptr : !names_[least_cells_ - 1].empty()) break;
   }
   has_only_text_ = std::ranges::all_of(bound_, [](const Bound& bound) { return is_text(*bound.shape); });
+  // The key name is that of the first member that must have a column. If there is none, all names are key names.
   const auto required = std::ranges::find_if(members, [this](const CsvMember& each) {
     return each.is_expected && !is_optional(each) && in_folder(each) == nullptr;
   });
@@ -85,6 +90,7 @@ void CsvColumns::bind_header() {
   const PerColumn<std::string_view> names(names_.begin(), names_.end());
   auto member = members_->begin();
   for (const ColumnBinding& binding : bind_columns(settings_->shapes(), names, {.has_titles = true})) {
+    // A shared column belongs to an earlier member. A rival is a second column that fits this member equally well.
     if (binding.column && !binding.is_shared) bind(*member, *binding.column);
     if (binding.rival) duplicate_ = quoted_start(member->name);
     ++member;
@@ -109,6 +115,7 @@ const CsvMember* CsvColumns::first_unbound() const {
 std::string CsvColumns::missing(bool required) const {
   std::string list;
   for (const CsvMember& member : *members_) {
+    // Folders alone do not make a header, so they count only if some member has a column.
     const bool has_value = is_bound(member) || (matched() > 0 && in_folder(member) != nullptr);
     if (member.is_expected && is_optional(member) != required && !has_value)
       list += (list.empty() ? "" : ", ") + quoted_start(member.name);
@@ -138,6 +145,7 @@ bool CsvColumns::is_empty(const CsvRow& row) const {
 }
 
 std::optional<CsvColumns::Mistake> CsvColumns::check_length(const CsvRow& row) const {
+  // Empty cells after the last column do not count.
   std::size_t cells = row.cells.size();
   while (cells > names_.size() && row.cells[cells - 1].text.empty()) --cells;
   if (cells >= least_cells_ && cells <= names_.size()) return std::nullopt;
@@ -212,8 +220,9 @@ bool CsvColumns::could_read(const CsvRow& row) const {
 void CsvColumns::learn_from(const CsvRow& row) {
   for (Bound& bound : bound_) {
     DialectEvidence evidence;
+    // The currency of a column is the first one that is read, so the rows ahead must not set it.
     try_cell(bound, row, evidence);
-    bound.evidence.shown |= evidence.shown % DialectEvidence::kFirstCurrency;  // the first currency that is read stays
+    bound.evidence.shown |= evidence.shown % DialectEvidence::kFirstCurrency;  // leaves out the bits of currencies
     bound.years.add(evidence.date);
   }
 }
@@ -221,6 +230,7 @@ void CsvColumns::learn_from(const CsvRow& row) {
 void CsvColumns::end_search(std::size_t column) {
   for (Bound& bound : bound_) {
     if (bound.column != column) continue;
+    // If no single date has shown its order, all dates together may show where the year is.
     const bool has_order = (bound.evidence.shown & (DialectEvidence::kDayFirst | DialectEvidence::kMonthFirst)) != 0;
     bound.evidence.shown |= DialectEvidence::kSearched | (has_order ? 0 : bound.years.shown());
     if ((bound.evidence.shown & DialectEvidence::kYearMayLead) != 0)

@@ -38,7 +38,7 @@ class CsvColumns {
   struct Mistake {
     std::string column;  // empty if the mistake is in the whole row
     std::string why;
-    bool is_ambiguous = false;
+    bool is_ambiguous = false;     // the cell has two meanings, so more evidence may make it readable
     bool may_be_fraction = false;  // the cell is like 1.234
     bool is_searched = false;      // the cells ahead in its column have been looked at
     std::size_t index = 0;         // the index of the column
@@ -79,7 +79,7 @@ class CsvColumns {
   bool is_empty(const CsvRow& row) const;
   // Returns nothing if the row has the right number of cells.
   std::optional<Mistake> check_length(const CsvRow& row) const;
-  // Reads a row of the right length into the record, and returns its first mistake.
+  // Reads a row of the right length into the record, and returns its first mistake. Its cells add to the evidence.
   std::optional<Mistake> read(const CsvRow& row, void* record);
 
   // The fast path, in plain_columns.cpp. It reads one row into each record, and stops before the first row that needs
@@ -89,6 +89,7 @@ class CsvColumns {
   // Collects the evidence of a row that lies ahead, without reading it into a record.
   void learn_from(const CsvRow& row);
   // Call it when learn_from() has seen the rows ahead. If this column still lacks evidence, it then follows the others.
+  // Logs a warning if its dates may begin with the year.
   void end_search(std::size_t column);
   // Begins the rows after a repeated header, which may come from a file with another spelling.
   void begin_part();
@@ -114,7 +115,7 @@ class CsvColumns {
     const Spelling* spelling;
     std::size_t column;
     DialectEvidence evidence = {};
-    YearFinder years = {};
+    YearFinder years = {};  // finds the place of the year in dates such as 17/06/09
   };
 
   void bind(const CsvMember& member, std::size_t column);
@@ -138,12 +139,13 @@ class CsvColumns {
   CsvDialect dialect_;
   std::vector<std::string_view> key_names_;  // each complete header has one of them
   bool has_only_text_ = false;
-  std::vector<std::string> names_;
-  std::vector<Bound> bound_;
+  std::vector<std::string> names_;                 // the name of each column, also of those without a member
+  std::vector<Bound> bound_;                       // sorted by column
   std::vector<const FolderValue*> folder_values_;  // the values of the members without a column
   std::size_t least_cells_ = 0;                    // a row with fewer cells is too short
   std::string duplicate_;
   bool quotes_all_ = false;  // the header has quotes around all cells, so "" is an empty cell like any other
+  // Is set by expect_points().
   bool expects_points_ = false;
   std::uint64_t changes_ = 0;
   mutable std::string scratch_;

@@ -1,3 +1,5 @@
+// Notices CSV rows whose quotes, backslashes or leading # probably mean something else than the parser assumes.
+// from_csv() then warns or fails, and names the option that helps.
 #include "runtime/formats/csv/doubts.hpp"
 
 #include <algorithm>
@@ -11,12 +13,14 @@ namespace penstock::detail {
 Doubt doubt_of_quotes(const CsvRow& row, const CsvDialect& dialect, const CsvColumns* columns) {
   const std::size_t length = columns != nullptr ? columns->size() : row.cells.size();
   const bool is_rare_in_text = dialect.separator == '\t' || dialect.separator == '|';
+  // Quotes can only have merged lines, or merged cells in a row that is now too short.
   if (length < 2 || (row.line_breaks == 0 && (row.cells.size() >= length || !is_rare_in_text))) return Doubt::kNone;
   const auto hides_separator = [&](const CsvCell& cell) {
     return cell.is_quoted && cell.text.find(static_cast<char>(dialect.separator)) != std::string_view::npos &&
            (row.line_breaks == 0 || size_of_line(cell.text) != std::string_view::npos);
   };
   if (std::ranges::none_of(row.cells, hides_separator)) return Doubt::kNone;
+  // Any line fits columns of text, so a fit would prove nothing there.
   if (!is_rare_in_text && (columns == nullptr || columns->has_only_text())) return Doubt::kNone;
   CsvDialect unquoted = dialect;
   unquoted.quote = CsvDialect::kNone;
@@ -32,6 +36,9 @@ Doubt doubt_of_quotes(const CsvRow& row, const CsvDialect& dialect, const CsvCol
 }
 
 Doubt doubt_of_comment(const CsvRow& row, const CsvColumns& columns) {
+  // Three signs count, from the strongest to the weakest: a usual mark in a row that is too short, a mark with a space
+  // after it, and a # in a row with a space. A struct of only texts would take a comment without any error, so it
+  // raises the doubt.
   const std::string_view text = row.cells.front().is_quoted ? "" : row.cells.front().text;
   const auto starts = [text](std::initializer_list<std::string_view> marks) {
     return std::ranges::any_of(marks, [text](std::string_view mark) { return text.starts_with(mark); });
@@ -43,6 +50,7 @@ Doubt doubt_of_comment(const CsvRow& row, const CsvColumns& columns) {
 }
 
 bool has_escaped_quotes(const CsvRow& row, const CsvDialect& dialect) {
+  // A misread \" closes its cell too early. Then text follows that quote, or the true closing quote ends a later cell.
   const auto ends_with_quote = [](const CsvCell& cell) { return !cell.is_quoted && cell.text.ends_with('"'); };
   const auto is_cut = [](const CsvCell& cell) { return cell.is_quoted && cell.text.ends_with('\\'); };
   return (row.has_text_after_quote ||

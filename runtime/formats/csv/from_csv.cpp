@@ -21,10 +21,10 @@
 namespace penstock::detail {
 namespace {
 
-constexpr std::size_t kMostLinesAboveHeader = 100;
-constexpr std::size_t kSeparatorSampleBytes = std::size_t{64} << 10;
-constexpr std::size_t kLookAheadBytes = std::size_t{4} << 20;
-constexpr std::size_t kNoEnd = std::string_view::npos;
+constexpr std::size_t kMostLinesAboveHeader = 100;  // lines such as titles; a later header is not found
+constexpr std::size_t kSeparatorSampleBytes = std::size_t{64} << 10;  // the text in which the layout is guessed
+constexpr std::size_t kLookAheadBytes = std::size_t{4} << 20;         // the text that may explain an ambiguous cell
+constexpr std::size_t kNoEnd = std::string_view::npos;  // the result of size_of_line() for an unfinished line
 
 // First finds the *layout*: the separator and the header. Then usual rows take the fast path of PlainRows. All others
 // go through read_record(), which alone makes their errors. It also looks ahead for cells that show what an ambiguous
@@ -34,7 +34,7 @@ class CsvParser final : public FileParser {
   explicit CsvParser(std::shared_ptr<const CsvSettings> settings)
       : settings_(std::move(settings)),
         options_(settings_->options),
-        text_(settings_->origin.subject, options_.encoding, true),
+        text_(settings_->origin.subject, options_.encoding, true),  // true: checks that the text is UTF-8
         dialect_(dialect_of(settings_->origin.subject, options_)),
         skips_header_(options_.header && settings_->members.empty()) {
     dialect_.trims = !settings_->members.empty();
@@ -49,7 +49,7 @@ class CsvParser final : public FileParser {
 
   bool next(void* element) override {
     if (!has_layout_ && !(has_layout_ = find_layout())) return false;
-    if (element != nullptr && split_plain(1) > 0 &&
+    if (element != nullptr && split_plain(1) > 0 &&  // tries the fast path; a null element skips a record
         columns_->read_plain(plain_, {static_cast<char*>(element), 0, 1}) > 0) {
       record_line_ = line_;
       advance(1);
@@ -58,13 +58,13 @@ class CsvParser final : public FileParser {
     while (split_row()) {
       if (is_empty_row() || std::exchange(skips_header_, false)) {
         consume_row();
-      } else if (!columns_) {
+      } else if (!columns_) {  // the records are vectors of cells
         check_quotes();
         if (element != nullptr) read_cells(*static_cast<std::vector<std::string>*>(element));
         consume_row();
         return true;
       } else if (const Outcome outcome = read_record(element); outcome != Outcome::kSkipped) {
-        return outcome == Outcome::kRead;
+        return outcome == Outcome::kRead;  // after kWaits, the next call splits the same row again
       }
     }
     return false;
@@ -91,7 +91,7 @@ class CsvParser final : public FileParser {
   std::uint64_t next_line() const override { return line_; }
   std::string division() const override { return division_of(options_); }
 
-  // The notes get one more byte: + if a row has had several lines, or else -.
+  // The notes get one more byte, which gives has_long_rows_ to the worker: + for true, and - for false.
   std::optional<BlockStart> block_start() override {
     if (!has_layout_ || !unread().empty() || text_.unused_bytes() != 0U || is_overlong_ || follows_return_ ||
         skips_header_)
@@ -108,9 +108,9 @@ class CsvParser final : public FileParser {
     has_long_rows_ = notes.ends_with('+');
     resume(notes.substr(0, notes.size() - 1));
   }
-  // The third value never repeats: `changes` only grows, except at a new header, which increases headers_.
+  // Progress::changes never repeats: `changes` only grows, except at a new header, which increases headers_.
   Progress progress() override {
-    unread();
+    unread();  // skips the rest of an overlong line, or the \n of \r\n
     const std::uint64_t changes = (columns_ ? columns_->changes() : 0) + text_.changes() + (has_long_rows_ ? 1 : 0);
     return {text_.unread().size() + text_.pending_bytes(), line_, (headers_ << 32) + changes};
   }
@@ -138,7 +138,7 @@ class CsvParser final : public FileParser {
   }
 
  private:
-  enum class Outcome : std::uint8_t { kRead, kSkipped, kWaits };  // kWaits means that more text is needed
+  enum class Outcome : std::uint8_t { kRead, kSkipped, kWaits };  // kSkipped: a further header; kWaits: needs more text
 
   bool may_wait() const { return !is_paused_ && !text_.is_at_end(); }  // whether more text will come soon
   std::string notes(std::uint64_t line) const {
@@ -157,7 +157,6 @@ class CsvParser final : public FileParser {
     throw UnreadableFile(settings_->origin.subject + ": " + why);
   }
 
-  // ---- lines and rows
   // Returns the text from the start of the next line. It is empty while the rest of a long line is being skipped.
   std::string_view unread() {
     if (is_overlong_) consume_line(text_.unread());
@@ -224,7 +223,7 @@ class CsvParser final : public FileParser {
     throw settings_->origin.error(line, text, "", why + advice_for_row(text, dialect_, is_about_quotes));
   }
 
-  [[noreturn]] void fail_row(const CsvColumns::Mistake& mistake) {
+  [[noreturn]] void fail_row(const CsvColumns::Mistake& mistake) {  // consumes row_, so that reading can continue
     const std::uint64_t line = line_;
     consume_row();
     throw settings_->origin.error(line, row_.text, mistake.column,
@@ -235,7 +234,7 @@ class CsvParser final : public FileParser {
     return columns_ ? columns_->is_empty(row_) : row_.cells.size() == 1 && row_.text.find_first_not_of(' ') == kNoEnd;
   }
 
-  // ---- the start of the file
+  // Finds the separator and the columns at the start of the file. Returns false if more text is needed.
   bool find_layout() {
     if (!skip_first_lines()) return false;
     if (options_.header && !settings_->members.empty()) return find_header();
@@ -244,7 +243,7 @@ class CsvParser final : public FileParser {
     return true;
   }
 
-  bool has_line(std::string_view text) const {
+  bool has_line(std::string_view text) const {  // whether the first line is complete, or too long to wait for
     return !text.empty() &&
            (text_.is_at_end() || text.size() > options_.max_record_bytes || size_of_line(text) != kNoEnd);
   }
@@ -257,7 +256,7 @@ class CsvParser final : public FileParser {
       if (!names_separator) return true;
       if (dialect_.separator == 0) dialect_.separator = static_cast<unsigned char>(text[4]);
     }
-    return line_ > options_.skip_rows && (best_ || has_open_quote_);
+    return line_ > options_.skip_rows && (best_ || has_open_quote_);  // lets find_header() report a missing header
   }
 
   bool find_separator() {
@@ -273,7 +272,8 @@ class CsvParser final : public FileParser {
     return true;
   }
 
-  // The header is the first row that has the names of all members, with any separator.
+  // Consumes lines until one has the names of all required members, with any separator. Returns false if more text is
+  // needed, and throws UnreadableFile if no header can come any more.
   bool find_header() {
     const std::size_t limit = options_.max_record_bytes;
     for (std::string_view text; has_line(text = unread()); consume_line(text)) {
@@ -286,8 +286,8 @@ class CsvParser final : public FileParser {
       bool is_incomplete = false;
       auto found = read_header(*settings_, dialect_, text.substr(0, exceeds_limit ? limit + 1 : limit),
                                !exceeds_limit && text_.is_at_end(), is_incomplete);
-      if (is_incomplete && may_wait() && !exceeds_limit) return false;
-      if (found && found->columns.is_complete()) {
+      if (is_incomplete && may_wait() && !exceeds_limit) return false;  // a quoted name may continue
+      if (found && found->columns.is_complete()) {  // but a line that needs values from folders may be a mere title
         if (found->columns.first_unbound() == nullptr) return accept_header(*std::move(found));
         if (may_wait() && text.size() < kSeparatorSampleBytes) return false;
         const std::size_t lines = kMostLinesAboveHeader + 1 - candidates_;
@@ -297,7 +297,7 @@ class CsvParser final : public FileParser {
       }
       has_open_quote_ =
           has_open_quote_ || (!found && split(text, dialect_.with_separator(','), row_) != CsvRow::End::kWhole);
-      if (found) ++candidates_;
+      if (found) ++candidates_;  // the line is no header; the best such line explains the error later
       if (found && (!best_ || fits_better(found->columns, *best_))) best_ = std::move(found->columns);
       if (candidates_ > kMostLinesAboveHeader) refuse_header(*best_, "the file");
     }
@@ -309,7 +309,7 @@ class CsvParser final : public FileParser {
     return false;
   }
 
-  bool accept_header(CsvHeader header) {
+  bool accept_header(CsvHeader header) {  // consumes the header, and reads later rows by it; always returns true
     const CsvColumns& columns = header.columns;
     if (!columns.duplicate().empty())
       give_up("the header has several columns for the member " + columns.duplicate() + ": " + columns.found() +
@@ -321,7 +321,7 @@ class CsvParser final : public FileParser {
     dialect_ = columns.dialect();
     header_ = header.row.text;
     ++headers_;
-    if (!columns_) row_ = std::move(header.row);
+    if (!columns_) row_ = std::move(header.row);  // a further header is in row_ already
     columns_ = std::move(header.columns);
     looked_to_ = 0;
     consume_row();
@@ -351,19 +351,19 @@ class CsvParser final : public FileParser {
     if (later.kind == Is::kPossible)
       warn_once("header",
                 this_line() + " looks like a header, but is read as a record. See the option further_headers");
-    if (later.kind == Is::kSame) {
+    if (later.kind == Is::kSame) {  // the rows after it may have another spelling
       columns_->begin_part();
       looked_to_ = 0;
       consume_row();
     }
-    if (later.kind != Is::kOther) return later.kind == Is::kSame;
+    if (later.kind != Is::kOther) return later.kind == Is::kSame;  // kNone and kPossible are records
     if (!later.header->columns.is_complete()) refuse_header(later.header->columns, "the header in " + this_line());
     warn_once("order", this_line() + " is a new header with the columns " + later.header->columns.found());
     if (record != nullptr) settings_->renew(record);  // the record may have cells of this header or an earlier one
     return accept_header(*std::move(later.header));
   }
 
-  // ---- records
+  // Copies the cells of row_ into a record that is a vector of cells.
   void read_cells(std::vector<std::string>& cells) const {
     std::string scratch;
     cells.reserve(row_.cells.size());
@@ -406,10 +406,12 @@ class CsvParser final : public FileParser {
     throw settings_->origin.error(line, consume_line(unread()), "", "it looks like a comment. " + advice);
   }
 
+  // Reads and consumes row_, or throws its error. A further header usually looks like a bad row, so each bad row is
+  // tested for being one. Short rows, skipped rows and rows of only texts are tested too: a header may not fail there.
   Outcome read_record(void* record) {
     auto mistake = columns_->check_length(row_);
     const bool is_broken = mistake || row_.has_text_after_quote;
-    if (is_broken && take_later_header(true, record)) return Outcome::kSkipped;
+    if (is_broken && take_later_header(true, record)) return Outcome::kSkipped;  // it was a further header
     check_comment();
     check_quotes();
     if (mistake)
@@ -426,18 +428,18 @@ class CsvParser final : public FileParser {
     return Outcome::kRead;
   }
 
-  // Reads row_, and decides ambiguous cells by the rows ahead. Returns false if it needs more text.
+  // Reads row_. For an ambiguous cell, it tries two remedies and reads again. Returns false if it needs more text.
   bool read_with_look_ahead(void* record, std::optional<CsvColumns::Mistake>& mistake) {
     while ((mistake = columns_->read(row_, record)) && mistake->is_ambiguous) {
-      if (!mistake->is_searched || text_.position() >= looked_to_) {
+      if (!mistake->is_searched || text_.position() >= looked_to_) {  // first remedy: the rows ahead
         if (may_wait() && text_.unread().size() < kLookAheadBytes) return false;
         look_ahead();
         columns_->end_search(mistake->index);
         continue;
       }
-      // Programs that write decimal commas separate cells with semicolons, and sometimes with tabs.
+      // Second remedy: 1.234 is a fraction. Not with semicolons, which programs with decimal commas write.
       if (!mistake->may_be_fraction || dialect_.separator == ';' || !columns_->expect_points()) break;
-      if (dialect_.separator != ',') {
+      if (dialect_.separator != ',') {  // such programs sometimes write tabs too
         warn("numbers such as 1.234 in column " + quoted_start(mistake->column) +
              " are read as fractions. Set the option decimal to confirm or change that");
       }
@@ -450,7 +452,7 @@ class CsvParser final : public FileParser {
     std::string_view text = text_.unread().substr(0, kLookAheadBytes);
     const bool is_last = text_.is_at_end() && text.size() == text_.unread().size();
     const std::uint64_t end = text_.position() + text.size();
-    if (std::exchange(looked_to_, end) == end) return;
+    if (std::exchange(looked_to_, end) == end) return;  // no new text has come since the last search
     for (CsvRow row; !text.empty();) {
       const bool is_whole = row.split(text, dialect_, is_last) == CsvRow::End::kWhole;
       const bool fits = is_whole && !columns_->check_length(row);
@@ -465,27 +467,26 @@ class CsvParser final : public FileParser {
   const std::shared_ptr<const CsvSettings> settings_;
   const FromCsvOptions& options_;
   RecordText text_;
-  CsvDialect dialect_;  // its separator is 0 until it is known
-  PlainRows plain_;
+  CsvDialect dialect_;             // its separator is 0 until it is known
+  PlainRows plain_;                // the rows of the fast path
   std::uint64_t plain_start_ = 0;  // the position of the text of plain_
   std::size_t plain_passed_ = 0;   // the rows of plain_ that advance() has consumed
-  CsvRow row_;
-  std::uint64_t line_ = 1;
-  std::size_t tried_bytes_ = 0;  // the size of the text in which a row was incomplete
-  bool follows_return_ = false;  // the last line has ended with \r, so a \n that follows is skipped
-  bool is_overlong_ = false;     // the rest of a line that is too long is being skipped
-  bool is_paused_ = false;
-  bool has_long_rows_ = false;  // a row has had line breaks in its cells
+  CsvRow row_;                     // the present row of the general path
+  std::uint64_t line_ = 1;         // the number of the next line
+  std::size_t tried_bytes_ = 0;    // the size of the text in which a row was incomplete
+  bool follows_return_ = false;    // the last line has ended with \r, so a \n that follows is skipped
+  bool is_overlong_ = false;       // the rest of a line that is too long is being skipped
+  bool is_paused_ = false;         // no more bytes are available for now
+  bool has_long_rows_ = false;     // a row has had line breaks in its cells
 
   bool has_layout_ = false;
-  bool skips_header_;               // the records are vectors of cells, and the header has not been skipped yet
-  std::optional<CsvColumns> best_;  // the row that resembles a header most
-  std::size_t candidates_ = 0;      // the rows that were tried as the header in vain
-  bool has_open_quote_ = false;     // a line that may have been the header has an open quote
-
-  std::string header_;
-  std::uint64_t headers_ = 0;  // the number of headers that were accepted
-  std::optional<CsvColumns> columns_;
+  bool skips_header_;                  // the records are vectors of cells, and the header has not been skipped yet
+  std::optional<CsvColumns> best_;     // the row that resembles a header most
+  std::size_t candidates_ = 0;         // the rows that were tried as the header in vain
+  bool has_open_quote_ = false;        // a line that may have been the header has an open quote
+  std::string header_;                 // the text of the present header
+  std::uint64_t headers_ = 0;          // the number of headers that were accepted
+  std::optional<CsvColumns> columns_;  // empty before the layout is known, and for vectors of cells
   std::uint64_t looked_to_ = 0;        // the position up to which look_ahead() has searched
   std::set<std::string_view> warned_;  // the kinds of warnings that were logged
 };

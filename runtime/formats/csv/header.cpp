@@ -1,3 +1,5 @@
+// Recognises the first header of a CSV file, and the further headers of files that were joined. It tells a header from
+// a record by the names that the row shares with the members and with the present header.
 #include "runtime/formats/csv/header.hpp"
 
 #include <algorithm>
@@ -49,6 +51,7 @@ struct Resemblance {
 // of a row if the file before it lacks its last line end.
 bool ends_with_other_header(const CsvColumns& current, const CsvRow& row, const Resemblance& like) {
   const std::vector<std::string>& names = current.names();
+  // The record's last cell and the header's first name have become one cell, so only the other names are known.
   if (names.size() < 2 || row.cells.size() != 2 * names.size() - 1 || like.known != names.size() - 1) return false;
   const auto rest = std::span(row.cells).last(names.size() - 1);
   const auto is_same = [](const CsvCell& cell, const std::string& name) { return is_same_name(cell.text, name); };
@@ -61,11 +64,13 @@ bool ends_with_other_header(const CsvColumns& current, const CsvRow& row, const 
 // as in "Total,3". Without the option, a valid record is never certain to be a header.
 HeaderKind kind_of(const CsvColumns& other, const Resemblance& like, bool fails, bool is_expected) {
   if (!like.is_most || like.has_number || like.known == 0) return HeaderKind::kNone;
+  // The next three tests handle a row with a single known name.
   if (like.known == 1 && other.size() == 1)
     return fails && !like.has_moved && other.is_complete() ? HeaderKind::kOther : HeaderKind::kNone;
   if (like.known == 1 && (!like.has_moved || !like.has_only_words)) return HeaderKind::kNone;
   if (like.known == 1 && !fails) return HeaderKind::kPossible;
   if (is_expected || (fails && like.known > 1)) return HeaderKind::kOther;
+  // A wrong guess is costly if the row fails, or if it would be a usable header with another order.
   return fails || (like.has_moved && (other.is_complete() || like.known == other.size())) ? HeaderKind::kAmbiguous
                                                                                           : HeaderKind::kPossible;
 }
@@ -86,6 +91,7 @@ std::optional<CsvHeader> read_header(const CsvSettings& settings, const CsvDiale
     const CsvRow::End end = row.split(text, dialect.with_separator(separator), is_last);
     is_incomplete = is_incomplete || end == CsvRow::End::kIncomplete;
     if (end != CsvRow::End::kWhole) continue;
+    // A header of one cell shows no separator, so the rows of that file are not split at all.
     const int used = row.cells.size() == 1 && given == '\0' ? CsvDialect::kOneColumn : separator;
     CsvColumns columns(settings, dialect.with_separator(used), &row);
     if (columns.is_empty(row) || (found && !fits_better(columns, found->columns))) continue;
@@ -114,6 +120,7 @@ bool has_full_header(const CsvSettings& settings, const CsvDialect& dialect, con
 }
 
 LaterHeader later_header(const CsvSettings& settings, const CsvColumns& current, const CsvRow& row, bool fails) {
+  // The option has three values: true, false and unset. First comes the case of an exact repeat of the header.
   const std::optional<bool> is_expected = settings.options.further_headers;
   if (current.is_header(row) && (fails || is_expected == true)) return {HeaderKind::kSame};
   if (!settings.options.header || is_expected == false) return {};
@@ -129,7 +136,7 @@ LaterHeader later_header(const CsvSettings& settings, const CsvColumns& current,
   if (!other) return {};
   const Resemblance like(other->columns, current);
   if (fails && ends_with_other_header(current, row, like)) return {HeaderKind::kAfterRow};
-  if (other->columns.size() == 1 && current.size() > 1) return {};
+  if (other->columns.size() == 1 && current.size() > 1) return {};  // one word cannot replace several columns
   const HeaderKind kind = kind_of(other->columns, like, fails, is_expected.has_value());
   return {kind, std::move(other)};
 }

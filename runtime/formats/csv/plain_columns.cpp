@@ -76,7 +76,11 @@ std::size_t CsvColumns::read_column(Bound& bound, const PlainRows& rows, RecordS
   const auto read = [&](auto shortcut) { return read_cells(bound, rows.column(bound.column), members, shortcut); };
   const bool has_usual_quote = dialect_.quote == '"' || dialect_.quote == '\'' || dialect_.quote == CsvDialect::kNone;
   const bool has_shortcut = has_usual_quote && shape.names == nullptr && settings_->options.null_marks.empty();
+  // Names of enums, null marks and unusual quotes need the general code. With kOther, the last shortcut below refuses
+  // each cell.
   const Is kind = has_shortcut ? shape.kind : Is::kOther;
+  // The shortcut refuses a text that must be changed: one with a guard against formulas (= or '), with spaces around
+  // it, or with a doubled quote (`pair`).
   if (kind == Is::kString) {
     return read([pair = static_cast<char>(rows.has_pairs() ? dialect_.quote : 0)](std::string_view text, void* to) {
       const auto may_be_blank = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
@@ -97,6 +101,7 @@ std::size_t CsvColumns::read_column(Bound& bound, const PlainRows& rows, RecordS
     });
   }
   if (kind == Is::kFloat) {
+    // The point must be certain, by the option or by earlier cells. Otherwise a cell with a point might add evidence.
     const bool has_points =
         spelling.decimal == '.' ||
         (spelling.decimal == '\0' && (bound.evidence.shown & bound.evidence.assumed & DialectEvidence::kPoint) != 0);
@@ -118,6 +123,7 @@ std::size_t CsvColumns::read_plain(const PlainRows& rows, RecordSpan records) {
       if (is_key_name(PlainRows::cell_of(rows.column(column)[row], dialect_).text)) records.count = row;
     }
   }
+  // Each column may shorten the batch, so only rows that all columns have read remain.
   for (Bound& bound : bound_) records.count = read_column(bound, rows, records.member(bound.member->offset));
   for (const FolderValue* value : folder_values_) {
     for (std::size_t row = 0; row < records.count; ++row) value->fill(records[row]);

@@ -1,3 +1,5 @@
+// Splits one row of a CSV file into its cells, byte by byte. from_csv() uses it for each row that the fast path
+// (plain_rows.hpp) does not take, such as one with escapes or with line breaks between quotes.
 #include "runtime/formats/csv/rows.hpp"
 
 #include <algorithm>
@@ -13,7 +15,7 @@ std::size_t count_line_breaks(std::string_view text) {
   return count;
 }
 
-// Returns the closing quote, or `end`.
+// Returns the closing quote, or `end`. Sets `has_quotes` if it passes a doubled quote or an escape.
 const char* closing_quote(const char* at, const char* end, const CsvDialect& dialect, bool& has_quotes) {
   const auto is_special = [&dialect](char c) { return c == dialect.quote || c == dialect.escape; };
   while ((at = std::find_if(at, end, is_special)) != end) {
@@ -25,6 +27,7 @@ const char* closing_quote(const char* at, const char* end, const CsvDialect& dia
   return at;
 }
 
+// Removes Ctrl-Z and the byte order mark, which stand where a file ends or begins.
 std::string_view without_file_marks(std::string_view text, bool is_last) {
   while (text.starts_with(kCtrlZ)) text.remove_prefix(1);
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
@@ -40,6 +43,7 @@ std::string_view CsvCell::unquoted(const CsvDialect& dialect, std::string& scrat
     if (dialect.escapes(at, text.end())) {
       ++at;
     } else if (is_quoted && *at == dialect.quote && (++at == text.end() || *at != dialect.quote)) {
+      // A doubled quote becomes one. A single quote closes the cell, as in "a"b, and the rest is copied unchanged.
       return scratch.append(at, text.end());
     }
     scratch += *at;
@@ -53,12 +57,14 @@ CsvRow::End CsvRow::split(std::string_view all, const CsvDialect& dialect, bool 
   const auto is_space = [=](char c) { return trims && (c == ' ' || c == '\t') && c != separator; };
   const auto ends_cell = [=](char c) { return static_cast<unsigned char>(c) == separator || c == '\n' || c == '\r'; };
   std::string_view inner = without_file_marks(all, is_last);
+  // Only the line end of a comment remains, so the comment becomes an empty row.
   if (!inner.empty() && inner.front() == dialect.comment)
     inner.remove_prefix(std::min(size_of_line(inner) - 1, inner.size()));
   const char* const end = inner.data() + inner.size();
   cells.clear();
   line_breaks = 0;
   has_text_after_quote = false;
+  // Each pass takes one cell: first its quoted part, if it has one, and then the text up to the separator or line end.
   for (const char* at = inner.data();; ++at) {
     CsvCell& cell = cells.emplace_back();
     while (at != end && is_space(*at)) ++at;
@@ -78,6 +84,7 @@ CsvRow::End CsvRow::split(std::string_view all, const CsvDialect& dialect, bool 
     }
     const char* last = at;
     while (last != first && is_space(last[-1])) --last;
+    // Text follows the closing quote. After a line break, this quote more likely opens a cell of a later row.
     if (quote != nullptr && last != quote + 1) {
       if (line_breaks > 0) return End::kOpenQuote;
       has_text_after_quote = cell.has_quotes = true;
@@ -85,7 +92,7 @@ CsvRow::End CsvRow::split(std::string_view all, const CsvDialect& dialect, bool 
       last = quote;
     }
     cell.text = {first, last};
-    if (at != end && *at != '\n' && *at != '\r') continue;
+    if (at != end && *at != '\n' && *at != '\r') continue;  // a separator, so another cell follows
     if (at == end && !is_last) return End::kIncomplete;
     text = {inner.data(), at};
     size = at != end ? static_cast<std::size_t>(at - all.data()) + 1 : all.size();

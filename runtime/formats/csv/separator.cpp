@@ -1,3 +1,5 @@
+// Guesses the separator of a CSV file from a sample of its rows, and checks the characters that the user's options name
+// for the separator, quotes, escapes and comments.
 #include "runtime/formats/csv/separator.hpp"
 
 #include <algorithm>
@@ -10,7 +12,7 @@
 namespace penstock::detail {
 namespace {
 
-constexpr std::size_t kSampledRows = 200;
+constexpr std::size_t kSampledRows = 200;  // the guess looks at no more rows
 
 // Returns the largest number of rows that have the same number of cells. Rows with one cell do not count.
 std::size_t agreeing_rows(std::string_view sample, const CsvDialect& dialect, bool is_last) {
@@ -52,6 +54,7 @@ void check_separator(const std::string& subject, char separator) {
 
 CsvDialect dialect_of(const std::string& subject, const FromCsvOptions& options) {
   if (options.separator != '\0') check_separator(subject, options.separator);
+  // `taken` collects the characters that have a role, so that none gets two.
   std::string taken{options.separator};
   const auto checked = [&](const std::string& name, char mark) -> int {
     if (mark == '\0') return CsvDialect::kNone;
@@ -59,6 +62,7 @@ CsvDialect dialect_of(const std::string& subject, const FromCsvOptions& options)
     throw Error(subject + ": " + name + " must be a visible ASCII character that no other option has, not " +
                 quoted_start({&mark, 1}));
   };
+  // An escape that equals the quote means doubled quotes, which are always read. So it counts as no escape.
   const char quote = options.quote.value_or('"');
   return {.separator = options.separator,
           .quote = checked("quote", quote),

@@ -1,3 +1,5 @@
+// Turns the arguments of from_csv() into a FileSetup, with which the source and the workers make a parser for each
+// file.
 #include "runtime/formats/csv/settings.hpp"
 
 #include <algorithm>
@@ -49,16 +51,19 @@ std::string division_of(const FromCsvOptions& options) {
 // columns. Those that the list lacks are added.
 FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMembers& unlisted,
                     const FromCsvOptions& options, void (*renew)(void* record)) {
+  // The parser is set below. The last argument is has_records: no error policy may skip an error of the whole file.
   FileSetup setup{"from_csv", path, {}, options.tail, options.from_end, options.poll_interval, options.loop, true};
   const std::string subject = setup.subject();
   options.skip_rows.at_least(0, subject + ": skip_rows");
   options.max_record_bytes.at_least(1, subject + ": max_record_bytes");
-  dialect_of(subject, options);
+  dialect_of(subject, options);  // only checks the options
+  // With `true`, a Spelling logs suspicious values.
   const Spelling usual(subject, options, true);
   for (const CsvMember& member : unlisted) {
     if (std::ranges::find(members, member.offset, &CsvMember::offset) == members.end()) members.push_back(member);
   }
   setup.set_folder_options(options);
+  // The source fills the member of the option file_name itself, so no column may bind to it.
   const auto is_file_name = [&](const CsvMember& member) { return member.offset == options.file_name.offset; };
   if (std::erase_if(members, is_file_name) > 0 && members.empty())
     throw Error(subject + ": the record needs another member besides that of the option file_name");

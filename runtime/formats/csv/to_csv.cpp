@@ -23,11 +23,13 @@ namespace {
 constexpr std::size_t kExactDigits = 15;        // the digits that a spreadsheet keeps of a number
 constexpr std::size_t kLongestInFormula = 255;  // the longest text that Excel takes in a formula
 
-constexpr std::string_view kSignsOfNumbers = "0123456789.,eE+-%$() ";
-constexpr std::string_view kQuotedSigns = "\",;|\t\r\n";
+constexpr std::string_view kSignsOfNumbers = "0123456789.,eE+-%$() ";  // all characters that a number may have
+constexpr std::string_view kQuotedSigns = "\",;|\t\r\n";               // a text with one of them needs quotes
 
 bool has_digit(std::string_view text) { return text.find_first_of("0123456789") != std::string_view::npos; }
 
+// Whether a reader could take the text for a number. A minus must begin the text or its exponent, so 2026-03-04 is no
+// number.
 bool looks_like_number(std::string_view text) {
   return has_digit(text) && text.find_first_not_of(kSignsOfNumbers) == std::string_view::npos &&
          text.find_first_of("eE") != 0 &&
@@ -88,7 +90,7 @@ class CsvWriter {
         shape.each(value, [&](const void*, const void* item) { write_value(shape.item(), item, true, line); });
       }
     }
-    if (line.size() - begin_ < members_.size()) mark_as_record(line);
+    if (line.size() - begin_ < members_.size()) mark_as_record(line);  // the row has only separators
   }
 
  private:
@@ -110,6 +112,7 @@ class CsvWriter {
   void write_value(const Shape& shape, const void* value, bool is_optional, std::string& line) const {
     if (shape.kind == Shape::Kind::kString)
       return write_string(*static_cast<const std::string*>(value), is_optional, line);
+    // With the usual options, a number, bool or time needs no change and goes directly into the line.
     if (options_.separator == ',' && options_.decimal == '.' && !options_.keep_text && !is_text(shape))
       return write_cell(shape, value, line);
     std::string text;
@@ -118,12 +121,14 @@ class CsvWriter {
     const bool is_integer = shape.kind == Shape::Kind::kSigned || shape.kind == Shape::Kind::kUnsigned;
     if (options_.keep_text && is_integer && !is_plain_number(text)) return write_formula(text, line);
     if (shape.kind == Shape::Kind::kFloat) {
+      // 1.234 could be read as a thousand here, but 1.2340 cannot.
       if ((options_.separator != ',' || options_.decimal == ',') && is_ambiguous_number(text)) text += '0';
       std::ranges::replace(text, '.', options_.decimal);
     }
     line += text.find(options_.separator) == std::string::npos ? text : '"' + text + '"';
   }
 
+  // Writes ="text" as a quoted cell, in which the formula's own quotes are doubled.
   static void write_formula(std::string_view text, std::string& line) {
     line.append(R"("="")").append(text).append(R"(""")");
   }
@@ -132,6 +137,7 @@ class CsvWriter {
   bool write_usual_string(std::string_view text, std::string& line) const {
     unsigned all = 0;
     for (const char c : text) all |= classes_[static_cast<unsigned char>(c)];
+    // The text must have a byte that no number has, and no rare byte. An empty text fails this first test.
     if ((all & (kNotInNumber | kRare)) != kNotInNumber || text.back() == ' ' ||
         (classes_[static_cast<unsigned char>(text.front())] & kRareAtStart) != 0 ||
         ((all & kNotAscii) != 0 && !is_utf8(text)))
@@ -161,6 +167,7 @@ class CsvWriter {
   void write_text(std::string_view text, bool needs_quotes, std::string& line) const {
     if (!is_utf8(text)) return write_text(valid_utf8(text), needs_quotes, line);
     const bool has_guard = options_.guard_formulas && needs_guard(text);
+    // A reader would drop spaces at the ends and a byte order mark, and would take "sep=" for Excel's first line.
     const bool has_quotes = text.empty() || needs_quotes
                                 ? needs_quotes
                                 : has_guard || text.find_first_of(kQuotedSigns) != std::string_view::npos ||
@@ -190,6 +197,7 @@ class CsvWriter {
 
 // Encodes or decodes the arguments that a worker needs to make the same CsvWriter.
 bool send_csv_writer(SentSettings sent, CsvMembers& members, ToCsvOptions& options) {
+  // The binding names all options, so a new option causes a compile error here and cannot be forgotten.
   auto& [truncate, header, separator, decimal, guard_formulas, byte_order_mark, end_of_line, buffer_bytes, keep_text] =
       options;
   return sent.all(members, separator, decimal, guard_formulas, end_of_line, keep_text);
@@ -210,6 +218,7 @@ void add_csv_member(CsvMembers& members, const MemberShape& member, ShapeOf shap
   members.push_back({std::string(member.name), shape, member.offset, is_expected});
 }
 
+// Checks the options of to_csv(), and returns the setup of its sink. Throws Error for invalid options.
 RecordFile::Setup csv_file(const std::string& path, CsvMembers members, const ToCsvOptions& options) {
   check_separator("to_csv()", options.separator);
   check_decimal("to_csv()", options.decimal);
@@ -222,6 +231,7 @@ RecordFile::Setup csv_file(const std::string& path, CsvMembers members, const To
     send_csv_writer(SentSettings(out), members, sent);
   };
   const CsvWriter writer(std::move(members), options);
+  // `writer` formats the records. The text before `describe` is the layout, which tells formats of rows apart.
   return {"to_csv",
           path,
           options.truncate,

@@ -1,3 +1,4 @@
+// Finds where each item of a large JSON array begins and ends, so that from_jsonl() can parse one item at a time.
 #include "runtime/formats/json/array_items.hpp"
 
 #include <utility>
@@ -35,17 +36,20 @@ std::size_t ArrayItems::scan(std::string_view text) {
   for (std::size_t at = 0; at < text.size(); ++at) {
     const char c = text[at];
     if (is_in_string_ && c != '\n') {
+      // A quote ends the string, unless a backslash that is not escaped itself comes before it.
       if (!std::exchange(is_escaped_, !is_escaped_ && c == '\\')) is_in_string_ = c != '"';
       continue;
     }
     is_in_string_ = c == '"';
     is_escaped_ = false;
+    // In the array, an item without brackets ends before the next separator. After the array, each line is an item.
     if (is_open_ ? depth_ == 0 && (c == ',' || c == '\n' || c == ']') : c == '\n') {
       is_in_item_ = false;
       depth_ = 0;
       return at;
     }
     if (c == '{' || c == '[') ++depth_;
+    // In the array, an item with brackets ends with the one that closes its first.
     if ((c == '}' || c == ']') && depth_ > 0 && --depth_ == 0 && is_open_) {
       is_in_item_ = false;
       return at + 1;

@@ -32,8 +32,8 @@ class ArrayItems {
   bool is_open_;
   bool is_in_item_ = false;
   bool is_in_string_ = false;
-  bool is_escaped_ = false;
-  std::size_t depth_ = 0;
+  bool is_escaped_ = false;  // the previous character is a backslash that escapes the next one
+  std::size_t depth_ = 0;    // the open brackets within the item
 };
 
 }  // namespace penstock::detail

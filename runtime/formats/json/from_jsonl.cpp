@@ -41,6 +41,7 @@ class JsonlParser final : public FileParser {
   void end() override { text_.end(); }
 
   bool next(void* element) override {
+    // The start of the file decides whether it has lines or an array.
     if (line_end_ == '\0' && line_ == 0 && !items_ && !choose_form()) return false;
     while (auto record = items_ ? next_item() : take_line()) {
       // Ctrl-Z ends a file of DOS, and another file may have been appended.
@@ -48,9 +49,10 @@ class JsonlParser final : public FileParser {
       while (record->ends_with('\x1A')) record->remove_suffix(1);
       if (record->starts_with("\xEF\xBB\xBF")) record->remove_prefix(3);
       if (record->find_first_not_of(" \t\r") == std::string_view::npos) continue;
-      if (element == nullptr) return true;
+      if (element == nullptr) return true;  // the caller skips this record
       record_line_ = items_ ? item_line_ : line_;
       const bool is_watching = missing_.is_watching();
+      // `true` says that the text is padded, so simdjson need not copy it.
       reader_.read({*record, true, settings_->origin, record_line_, &settings_->folders}, settings_->shape, element,
                    *settings_->keys, is_watching ? &missing_ : nullptr);
       if (is_watching && !missing_.is_watching()) warn_of_missing_keys();
@@ -68,6 +70,7 @@ class JsonlParser final : public FileParser {
     const std::size_t count = lines_.find(text_.unread(), '\n', settings_->max_bytes, batch.room());
     if (count == 0) return 0;
     const RecordSpan records = batch.fresh(count);
+    // The batch ends before the first line that fails or would warn. next() reads that line again, and reports it.
     const HeldWarnings warnings;
     std::size_t done = 0;
     while (done < count &&
@@ -93,6 +96,7 @@ class JsonlParser final : public FileParser {
   }
 
   std::optional<BlockStart> block_start() override {
+    // Workers do not watch for missing keys, so this parser reads the first records itself.
     const bool looks_at_keys = missing_.is_watching() && line_ < MissingKeys::kWatchedRecords;
     if (items_ || line_end_ != '\n' || is_overlong_ || looks_at_keys || text_.unused_bytes() != 0U) return std::nullopt;
     return BlockStart();
@@ -101,7 +105,7 @@ class JsonlParser final : public FileParser {
 
   void begin_block(std::string_view /*notes*/) override {
     line_end_ = '\n';
-    missing_.finish({});
+    missing_.finish({});  // stops watching for missing keys
     text_.resume(false);
   }
   Progress progress() override { return {text_.unread().size(), next_line(), 0}; }
@@ -127,7 +131,7 @@ class JsonlParser final : public FileParser {
     const Shape::Kind kind = settings_->shape.kind;
     if (kind != Shape::Kind::kStruct && kind != Shape::Kind::kMap) return true;
     const std::optional<bool> is_array = begins_with_array(text_.unread(), text_.is_at_end());
-    if (is_array == true) items_.emplace(false);
+    if (is_array == true) items_.emplace(false);  // false: the scanner has not passed the [ yet
     return is_array.has_value();
   }
 
@@ -155,10 +159,12 @@ class JsonlParser final : public FileParser {
       const std::string_view text = text_.unread();
       if (items_->is_in_item()) searched_ += items_->scan(text.substr(searched_));
       const bool is_whole = !items_->is_in_item() || (text_.is_at_end() && !items_->is_open());
+      // An unfinished item waits for more text, unless it is too long. Then it is consumed piece by piece.
       if (text.empty() || (!is_whole && !is_overlong_ && searched_ <= settings_->max_bytes)) break;
       const std::string_view item = text.substr(0, std::exchange(searched_, 0));
       item_line_ = line_ + 1;
       consume_counting_lines(item);
+      // Only the first piece of an overlong item fails. Its later pieces are skipped.
       if (std::exchange(is_overlong_, !is_whole)) continue;
       if (item.size() > settings_->max_bytes) fail_overlong(item_line_, item);
       return item;
@@ -196,6 +202,7 @@ class JsonlParser final : public FileParser {
       searched_ = 0;
       // A last \r stays while the line is unfinished, because it may turn out to be the end of the line.
       text_.consume(end != std::string_view::npos ? end + 1 : is_whole ? text.size() : line.size());
+      // Only the first piece of an overlong line fails. Its later pieces are skipped.
       if (std::exchange(is_overlong_, !is_whole)) continue;
       ++line_;
       if (line.size() <= settings_->max_bytes) return line;
@@ -205,7 +212,7 @@ class JsonlParser final : public FileParser {
 
   const std::shared_ptr<const JsonlSettings> settings_;
   RecordText text_;
-  PeekedLines lines_;
+  PeekedLines lines_;  // the lines that peek() has found
   JsonReader reader_;
   MissingKeys missing_;              // notices optional members that no record has a key for
   std::optional<ArrayItems> items_;  // is set if the file begins with an array
@@ -213,7 +220,7 @@ class JsonlParser final : public FileParser {
   std::uint64_t line_ = 0;           // the number of lines that were consumed
   std::size_t searched_ = 0;         // no record ends before this position of the unread text
   char line_end_ = '\0';             // '\n' or '\r', once the first line has ended
-  bool is_overlong_ = false;         // the rest of a line is being skipped
+  bool is_overlong_ = false;         // the rest of a record that is too long is being skipped
 };
 
 // Makes the setup on a worker, from the bytes of FileSetup::describe.
@@ -230,6 +237,7 @@ std::optional<FileSetup> jsonl_setup_from(Decoder& in) {
 
 FileSetup jsonl_setup(const std::string& path, ShapeOf shape_of_type, const FromJsonlOptions& options,
                       const CsvMembers& keys) {
+  // The parser is set below. The last argument is has_records: no error policy may skip an error of the whole file.
   FileSetup setup{"from_jsonl", path, {}, options.tail, options.from_end, options.poll_interval, options.loop, true};
   const std::string subject = setup.subject();
   const Shape& shape = shape_of_type();

@@ -1,3 +1,5 @@
+// Applies the user's other names and options for JSON keys to the members of a struct. It also makes the warning about
+// an optional member that no record has a key for.
 #include "runtime/formats/json/keys.hpp"
 
 #include <algorithm>
@@ -7,12 +9,14 @@
 
 namespace penstock::detail {
 
+// Copies the members of the shape before the first change, because a Shape is constant.
 void JsonKeys::copy_members(const Shape& shape) {
   if (!members_.empty() || shape.kind != Shape::Kind::kStruct) return;
   members_.assign(shape.members().begin(), shape.members().end());
   spellings_.assign(members_.size(), usual_);
 }
 
+// Removes the member of the option file_name, which the source fills itself. A negative offset means there is none.
 void JsonKeys::leave_out(const std::string& subject, const Shape& shape, std::ptrdiff_t offset) {
   if (offset < 0) return;
   copy_members(shape);
@@ -45,7 +49,7 @@ void MissingKeys::add_record(std::uint64_t found) {
 }
 
 void MissingKeys::add_unused(std::string_view key) {
-  constexpr std::size_t kMostKeys = 20;
+  constexpr std::size_t kMostKeys = 20;  // the warning lists no more
   if (unused_.size() == kMostKeys) return;
   if (std::string quoted = quoted_start(key); std::ranges::find(unused_, quoted) == unused_.end())
     unused_.push_back(std::move(quoted));

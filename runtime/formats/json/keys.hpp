@@ -67,7 +67,7 @@ class MissingKeys {
 
  private:
   std::size_t records_ = 0;
-  std::uint64_t found_ = 0;
+  std::uint64_t found_ = 0;  // a bit for each member that some record has had
   std::vector<std::string> unused_;
 };
 

@@ -1,3 +1,4 @@
+// Rewrites JSON that Python and JavaScript write but simdjson refuses, so that a second attempt can parse it.
 #include "runtime/formats/json/mending.hpp"
 
 #include <charconv>
@@ -5,6 +6,7 @@
 namespace penstock::detail {
 namespace {
 
+// JSON writes a character above U+FFFF as a *surrogate pair*: two escapes of six bytes, a high and a low half.
 constexpr std::size_t kEscapeBytes = 6;
 constexpr unsigned kHighHalf = 0xD800;
 constexpr unsigned kLowHalf = 0xDC00;
@@ -30,6 +32,7 @@ std::string_view word_for_no_number(std::string_view text) {
 
 MendedJson mend_json(std::string_view text) {
   MendedJson mended;
+  // Each pass takes one piece: a whole pair, a lone half, a word such as NaN, or any other character or escape.
   for (bool is_in_string = false; !text.empty();) {
     std::string_view taken = text.substr(0, is_in_string && text.front() == '\\' ? 2 : 1);
     const unsigned block = is_in_string ? block_of_escape(text) : 0;
@@ -43,7 +46,7 @@ MendedJson mend_json(std::string_view text) {
       mended.has_nan = true;
     } else {
       mended.text += taken;
-      is_in_string = is_in_string != (taken == "\"");
+      is_in_string = is_in_string != (taken == "\"");  // a quote that is not escaped begins or ends a string
     }
     text.remove_prefix(taken.size());
   }

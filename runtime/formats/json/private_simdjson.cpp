@@ -1,3 +1,5 @@
+// Loads the shared library of simdjson at run time and forwards calls to it, so that it cannot clash with another
+// simdjson in the user's program. If simdjson is not a shared library, there is nothing to do.
 #include "runtime/formats/json/private_simdjson.hpp"
 
 #ifndef PENSTOCK_SHARED_SIMDJSON
@@ -16,13 +18,14 @@ void penstock::detail::load_simdjson() {}
 namespace penstock::detail {
 namespace {
 
+// The mangled name of simdjson::get_active_implementation().
 constexpr const char* kSimdjsonActive = "_ZN8simdjson25get_active_implementationEv";
 
 // Loads the library so that it uses its own functions, even if the program has another simdjson.
 void* open_simdjson(const char* name) {
   if (void* const loaded = ::dlopen(name, RTLD_NOW | RTLD_NOLOAD)) return loaded;
 #ifdef RTLD_DEEPBIND
-  if (::dlsym(RTLD_DEFAULT, kSimdjsonActive) != nullptr) {
+  if (::dlsym(RTLD_DEFAULT, kSimdjsonActive) != nullptr) {  // the program has another simdjson
     // Sanitizers refuse RTLD_DEEPBIND. A new namespace works too, but loads the C library again.
     const bool has_sanitizer = ::dlsym(RTLD_DEFAULT, "__sanitizer_set_report_path") != nullptr;
     return has_sanitizer ? ::dlmopen(LM_ID_NEWLM, name, RTLD_NOW) : ::dlopen(name, RTLD_NOW | RTLD_DEEPBIND);
@@ -37,6 +40,7 @@ void* loaded_or_throw(void* result) {
   throw Unavailable(std::string("cannot read JSON without the library simdjson: ") + (why != nullptr ? why : ""));
 }
 
+// Loads the library once: by its file name if the system finds that, or else from the path that the build has found.
 void* simdjson_library() {
   static void* const library = [] {
     void* const by_name = open_simdjson(std::strrchr(PENSTOCK_SHARED_SIMDJSON, '/') + 1);

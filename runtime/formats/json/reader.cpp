@@ -1,3 +1,5 @@
+// Reads a JSON text into the user's value, and names the key that does not fit, for parse_json() and from_jsonl().
+//
 // simdjson first parses the whole text into a tree. ValueReader then walks that tree and the Shape together. If
 // simdjson refuses the text, mend_json() may repair it for a second attempt. That turns NaN and Infinity into *marked*
 // strings, which begin with kNotFiniteMark. This file also has read_json(), which parse_json() calls.
@@ -62,6 +64,7 @@ class ValueReader {
   // `has_nan` says that mend_json() has replaced NaN or an infinity with a marked string.
   ValueReader(const Spelling& spelling, bool has_nan) : spelling_(spelling), has_nan_(has_nan) {}
 
+  // Reads the outermost value. If `missing` is not null, it learns which members were found and which keys were unused.
   void read_root(dom::element value, const Shape& shape, void* to, const JsonRoot& root, MissingKeys* missing) const {
     dom::object object;
     if (shape.kind != Shape::Kind::kStruct || value.get(object) != simdjson::SUCCESS) return read(value, shape, to);
@@ -75,6 +78,7 @@ class ValueReader {
     }
   }
 
+  // Reads a value of any shape. A float takes NaN and infinity. For other types, NaN counts as null.
   void read(dom::element value, const Shape& shape, void* to) const {
     using Is = Shape::Kind;
     if (shape.kind == Is::kJson) return shape.parse(to, whole_text_of(value));
@@ -87,7 +91,7 @@ class ValueReader {
       refuse(value, "fits only into a float or double");
     } else if (value.is_null() || !word.empty()) {
       refuse(value, "is not allowed. To allow it, make the member a std::optional");
-    } else if (shape.kind < Is::kOptional) {
+    } else if (shape.kind < Is::kOptional) {  // a number, bool, text or time
       if (const Refusal why = read_scalar(value, shape, to)) refuse(value, why);
     } else if (dom::object object; shape.kind == Is::kStruct || shape.kind == Is::kMap) {
       if (value.get(object) != simdjson::SUCCESS) refuse(value, "is not an object");
@@ -187,6 +191,7 @@ class ValueReader {
     return is_read;
   }
 
+  // This function and the next read a nested value. After a mismatch, they put its key or index before the path.
   void read_member(std::string_view key, dom::element value, const Shape& shape, void* to) const {
     if (read_plain(value, shape, to)) return;
     try {
@@ -207,6 +212,7 @@ class ValueReader {
     }
   }
 
+  // Returns a reader with the options that the user has given for this member.
   ValueReader reader_of(std::size_t member, const JsonRoot* root) const {
     return {root != nullptr ? root->keys.spelling(member) : spelling_, has_nan_};
   }
@@ -229,6 +235,7 @@ class ValueReader {
     }
     const FolderColumns* const folders = root != nullptr ? root->text.folders : nullptr;
     for (std::size_t i = 0; i < members.size(); ++i) {
+      // read_similar() handles all members at once, so it runs at most once.
       if ((found >> i & 1U) == 0 && has_other_keys && has_similar_key(object, members[i].name)) {
         found = read_similar(object, members, to, root, found);
         has_other_keys = false;
@@ -263,6 +270,7 @@ class ValueReader {
     for (std::size_t i = 0; i < members.size(); ++i) {
       const ColumnBinding& binding = bindings[i];
       if ((found >> i & 1U) != 0 || !binding.column || keys[*binding.column] == members[i].name) continue;
+      // A rival is a second key that fits the member equally well.
       if (binding.rival) throw Mismatch{binding.doubt(keys, "the object"), std::string(members[i].name)};
       reader_of(i, root).read_member(keys[*binding.column], values[*binding.column], members[i].shape(),
                                      to + members[i].offset);
@@ -281,6 +289,7 @@ class ValueReader {
     }
   }
 
+  // Reads a JSON array into a container, a std::array or a tuple. The last two need the exact number of items.
   void read_array(dom::element value, const Shape& shape, char* to) const {
     dom::array array;
     if (value.get(array) != simdjson::SUCCESS) refuse(value, "is not an array");
@@ -344,6 +353,7 @@ JsonReader::~JsonReader() = default;
 void JsonReader::read(const Text& text, const Shape& shape, void* to, const JsonKeys& keys, MissingKeys* missing) {
   dom::element root;
   bool has_nan = false;
+  // The last argument makes simdjson copy a text that has no padding.
   if (const auto error = parser_->parse(text.json.data(), text.json.size(), !text.is_padded).get(root)) {
     const MendedJson mended = mend_json(text.json);
     if (mended.text == text.json || parser_->parse(mended.text).get(root) != simdjson::SUCCESS)
@@ -378,6 +388,7 @@ bool JsonReader::try_to_read(const Text& text, const Shape& shape, void* to, con
 
 void read_json(std::string_view text, const Shape& shape, void* value, const ParseJsonOptions* options,
                const CsvMembers& keys) {
+  // These two objects are never destroyed, so that parse_json() also works while the program exits.
   static const auto& origin = *new RecordOrigin{"parse_json()", "", "key"};
   static const auto& usual = *new JsonKeys;
   static thread_local JsonReader kept;

@@ -57,6 +57,7 @@ void write_parts(const Shape& shape, const void* value, std::string& out) {
     kWrite(shape.item(), item, out);
     out += ',';
   };
+  // A container has `each`, a std::array has `count`, and a struct or tuple has members.
   if (shape.each != nullptr) return shape.each(value, write_item);
   for (std::size_t i = 0; i < static_cast<std::size_t>(shape.count); ++i) write_item(nullptr, bytes + i * shape.size);
   if (shape.first_member == nullptr) return;
@@ -82,7 +83,7 @@ void write_until_long(const Shape& shape, const void* value, std::string& out) {
   if (before > kLongestShownJson) throw JsonIsLong();
   if (shape.kind == Is::kString) {
     write_json_string(static_cast<const std::string*>(value)->substr(0, kLongestShownJson), out);
-  } else if (kHidesViews && shape.kind == Is::kText && shape.size == sizeof(std::string_view)) {
+  } else if (kHidesViews && shape.kind == Is::kText && shape.size == sizeof(std::string_view)) {  // not a path
     out += kHiddenView;
   } else if (shape.kind == Is::kOptional) {
     shape.each(value, [&](const void*, const void* item) { write_until_long<kHidesViews>(shape.item(), item, out); });

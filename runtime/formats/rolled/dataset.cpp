@@ -1,3 +1,5 @@
+// Keeps the unfinished files of a sink that writes many files, and publishes each exactly once, also after a crash. The
+// sections follow the life of a file, which is called a *part*: it takes rows, is built, and is renamed.
 #include "runtime/formats/rolled/dataset.hpp"
 
 #include <unistd.h>
@@ -32,8 +34,10 @@ constexpr std::size_t kMostFlushBytes = std::size_t{16} << 20;
 constexpr std::size_t kMostMoves = 1000;
 constexpr std::size_t kMostBuilds = 16;  // each file that is being built has a descriptor
 constexpr std::uint64_t kEnoughBytesToBuild = std::uint64_t{16} << 20;
+// An open part keeps the tokens of its rows. At this number, the oldest parts are closed, to bound that memory.
 constexpr std::size_t kMostOpenTokens = 1'000'000;
 
+// Throws Error for an invalid option. In the result, SIZE_MAX means unlimited.
 RollOptions checked_options(const RolledTarget& target, RollOptions options) {
   const std::string call = std::string(target.format.kind) + "(): ";
   options.max_bytes.at_least(1, call + "max_bytes");
@@ -75,6 +79,7 @@ Dataset::Dataset(NodeBase& sink, const RolledTarget& target, const RollOptions& 
               " with rows (" + target.format.signature + ")"),
       spool_(pattern_.root()),
       open_(options.idle) {
+  // These declarations keep the sources of the graph from reading this output.
   declare_output(sink, pattern_.example());
   declare_further_outputs(sink, pattern_.glob());
   const std::string call = std::string(target.format.kind) + "(): ";
@@ -99,6 +104,7 @@ void Dataset::add(const void* row, const RowLabel& label, const Token& token, co
 }
 
 void Dataset::add(RowRun run, const Token& token, const Loop& loop) {
+  // The worker has sorted the rows by its own time zone data, which must agree with that of the client.
   if (const Period own = pattern_.period_of(run.label.seconds);
       own.start != run.period.start || own.end != run.period.end)
     throw Unavailable("a worker has other rules for the time zone " + options_.time_zone +
@@ -106,6 +112,8 @@ void Dataset::add(RowRun run, const Token& token, const Loop& loop) {
   const Part* const part = open_.find(run.label);
   const bool fits = run.count + (part != nullptr ? part->rows : 0) <= options_.max_rows &&
                     run.bytes + (part != nullptr ? part->bytes : 0) <= options_.max_bytes;
+  // A run that exceeds a limit of the file is added row by row, so that the file ends at the exact row. Without the
+  // sizes of its rows, the run cannot be divided.
   if (fits || run.sizes.empty()) {
     const bool is_packed = !run.packed.empty();
     return append({is_packed ? run.packed : run.rows, run.count, run.bytes, is_packed}, run.label, token, loop);
@@ -113,11 +121,14 @@ void Dataset::add(RowRun run, const Token& token, const Loop& loop) {
   while (!run.sizes.empty()) append({run.take_row()}, run.label, token, loop);
 }
 
+// Adds rows to the buffer of their part, and opens that part if necessary. Then it closes the parts that have reached a
+// limit.
 void Dataset::append(const Addition& rows, const RowLabel& label, const Token& token, const Loop& loop) {
   Part* part = open_.find(label);
   // Whether the new part cannot stay open, because its period has an open part already. find() misses that part if the
   // row is outside of its own period, which can happen where the clocks go back over midnight.
   bool is_alone = false;
+  // Memory is reserved and the name is checked before the part changes, so that an exception leaves no half of a row.
   if (buffered_.size() == buffered_.capacity()) buffered_.reserve(2 * buffered_.size() + 1);
   if (part == nullptr) {
     std::vector<Rows> first;
@@ -132,6 +143,7 @@ void Dataset::append(const Addition& rows, const RowLabel& label, const Token& t
     part->opened = loop.now();
     is_alone = !open_.add(*part);
   } else if (part->buffers.empty() || part->buffers.back().are_packed || rows.is_packed) {
+    // Packed rows need a buffer of their own. The new buffer reuses the memory of spare_.
     spare_ = rows.content;
     part->buffers.push_back({std::exchange(spare_, {}), 0, rows.is_packed});
     if (part->buffers.size() == 1) buffered_.push_back(part);
@@ -148,6 +160,7 @@ void Dataset::append(const Addition& rows, const RowLabel& label, const Token& t
     ++open_tokens_;
   }
   if (part->bytes >= options_.max_bytes || part->rows >= options_.max_rows || is_alone) close(*part);
+  // The limits of the whole sink close its oldest parts.
   while (Part* const oldest = open_.oldest()) {
     if (open_.size() <= options_.max_open_files && all_bytes_ - oldest->bytes_before <= options_.max_spool_bytes &&
         open_tokens_ < kMostOpenTokens)
@@ -171,7 +184,7 @@ Part& Dataset::open_part(Period period, const std::string& name, const std::stri
 void Dataset::add_empty_file() {
   if (!is_unused_file()) return;
   Part& part = open_part({}, pattern_.name_of({}), "");
-  part.buffers.emplace_back();
+  part.buffers.emplace_back();  // an empty chunk, because each saved part must have one
   close(*buffered_.emplace_back(&part));
 }
 
@@ -192,6 +205,7 @@ bool Dataset::wants_flush() const {
 
 void Dataset::flush() {
   if (buffered_.empty()) return;
+  // First all buffers are written. The parts refer to the new chunks only after that has succeeded.
   std::vector<Chunk> chunks;
   spool_.begin_writing();
   for (Part* const part : buffered_) {
@@ -212,6 +226,7 @@ void Dataset::flush() {
   buffered_bytes_ = 0;
 }
 
+// Queues the part to be built. It also takes a part that was closed before, after a restart or a lost staged file.
 void Dataset::close(Part& part) {
   part.saved->change();
   closed_.push_back(&part);
@@ -267,12 +282,14 @@ DiskWork Dataset::next_work(absl::FunctionRef<bool(std::uint64_t)> is_durable, b
 }
 
 void Dataset::finish(const DiskWork& work, std::uint64_t next_save) {
+  // The work may have failed halfway, so each of its results is applied only if it was reached: deletions, renames and
+  // builds. Until the folders are synced, the renamed parts stay staged and their renames are tried again.
   if (work.has_deleted) unused_.erase(unused_.begin(), unused_.begin() + std::ssize(work.unused));
   for (std::size_t i = 0; i < work.moved.size(); ++i) staged_[i]->is_renamed |= work.moved[i] == Moved::kDone;
   if (!work.has_synced) return;
   for (std::size_t i = 0; i < work.moved.size(); ++i) {
     Part& part = *staged_.front();
-    if (work.moved[i] == Moved::kNameIsTaken) {
+    if (work.moved[i] == Moved::kNameIsTaken) {  // another program has the path, so the part gets the next number
       numbers_.note_foreign(part.name);
       stage(part, part.staged, next_save);
     } else if (work.moved[i] == Moved::kSourceIsMissing && !part.is_renamed && spool_.is_of_this_run(part.staged) &&
@@ -295,6 +312,7 @@ void Dataset::finish(const DiskWork& work, std::uint64_t next_save) {
 
 // Gives a complete file the next free number of its name. It may be published when the snapshot `save` is durable.
 void Dataset::stage(Part& part, WorkFile file, std::uint64_t save) {
+  // If names repeat, any forgotten name may come again. So each counts as being of the oldest period.
   const auto next = [&] { return numbers_.next(part.name, pattern_.repeats_names() ? INT64_MIN : part.period.start); };
   const std::uint64_t wanted = next();
   std::uint64_t number = wanted;
@@ -345,10 +363,13 @@ void Dataset::saves(SavedState& saved) {
   saved.setting("output", "rolled files, format 1");
   saved.needs_local_files(pattern_.root());
   if (StateSpec* const spec = spec_of(saved)) spec->files.push_back({.path = pattern_.example(), .is_output = true});
+  // remove_published() uses this position to check that an old state belongs to the same folder.
   if (saved.is_saving()) snapshot_of(saved).set_position(place_of_root(context_of(saved)));
   if (saved.is_saving() && snapshot_of(saved).is_first()) begin_run(saved);
   std::string layout = layout_;
   saved.text(layout);
+  // The number of shards may change only while no file is unfinished. Each new shard then *merges* the states of all
+  // former ones, of which it needs only the numbers of their files.
   if (!target_.is_whole_file) offer_reshard_mode(saved, ReshardMode::kMerged);
   if (!parts_.empty()) delay_reshard(saved, "has files to publish");
   is_merging(saved) ? drop_former_spool(saved, pattern_.root()) : spool_.saves(saved);
@@ -357,6 +378,7 @@ void Dataset::saves(SavedState& saved) {
     saved.number(part->id);
     transfer_part(saved, *part);
   };
+  // `write` saves one part, and the last argument loads one.
   table_.saves(saved, parts_.size(), write, [&] {
     const auto [entry, is_new] = parts_.try_emplace(saved.number(0));
     saved.require(is_new);
@@ -389,6 +411,7 @@ bool Dataset::remove_published(SavedState& old) {
   if (old.shard().count > 1) pattern_.set_shard(old.shard().index);
   std::set<std::filesystem::path> folders;
   const auto remove = [&](const std::string& name, std::uint64_t number) {
+    // A damaged state must not remove a file outside of the dataset.
     old.require(std::ranges::count(name, '\0') == 1 && !name.starts_with('/') &&
                 ("/" + name).find("/../") == std::string::npos);
     std::filesystem::path path = pattern_.path_of(name, number);
@@ -399,6 +422,7 @@ bool Dataset::remove_published(SavedState& old) {
     if (error) throw Unavailable("cannot remove '" + path.string() + "': " + error.message());
   };
   const bool knows_all = numbers.each_own(remove);
+  // The reverse order removes inner folders before their parents.
   for (auto folder = folders.rbegin(); folder != folders.rend(); ++folder) {
     if (::rmdir(folder->c_str()) != 0) sync_folder(*folder);  // the folder has other files
   }
@@ -421,7 +445,7 @@ void Dataset::resume(SavedState& saved, const std::string& saved_layout) {
     spool_.pin(part.first_segment);
     all_bytes_ += part.bytes;
     part.opened = sink_.loop()->now();
-    part.save = 1;
+    part.save = 1;  // a staged part waits for the first snapshot of this run
     if (part.staged != 0) {
       staged_.push_back(&part);
     } else if (part.is_closed) {

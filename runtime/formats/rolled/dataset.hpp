@@ -76,6 +76,7 @@ class Dataset {
   void finish(const DiskWork& work, std::uint64_t next_save);
   // Returns the tokens of the files that were published since the last call.
   std::vector<Token> take_tokens() { return std::exchange(published_tokens_, {}); }
+  // Returns the tokens of all other files, for a sink that gives up.
   std::vector<Token> take_unpublished_tokens();
   // Removes the hidden folder. Without `with_files`, it does that only if the folder is empty.
   void remove_folder(bool with_files) const;
@@ -129,8 +130,8 @@ class Dataset {
   std::deque<Part*> closed_;
   std::deque<Part*> staged_;
   std::vector<Part*> buffered_;  // the parts that have rows in memory
-  std::string row_;
-  std::string spare_;  // the memory of a flushed buffer
+  std::string row_;              // the encoded row, in memory that is reused
+  std::string spare_;            // the memory of a flushed buffer
   // These files are to be deleted. Each has the first save that does not need it.
   std::deque<std::pair<std::uint64_t, WorkFile>> unused_;
   std::vector<Token> published_tokens_;
@@ -138,8 +139,8 @@ class Dataset {
   std::uint64_t closed_bytes_ = 0;
   std::size_t buffered_bytes_ = 0;
   std::size_t open_tokens_ = 0;  // the number of tokens in open parts
-  bool has_warned_ = false;
-  bool is_incomplete_ = false;
+  bool has_warned_ = false;      // the warning about rows in a further part was logged
+  bool is_incomplete_ = false;   // is set by publish_as_incomplete()
 };
 
 }  // namespace penstock::detail::rolling

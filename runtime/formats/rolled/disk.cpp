@@ -1,3 +1,5 @@
+// Creates folders and renames files for a sink that writes many files, while other programs may change the same
+// folders.
 #include "runtime/formats/rolled/disk.hpp"
 
 #include <fcntl.h>
@@ -37,6 +39,7 @@ int rename_under_lock(const std::filesystem::path& from, const std::filesystem::
   return error.code();
 }
 
+// The three errors below mean that the system lacks RENAME_NOREPLACE.
 int try_rename(const std::filesystem::path& from, const std::filesystem::path& to, bool replaces) {
   if (replaces) return rename_with(0, from, to);
   const int reason = rename_with(RENAME_NOREPLACE, from, to);
@@ -65,6 +68,7 @@ std::unique_ptr<DiskFile> create_in_folder(const std::filesystem::path& path) {
     try {
       return std::make_unique<DiskFile>(path, kCreating);
     } catch (const Error&) {
+      // Another attempt helps only if the folder has just been removed.
       if (attempt == kMostAttempts || is_taken(path.parent_path())) throw;
     }
   }
@@ -87,7 +91,7 @@ void check_same_mount(const std::filesystem::path& root, std::filesystem::path f
       throw Unavailable("cannot publish files in '" + folder.string() + "', because it is on another mount than '" +
                         root.string() + "'. Put the dataset on one mount, or give that folder a sink of its own");
     }
-    if (errno != ENOENT) return;
+    if (errno != ENOENT) return;  // the folder exists, and is on the same mount
   }
 }
 

@@ -22,7 +22,7 @@
 namespace penstock::detail {
 namespace {
 
-constexpr std::size_t kCompressorBytes = std::size_t{128} << 10;
+constexpr std::size_t kCompressorBytes = std::size_t{128} << 10;  // the size of a compressor's buffer
 // Fewer bytes compress badly on their own, so the sink compresses them together with their neighbours.
 constexpr std::size_t kLeastPackedText = std::size_t{32} << 10;
 
@@ -47,6 +47,7 @@ class GzipEncoder final : public FileEncoder {
   GzipEncoder(Write write, bool is_file) : write_(std::move(write)), is_file_(is_file), out_(kCompressorBytes, '\0') {
     constexpr int kLevel = 3;  // the best of zlib's fast method
     constexpr int kWithoutHeader = -MAX_WBITS;
+    // These ten bytes are the header of gzip, without a name or a time.
     if (is_file) write_({"\x1F\x8B\x08\0\0\0\0\0\0\x03", 10});
     if (deflateInit2_(&stream_, kLevel, Z_DEFLATED, kWithoutHeader, 8, Z_DEFAULT_STRATEGY, ZLIB_VERSION,
                       sizeof stream_) != Z_OK)
@@ -75,11 +76,13 @@ class GzipEncoder final : public FileEncoder {
   }
 
  private:
+  // The checksum and the size of the uncompressed bytes, as at the end of a gzip file.
   struct Trailer {
     std::uint32_t crc = 0;
     std::uint32_t size = 0;  // wraps around
   };
 
+  // Compresses and writes the bytes, and adds them to the trailer. `flush` is the mode for deflate().
   void pack(std::string_view bytes, int flush) {
     stream_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(bytes.data()));
     stream_.avail_in = static_cast<uInt>(bytes.size());
@@ -114,7 +117,7 @@ class ZstdEncoder final : public FileEncoder {
     if (!rows.empty()) ends_with_frame_ = false;
   }
   void add_packed(std::string_view packed) override {
-    finish();
+    finish();  // ends the present frame; later rows begin a new one
     write_(packed);
   }
   void finish() override {
@@ -124,6 +127,7 @@ class ZstdEncoder final : public FileEncoder {
   }
 
  private:
+  // Compresses and writes one buffer. With ZSTD_e_end, it returns 0 once the frame is complete.
   std::size_t pack(ZSTD_inBuffer& in, ZSTD_EndDirective directive) {
     ZSTD_outBuffer out{out_.data(), out_.size(), 0};
     const std::size_t left = ZSTD_compressStream2(context_.get(), &out, &in, directive);
@@ -150,6 +154,7 @@ SinkEncoder read_compressing_encoder(Decoder& in) {
   std::string path;
   if (!in.read(path)) return {};
   const bool compresses = path.ends_with(".gz") || path.ends_with(".zst");
+  // The rest of `in` describes the encoder of CSV or JSON lines, which this one wraps.
   return {made_from<SinkEncoder>(in).add,
           [path, compresses](std::string_view rows, std::size_t count, std::string& out) {
             if (!compresses || rows.size() < kLeastPackedText || rows.size() > UINT32_MAX) return;

@@ -1,3 +1,5 @@
+// Finds the open file of each row, for a sink that writes many files. It also decides when a file is complete: when the
+// watermark has passed its period, or when no row of that period has come for a while.
 #include "runtime/formats/rolled/open_parts.hpp"
 
 #include <algorithm>
@@ -12,8 +14,10 @@ namespace {
 constexpr int kDisorderMargin = 4;
 constexpr int kMostIdlesInDisorder = 120;
 constexpr int kMostIdlesAfterReopening = 12;
-constexpr std::size_t kMostIdlePeriods = 10'000;
+constexpr std::size_t kMostIdlePeriods = 10'000;  // the most entries of times_idle_
+// A period counts as the present one this long before its start, because the clock of a source may be ahead.
 constexpr std::int64_t kClockSkewSeconds = 60;
+// A search for idle periods visits all of them, so each open period adds this pause before the next search.
 constexpr Duration kSearchPausePerPeriod = std::chrono::microseconds{10};
 
 }  // namespace
@@ -21,6 +25,7 @@ constexpr Duration kSearchPausePerPeriod = std::chrono::microseconds{10};
 Part* OpenParts::find(const RowLabel& label) {
   last_row_ = clock_;
   const std::int64_t previous = std::exchange(recent_time_, label.seconds);
+  // Consecutive rows are mostly of one period, which saves the search.
   if (recent_ == nullptr || !recent_->period.contains(label.seconds)) {
     const auto found = periods_.upper_bound(label.seconds);
     if (found == periods_.end() || !found->second.period.contains(label.seconds)) return nullptr;
@@ -68,10 +73,14 @@ bool OpenParts::is_idle(const OpenPeriod& open, std::int64_t present) const {
   const Duration pause = clock_ - open.last_row;
   if (pause <= idle_) return false;
   const auto [start, end] = open.period;
+  // The period of the wall clock stays open, unless the rows have already moved on to a later one.
   const bool is_present = end != Period().end && start - kClockSkewSeconds <= present &&
                           present < end + std::chrono::ceil<std::chrono::seconds>(idle_).count();
   if (is_present && recent_time_ < end) return false;
+  // While other rows still arrive, unsorted rows may return to this period after a pause like the recent ones.
   if (!is_quiet() && pause <= kDisorderMargin * disorder_ && pause / kMostIdlesInDisorder <= idle_) return false;
+  // A period that was closed as idle n times waits n + 1 times as long. These tests divide the pause, because a
+  // multiple of idle_ might overflow.
   const auto before = times_idle_.find(end);
   return before == times_idle_.end() || pause / (before->second + 1) > idle_;
 }
@@ -81,6 +90,7 @@ std::vector<Part*> OpenParts::on_time(Duration passed, std::int64_t present) {
   clock_ += passed;
   if (clock_ < next_search_) return complete;
   next_search_ = clock_ + kSearchPausePerPeriod * std::ssize(periods_);
+  // The disorder is forgotten when no similar pause has occurred for a while.
   if (clock_ - disorder_seen_ > kDisorderMargin * disorder_ + idle_) disorder_ = {};
   for (const auto& [end, open] : periods_) {
     if (!is_idle(open, present)) continue;

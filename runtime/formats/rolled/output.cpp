@@ -71,6 +71,7 @@ class Output final : public RolledOutput, CommittingSink {
   void end(Delivery& delivery) override {
     if (has_lost_persist()) return;
     has_ended_ = true;
+    // A single file replaces the older one only after a complete input, and then even if it has no rows.
     const InputEnd input = input_end_of(node_);
     input == InputEnd::kComplete ? files_.add_empty_file() : keep_old_file(input);
     // The end waits until the files are published. An early end, as of take_until(), is the exception if persist() is
@@ -91,11 +92,13 @@ class Output final : public RolledOutput, CommittingSink {
     if (saved.is_saving()) {
       const SnapshotAccess snapshot = snapshot_of(saved);
       driver_.note_save(snapshot);
+      // Draining means that the number of shards is about to change. That needs all files to be published.
       if (!snapshot.is_first() && node_.snapshotter()->coordinator().is_draining() && !files_.target().is_whole_file) {
         files_.close_all();
         driver_.step_soon();
       }
       gets_all_rows_again_ = phase().has_seen_last() && files_.is_unused_file() && gets_results_at_end(node_);
+      // The snapshot counts the rows in memory as done, so they must be in the spool on the disk first.
       if (!attempt([this] { files_.flush(); })) snapshot.abort(title() + " " + text_of_cause(driver_.cause()));
     }
     has_flushed_ = saved.flag(has_flushed_) || has_flushed_;
@@ -105,6 +108,8 @@ class Output final : public RolledOutput, CommittingSink {
 
   void dismantle() override {
     if (driver_.has_joined()) return;
+    // With persist(), the next run builds the files, so the thread may stop at once. Without it, they are finished
+    // here.
     is_cancelled_ = is_persisted_.load();
     driver_.join();
     if (!is_persisted_) {
@@ -125,9 +130,11 @@ class Output final : public RolledOutput, CommittingSink {
  private:
   const CommitPhase& phase() const { return driver_.phase(); }
   std::string title() const { return "'" + node_.name() + "'"; }
+  // Whether persist() has begun to use this sink, but has then failed.
   bool has_lost_persist() const { return is_persisted_ && node_.snapshotter() == nullptr; }
   bool is_interrupted() const { return node_.life()->is_interrupted(); }
   bool has_work() const { return files_.has_work() || !tokens_.empty(); }
+  // Whether emit() must wait. After a signal, only an outage makes it wait.
   bool is_full() const {
     return phase().is_in_outage() ||
            ((files_.closed_bytes() > kMostClosedBytes || files_.closed() > kMostClosedParts) && !is_interrupted());
@@ -146,15 +153,18 @@ class Output final : public RolledOutput, CommittingSink {
   void take(Delivery& delivery, Add add) {
     check_room();
     if (!has_finite_input_) has_finite_input_ = has_finite_input(node_);
+    // With persist(), the token waits in tokens_ for a snapshot. Without it, the row's file keeps the token.
     add(is_persisted_ ? Token() : delivery.token());
     if (is_persisted_ && delivery.token()) tokens_.emplace_back(phase().next_save(), delivery.token());
     if (has_flushed_ != phase().has_seen_last()) note_flush();
     if (files_.wants_flush() && !phase().is_in_outage()) attempt([this] { files_.flush(); });
+    // One delivery may bring many rows, but is held only once.
     if (is_full() && (emits_.empty() || emits_.back().id() != delivery.id())) emits_.push_back(delivery.hold());
     if ((has_work() && !flight_) || (files_.closed() > 0 && !work_) || has_ended_) driver_.step_soon();
     driver_.tick_later();
   }
 
+  // Throws if the sink cannot take a row: it has failed, or too much waits in memory.
   void check_room() const {
     if (has_lost_persist()) throw Error("persist() has failed, so " + title() + " writes nothing");
     if (phase().has_failed()) throw Unavailable(text_of_cause(driver_.cause()));
@@ -188,7 +198,8 @@ class Output final : public RolledOutput, CommittingSink {
 
   // ---- for the driver ----
 
-  // Idle time is counted in ticks, so a loop that was blocked does not take its input for idle.
+  // Idle time is counted in ticks, so a loop that was blocked does not take its input for idle. A tick does not count
+  // while back-pressure holds an emit, because no row can come then.
   void on_tick() override { files_.on_time(emits_.empty() ? CommitDriver::kTick : Duration(), *node_.loop()); }
 
   void advance() override {
@@ -196,6 +207,7 @@ class Output final : public RolledOutput, CommittingSink {
     if (driver_.may_call()) attempt([this] { begin_work(); });
   }
 
+  // Describes the unfinished work, from which the driver decides whether to begin a snapshot (commit_phase.hpp).
   Uncommitted uncommitted() const override {
     Uncommitted files{.exists = has_work() || phase().is_in_outage(),
                       .is_growing = phase().is_busy(),
@@ -203,6 +215,9 @@ class Output final : public RolledOutput, CommittingSink {
                       .needs_ticks = files_.open() > 0 && !files_.target().is_whole_file};
     files.is_blocked = files.exists && !files.is_growing;
     if (!files.exists || phase().is_in_outage() || !needs_snapshots()) return files;
+    // `has_news` says that staged files wait for a snapshot. A snapshot helps (is_unsaved) in that case, or if the
+    // thread has nothing to do. The driver begins a helpful snapshot if an end or drain() waits for the files
+    // (is_awaited). It begins one in any case if many files and tokens wait (is_urgent).
     const bool has_news = !phase().is_durable(files_.awaited_save());
     files.is_unsaved = has_news || !files.is_growing;
     files.is_urgent = (has_news ? files_.staged() : 0) + tokens_.size() >= kEnoughForSnapshot;
@@ -220,14 +235,17 @@ class Output final : public RolledOutput, CommittingSink {
     for (; !tokens_.empty() && phase().is_durable(tokens_.front().first); tokens_.pop_front())
       tokens.push_back(std::move(tokens_.front().second));
     if (!is_full()) emits.swap(emits_);
+    // While work is left, the ends stay held, and the flight makes drain() wait.
     if (has_work()) return static_cast<void>(flight_.emplace(node_.graph()));
-    if (!ends_.empty()) files_.remove_folder(false);
+    if (!ends_.empty()) files_.remove_folder(false);  // removes the hidden folder if it is empty
     ends.swap(ends_);
     flight_.reset();
   }
 
   // ---- the disk ----
 
+  // Plans the next round of deletions, renames or builds, and starts it on the thread. It builds nothing if no further
+  // change may become durable (is_forbidden), because such a file could not be published.
   void begin_work() {
     files_.check_syncs();
     DiskWork work = files_.next_work(
@@ -239,15 +257,18 @@ class Output final : public RolledOutput, CommittingSink {
                  [this](const std::exception_ptr& error) { finish_work(error); });
   }
 
+  // Applies the results of the thread, and then handles its error. The results cannot be applied twice, so an error in
+  // applying them is a failure, even if it would otherwise be an outage.
   void finish_work(const std::exception_ptr& error) {
     const DiskWork work = *std::exchange(work_, std::nullopt);
     if (!attempt([&] { files_.finish(work, phase().next_save()); })) driver_.note_failure(driver_.cause());
     attempt([&] {
       if (error) std::rethrow_exception(error);
-      if (!work.builds.empty()) end_outage();
+      if (!work.builds.empty()) end_outage();  // only a build proves that the disk has room again
     });
   }
 
+  // Ends an outage if the rows in memory can be written now. Otherwise it throws.
   void end_outage() {
     if (!phase().is_in_outage()) return;
     files_.flush();
@@ -262,6 +283,7 @@ class Output final : public RolledOutput, CommittingSink {
     } catch (const Error& error) {
       if (files_.lease() != nullptr) files_.lease()->confirm();
       const auto* const of_disk = dynamic_cast<const DiskError*>(&error);
+      // Waiting helps only with a shortage, such as a full disk. Other errors of the disk become a plain Error.
       if (of_disk != nullptr && !of_disk->is_shortage()) throw Error(error.what());
       throw;
     }
@@ -283,6 +305,8 @@ class Output final : public RolledOutput, CommittingSink {
 
   // ---- ends without success ----
 
+  // If no snapshot may come or time is up, the next run continues with the files. In all other cases, the sink *halts*:
+  // the driver reports the error and stops the sources.
   void give_up(CommitPhase::Verdict why) override {
     using Verdict = CommitPhase::Verdict;
     if (why == Verdict::kForbidden || why == Verdict::kOutOfTime) return leave_to_next_run();
@@ -307,6 +331,8 @@ class Output final : public RolledOutput, CommittingSink {
     release_all();
   }
 
+  // Releases everything that waits. The tokens of rows that are neither published nor in a durable snapshot are marked
+  // as not done, so that their source does not commit them.
   void release_all() {
     const std::vector<Delivery> ends = std::exchange(ends_, {});
     const std::vector<Delivery> emits = std::exchange(emits_, {});
@@ -331,6 +357,7 @@ class Output final : public RolledOutput, CommittingSink {
             title() +
                 " is destroyed before the end of its stream, so its file has only the rows so far. Call close() first");
       }
+      // The thread has ended, so the remaining work runs here. There are no snapshots, so each save counts as durable.
       if (work_) files_.finish(*work_, 0);
       for (files_.close_all(); files_.has_work();) {
         DiskWork work = files_.next_work([](std::uint64_t) { return true; }, true);
@@ -353,8 +380,8 @@ class Output final : public RolledOutput, CommittingSink {
   bool gets_all_rows_again_ = false;       // all rows follow the last snapshot, so the next run gets them again
   bool has_flushed_ = false;               // rows have come after the last barrier, in this run or the last
   bool has_ended_ = false;
-  std::atomic<bool> is_cancelled_{false};
-  std::optional<DiskWork> work_;  // the work in progress, into which the thread writes its results
+  std::atomic<bool> is_cancelled_{false};  // tells the thread to stop building
+  std::optional<DiskWork> work_;           // the work in progress, into which the thread writes its results
   CommitDriver driver_;
 };
 

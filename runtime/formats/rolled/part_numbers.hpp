@@ -57,6 +57,7 @@ class PartNumbers {
 
   // Saves or loads the table. After the number of shards has changed, it merges the tables of all former shards.
   void saves(SavedState& saved) {
+    // A merge calls this function once for each former shard, and the newest time must stay.
     const std::int64_t earlier = forgotten_time_;
     saved.numbers(forgotten_time_);
     forgotten_time_ = std::max(forgotten_time_, earlier);
@@ -64,6 +65,7 @@ class PartNumbers {
     const auto transfer = [&saved](Count& count) {
       saved.text(count.name);
       saved.numbers(count.time, count.last);
+      // `foreign` is the last number of a row, and is left out if it is 0.
       if (saved.is_loading() ? saved.has_more() : count.foreign > 0) saved.numbers(count.foreign);
     };
     const auto read = [&] {
@@ -80,8 +82,8 @@ class PartNumbers {
  private:
   struct Count {
     std::string name;
-    std::int64_t time = 0;  // the start of the name's period
-    std::uint64_t last = 0;
+    std::int64_t time = 0;      // the start of the name's period
+    std::uint64_t last = 0;     // the number that next() has last returned
     std::uint64_t foreign = 0;  // the highest number whose file is foreign, or 0
   };
 

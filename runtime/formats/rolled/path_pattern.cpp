@@ -1,3 +1,5 @@
+// Parses a pattern such as "out/shop={key}/%F.csv", and makes the path of each row's file from it. Keys are encoded as
+// in a URL, so that no key can leave its folder or hide a file.
 #include "runtime/formats/rolled/path_pattern.hpp"
 
 #include <algorithm>
@@ -65,6 +67,7 @@ void RowLabel::add_cell(const Shape& shape, const void* key) {
 
 namespace rolling {
 
+// Checks and parses the pattern, and then divides it into the root folder and the rest.
 PathPattern::PathPattern(const RolledTarget& target, const std::string& time_zone)
     : subject_(std::string(target.format.kind) + "('" + target.pattern.c_str() + "')"), pieces_(1) {
   const std::string file = std::filesystem::path(target.pattern).filename();
@@ -80,6 +83,7 @@ PathPattern::PathPattern(const RolledTarget& target, const std::string& time_zon
   const auto status = std::filesystem::status(target.pattern, missing);
   if (!missing && !is_regular_file(status))
     refuse("the path names a folder or a device. It must end with the name of a file");
+  // The path of a single file has no fields. If it is a link, the sink replaces the target of that link.
   if (target.is_whole_file) {
     pieces_[0].text = missing ? target.pattern : std::filesystem::canonical(target.pattern).string();
   } else {
@@ -95,10 +99,13 @@ PathPattern::PathPattern(const RolledTarget& target, const std::string& time_zon
                         keys_.size(), " instead of ", target.keys));
   }
   if (!has_part_) reserve_number();
+  // The root is the text up to the last slash before the first field, or before the zero byte for the part's number.
+  // Without such a slash, `folder` is 0.
   std::string& first = pieces_[0].text;
   const std::size_t folder = first.rfind('/', first.find('\0')) + 1;
   root_ = std::filesystem::absolute(first.substr(0, folder) + "file").parent_path();
   below_root_ = target.pattern;
+  // The root may have had escapes such as %%, so its length in the pattern is found by counting slashes.
   for (auto slashes = std::ranges::count(first.substr(0, folder), '/'); slashes > 0; --slashes)
     below_root_.erase(0, below_root_.find('/') + 1);
   if (target.is_whole_file) below_root_ = file;
@@ -134,6 +141,7 @@ void PathPattern::add_time(std::string_view field) {
   pieces_.emplace_back();
 }
 
+// Adds a field in braces. Each name except "part" is a key, and a repeated name is the same key.
 void PathPattern::add_named(std::string_view name) {
   if (name == "part") {
     if (std::exchange(has_part_, true)) refuse("the pattern has {part} twice");
@@ -162,6 +170,7 @@ Period PathPattern::period_of(std::int64_t seconds) const {
   const absl::CivilSecond civil = zone_.At(absl::FromUnixSeconds(seconds)).cs;
   if (civil.year() < 0 || civil.year() > 9999)
     refuse(absl::StrCat("the row is of the year ", civil.year(), ". Check the unit of its time"));
+  // The smallest field sets the period. Days, months and years differ in length, so they need the calendar.
   if (has("HMS")) {
     const int length = has("S") ? 1 : has("M") ? 60 : 3600;
     const std::int64_t start = seconds - (civil.minute() * 60 + civil.second()) % length;
@@ -183,6 +192,8 @@ std::string PathPattern::name_of(const RowLabel& label) const {
   for (const Piece& piece : pieces_) {
     // A key must not make a name look unfinished, because sources skip such names.
     const bool ends_folder = piece.text.starts_with('/');
+    // That matters where a field ends the name of a folder or of the file. A last piece of size 1 is only the zero
+    // byte.
     if (ends_folder || (&piece == &pieces_.back() && !has_part_ && piece.text.size() == 1)) {
       const std::string_view ending =
           unfinished_ending(std::string_view(name).substr(name.rfind('/') + 1), ends_folder);
@@ -194,12 +205,14 @@ std::string PathPattern::name_of(const RowLabel& label) const {
                                absl::FromUnixSeconds(label.seconds), zone_);
     if (piece.key == 0) continue;
     const std::string& key = keys[piece.key - 1];
+    // In a folder such as shop=7, readers of datasets expect their own word for null, and accept an empty value.
     if (name.ends_with('=')) {
       name += key == kNullInPath ? kNullInFolder : std::string_view(key);
     } else {
       name += key.empty() ? "(empty)" : key;
     }
   }
+  // The limit applies to each folder and to the file's name, so a longer path is checked level by level.
   if (name.size() <= kLongestName) return name;
   std::vector<std::string> levels = absl::StrSplit(name, '/');
   for (std::string& each : levels) {
@@ -211,6 +224,7 @@ std::string PathPattern::name_of(const RowLabel& label) const {
   return absl::StrJoin(levels, "/");
 }
 
+// Without the field {part}, the first part has no number, and the second is named like 13.part000002.csv.
 std::filesystem::path PathPattern::path_of(std::string name, std::uint64_t part) const {
   const std::string number = absl::StrCat(absl::Dec(part, absl::kZeroPad6));
   return root_ / name.replace(name.find('\0'), 1,
@@ -244,6 +258,7 @@ std::string PathPattern::glob() const {
   return all.replace(number, 1, has_part_ ? "+([0-9])?(.shard+([0-9]))" : "?(.shard+([0-9]))?(.part+([0-9]))");
 }
 
+// Names repeat if the full year is missing, or if a field lacks the next larger one.
 bool PathPattern::repeats_names() const {
   return !has("Y") || (has("d") && !has("mj")) || (has("H") && !has("dj")) || (has("M") && !has("H")) ||
          (has("S") && !has("M"));

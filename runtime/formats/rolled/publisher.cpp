@@ -1,3 +1,5 @@
+// Does the slow work on the disk for a sink that writes many files: it writes complete files in the hidden folder,
+// renames them to their final paths, and makes both durable. It runs on the sink's thread.
 #include "runtime/formats/rolled/publisher.hpp"
 
 #include <unistd.h>
@@ -55,6 +57,7 @@ class EncodedBytes {
 template <class All, class Sync>
 void sync_together(const DiskWork& work, const All& all, Sync sync) {
   constexpr std::size_t kMostThreads = 16;
+  // With both flags, std::async() runs the call in get() if it cannot start a thread.
   const auto how =
       work.may_start_threads && all.size() > 1 ? std::launch::async | std::launch::deferred : std::launch::deferred;
   for (auto next = all.begin(); next != all.end();) {
@@ -73,12 +76,14 @@ void prepare_folders(const DiskWork& work) {
   for (const DiskWork::Move& move : work.moves) {
     std::filesystem::path folder = move.to.parent_path();
     std::error_code ignored;
+    // A missing file is usually published already, so its folder is not created again.
     if (is_taken(path_in(work.folder, move.file))) create_directories(folder, ignored);
     while (folder.native().size() > root) parents.insert(folder = folder.parent_path());
   }
   sync_together(work, parents, &sync_folder);
 }
 
+// Writes each file from its rows in the spool. The files stay open, so that they can be synced together.
 void build_all(const DiskWork& work, const RolledFormat& format, const std::atomic<bool>& is_cancelled) {
   std::list<DiskFile> files;
   for (const DiskWork::Build& build : work.builds) {
@@ -101,7 +106,7 @@ void DiskWork::run(const RolledFormat& format, const std::atomic<bool>& is_cance
   if (lease) lease->confirm();
   for (const WorkFile file : unused) ::unlink(path_in(folder, file).c_str());
   has_deleted = true;
-  std::set<std::filesystem::path> changed;
+  std::set<std::filesystem::path> changed;  // the folders that get a file
   std::exception_ptr error;
   try {
     moved.reserve(moves.size());

@@ -1,3 +1,5 @@
+// Lets a worker encode the rows of a block and sort them by their output files, so that the sink in the client only has
+// to append them. This file has both sides: the worker's encoder, and the decoding of its results.
 #include "runtime/formats/rolled/row_runs.hpp"
 
 #include <algorithm>
@@ -50,6 +52,7 @@ class RunEncoder {
   }
 
  private:
+  // An output file that has got rows. `sizes` has the size of each row in `rows`.
   struct File {
     RowLabel label;
     Period period;
@@ -57,6 +60,7 @@ class RunEncoder {
     std::string rows = {};
   };
 
+  // Reads the bytes that describe_runs() has written. Returns false if they are invalid.
   bool read(Decoder& in) {
     if (!in.read(settings_)) return false;
     while (members_.size() < settings_.keys + (settings_.has_time ? 1 : 0)) {
@@ -66,9 +70,10 @@ class RunEncoder {
     }
     has_limits_ = settings_.max_rows != SIZE_MAX || settings_.max_bytes < RollOptions().max_bytes;
     format_ = made_from<SinkEncoder>(in);
-    if (members_.empty()) {
+    if (members_.empty()) {  // without a time and keys, all rows go to one file
       files_.emplace_back();
     } else {
+      // The pattern needs only the kind of the format, for messages. `false` is is_whole_file.
       pattern_.emplace(RolledTarget{settings_.pattern, {"rolled_by"}, false, settings_.has_time, settings_.keys},
                        settings_.time_zone);
     }
@@ -80,6 +85,7 @@ class RunEncoder {
       rows.reserve(kMostResultBytesOfBlock);
     if (!pattern_ && !has_limits_) return format_.add(row, rows);
     RowHead head{pattern_ ? file_of(row) : 0};
+    // The size is known only after the row is encoded, so the head is filled in last.
     const std::size_t begin = rows.append(sizeof head, '\0').size();
     format_.add(row, rows);
     if (!std::in_range<std::uint32_t>(rows.size() - begin)) throw Error("the row is too large for a worker");
@@ -100,6 +106,7 @@ class RunEncoder {
     return by_keys[label_.keys] = static_cast<std::uint32_t>(files_.size() - 1);
   }
 
+  // Sorts the rows that add() has written by their files, drops their heads, and appends one run for each file.
   void pack(std::string_view rows, std::size_t count, std::string& out) {
     if (!pattern_ && !has_limits_) return write_run(files_.front(), count, {}, rows, out);
     std::vector<File*> used;
@@ -123,6 +130,7 @@ class RunEncoder {
                  std::string& out) const {
     const std::uint64_t bytes = rows.size();
     std::string packed;
+    // The sink must divide a run that exceeds a limit, so compressing it would be in vain.
     if (count <= settings_.max_rows && bytes <= settings_.max_bytes) format_.pack(rows, count, packed);
     if (!packed.empty() && !has_limits_) sizes = rows = {};
     const auto write = [&out](const auto&... value) { (penstock::encode(value, out), ...); };
@@ -136,10 +144,10 @@ class RunEncoder {
   RunSettings settings_;
   bool has_limits_ = false;  // the options limit files more than by default, so these must end at the exact row
   std::vector<LabelMember> members_;
-  SinkEncoder format_;
+  SinkEncoder format_;                  // encodes and compresses rows in the format of the files
   std::optional<PathPattern> pattern_;  // only if rows have a time or keys
   RowLabel label_;
-  Period recent_{0, 0};
+  Period recent_{0, 0};  // the period of the last row; it is empty at first
   std::vector<File> files_;
   // This map has the index of each file in files_, by the end of its period and by its keys.
   std::map<std::int64_t, std::unordered_map<std::string, std::uint32_t>> numbers_;

@@ -1,3 +1,5 @@
+// Writes and reads the log in which the rows of unfinished output files wait, so that they survive a crash. The rows of
+// one file form a chain of chunks with checksums.
 #include "runtime/formats/rolled/spool.hpp"
 
 #include <charconv>
@@ -13,8 +15,9 @@
 namespace penstock::detail::rolling {
 namespace {
 
-constexpr unsigned kRunShift = 32;
-constexpr std::uint64_t kSegmentBytes = std::uint64_t{64} << 20;
+constexpr unsigned kRunShift = 32;  // a WorkFile has the number of its run above these bits
+constexpr std::uint64_t kSegmentBytes = std::uint64_t{64} << 20;  // at this size, a new segment begins
+// A segment stays open until it is synced. Beyond this number, the spool syncs without waiting for a snapshot.
 constexpr std::size_t kMostUnsyncedSegments = 16;
 
 constexpr std::uint64_t kPackedFlag = std::uint64_t{1} << 63;  // marks packed rows in ChunkHead::rows
@@ -59,6 +62,7 @@ void read_chunks(const std::filesystem::path& folder, Chunk last, absl::Function
   std::vector<std::pair<Chunk, ChunkHead>> chain;
   for (ChunkHead head; last.segment != 0; last = head.previous) {
     read(last.segment, last.offset, {reinterpret_cast<char*>(&head), sizeof head});
+    // Each chunk must point backwards, so a damaged chain cannot loop.
     check(head.of_head == head.checksum() &&
           std::pair(head.previous.segment, head.previous.offset) < std::pair(last.segment, last.offset));
     chain.emplace_back(last, head);
@@ -85,6 +89,7 @@ class Spool::Syncs {
     return files_.size();
   }
 
+  // Syncs the waiting segments, and then their folder if a segment is new.
   void run() {
     const MutexLock one_at_a_time(running_);
     try {
@@ -121,9 +126,9 @@ class Spool::Syncs {
     problem_ = error.what();
   }
 
-  Mutex running_;
-  bool has_new_entry_ PENSTOCK_GUARDED_BY(running_) = false;
-  std::filesystem::path last_ PENSTOCK_GUARDED_BY(running_);
+  Mutex running_;  // is held during run(); add() needs only mutex_, so it does not wait for the disk
+  bool has_new_entry_ PENSTOCK_GUARDED_BY(running_) = false;  // the folder needs a sync
+  std::filesystem::path last_ PENSTOCK_GUARDED_BY(running_);  // the segment that was synced last
   Mutex mutex_;
   std::vector<std::shared_ptr<DiskFile>> files_ PENSTOCK_GUARDED_BY(mutex_);
   std::string problem_ PENSTOCK_GUARDED_BY(mutex_);
@@ -135,6 +140,7 @@ bool Spool::is_of_this_run(WorkFile file) const { return file >> kRunShift == la
 
 void Spool::begin_writing() {
   unwritten_.clear();
+  // The last segment takes further chunks until it is full. After a restart, open_ is null, so a new one begins.
   if (open_ && segments_.rbegin()->second.size < kSegmentBytes) {
     if (!is_deleted(open_->descriptor())) return;
     throw Error("'" + open_->path().string() + "' was deleted, but it has the rows of incomplete files");
@@ -172,6 +178,7 @@ void Spool::saves(SavedState& saved) {
   saved.text(id_);
   saved.require(id_.find_first_not_of(kDigitsOfIds) == std::string::npos);
   saved.numbers(last_file_);
+  // The first loop saves the segments, and the second one loads them. segments_ is empty before a load.
   std::size_t count = saved.count(segments_.size());
   for (const auto& [file, segment] : segments_) {
     saved.number(file);
@@ -203,6 +210,7 @@ std::set<WorkFile> Spool::begin_run() {
   for (const auto& entry : std::filesystem::directory_iterator(folder(), missing)) {
     const std::string name = entry.path().filename();
     WorkFile file = 0;
+    // This reverses path_in(): the name is a dot and a hexadecimal number.
     std::from_chars(name.data() + 1, name.data() + name.size(), file, 16);
     if (file < last_file_ && !has(file)) found.insert(file);
   }

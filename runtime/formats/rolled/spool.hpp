@@ -84,12 +84,12 @@ class Spool {
   class Syncs;
 
   const std::filesystem::path root_;
-  std::string id_;
+  std::string id_;  // a random text, which keeps the hidden folders of several sinks apart
   WorkFile last_file_ = 0;
   std::map<WorkFile, Segment> segments_;
   std::shared_ptr<DiskFile> open_;  // the last segment, or null
-  std::string unwritten_;
-  std::shared_ptr<Syncs> syncs_;  // null without persist()
+  std::string unwritten_;           // the chunks since begin_writing()
+  std::shared_ptr<Syncs> syncs_;    // null without persist()
 };
 
 }  // namespace penstock::detail::rolling

@@ -1,3 +1,5 @@
+// Keeps a bounded table from recent exceptions to the origins of their elements, such as a file and a line. origin_of()
+// and the log use it to say where a failed element came from.
 #include "runtime/graph/errors/error_origins.hpp"
 
 #include <atomic>
@@ -62,6 +64,7 @@ struct ErrorOrigins {
   std::size_t bytes = 0;
 };
 
+// Whether the table has entries. It lets a program without origins skip the lock.
 constinit std::atomic<bool> has_error_origins{false};
 
 ErrorOrigins& error_origins() PENSTOCK_REQUIRES(shape_mutex()) {
@@ -77,6 +80,7 @@ void note_error_origin(const NodeBase& node, const std::exception_ptr& error, co
   ErrorOrigins::List removed;
   const MutexLock lock(shape_mutex());
   ErrorOrigins& all = error_origins();
+  // If elements with different origins fail with the same exception object, its origin becomes unknown.
   if (const auto known = all.by_address.find(address_of_exception(error)); known != all.by_address.end()) {
     if (known->second->origin.text() != origin.text()) known->second->origin = {};
     return;
@@ -121,6 +125,7 @@ void forget_error_origins(const NodeBase& node) {
 std::string message_with_origin(const std::exception_ptr& error) {
   const std::string message = Failure{error, ""}.message();
   const ElementOrigin origin = origin_of(error);
+  // A message such as "from_csv('a.csv'): line 7: ..." names its origin already.
   const bool is_of_source = message.find("('" + origin.file + "'): ") != std::string::npos;  // has the line
   return !origin || is_of_source ? message : message + " (from " + origin.text() + ")";
 }

@@ -1,3 +1,5 @@
+// Turns the position of an element in its file or topic into one number, and that number back into a position for an
+// error message. It also decides whether the number that reaches a node still belongs to the element.
 #include "runtime/graph/errors/origins.hpp"
 
 #include <deque>
@@ -17,6 +19,7 @@ std::string ElementOrigin::text() const {
 namespace detail {
 namespace {
 
+// The count of different spans, after which their numbers repeat.
 constexpr std::uint64_t kSpanNumbers = (std::uint64_t{1} << kOriginNumberBits) / kPositionsOfSpan;
 
 // Says which positions of which file or partition the kPositionsOfSpan numbers of one span stand for.
@@ -64,7 +67,7 @@ ElementOrigin find_origin(OriginId id) {
   const std::deque<OriginSpan>& spans = origin_spans();
   if (!is_origin(id) || spans.empty()) return {};
   const std::uint64_t index = id / kPositionsOfSpan % kSpanNumbers - spans.front().number;
-  if (index >= spans.size()) return {};
+  if (index >= spans.size()) return {};  // also for a forgotten span, whose index has wrapped around
   const OriginSpan& span = spans[index];
   const std::uint64_t position = span.first + id % kPositionsOfSpan;
   if (span.unit == OriginMaker::Unit::kLine) return {.file = span.name, .line = position};
@@ -80,10 +83,11 @@ bool keeps_origins(NodeBase& node) {
          node.life()->is_stateless() || node.inlets().empty();
 }
 
+// Walks upstream, and asks each node whether it keeps origins. The answer is valid until the edges of a graph change.
 bool gets_true_origins(NodeBase& node) {
   struct Answer {
     std::uint64_t node = 0;
-    std::uint64_t shape = 0;
+    std::uint64_t shape = 0;  // the shape_version() of the answer
     bool are_true = false;
   };
   static constinit std::array<Answer, 64> answers{};  // cached, because a node may fail for very many elements
@@ -94,6 +98,8 @@ bool gets_true_origins(NodeBase& node) {
   walk_along({&node}, Direction::kUp, [&](const GraphEdge& edge) {
     // The rows of a table give no results, but they may become dead letters.
     NodeBase& to = edge.inlet.node();
+    // The walk skips the input that fills the table of a look_up(), because those rows give no results. It follows that
+    // input if the rows may become dead letters.
     if (&to != &node && to.facts().has_table && to.dead_letter() == nullptr && &edge.inlet != to.inlets().front())
       return false;
     are_true = are_true && (edge.has_dead_letters || keeps_origins(edge.from));

@@ -17,9 +17,9 @@
 namespace penstock::detail {
 namespace {
 
-constexpr Duration kFirstOutagePause = std::chrono::milliseconds{100};
-constexpr Duration kBetweenOutageNotices = std::chrono::minutes{1};
-constexpr Duration kBetweenLooksForSignal = std::chrono::milliseconds{250};
+constexpr Duration kFirstOutagePause = std::chrono::milliseconds{100};       // later pauses grow from this one
+constexpr Duration kBetweenOutageNotices = std::chrono::minutes{1};          // limits the warnings of one node
+constexpr Duration kBetweenLooksForSignal = std::chrono::milliseconds{250};  // the longest part of a pause
 
 }  // namespace
 
@@ -32,11 +32,12 @@ void NodeBase::set_retry(ErrorPolicy::Retry retry) {
                           ? "is a source, which has no element to retry: set retry() on the node that fails"
                           : why_no_retry();
   if (retries && wrong != nullptr) throw Error("on_error(): '" + name() + "' " + wrong);
+  // A pause needs a timer, and so a loop. The node cannot change in that way after persist().
   if (retry.pause > Duration::zero() || waits_out) {
     check_not_persisted(*this);
     need_loop({});
   }
-  if (!retries && !is_careful()) return;
+  if (!retries && !is_careful()) return;  // the node has no Care, and needs none
   Care& care = need_care();
   care.retry_pause = retry.pause;
   care.retry_times = retry.times;
@@ -57,6 +58,7 @@ bool may_retry(const NodeBase& node) {
 // Returns the pause before the next attempt, or nothing if the element must fail. `so_far` counts its attempts.
 std::optional<Duration> NodeBase::pause_before_retry(const std::exception_ptr& error, Retried& so_far) {
   const ErrorPolicy::Retry policy = retry();
+  // Only an outage under wait_out() is retried without a limit. All other errors count against the limit of retry().
   if (policy.longest_outage_pause == Duration::zero() || cause_of(error) != Cause::kOutage) {
     if (so_far.times >= policy.times) return std::nullopt;
     return pause_after(policy.pause, ++so_far.times);

@@ -1,3 +1,6 @@
+// Tells a bad element from an outage or a lack of room, so that no snapshot moves past an element that is not at fault.
+// It also explains the end of a program that has run out of memory.
+//
 // Besides the functions of shortage.hpp, this file has the error and the warnings of nodes that have reached a limit:
 // throw_queue_is_full(), warn_of_evicted_key() and warn_of_forgotten_key().
 #include "runtime/graph/errors/shortage.hpp"
@@ -21,7 +24,7 @@ namespace {
 constexpr std::size_t kSpareBytes = std::size_t{96} << 10U;
 
 std::atomic<void*> spare_memory{nullptr};
-std::atomic<std::terminate_handler> earlier_terminate{nullptr};
+std::atomic<std::terminate_handler> earlier_terminate{nullptr};  // the handler that this file has replaced
 
 // Whether std::terminate() was called for lack of memory. Without memory for the exception itself, no exception is
 // active, so a trial allocation decides.
@@ -58,7 +61,7 @@ Cause cause_of(const std::exception_ptr& error) {
     return Cause::kFullNode;
   } catch (const Error& known) {
     return known.is_outage() ? Cause::kOutage : Cause::kElement;
-  } catch (const std::bad_array_new_length&) {
+  } catch (const std::bad_array_new_length&) {  // a kind of bad_alloc, but an invalid size causes it
     return Cause::kElement;
   } catch (const std::bad_alloc&) {
     return Cause::kNoMemory;
@@ -80,10 +83,12 @@ std::string text_of_cause(const std::exception_ptr& error) {
 bool ends_as_outage(const NodeBase& node, Cause cause, std::exception_ptr& error) {
   if (cause == Cause::kElement || cause == Cause::kOutage) return cause == Cause::kOutage;
   const ErrorPolicy::Kind policy = node.life()->error_kind();
+  // The cause is a shortage. A node has a snapshotter if its graph uses persist().
   if (node.snapshotter() != nullptr || policy == ErrorPolicy::Kind::kRaise) {
     if (cause == Cause::kFullNode) error = std::make_exception_ptr(Unavailable(text_of_cause(error)));
     return true;
   }
+  // tells_first() is true only once for each node.
   if (policy == ErrorPolicy::Kind::kSkip && node.life()->tells_first(NodeLife::kSkipsInShortage)) {
     log(LogLevel::kWarning, "stream",
         "'" + node.name() + "' skips elements that are not at fault: " + text_of_cause(error));
@@ -112,6 +117,7 @@ void prepare_for_no_memory() {
     earlier_terminate = std::set_terminate(explain_and_terminate);
     return true;
   }();
+  // If another thread has set memory aside at the same time, its block is freed.
   if (is_installed && spare_memory == nullptr) std::free(spare_memory.exchange(std::malloc(kSpareBytes)));
 }
 

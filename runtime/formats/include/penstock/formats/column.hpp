@@ -105,6 +105,7 @@ CsvMembers csv_members_of() {
   return members;
 }
 
+// Returns the members of the user's list of Column or Key objects.
 template <class Named>
 CsvMembers csv_members_of(std::initializer_list<Named> columns) {
   CsvMembers members;

@@ -86,6 +86,7 @@ struct [[gnu::visibility("hidden")]] LearnedElement {
 // so that naming the function is enough to instantiate it.
 template <class T>
 auto learn_type(FailedElement<T>) {
+  // Using the address as a template argument makes the compiler create `known`. No code runs here.
   static_cast<void>(sizeof(Anchor<&LearnedElement<T>::known>));
 }
 

@@ -143,6 +143,7 @@ Source<T> from_csv(const std::string& path, std::initializer_list<Column<T>> col
                    const FromCsvOptions& options = {}) {
   detail::CsvMembers own = detail::csv_members_of<T, false>();
   detail::CsvMembers listed = detail::csv_members_of(columns);
+  // An empty list means the members under their own names, as without a list.
   if (columns.size() == 0) {
     if (own.empty() && !detail::kIsRowOfCells<T>) throw Error("from_csv(): the list of columns is empty");
     listed.swap(own);

@@ -37,6 +37,7 @@ consteval auto name_of_value() {
 template <class E, int kValue>
 consteval EnumName enum_name() {
   using Number = std::underlying_type_t<E>;
+  // The underlying type cannot hold this number.
   if constexpr (std::is_same_v<Number, bool> ? kValue != 0 && kValue != 1 : kValue < 0 && std::is_unsigned_v<Number>) {
     return {};
   } else {

@@ -43,6 +43,7 @@ template <class Indexes>
 struct AddressAfter;
 template <std::size_t... kIndex>
 struct AddressAfter<std::index_sequence<kIndex...>> {
+  // `kIndex + 1 != 0` is always true. It only repeats the parameter once for each index.
   template <class M>
   static constexpr M* pick(std::enable_if_t<kIndex + 1 != 0, const volatile void*>... /*earlier*/, M* field,
                            const auto*... /*later*/) {
@@ -51,6 +52,7 @@ struct AddressAfter<std::index_sequence<kIndex...>> {
   constexpr auto* operator()(auto&... fields) const { return pick(std::addressof(fields)...); }
 };
 
+// Returns the address of the member number kIndex of the sample, in a form that can be a template argument.
 template <class T, std::size_t kIndex>
 constexpr auto member_address() {
   const auto* const member = detail::visit_fields(kSampleOf<T>.value, AddressAfter<std::make_index_sequence<kIndex>>());

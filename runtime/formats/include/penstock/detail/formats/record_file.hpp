@@ -58,7 +58,7 @@ class RecordFile {
  private:
   const Setup setup_;
   Owned<TextFile> file_;
-  std::string line_;
+  std::string line_;  // is reused for each record, to save allocations
 };
 
 // As an EncodingSink, the node lets workers that parse blocks also encode its lines, unless its error policy retries.

@@ -96,6 +96,7 @@ template <class T, class... By>
 class RolledSink final : public Operator<RolledSink<T, By...>, T, Nothing>, public EncodingSink {
   static_assert((std::is_invocable_v<By&, const T&> && ...),
                 "rolled_by() and by() need a member or a function of the row");
+  // The number of arguments that give a time point. All others are keys.
   static constexpr std::size_t kTimes =
       (0U + ... + (SystemTime<std::remove_cvref_t<std::invoke_result_t<By&, const T&>>> ? 1U : 0U));
   static_assert(kTimes <= 1, "rolled output has one time. Convert the other one to a string or a year_month_day");
@@ -119,6 +120,7 @@ class RolledSink final : public Operator<RolledSink<T, By...>, T, Nothing>, publ
   bool wants_large_blocks() const override { return output_->wants_large_blocks(); }
   void write_encoded(std::string_view runs, Delivery& delivery) override { output_->write_encoded(runs, delivery); }
 
+  // The timers and the results of the writing thread need a loop.
   void start() override { this->need_loop({}); }
   EventNanos on_watermark(EventNanos watermark, Delivery& /*delivery*/) override {
     output_->on_watermark(watermark);

@@ -103,6 +103,7 @@ enum class ShapeUse : std::uint8_t { kRead, kWrite, kDescribe, kWriteNames };
 template <class T, ShapeUse kUse>
 const Shape& shape_of();
 
+// A time point of the system clock whose tick is a whole number of nanoseconds.
 template <class T>
 concept SystemTime =
     kIs<T, std::chrono::time_point> && std::same_as<typename T::clock, std::chrono::system_clock> &&
@@ -115,11 +116,13 @@ concept JsonValue = requires(const T& value, std::string_view text) {
   { T::parse(text) } -> std::same_as<T>;
 };
 
+// Whether a tuple or pair has a reference. Such a part has no offset, so no shape can describe it.
 template <class T>
 inline constexpr bool kHasReferences = false;
 template <template <class...> class Tuple, class... Parts>
 inline constexpr bool kHasReferences<Tuple<Parts...>> = (std::is_reference_v<Parts> || ...);
 
+// Returns the kind of T, or kOther if no format can hold it. Enums and durations count as numbers.
 template <class T>
 consteval Shape::Kind shape_kind() {
   using Is = Shape::Kind;
@@ -160,6 +163,7 @@ inline constexpr bool kIsCell = shape_kind<T>() < Shape::Kind::kOptional;
 template <class T>
 inline constexpr bool kIsCell<std::optional<T>> = shape_kind<T>() < Shape::Kind::kOptional;
 
+// Calls `visit` once, with all members of a struct or tuple as its arguments.
 template <class T, class Visit>
 auto visit_members(const T& value, const Visit& visit) {
   if constexpr (shape_kind<T>() == Shape::Kind::kTuple) {
@@ -196,6 +200,7 @@ const MemberShape* members_of() {
   return kMembers.data();
 }
 
+// This function and the next are Shape::add and Shape::each for the container or optional T.
 template <class T>
 void add_item(void* to, Shape::Fill fill) {
   T& all = *static_cast<T*>(to);
@@ -224,6 +229,7 @@ void visit_items(const void* of, Shape::Visit visit) {
   }
 }
 
+// Fills the members of a Shape that its kind needs. A type that does not suit kUse is a compile error.
 template <class T, ShapeUse kUse>
 consteval Shape make_shape() {
   using Is = Shape::Kind;
