@@ -1,3 +1,4 @@
+// Starts and ends the guard: a small shell process that kills the children of from_process() if this program dies.
 #include "runtime/group_guard.hpp"
 
 #include <fcntl.h>
@@ -31,7 +32,8 @@ std::map<const GroupGuard*, int>& guard_pipes() {
   return *pipes;
 }
 
-// Returns 0 or the number of the error.
+// Starts the guard in a new session. It reads from the descriptor `input`, and inherits no other one. Returns 0 or the
+// number of the error.
 int spawn_guard(pid_t& pid, int input, pid_t group, Duration kill_after) {
   posix_spawn_file_actions_t actions;
   ::posix_spawn_file_actions_init(&actions);

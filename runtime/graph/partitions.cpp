@@ -1,3 +1,4 @@
+// Keeps the list of the partitions that a source reads, so that event_time() can have a watermark for each.
 #include "penstock/detail/graph/partitions.hpp"
 
 #include <algorithm>

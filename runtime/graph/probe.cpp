@@ -1,3 +1,4 @@
+// Takes a probe through a list of nodes. In each node, it waits until the elements that were there before it have left.
 #include "runtime/graph/probe.hpp"
 
 #include <memory>
@@ -12,6 +13,8 @@ namespace {
 // Continues the probe at the node with the index `next`. It changes loops as needed, and returns whenever it has to
 // wait.
 void probe_from(std::size_t next, NodeBase& origin, Probe probe) {
+  // later() makes a callback that continues at `next`. It moves the probe into that callback, so the caller must
+  // return.
   const auto later = [&] {
     return [next, &origin, probe = std::move(probe)]() mutable { probe_from(next, origin, std::move(probe)); };
   };
@@ -28,6 +31,8 @@ void probe_from(std::size_t next, NodeBase& origin, Probe probe) {
     Delivery delivery;
     probe.visit(*node, delivery);
     for (Upstreams* const inlet : node->inlets()) inlet->take_probe(probe.mark, delivery);
+    // If the node has not held the delivery, nothing waits there. Otherwise the probe resumes when the node releases
+    // it.
     if (report_if_over(origin, delivery)) continue;
     return std::move(delivery).finish([loop = std::weak_ptr(origin.context().domain->shared_loop()),
                                        go_on = origin.while_alive(later())](std::exception_ptr error) mutable {
@@ -45,6 +50,7 @@ Probe probe_to(NodeBase& node) {
     if (each.loop() != nullptr && each.unflushed_elements() > 0) each.hold_until_emitted(delivery);
   };
   const MutexLock lock(shape_mutex());
+  // The search finds all nodes upstream, and feeders_first() sorts them in the direction in which elements flow.
   return {.nodes = lives_of(feeders_first(walk({&node}, Direction::kUp))), .visit = wait_for_batch};
 }
 

@@ -1,3 +1,4 @@
+// Pauses a source on behalf of a join or an exchange, by holding the delivery of the source's latest element.
 #include "penstock/detail/graph/source_throttle.hpp"
 
 #include <utility>
@@ -20,6 +21,7 @@ std::shared_ptr<const TableVersion> SourceThrottle::table() {
 void SourceThrottle::set_run(Run run) {
   Delivery released;
   const MutexLock lock(mutex_);
+  // A source that starts again after a failure may have missed input, so it must catch up again.
   if (run_ == Run::kFailed && run == Run::kRunning) has_caught_up_ = false;
   run_ = run;
   if (run != Run::kRunning) released = std::move(held_);

@@ -1,3 +1,5 @@
+// Finds the nodes that still store elements although no further input can come, so that the user gets an error instead
+// of missing results.
 #include "runtime/graph/unflushed.hpp"
 
 #include <algorithm>
@@ -46,6 +48,7 @@ bool stores_elements(const NodePtr& node) { return node->awaits_flush(); }
 }  // namespace
 
 std::exception_ptr unflushed_error(NodeBase& node) {
+  // This call notes that the node has been reported, so that log_unflushed() does not report it again.
   node.life()->tells_first(NodeLife::kIsUnflushed);
   return std::make_exception_ptr(Error(
       "the stream has ended, but '" + node.name() + "' still stores " + std::to_string(node.unflushed_elements()) +
@@ -58,6 +61,7 @@ NodePtr spent_dead_letter_stream(Graph& graph) {
   const MutexLock lock(shape_mutex());
   for (const NodePtr& node : nodes) {
     Upstreams* const inlet = node->as_inlet();
+    // The node must get dead letters and no other stream, have an output, and be neither ended, closed nor destroyed.
     if (inlet != nullptr && takes_failures(*inlet) && inlet->from().empty() && node->as_outlet() != nullptr &&
         !has_passed_end(*node) && !node->life()->refuses())
       return node;
@@ -73,6 +77,8 @@ std::exception_ptr find_unflushed(Graph& graph) {
 
 void log_unflushed(const std::vector<NodePtr>& nodes) {
   if (std::ranges::none_of(nodes, stores_elements)) return;
+  // With persist(), elements are not lost while a source or an exchange has not ended, because the next run continues
+  // it.
   const auto continues_in_next_run = [](const NodePtr& node) {
     return node->snapshotter() != nullptr && (node->inlets().empty() || node->snapshotter()->receives_mail()) &&
            !has_passed_end(*node);

@@ -51,10 +51,13 @@ void InputTimes::refresh(Upstreams& inlet) {
   shape_.take_change();
   outlet_ = inlet.node().as_outlet();
   TimingWalk walk;
+  // Another inlet of the node counts only if its elements can have times.
   inputs_ = inlet.node().inlets();
   std::erase_if(inputs_, [&](Upstreams* input) PENSTOCK_REQUIRES(shape_mutex()) {
     return input != &inlet && !walk.of_input(*input).some_timed;
   });
+  // The feeders that remain keep their watermarks. A feeder does not count if its end has arrived, or if it is one of
+  // several and has no times.
   const std::vector<Feeder> before = std::exchange(feeders_, {});
   const std::vector<NodeBase*> nodes = TimingWalk::feeders_of(inlet);
   for (NodeBase* const node : nodes) {
@@ -73,6 +76,8 @@ std::optional<EventNanos> InputTimes::note(NodeBase& from, EventNanos watermark)
     if (feeder.node == from.life()->id()) feeder.watermark = std::max(feeder.watermark, watermark);
     smallest = std::min(smallest, feeder.watermark);
   }
+  // Without feeders, `smallest` is kEndOfTime. That is right after the last one has ended, but not for an ordinary
+  // watermark from a node that no longer counts.
   const bool is_disconnected = feeders_.empty() && watermark != kEndOfTime;
   if (smallest <= entered || is_disconnected) return std::nullopt;
   return entered = smallest;
@@ -130,6 +135,7 @@ EventNanos Upstreams::input_watermark() const {
 
 void Upstreams::pass(Mark mark, NodeBase& from, Delivery& delivery) {
   if (mark.is_end()) return upstream_ends(from, delivery);
+  // A barrier comes along each edge, and only its first copy goes on.
   if (mark.is_barrier() && !node().snapshotter()->barrier_enters(*this, from, mark)) return;
   if (mark.is_watermark()) {
     if (NodeSnapshotter* const snapshotter = node().snapshotter())
@@ -138,6 +144,7 @@ void Upstreams::pass(Mark mark, NodeBase& from, Delivery& delivery) {
     const std::optional<EventNanos> smallest = times.note(from, mark.time);
     if (!smallest) return;
     mark.time = *smallest;
+    // The emit() waits for the results of detached watermarks (passage.hpp), unless it has gone round a cycle.
     if (times.detached > 0 && !delivery.came_round()) times.waiting.push_back(delivery.hold());
   }
   pass_after_retries(mark, delivery);
@@ -146,11 +153,13 @@ void Upstreams::pass(Mark mark, NodeBase& from, Delivery& delivery) {
 // Counts the end of one stream, and passes the end to the node after the last one. An ended stream stops counting for
 // the watermark, unless it is the last input of a cycle: the elements that still go round would then be late.
 void Upstreams::upstream_ends(NodeBase& from, Delivery& delivery) {
+  // `has_ended_early_` says that end_early() has already given the node its end. end_cycle() begins to end a cycle
+  // whose last input has ended, and returns false in any other case.
   if (++ended_ != upstreams_) {
     if (!has_ended_early_ && !end_cycle(node(), &from, delivery)) stop_counting(from, delivery);
   } else if (!has_ended_early_.exchange(false)) {
     pass_after_retries(kEndMark, delivery);
-    // A cycle may lead through the join's other inputs.
+    // Only the inlet of a join differs from as_inlet(). A cycle may lead through the join's other inputs.
     if (node().as_inlet() != this) end_cycle(node(), &from, delivery);
   }
 }
@@ -165,6 +174,7 @@ void Upstreams::end_early(Delivery& delivery) {
 // Lets a probe wait behind the node's queued elements. Other threads push into the nodes of distributed streams, whose
 // queues are thread-safe. Other nodes have a queue only with a loop.
 void Upstreams::take_probe(Mark probe, Delivery& delivery) {
+  // can_be_destroyed() is false for those nodes of distributed streams.
   if (!node().can_be_destroyed()) return mark_now(probe, delivery);
   if (node().loop() == nullptr) return;
   const auto pass = [this, probe](Delivery& same) { pass_after_retries(probe, same); };
@@ -191,15 +201,17 @@ void Upstreams::arrive(Mark mark, Delivery& delivery) {
 
 void Upstreams::mark_now(Mark mark, Delivery& delivery) {
   if (mark.is_watermark()) return InputTimes::of(*this).tell(node(), delivery);
+  // Barriers and probes only pass through the node. The rest of the function handles the end of the stream.
   if (!mark.is_end()) return node().pass_down(mark, delivery);
   const WriteBurst burst(node().loop());
   end_now(delivery);
-  // A sink passes no end to its dead-letter stream.
+  // A dead-letter stream gets no end mark. So this code empties its files of an earlier run if they have got no line,
+  // and ends a cycle that leads through it.
   if (Inlet<Failure>* const errors = node().dead_letter()) {
     truncate_dead_letter_files(node(), errors->node());
     end_cycle(errors->node(), &node(), delivery);
   }
-  // The other inputs of a join no longer wait for this one.
+  // Only a join has other inlets. This one no longer holds their watermark back, so the join gets its watermark again.
   if (node().as_inlet() == this) return;
   const auto has_watermark = [](const Upstreams* inlet) { return inlet->input_watermark() != kUntimed; };
   if (std::ranges::any_of(node().inlets(), has_watermark) && !ends_failed_run(node())) node().renew_watermark(delivery);

@@ -1,3 +1,4 @@
+// Collects the lines that file sinks get in quick succession, and writes them together, which saves system calls.
 #include "runtime/graph/write_burst.hpp"
 
 #include <unistd.h>
@@ -17,6 +18,7 @@ namespace {
 // it.
 constexpr std::chrono::milliseconds kLongestBurst{10};
 
+// The innermost active burst of this thread. Each burst links to the one around it through `outer_`.
 thread_local WriteBurst* open_burst = nullptr;
 
 // A function of the stream may call exit(), which does not unwind the stack.
@@ -30,6 +32,7 @@ void write_bursts_at_exit() {
 }  // namespace
 
 WriteBurst::WriteBurst(const Loop* loop) : loop_(loop), outer_(open_burst) {
+  // A burst stays inactive within another one of the same loop, and also if it has no loop and no burst is open.
   if (loop == (outer_ != nullptr ? outer_->loop_ : nullptr)) return;
   open_burst = this;
   began_ = LoopTurn::now();
@@ -66,6 +69,8 @@ bool WriteBurst::takes(BufferedOutput& file, const Loop* loop, bool can_wait) {
   return can_wait && open_burst != nullptr && loop != nullptr && open_burst->loop_ == loop && open_burst->add(file);
 }
 
+// Returns true if this burst will write the file's next line. If the burst has lasted too long, or the file has had no
+// line for a while, it writes all waiting lines instead and returns false.
 bool WriteBurst::add(BufferedOutput& file) {
   const std::chrono::nanoseconds now = LoopTurn::now();
   // A line after a pause has little to share, and a slow function may run before the burst ends.
@@ -88,6 +93,7 @@ void WriteBurst::forget(const BufferedOutput& file) {
   for (WriteBurst* burst = open_burst; burst != nullptr; burst = burst->outer_) {
     const auto found = std::ranges::find(burst->waiting_, &file, &Waiting::file);
     if (found == burst->waiting_.end()) continue;
+    // The entry is destroyed only after it has left the list, because the end of its Flight may wake drain().
     const Waiting last = std::move(*found);
     burst->waiting_.erase(found);
   }
@@ -100,6 +106,8 @@ void WriteBurst::write(std::vector<Waiting>::iterator position) {
   try {
     if (!lines.file->waiting_.empty()) lines.file->write_lines_of_burst();
   } catch (...) {
+    // No emit() waits for these lines any more. So the sink's error policy gets the error without an element, and the
+    // burst keeps its first error for end() or its destructor.
     Delivery nobody;
     if (lines.file->sink_ != nullptr) {
       note_rowless_error(*lines.file->sink_);  // the lines still wait

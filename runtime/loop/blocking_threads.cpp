@@ -29,6 +29,7 @@ struct BlockingThreads::Pool : std::enable_shared_from_this<Pool> {
       if (jobs.size() >= idle && running.size() < most_threads)
         running.emplace_back([self = shared_from_this()] { self->serve(); });
     } catch (const std::system_error&) {
+      // If another thread exists, it runs the job later.
       if (running.empty()) throw;
     }
     jobs.push_back(std::move(job));
@@ -39,6 +40,7 @@ struct BlockingThreads::Pool : std::enable_shared_from_this<Pool> {
     while (Loop::Callback job = next()) job();
   }
 
+  // Waits for a job. Returns null when the pool is closed.
   Loop::Callback next() {
     detail::UniqueLock lock(mutex);
     ++idle;
@@ -80,6 +82,7 @@ BlockingThreads::~BlockingThreads() {
 void BlockingThreads::post(const std::shared_ptr<Loop>& loop, Loop::Callback work, Loop::Done done) const {
   // The handler is shared, so that it survives a job that cannot be added.
   const auto handler = std::make_shared<Loop::Done>(loop->while_lasts(std::move(done)));
+  // Posts `done` to the loop, if that still exists.
   const auto tell = [handler, weak = std::weak_ptr(loop)](std::exception_ptr error) {
     if (const auto alive = weak.lock())
       alive->post([own = std::move(*handler), error = std::move(error)]() mutable { own(std::move(error)); });
@@ -87,6 +90,7 @@ void BlockingThreads::post(const std::shared_ptr<Loop>& loop, Loop::Callback wor
   Loop::Callback job = [work = std::move(work), tell]() mutable {
     std::exception_ptr error;
     try {
+      // The function and its captures are destroyed on this thread, before the loop learns of the end.
       std::exchange(work, nullptr)();
     } catch (...) {
       error = std::current_exception();
@@ -94,6 +98,7 @@ void BlockingThreads::post(const std::shared_ptr<Loop>& loop, Loop::Callback wor
     tell(std::move(error));
   };
   try {
+    // A loop with virtual time runs the job itself, so that its runs are repeatable.
     loop->has_virtual_time() ? loop->post(std::move(job)) : pool_->add(job);
   } catch (const std::system_error& error) {
     tell(std::make_exception_ptr(Unavailable(std::string("cannot start a thread: ") + error.what())));
@@ -103,6 +108,7 @@ void BlockingThreads::post(const std::shared_ptr<Loop>& loop, Loop::Callback wor
 asio::awaitable<void> BlockingThreads::run(std::shared_ptr<Loop> loop, Loop::Callback work) const {
   const auto failure = std::make_shared<std::exception_ptr>();
   asio::awaitable<void> over = detail::suspend([&](const std::shared_ptr<detail::Wait>& wait) {
+    // A cancellation ends only the wait. The function cannot be interrupted, so the handler has nothing to do.
     wait->allow_cancellation([] {});
     post(loop, std::move(work), [wait, failure](std::exception_ptr error) {
       *failure = std::move(error);

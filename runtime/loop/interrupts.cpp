@@ -1,3 +1,5 @@
+// Turns the first SIGINT or SIGTERM into a call on an ordinary thread. The signal handler only writes to an eventfd,
+// for which that thread waits.
 #include "runtime/loop/interrupts.hpp"
 
 #include <poll.h>
@@ -45,6 +47,7 @@ void die_of(int signal) {
   _exit(128 + signal);  // the first process of a container ignores the signal
 }
 
+// The signal handler. The first signal wakes the threads of all Interrupts objects, and a later one ends the process.
 void note_interrupt(int signal) {
   InterruptState& state = interrupt_state;
   if (getpid() != state.owner) die_of(signal);  // a forked child
@@ -77,6 +80,7 @@ Interrupts::Interrupts(std::function<void(int)> on_signal) {
     state.owner = getpid();
   }
   over_fd_ = new_eventfd();
+  // The first object forgets the signal of an earlier run, and installs the handler.
   if (state.users++ == 0) {
     eventfd_t old = 0;
     eventfd_read(state.fd, &old);
@@ -87,6 +91,7 @@ Interrupts::Interrupts(std::function<void(int)> on_signal) {
     sigaction(SIGINT, &action, &state.before_sigint);
     sigaction(SIGTERM, &action, &state.before_sigterm);
   }
+  // The thread waits for a signal or for the destructor. It calls the function only if the destructor has not begun.
   thread_ = std::thread([over = over_fd_, on_signal = std::move(on_signal)] {
     std::array<pollfd, 2> wanted{{{interrupt_state.fd, POLLIN, 0}, {over, POLLIN, 0}}};
     while (poll(wanted.data(), wanted.size(), -1) <= 0) {

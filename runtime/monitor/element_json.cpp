@@ -1,3 +1,5 @@
+// Writes elements and keys as JSON for the dashboard. Numbers and texts are written directly, other elements by the
+// library of formats, and encoded keys by following the description of their encoding.
 #include "runtime/monitor/element_json.hpp"
 
 #include <algorithm>
@@ -19,6 +21,7 @@ namespace {
 
 constexpr std::string_view kJsonHexDigits = "0123456789abcdef";
 
+// Cuts long JSON. The cut moves back over continuation bytes (10xxxxxx), so that it splits no UTF-8 character.
 std::string within_json_limit(std::string json) {
   if (json.size() <= kLongestShownJson) return json;
   std::size_t size = kLongestShownJson;
@@ -26,12 +29,14 @@ std::string within_json_limit(std::string json) {
   return json.substr(0, size) + "…";
 }
 
+// Returns the element if it has the type T, and otherwise null.
 template <class T>
 const T* viewed_as(const ElementView& element) {
   if (*element.type != typeid(T)) return nullptr;
   return element.any != nullptr ? std::any_cast<T>(element.any) : static_cast<const T*>(element.address);
 }
 
+// Booleans and finite numbers are written *bare*, without quotes. Everything else becomes a JSON string.
 template <class T>
 void write_json_scalar(const T& value, std::string& out) {
   bool is_bare = std::is_integral_v<T> && !std::is_same_v<T, char>;
@@ -41,6 +46,7 @@ void write_json_scalar(const T& value, std::string& out) {
   });
 }
 
+// Writes the element and returns true if it has one of the types T.
 template <class... T>
 bool write_if_one_of(const ElementView& element, std::string& out) {
   const auto write = [&out](const auto* value) {
@@ -59,16 +65,19 @@ class EncodedJson {
 
   // Writes the next value. Returns false for an unknown type, and at the end of the bytes.
   bool write(std::string& out) {
-    skip("e");
-    if (skip("s") || skip("p")) return write_text(out);
-    if (skip("{")) return write_members("}", out);
-    if (skip("(")) return write_members(")", out);
-    if (skip("?") || skip("*")) return write_optional(out);
+    skip("e");                                               // an enum is written as its number
+    if (skip("s") || skip("p")) return write_text(out);      // a string or a path
+    if (skip("{")) return write_members("}", out);           // a struct
+    if (skip("(")) return write_members(")", out);           // a tuple or a pair
+    if (skip("?") || skip("*")) return write_optional(out);  // an optional or a unique_ptr
+    // A sequence has its length in the bytes. An array has it in the signature, as in "3[i4]".
     if (std::uint64_t count = 0; skip("[")) return read(count) && write_items(count, out);
     if (const std::uint64_t count = take_number(); count > 0) return skip("[") && write_items(count, out);
+    // The next three are a time point, a duration, which is written as its number of ticks, and a date.
     if (skip("t(d(i8,")) return write_time(out);
     if (skip("d(")) return write(out) && skip(",") && take_tick() > 0;
     if (skip("NSt6chrono14year_month_dayE")) return write_date(out);
+    // "b" is a bool. With a number after it, it is a bitset, which is not supported.
     if (skip("b")) return take_number() == 0 && write_number<bool>("", out);
     return write_number<std::int8_t>("i1", out) || write_number<std::int16_t>("i2", out) ||
            write_number<std::int32_t>("i4", out) || write_number<std::int64_t>("i8", out) ||
@@ -129,6 +138,7 @@ class EncodedJson {
     if (!read(size)) return false;
     write_json_string(bytes_.substr(0, size), out);
     is_cut_ = size > bytes_.size();
+    // A text that is cut loses its closing quote, because the caller appends an ellipsis.
     is_cut_ ? out.pop_back() : bytes_.remove_prefix(size);
     return !is_cut_;
   }
@@ -154,6 +164,8 @@ class EncodedJson {
     out += "null";
     return skip_type();
   }
+  // Writes the members of a struct or a tuple as an array. In the signature, ";" or "," follows each member, and `end`
+  // follows the last.
   bool write_members(std::string_view end, std::string& out) {
     for (out += '['; write(out) && (skip(";") || skip(",")); out += ',') {
       if (!skip(end)) continue;
@@ -162,6 +174,7 @@ class EncodedJson {
     }
     return false;
   }
+  // Writes the items of a sequence or an array. The signature has their type only once, so each item reads it again.
   bool write_items(std::uint64_t count, std::string& out) {
     const std::string_view item = type_;
     out += '[';
@@ -174,7 +187,7 @@ class EncodedJson {
 
   std::string_view type_;  // the rest of the signature
   std::string_view bytes_;
-  bool is_skipping_ = false;
+  bool is_skipping_ = false;  // skip_type() is running, so read() consumes no bytes
   bool is_cut_ = false;
 };
 
@@ -203,6 +216,7 @@ std::string json_of_encoded(std::string_view signature, std::string_view bytes) 
   EncodedJson json(signature, bytes);
   if (json.write(out) && json.is_complete()) return within_json_limit(std::move(out));
   if (json.is_cut()) return within_json_limit(out + "…");
+  // The signature is unknown or does not fit the bytes, so they are shown in hexadecimal.
   out = "0x";
   for (const char each : bytes) {
     const auto byte = static_cast<unsigned char>(each);
@@ -223,6 +237,7 @@ void write_json_string(std::string_view text, std::string& out) {
     if (static_cast<unsigned char>(c) >= 0x20 && c != '"' && c != '\\') {
       out += c;
     } else if (const std::size_t at = std::string_view("\"\\\n\r\t").find(c); at != std::string_view::npos) {
+      // These five characters have short escapes, whose letters are in the same order here.
       out.append({'\\', "\"\\nrt"[at]});
     } else {
       out.append("\\u00").append({"01"[c / 16], "0123456789abcdef"[c % 16]});

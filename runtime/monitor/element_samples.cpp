@@ -1,3 +1,4 @@
+// Records the last few elements and the most frequent keys of each node, and writes them as JSON for the dashboard.
 #include "runtime/monitor/element_samples.hpp"
 
 #include <algorithm>
@@ -15,6 +16,8 @@ namespace {
 // The element that a node is handling on this thread. failed() needs it, because only some error policies keep the
 // element themselves. It is valid only during ElementSamples::push().
 struct HandledElement {
+  // Whether an error of this node and delivery is about this element. One delivery may carry several elements in turn,
+  // so the origin and the time must match too.
   bool belongs_to(const NodeBase& other, const Delivery& now) const {
     return node == &other && delivery == &now && origin == now.origin() && time == now.event_time();
   }
@@ -28,7 +31,8 @@ struct HandledElement {
 };
 constinit thread_local HandledElement* handled_element = nullptr;
 
-// Between scatter() and gather(), elements are handles of the library, or containers of those.
+// Between scatter() and gather(), elements are handles of the library, or containers of those, which have no data to
+// show. The text is the mangled name of the namespace penstock::detail.
 bool is_handle_type(const std::type_info& type) { return std::strstr(type.name(), "N8penstock6detail") != nullptr; }
 
 // Returns false for sinks and scatter(), which show their input instead.
@@ -104,6 +108,8 @@ void ElementSamples::count_encoded_key(std::string_view key, std::string (*signa
 
 std::string ElementSamples::report(NodeBase& node) {
   if (is_stuck()) return "";
+  // A sample shows its origin, such as a file and a line, only if that can be trusted. Failed and late samples are
+  // inputs of the node. Good ones are usually outputs, so the node must also keep the origins.
   const bool of_input = gets_true_origins(node);
   const bool of_good = of_input && (keeps_origins(node) || !shows_its_output(node));
   const MutexLock lock(mutex_);
@@ -152,7 +158,8 @@ void ElementSamples::is_late(const std::type_info& type, const void* element, co
   add(Category::kLate, {&type, element}, delivery.origin());
 }
 
-// Keys that have neither an encoding nor a description would all look alike.
+// Counts a key by its encoding, or else by its JSON. A key that has neither is not counted: its JSON is only the name
+// of a type, such as "<Order>", so all such keys would look alike.
 void ElementSamples::count_key(const void* key, const StoredType& type, std::uint64_t elements) noexcept try {
   std::string bytes;
   if (type.write != nullptr) {
@@ -166,8 +173,8 @@ void ElementSamples::count_key(const void* key, const StoredType& type, std::uin
   return;
 }
 
-// The node gets a const element, so that it is still whole if it fails. A type that can only be moved has no
-// description.
+// Passes an element to the node, counts its key, and samples it if the node shows its input. The node may not move from
+// the element, so that failed() can still show it. A type that can only be moved has no description anyway.
 void ElementSamples::push(Upstreams& inlet, void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) {
   if (is_handle_type(*calls.type)) return calls.push(inlet, value, may_move, delivery);
   NodeBase& node = inlet.node();

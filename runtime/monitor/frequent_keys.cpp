@@ -1,3 +1,4 @@
+// Counts the most frequent keys of a stream in limited memory, by dropping the rarer half when there are too many.
 #include "runtime/monitor/frequent_keys.hpp"
 
 #include <algorithm>

@@ -1,3 +1,4 @@
+// Decides which helper nodes the dashboard draws as a part of a neighbour, so that the picture matches the program.
 #include "runtime/monitor/inner_nodes.hpp"
 
 #include <cstddef>
@@ -36,6 +37,7 @@ void assign_inner_nodes(const std::vector<NodeBase*>& nodes, GraphReport& report
     NodeReport& node = report.nodes[i];
     if (node.part_of == 0) continue;
     NodeReport* whole = &node;
+    // `left` ends the search if the parts refer to each other in a circle.
     for (std::size_t left = nodes.size(); whole->part_of != 0 && left > 0; --left) whole = by_id.at(whole->part_of);
     node.part_of = whole->id;
     // The program has a handle only to the last part, so that part has the name and the location for the whole.

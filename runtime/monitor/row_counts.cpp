@@ -1,3 +1,5 @@
+// Works out from the counters of each node how many rows were read, filtered, aggregated, written or are still waiting.
+// The dashboard shows these numbers.
 #include "runtime/monitor/row_counts.hpp"
 
 #include <algorithm>
@@ -34,12 +36,15 @@ void move_counts_to_filters(const std::vector<NodeBase*>& nodes, GraphReport& re
   for (const EdgeReport& edge : report.edges) {
     if (!edge.errors) steps.at(edge.from).next.push_back(&steps.at(edge.to));
   }
-  // Between scatter() and gather(), each node is newer than its input.
+  // This pass marks the filters on workers, and the nodes there that follow them. It goes downstream, because the nodes
+  // are in the order of their creation, and each node between scatter() and gather() is newer than its input.
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     Step& step = steps.at(report.nodes[i].id);
     step.follows_filter = step.node->on_workers && (step.follows_filter || nodes[i]->facts().filters);
     for (Step* const next : step.next) next->follows_filter = step.follows_filter && next->node->on_workers;
   }
+  // This pass goes upstream. The smallest count among a node's branches is the part that all of them have seen, so that
+  // part moves from the branches to the node.
   for (std::size_t i = nodes.size(); i-- > 0;) {
     Step& step = steps.at(report.nodes[i].id);
     if (step.node->takes_results) step.rows = step.node->rows.filtered;
@@ -71,6 +76,7 @@ RowCounts rows_of_run(NodeBase& node, const NodeReport& report, bool is_aside) {
   const auto dropped = static_cast<std::int64_t>(report.figures.dropped);
   rows.filtered = report.rows.filtered + dropped;
   if (is_source(node)) {
+    // Rows that came to the source from other nodes were not read by it. Rows that it could not parse were.
     rows.read = emitted - taken + rows.failed;
   } else if (facts.role == Role::kWindow) {
     rows.aggregated = accepted - dropped;
@@ -112,6 +118,8 @@ void count_rows(const std::vector<NodeBase*>& nodes, GraphReport& report) {
   }
   move_counts_to_filters(nodes, report);
   report.rows_of_removed_nodes = earlier.of_removed_nodes;
+  // The counts are incomplete if those of earlier runs are, if the report leaves nodes out, or if a source had emitted
+  // elements before it was watched.
   const auto began_late = [](const NodeBase* node) { return node->meter() != nullptr && node->meter()->began_late(); };
   report.has_partial_rows = earlier.is_partial || report.left_out > 0 || std::ranges::any_of(nodes, began_late);
 }

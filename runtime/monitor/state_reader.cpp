@@ -22,6 +22,7 @@ StateReading::StateReading(const NodeHandle& handle) : node_(handle.pin()), acce
                         "' cannot be read, because its source has failed or was closed before its end");
     is_loaded_ = state == TableLoad::State::kLoaded;
   }
+  // A node has no lock until its first reader creates one here.
   access_.share();
   access_.lock();
 }

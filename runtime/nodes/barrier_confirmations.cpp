@@ -1,3 +1,5 @@
+// Holds each barrier in a sink until the destination has confirmed all elements before it, so that no snapshot counts
+// an element as done that may still be lost.
 #include "penstock/detail/nodes/barrier_confirmations.hpp"
 
 #include <deque>
@@ -22,6 +24,7 @@ BarrierConfirmations::BarrierConfirmations() = default;
 BarrierConfirmations::~BarrierConfirmations() = default;
 
 void BarrierConfirmations::left(NodeBase& sink, std::uint64_t barriers_before) {
+  // No barrier has come after this element, so none waits for it. Otherwise the first barrier after it counts it.
   if (barriers_before == barriers_) return static_cast<void>(--after_last_);
   --waiting_->barriers[barriers_before - passed_].unconfirmed;
   pass_confirmed(sink);
@@ -38,6 +41,7 @@ void BarrierConfirmations::after_barrier(absl::AnyInvocable<void()> action) {
   waiting_->actions.push_back(std::move(action));
 }
 
+// Passes on the oldest barriers that wait for no element any more, and posts the actions of after_barrier().
 void BarrierConfirmations::pass_confirmed(NodeBase& sink) {
   while (!waiting_->barriers.empty() && waiting_->barriers.front().unconfirmed == 0) {
     const Mark barrier = waiting_->barriers.front().mark;

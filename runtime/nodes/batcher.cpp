@@ -1,3 +1,4 @@
+// Decides when map_batches() calls its function, and splits a batch that fails until only the bad elements fail.
 #include "penstock/detail/nodes/batcher.hpp"
 
 #include <string>
@@ -26,6 +27,8 @@ void Batcher::entered(Delivery& delivery) {
       send_due();
     }));
   }
+  // No emit() waits for a batch that the timer has closed. So new elements wait while it is delivered, which keeps
+  // back-pressure.
   due_batches_.wait_while_busy(delivery);
 }
 
@@ -35,6 +38,7 @@ void Batcher::pass_mark(Mark mark, Delivery& delivery) {
 }
 
 void Batcher::send_due() {
+  // If a node downstream holds the delivery of the batch, `again` calls this function after its release.
   const Method again{&node_, [](NodeBase& node) { dynamic_cast<Batcher&>(node).send_due(); }};
   const Flight flight(node_.graph());
   while (is_due_ && !due_batches_.busy()) {
@@ -47,6 +51,7 @@ void Batcher::close_batch(Delivery& delivery) {
   node_.loop()->cancel(timer_);
   is_due_ = false;
   parts_.push_back({std::exchange(open_, 0)});
+  // An earlier part waits for its retry, so this batch and its emit() wait behind it.
   if (!paused_.empty()) return paused_.push_back(delivery.hold());
   work(delivery);
 }
@@ -63,6 +68,9 @@ void Batcher::work(Delivery& delivery) {
     } catch (...) {
       error = std::current_exception();
     }
+    // There are four cases. After a success, the results are emitted. A failed part of several elements is halved,
+    // unless the error is an outage. Otherwise the error policy may ask for a retry. If it does not, the part's
+    // elements fail.
     if (!error) {
       for (std::size_t i = 0; i < part.elements; ++i) {
         {
@@ -88,6 +96,8 @@ void Batcher::work(Delivery& delivery) {
   is_working_ = false;
 }
 
+// Gives the oldest element to the error policy. An error that remains goes to the emit() of `waiting`, or to the graph
+// if that is null.
 void Batcher::fail_oldest(const std::exception_ptr& error, Delivery* waiting) {
   Stamp stamp = std::move(stamps_.front());
   stamps_.pop_front();
@@ -105,6 +115,7 @@ void Batcher::pause(Duration time, Delivery& delivery) {
   node_.after_pause(time, [this] { resume(); });
 }
 
+// Continues after the pause before a retry. The waiting emits return at the end, unless another pause has begun.
 void Batcher::resume() {
   const Flight flight(node_.graph());
   std::vector<Delivery> waited = std::exchange(paused_, {});

@@ -1,3 +1,5 @@
+// Lets workers encode the rows of a file sink. It has the step that gives their bytes to the sink, and the encoder for
+// sinks that write one line for each element.
 #include "penstock/detail/nodes/encoding_sink.hpp"
 
 #include <utility>
@@ -25,6 +27,7 @@ class SinkStep final : public BlockStep {
                Delivery& delivery) const override {
     count_work_of_worker(section.elements);
     // With a state in PostgreSQL, a sink may write only while this copy of the program is in charge.
+    // element_enters() returns false if another copy has taken over.
     NodeSnapshotter* const snapshotter = node.snapshotter();
     if (snapshotter == nullptr || snapshotter->element_enters(*node.inlets().front(), from, nullptr, delivery))
       guarded(node, delivery, [&] { sink_.write_encoded(section.content, delivery); });
@@ -47,6 +50,7 @@ std::unique_ptr<BlockStep> EncodingSink::make_step(PlanContext& context) {
 void SinkEncoder::describe(Make make, std::string& out) { encode_code(reinterpret_cast<const void*>(make), out); }
 
 void describe_lines(AppendText append, const std::string& end_of_line, std::string& out) {
+  // A worker calls `make`, which reads the two values that are encoded after it below.
   const auto make = [](Decoder& in) {
     const auto sent = decode_code_as<AppendText>(in);
     std::string end;

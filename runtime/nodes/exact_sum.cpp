@@ -1,3 +1,5 @@
+// The slow paths of ExactSum, for sums that two floating-point numbers cannot hold exactly. The remainder then goes
+// into a WideNumber, which has as many digits as it needs.
 #include "penstock/detail/nodes/exact_sum.hpp"
 
 #include <algorithm>
@@ -18,7 +20,7 @@ class WideNumber {
  public:
   static auto penstock_fields(auto& number) { return std::tie(number.first_, number.digits_); }
 
-  // The value must be finite.
+  // Splits the value into digits, the highest first, and adds each at its position. The value must be finite.
   template <class R>
   void add(R value) {
     if (value == 0) return;
@@ -39,25 +41,31 @@ class WideNumber {
   R rounded(int scale) && {
     const int sign = take_sign();
     if (sign == 0) return 0;
+    // Of the number's `width` bits, the lowest `dropped` do not fit into R. The lowest bit that stays is in the digit
+    // `last`, and has the value `unit` there.
     const int width =
         (size() - 1) * kBits + static_cast<int>(std::bit_width(static_cast<std::uint64_t>(digits_.back())));
     const int dropped = std::max(0, width - std::numeric_limits<R>::digits);
     const int last = dropped / kBits;
     const std::int64_t unit = std::int64_t{1} << (dropped % kBits);
+    // This loop collects the bits that stay. `& -unit` clears those below `unit`.
     R kept = 0;
     for (int i = size() - 1; i >= last; --i)
       kept = kept * static_cast<R>(kBase) + static_cast<R>(i == last ? digits_[i] & -unit : digits_[i]);
+    // Round up if the dropped bits are more than half a unit, or exactly half while the kept number is odd.
     if (dropped > 0 && has_bit(dropped - 1) && (has_bit(dropped) || has_bit_below(dropped - 1)))
       kept += static_cast<R>(unit);
     return std::ldexp(sign * kept, (first_ + last) * kBits + scale);
   }
 
+  // Whether a decoded number is within the limits that the other functions assume.
   bool is_valid() const {
     return first_ > -kMostDigits && first_ < kMostDigits && std::ssize(digits_) < kMostDigits &&
            std::ranges::all_of(digits_, [](std::int64_t digit) { return digit > -kBase && digit < kBase; });
   }
 
  private:
+  // A digit has kBits bits. Their number is a power of two, so a shift finds the digit of an exponent.
   static constexpr int kLogBits = 5;
   static constexpr int kBits = 1 << kLogBits;
   static constexpr std::int64_t kBase = std::int64_t{1} << kBits;
@@ -70,6 +78,7 @@ class WideNumber {
            std::any_of(digits_.begin(), digits_.begin() + bit / kBits, [](std::int64_t digit) { return digit != 0; });
   }
 
+  // Adds carry * kBase^position, and adds digits at either end as needed.
   void add_at(int position, std::int64_t carry) {
     if (digits_.empty()) first_ = position;
     if (position < first_) {
@@ -126,6 +135,8 @@ void ExactSum<R>::add_slowly(R value) {
   const R sum = sum_ + value;
   const R error = error_of(sum_, value, sum);
   const R lost = lost_ + error;
+  // `high` and `low` are the new sum_ and lost_, and `remainder` is the part that fits into neither. If a step
+  // overflows, the whole value goes into the wide number instead.
   const R high = sum + lost;
   const R low = error_of(sum, lost, high);
   const R remainder = error_of(lost_, error, lost);
@@ -155,6 +166,7 @@ R ExactSum<R>::divide_slowly(R count) const {
     all.add(lost_);
     return std::move(all).rounded<R>(scale);
   };
+  // A sum may overflow although its mean does not. Then it is scaled down by 2^64 for the division, and up again.
   constexpr int kBitsOfCount = 64;
   const R sum = scaled(0);
   return std::isfinite(sum) ? sum / count : std::ldexp(scaled(-kBitsOfCount) / count, kBitsOfCount);
@@ -163,6 +175,7 @@ R ExactSum<R>::divide_slowly(R count) const {
 template <class R>
 void ExactSum<R>::encode(std::string& out) const {
   if (rest_ == nullptr) return penstock::encode(std::pair(sum_, lost_), out);
+  // `whole` is temporary, so the encoder must copy large arrays instead of noting their addresses.
   const LargeRuns::Noting none;
   std::string whole;
   penstock::encode(std::pair(sum_, lost_), whole);

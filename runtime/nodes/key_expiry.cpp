@@ -1,3 +1,4 @@
+// Keeps the clock and the timer by which keyed_process() forgets idle keys, and has two errors of that node.
 #include "penstock/detail/nodes/key_expiry.hpp"
 
 #include <algorithm>
@@ -16,6 +17,7 @@ KeyExpiry::KeyExpiry(Method expire, const KeyedProcessOptions& options) : expire
 
 void KeyExpiry::saves(SavedState& saved) {
   EventNanos time = now().count();
+  // The running time is saved in the form of a watermark. The check below refuses a value that could overflow.
   saved.watermark(time);
   if (!saved.is_loading()) return;
   saved.require(time < kEndOfTime / 2);

@@ -1,3 +1,5 @@
+// Chooses the row that counts for a key of look_up() if the key has several, and keeps the others in case a source
+// deletes the chosen one.
 #include "penstock/detail/nodes/row_choice.hpp"
 
 #include <algorithm>
@@ -20,7 +22,8 @@ struct RowChoice::Candidates {
 
   void add(const void* row, RowOrigin origin, bool is_tombstone, const ElementCalls& calls) {
     One copy{{calls.keep(const_cast<void*>(row), false), calls.free}, origin, is_tombstone};
-    // A row comes again only after an incomplete result, so a key with many rows is rarely searched.
+    // An earlier copy of the same row is replaced. A source numbers its rows in ascending order, so a new highest
+    // origin needs no search. That keeps a key with many rows fast.
     if (!all.empty() && (origin <= newest || !have_one_source(origin, newest)))
       std::erase_if(all, [origin](const One& each) { return each.origin == origin; });
     newest = std::max(newest, origin);
@@ -29,7 +32,7 @@ struct RowChoice::Candidates {
 
   // The last candidate is the chosen one, and only the first one can be plain.
   std::vector<One> all;
-  RowOrigin newest = kPlainRow;
+  RowOrigin newest = kPlainRow;  // This is the highest origin that was added.
   // This is set if one source has several of the candidates, so that their order in its result has decided. A *result*
   // is one complete reading of the source's table.
   bool is_ordered = false;
@@ -42,6 +45,8 @@ RowChoice::~RowChoice() = default;
 const void* RowChoice::add(const void* present, const void* row, RowOrigin origin, bool is_tombstone,
                            const ElementCalls& calls) {
   if (!candidates_) {
+    // The new row simply replaces the same row, or one from a snapshot that its source may be sending again. Otherwise
+    // the key now has two candidates.
     if (origin == origin_ || origin_ == kEarlierRefreshedRow || origin_ == kEarlierUnknownRow) {
       origin_ = origin;
       is_tombstone_ = is_tombstone;
@@ -87,6 +92,8 @@ void RowChoice::shrink() {
   if (candidates_->all.size() == 1) candidates_.reset();
 }
 
+// Writes up to three flags: whether the row is refreshed, and if so, whether it is a tombstone and whether a plain
+// candidate follows. A row of unknown origin gets no flag.
 const void* RowChoice::save(SavedState& saved) const {
   if (origin_ == kEarlierUnknownRow || !saved.flag(!is_plain_row(origin_))) return nullptr;
   saved.flag(is_tombstone_);
@@ -97,6 +104,7 @@ const void* RowChoice::save(SavedState& saved) const {
 
 bool RowChoice::load(SavedState& saved) {
   if (!saved.has_more()) return false;
+  // While loading, flag() ignores its argument and returns the saved value.
   origin_ = saved.flag(false) ? kEarlierRefreshedRow : kEarlierPlainRow;
   if (origin_ == kEarlierPlainRow) return false;
   is_tombstone_ = saved.flag(false);

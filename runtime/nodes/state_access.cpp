@@ -18,6 +18,7 @@
 namespace penstock::detail {
 namespace {
 
+// Counts the locks of nodes' states that this thread has. Only a thread that has one can be part of a deadlock.
 thread_local int held_state_locks = 0;
 
 // Makes the earlier stores of all threads visible. Without the system call, it waits far longer than a processor delays
@@ -65,8 +66,8 @@ struct StateAccess::Lock {
   std::mutex next;
   std::mutex table;
   std::atomic<const void*> owner{nullptr};
-  int depth = 0;
-  std::once_flag fence;
+  int depth = 0;         // It counts how often the owner has taken the lock.
+  std::once_flag fence;  // share() forces the fence only once.
 };
 
 StateAccess::~StateAccess() { delete lock_.load(); }
@@ -80,6 +81,7 @@ void StateAccess::share() {
 }
 
 void StateAccess::lock() {
+  // A change that began before the lock existed does not hold it, so the reader first waits for the end of that change.
   poll_for_states([this] {
     const void* const thread = unlocked_.load(std::memory_order_acquire);
     return thread == nullptr || thread == this_thread();
@@ -88,6 +90,7 @@ void StateAccess::lock() {
 }
 
 void StateAccess::lock_for_change(const void* outer) {
+  // Change has announced a change without the lock. That is taken back first, or a reader would wait for this thread.
   unlocked_.store(outer, std::memory_order_release);
   lock_.load()->take(false);
 }

@@ -1,3 +1,5 @@
+// Watches the sources of the table of a look_up(). It decides when the table is complete, so that elements may be
+// looked up, and when deleted rows leave it. It also warns if the table may be out of date.
 #include "penstock/detail/nodes/table_load.hpp"
 
 #include <algorithm>
@@ -55,8 +57,11 @@ RowOrigin TableLoad::origin_of(const Delivery& delivery) {
         });
     if (may_be_restoring_) return kEarlierUnknownRow;
   }
+  // A refreshing source puts the origin of each row into the partition of its stamp.
   const RowOrigin origin = delivery.partition();
   if (origin == kRestoredRow) return kEarlierUnknownRow;  // A queue has delayed it.
+  // The origin is kept only if a sweep may delete the row. For that, its source must publish which rows it has, and no
+  // node in between may combine rows. Sweeps never delete a row with kPlainRow.
   if (!is_refreshed_row(origin) || keeps_missing_rows_) return kPlainRow;
   for (const TableSource& source : sources().all) {
     const auto version = source.throttle && source.obstacle.empty() ? source.throttle->table() : nullptr;
@@ -83,6 +88,8 @@ TableLoad::State TableLoad::state_for_reader() {
   if (const State state = state_; state != State::kLoading) return state;
   if (Loop* const loop = join_.loop(); loop != nullptr && !has_reader_.exchange(true))
     loop->post(join_.while_alive([this] { on_sources_changed(); }));
+  // Until then, the table counts as loading if it has a real source. Only a Stream that gets its rows from emit() has
+  // no throttle.
   const auto has_pace = [](const TableSource& source) { return source.throttle != nullptr; };
   return waits_ && std::ranges::any_of(sources_of_table(*inputs_[1]), has_pace) ? State::kLoading : State::kLoaded;
 }
@@ -91,6 +98,7 @@ TableLoad::State TableLoad::state_for_reader() {
 // elements.
 TableLoad::State TableLoad::find_state() {
   if (!waits_ || share_a_source()) return State::kLoaded;
+  // Side 1 is the table. It is broken if a source has failed, or was closed before the table was loaded.
   bool has_sources = false;
   for (const Source& source : sources_of(1)) {
     if (!source.throttle) continue;
@@ -103,6 +111,8 @@ TableLoad::State TableLoad::find_state() {
     if (std::exchange(was_loaded_, false)) is_outdated_ = true;
     return State::kBroken;
   }
+  // `applied` is the last sweep whose rows have arrived here, so it tells whether all of the first rows are in the
+  // table.
   const bool is_complete = was_loaded_ || !has_sources || inputs_[1]->is_over() || sources().applied.has_caught_up();
   return is_complete ? State::kLoaded : State::kLoading;
 }
@@ -110,16 +120,20 @@ TableLoad::State TableLoad::find_state() {
 // Notes in a sweep how far the sources are now. Their rows may still be in a queue or on a worker, so the sweep is
 // applied only after a probe has followed those rows to the node.
 void TableLoad::follow_sources() {
+  // No probe is needed without a loop, or after the end of the table's stream. Otherwise one probe runs at a time.
   const bool have_arrived = own_loop() == nullptr || inputs_[1]->is_over();
   if (probe_ != Probing::kIdle && !have_arrived) return;
   TableSweep now(sources().all);
   const bool ends_wait = now.has_caught_up() && waits_ && !was_loaded_ && !share_a_source();
+  // A sweep matters only if it is new, and either ends the wait of the elements or may delete rows.
   if (now == sources().applied || (!ends_wait && !now.may_drop_rows())) return;
   if (have_arrived) return apply(now);
   Probe probe = probe_to(*inputs_[1]);
   probe.then = [this, sweep = std::move(now)] {
     const auto arrive = [this, sweep](Delivery& /*delivery*/) {
       apply(sweep);
+      // If the probe has ended within send_probe(), look() is still running and sees the sweep. Otherwise the node must
+      // look again.
       if (std::exchange(probe_, Probing::kIdle) == Probing::kSent) on_sources_changed();
     };
     // The last rows may still wait behind earlier elements that are on workers.
@@ -180,6 +194,8 @@ void TableLoad::log_stopped_source() {
   }
 }
 
+// Warns if a source has failed, or if deleted rows cannot leave the table. It also notes since when a source is
+// stopped, for log_stopped_source().
 void TableLoad::log_stale_rows() {
   if (stopped_source() == nullptr) {
     stopped_since_.reset();
@@ -223,6 +239,7 @@ void TableLoad::admit_element(std::size_t waiting) {
   }
   set_elements_wait(true);
   note_unwritten(join_, waiting + 1);
+  // JoinPause counts the waiting element on side 0, and pauses the sources of the elements if there are many.
   count(0);
   if (Loop* const loop = log_timer_ ? nullptr : own_loop())
     log_timer_ =
@@ -239,6 +256,7 @@ void TableLoad::set_elements_wait(bool do_wait) {
   if (join_.snapshotter() != nullptr) join_.snapshotter()->set_awaits_input(do_wait);
 }
 
+// Warns if elements have waited long for a source of the table that is not running.
 void TableLoad::log_idle_source() {
   for (const Source& source : sources_of(1)) {
     if (!source.throttle || source.throttle->has_caught_up() || source.throttle->run() == SourceThrottle::Run::kRunning)

@@ -25,6 +25,8 @@ std::optional<std::size_t> TableSweep::position_of(RowOrigin origin) const {
     }
     return 0;
   }
+  // A row from a snapshot is gone if its source would have sent it again by now, which would have changed its origin.
+  // That holds for a refreshed row, and for any row from a snapshot if all sources refresh.
   const bool would_come_again = origin == kEarlierRefreshedRow || (origin != kPlainRow && !has_plain_source_);
   if (would_come_again && has_caught_up_ && has_all_refreshes_) return std::nullopt;
   return 0;

@@ -1,3 +1,5 @@
+// Runs a sink that commits its output after snapshots. It begins snapshots, makes the sink's blocking calls on a
+// thread, pauses during outages, and stops the sources after an error. CommitPhase decides when each of these is due.
 #include "runtime/outbox/commit_driver.hpp"
 
 #include <utility>
@@ -32,10 +34,12 @@ void CommitDriver::step() {
   const Uncommitted output = sink_.uncommitted();
   if (const Verdict verdict = phase_.decide(output, moment()); verdict == Verdict::kTakeSnapshot) {
     SnapshotCoordinator& graph = node_.snapshotter()->coordinator();
+    // After the snapshot at the end of the input, only begin_further_snapshot() begins another one.
     phase_.has_seen_last() ? graph.begin_further_snapshot() : graph.begin_snapshot();
   } else if (verdict != Verdict::kGoOn) {
     return sink_.give_up(verdict);
   }
+  // While work is left, the timer causes further steps, because pauses and time limits end without any event.
   if (!phase_.is_halted() && (output.exists || output.needs_ticks || phase_.is_busy())) tick_later();
   sink_.settle();
 }
@@ -106,7 +110,9 @@ void CommitDriver::note_failure(const std::exception_ptr& error) {
 
 void CommitDriver::halt(const std::exception_ptr& error) {
   phase_.on_halt();
+  // The sources stop below. The snapshots must not take that for the end of the input.
   if (node_.snapshotter() != nullptr) node_.snapshotter()->coordinator().set_cut_short(true);
+  // The dashboard shows the error, but must not count a row as failed for it.
   if (error) note_rowless_error(node_);
   if (error && node_.meter() != nullptr) node_.meter()->failed(error);
   if (error) node_.graph()->report(error);

@@ -42,6 +42,7 @@ class CommittingSink {
 // the node's loop.
 class CommitDriver {
  public:
+  // The time between two steps while the sink has work left.
   static constexpr Duration kTick = std::chrono::milliseconds{50};
 
   // `topic` begins the notices of outages.
@@ -85,7 +86,7 @@ class CommitDriver {
   void note_exit() { phase_.on_exit(now()); }
   void note_progress() { phase_.on_progress(now()); }
 
-  // Reports the error unless it is null, and stops the sources.
+  // Reports the error unless it is null, stops the sources, and tells the snapshots that the input was cut short.
   void halt(const std::exception_ptr& error);
   // Ends a halt, and starts the sources that it has stopped.
   void restart();
@@ -102,7 +103,7 @@ class CommitDriver {
   Backoff backoff_;
   CommitPhase phase_;
   std::exception_ptr cause_;
-  StoppedSources stopped_;
+  StoppedSources stopped_;  // the sources that halt() has stopped, for restart()
   bool is_step_posted_ = false;
   bool is_ticking_ = false;
   std::optional<BlockingThreads> thread_{std::in_place};

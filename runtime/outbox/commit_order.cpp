@@ -1,3 +1,5 @@
+// Decides how long the rows that a database has refused for a missing foreign key wait for the other sinks, which may
+// still write the rows that they refer to.
 #include "runtime/outbox/commit_order.hpp"
 
 #include <algorithm>
@@ -8,6 +10,7 @@
 namespace penstock::detail {
 namespace {
 
+// Whether the outbox can make progress by itself: its first batch needs no snapshot, and has no postponed rows.
 bool is_outbox_writing(const PeerOutbox* outbox) {
   return !outbox->batches().empty() && outbox->may_send() && outbox->commit_order().postponed().empty();
 }
@@ -61,6 +64,8 @@ void CommitOrder::postpone(std::vector<std::size_t> rows) {
   rows.erase(std::unique(rows.begin(), rows.end()), rows.end());
   turn_.postponed = std::move(rows);
   if (turn_.patience != Shipment::Patience::kFirstAttempt) return;
+  // After the first attempt, the rows wait for the batches that exist now. Those are closed, so that later rows cannot
+  // prolong the wait.
   turn_.horizon = clock_;
   for (PeerOutbox* other : others()) {
     other->close_batch();
@@ -93,14 +98,20 @@ CommitOrder::Step CommitOrder::next_step() {
   // Only with persist() does the next run have the rows of a halted outbox, so only then does this one halt too.
   if (node_.snapshotter() != nullptr && std::ranges::any_of(others(), &PeerOutbox::is_halted)) return Step::kHalt;
   const std::vector<PeerOutbox*> ahead = awaited();
+  // If nothing is left to wait for, the last attempt follows. With kNone, a row that the database still refuses fails.
   if (ahead.empty()) return send_with(Shipment::Patience::kNone);
   if (std::ranges::any_of(ahead, is_outbox_writing)) return Step::kWait;
+  // The awaited rows have changed since the last attempt, or there was no complete one, so another attempt may work.
   if (turn_.rows_left != awaited_rows()) return send_with(Shipment::Patience::kFurtherAttempt);
+  // An awaited outbox cannot write before it has had a snapshot.
   if (const auto unsaved = std::ranges::find_if_not(ahead, &PeerOutbox::may_send); unsaved != ahead.end()) {
     (*unsaved)->ask_for_snapshot();
     return Step::kWait;
   }
+  // Now the outboxes wait for each other. This one commits its rows that are not postponed, which may help the others.
   if (!is_stuck()) return Step::kDivide;
+  // This outbox can commit nothing. It waits for one that can, or whose next batch is older. Otherwise it stops
+  // waiting.
   const auto goes_first = [&](const PeerOutbox* other) {
     return !other->commit_order().is_stuck() || start_of_next_batch(*other) < start_of_next_batch(own_);
   };

@@ -1,3 +1,4 @@
+// Decides when a sink that commits after snapshots asks for a snapshot, calls its destination again, or gives up.
 #include "runtime/outbox/commit_phase.hpp"
 
 #include <utility>
@@ -5,9 +6,13 @@
 namespace penstock::detail {
 namespace {
 
+// After a snapshot has failed, the sink waits this long before it asks for the next one.
 constexpr std::chrono::milliseconds kAfterDropped{250};
+// A program that is ending gives up after this many failed snapshots in a row.
 constexpr unsigned kMostDropped = 8;
+// The time between two snapshots while output is awaited and the sink is still preparing more.
 constexpr std::chrono::seconds kBetweenLastSnapshots{1};
+// During an outage, the user is told at most this often.
 constexpr std::chrono::minutes kBetweenNotices{1};
 
 }  // namespace
@@ -16,6 +21,7 @@ CommitPhase::Verdict CommitPhase::decide(const Uncommitted& output, const Moment
   if (state_ == State::kHalted) return Verdict::kGoOn;
   if (state_ == State::kFailing) return Verdict::kFailed;
   if (state_ == State::kFailingAtSignal) return Verdict::kSignalInOutage;
+  // The time limits apply only after a signal. Until then, each decision resets them.
   if (!at.is_interrupted) {
     exit_deadline_.reset();
     if (is_busy()) patient_since_ = at.now;
@@ -31,6 +37,7 @@ CommitPhase::Verdict CommitPhase::decide(const Uncommitted& output, const Moment
 }
 
 bool CommitPhase::wants_snapshot(const Uncommitted& output, const Moment& at) const {
+  // The sink asks for no snapshot while the previous one is unfinished, or soon after one has failed.
   if (!at.is_persisted || is_forbidden(at) || awaits_barrier_ || over_ < saves_ || at.now < next_snapshot_)
     return false;
   if (output.is_urgent) return true;
@@ -75,6 +82,7 @@ bool CommitPhase::on_outage(bool has_output, const Moment& at) {
 bool CommitPhase::on_success() {
   if (has_failed()) return false;
   state_ = State::kWorking;
+  // The user is told of the recovery only after a notice of the outage, which has set `next_notice_`.
   return std::exchange(next_notice_, Time::min()) != Time::min();
 }
 

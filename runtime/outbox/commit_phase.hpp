@@ -2,8 +2,14 @@
 // again, and when it gives up.
 //
 //   kWorking <--> kOutage
-//       |            |  a further failure after a signal, or any other error
-//       +------> kFailing --> kHalted --(a source starts)--> kWorking
+//       |            |
+//       +-----+------+
+//             +--(an error that is no outage)------------------> kFailing ---------+
+//             +--(an outage after a signal, with output left)--> kFailingAtSignal -+--> kHalted
+//
+// In the two failing states, the error is known, and the next decide() tells the sink to give up. In kHalted, the sink
+// has done so and has stopped the sources. It returns to kWorking when a source starts. A sink may also halt directly,
+// for example when snapshots fail.
 //
 // The code has no clock, thread or node, so tests can drive it directly. CommitDriver (commit_driver.hpp) carries its
 // decisions out.
@@ -21,12 +27,12 @@ namespace penstock::detail {
 
 // Describes the output that a sink has not committed.
 struct Uncommitted {
-  bool exists = false;
-  bool is_blocked = false;   // nothing more happens without a snapshot
-  bool is_unsaved = false;   // a snapshot would help
+  bool exists = false;       // the sink has such output
+  bool is_blocked = false;   // the sink can do nothing more until a snapshot is durable
+  bool is_unsaved = false;   // some output is in no durable snapshot; that causes one only with `is_awaited`
   bool is_awaited = false;   // drain(), a mark or the end waits for the output
   bool is_growing = false;   // the sink is preparing more output
-  bool is_urgent = false;    // the output needs a snapshot, even if nothing waits
+  bool is_urgent = false;    // a snapshot is due even if nothing waits, for example because the sink is full
   bool may_be_left = false;  // the output may be left to the next run, if the program ends
   bool needs_ticks = false;  // the driver's timer must run, even if no output exists
 };
@@ -88,6 +94,7 @@ class CommitPhase {
   // on_outage() and on_success() return whether the user should be told.
   bool on_outage(bool has_output, const Moment& at);
   bool on_success();
+  // Notes an error that is no outage. The next decide() makes the sink give up.
   void on_failure();
 
   // Whether a call is running.
@@ -98,6 +105,7 @@ class CommitPhase {
   // Whether the running call has used up its time after a signal, and should be cancelled.
   bool is_call_overdue(const Moment& at) const;
   bool is_in_outage() const { return state_ == State::kOutage; }
+  // has_failed() is true from the moment of a fatal error. is_halted() is true only after the sink has acted on it.
   bool has_failed() const { return state_ >= State::kFailing; }
   bool is_halted() const { return state_ == State::kHalted; }
 
@@ -122,11 +130,11 @@ class CommitPhase {
   unsigned dropped_in_a_row_ = 0;
   bool awaits_barrier_ = false;
   bool has_seen_last_ = false;
-  bool is_refused_ = false;
+  bool is_refused_ = false;  // the last snapshot that was tried has failed, and so will all further ones
   Time last_save_;
-  Time next_snapshot_ = Time::min();
-  Time paused_until_ = Time::min();
-  Time next_notice_ = Time::min();
+  Time next_snapshot_ = Time::min();   // the earliest time to ask for a snapshot
+  Time paused_until_ = Time::min();    // the earliest time to call the destination
+  Time next_notice_ = Time::min();     // the earliest time to tell the user of an outage again
   std::optional<Time> patient_since_;  // during a call: its start, or the last decision before the signal
   std::optional<Time> exit_deadline_;
 };

@@ -68,11 +68,11 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   void added(Delivery& delivery) override {
     open_->stamps.push_back(halt_ ? Stamp() : delivery.stamp());
-    if (halt_) return room_.add_loaded(1);
+    if (halt_) return room_.add_loaded(1);  // only a snapshot takes this row, so its emit() does not wait
     room_.add(delivery);
     const std::size_t rows = open_->stamps.size();
-    if (room_.is_full() || rows == half()) driver_.step_soon();
-    if (open_->marker.empty() && rows >= (half() + 1) / 2) open_ = nullptr;
+    if (room_.is_full() || rows == half()) driver_.step_soon();              // the driver may now ask for a snapshot
+    if (open_->marker.empty() && rows >= (half() + 1) / 2) open_ = nullptr;  // closes it at a quarter of max_rows
   }
 
   bool keeps(Mark mark, Delivery& delivery) override {
@@ -94,8 +94,8 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   }
 
   void saves(SavedState& saved, std::size_t slot) override {
-    if (is_merging(saved)) {  // the former shards' rows have arrived, and this shard gets a new id
-      Markers(false).saves(saved);
+    if (is_merging(saved)) {        // the former shards' rows have arrived, and this shard gets a new id
+      Markers(false).saves(saved);  // reads past the markers of a former shard
       warns_of_flush_ = has_saved_flush_ = saved.flag(false) || has_saved_flush_;
       return;
     }
@@ -104,7 +104,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
           has_saved_flush_ || (phase().has_seen_last() && (!options_.avoids_repeats || has_flushed_rows_));
       driver_.note_save(snapshot_of(saved));
       room_.stop_letting_in();
-      if (open_ != nullptr && !open_->marker.empty()) open_ = nullptr;
+      if (open_ != nullptr && !open_->marker.empty()) open_ = nullptr;  // the barrier closes the batch
     }
     markers_.saves(saved);
     offer_reshard_mode(saved, ReshardMode::kMerged);
@@ -112,7 +112,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
       if (!batch.marker.empty()) markers_.delay_reshard_until(saved, batch.marker);
     }
     if (StateSpec* const spec = spec_of(saved)) {
-      spec->checks_lease = true;
+      spec->checks_lease = true;  // the Sender checks before each call that no other copy has taken over
       spec->health_probe = sender_.health_probe();
     }
     if (saved.is_saving() && snapshot_of(saved).is_first()) sender_.join(context_of(saved), markers_.id());
@@ -121,7 +121,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
       saved.text(batch->marker);
       batch->rows->transfer(saved, slot);
     };
-    table_.saves(saved, batches_.size(), transfer, [&] {
+    table_.saves(saved, batches_.size(), transfer, [&] {  // saves the batches; the lambda loads one
       OutboxBatch& batch = batches_.emplace_back(make_rows_());
       batch.saved.emplace(table_, &batch);
       transfer(&batch);
@@ -172,7 +172,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
           std::make_exception_ptr(Error("'" + node_.name() + "' writes exactly once, so its graph needs persist()")));
     drop_arrived();
     for (const OutboxBatch& batch : batches_) {
-      if (!batch.is_continued) backlog_.entered(node_.graph());
+      if (!batch.is_continued) backlog_.entered(node_.graph());  // marks wait for these batches
     }
     wants_check_ = true;
     driver_.step();
@@ -182,7 +182,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     room_.note_rows();  // a Dashboard may have come after the loaded rows
     if (!any_source_runs(*node_.graph())) return;
     has_source_run_ = true;
-    if (is_active() || node_.life()->is_interrupted()) return;
+    if (is_active() || node_.life()->is_interrupted()) return;  // otherwise begin now, or again after a halt
     driver_.restart();
     halt_ = nullptr;
     has_begun_ = false;
@@ -193,13 +193,13 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   bool is_active() const { return has_begun_ && !halt_; }
   std::size_t half() const { return (room_.limit() + 1) / 2; }
   bool uses_markers() const override { return node_.snapshotter() != nullptr && !options_.at_once; }
-  bool last_is_at_once() const { return !batches_.empty() && batches_.back().marker.empty(); }
+  bool last_is_at_once() const { return !batches_.empty() && batches_.back().marker.empty(); }  // no marker
   bool may_send() const override {
     return batches_.empty() || batches_.front().marker.empty() || omits_markers_ ||
            phase().is_durable(batches_.front().save);
   }
 
-  void give_marker(OutboxBatch& batch) {
+  void give_marker(OutboxBatch& batch) {  // also makes the batch a part of the next snapshot
     batch.marker = markers_.next(batch.opened_at);
     batch.save = phase().next_save();
     batch.saved.emplace(table_, &batch);
@@ -225,7 +225,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
       room_.remove(batches_.front().rows->size());
   }
 
-  void wait_for_batches(Mark mark, Delivery& delivery) {
+  void wait_for_batches(Mark mark, Delivery& delivery) {  // passes the mark on when the present batches are done
     if (mark.is_barrier() || last_is_at_once()) open_ = nullptr;
     is_awaited_ = is_awaited_ || !backlog_.empty();
     if (!backlog_.empty()) driver_.step_soon();
@@ -245,13 +245,13 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   bool needs_snapshot() const { return !may_send() || commit_order_.waits_for_snapshot(); }
   bool is_blocked() const { return !may_send() && !phase().is_busy(); }
-  bool needs_no_further_snapshot() const {
+  bool needs_no_further_snapshot() const {  // an idempotent sink may send its last rows without markers
     return options_.idempotent && phase().is_after_last() && (!options_.avoids_repeats || has_flushed_rows_);
   }
 
   void advance() override {
     if (!has_begun_) return;
-    if (is_blocked() && driver_.is_forbidden()) return;
+    if (is_blocked() && driver_.is_forbidden()) return;  // the needed snapshot will never come
     if (is_blocked() && needs_no_further_snapshot()) omits_markers_ = true;
     if (sender_.is_ready()) call_destination();
   }
@@ -305,7 +305,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   // ---- calls of the destination ----
 
-  void call_destination() {
+  void call_destination() {  // begins the next call: recover() if that is due, or else a commit of the first batch
     while (!batches_.empty() && may_send() && batches_.front().rows->size() == 0) finish_first();
     if (!sender_.has_recovered() && (wants_check_ || !batches_.empty())) return recover();
     if (batches_.empty() || !may_send()) return;
@@ -322,21 +322,21 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     shipment->is_repeated_after_restart = batch.marker.empty() && node_.snapshotter() != nullptr;
     shipment->has_omitted_marker = shipment->marker != batch.marker;
     sender_.commit(batch.rows, shipment, [this, shipment](const std::exception_ptr& error) {
-      if (!error && shipment->is_accepted()) {
+      if (!error && shipment->is_accepted()) {  // the batch is committed
         if (!shipment->marker.empty()) markers_.has_arrived(shipment->marker);
         finish_first();
-      } else if (!error && shipment->needs_marker) {
+      } else if (!error && shipment->needs_marker) {  // the rows are not idempotent, so send them with a marker
         options_.idempotent = omits_markers_ = false;
-      } else if (!error && shipment->refused.empty()) {
+      } else if (!error && shipment->refused.empty()) {  // some rows need those of another sink first
         commit_order_.postpone(std::move(shipment->postponed));
-      } else if (!error) {
+      } else if (!error) {  // the destination has refused some rows
         fail_rows(shipment->refused);
       }
       note_result(error);
     });
   }
 
-  void recover() {
+  void recover() {  // asks the destination for its last marker, and drops the batches that have arrived
     const bool has_markers = uses_markers() || (!batches_.empty() && !batches_.front().marker.empty());
     wants_check_ = false;
     const auto compare = [this, has_markers](const std::string& found) {
@@ -354,7 +354,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
                     [this](const std::exception_ptr& error) { note_result(error); });
   }
 
-  void note_result(const std::exception_ptr& error) {
+  void note_result(const std::exception_ptr& error) {  // tells the driver of an error of a call
     if (!error) return;
     if (is_outage(error)) return driver_.note_outage(error);
     if (has_source_run_ || has_ended_ || !batches_.empty() || input_of(node_).takes_emits)
@@ -362,7 +362,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     has_begun_ = false;  // the start of a source tries again, and would report the error a second time
   }
 
-  void finish_first() {
+  void finish_first() {  // removes the first batch, and releases the marks and emits that wait for it
     if (open_ == &batches_.front()) open_ = nullptr;
     const std::size_t rows = batches_.front().rows->size();
     const bool is_continued = batches_.front().is_continued;
@@ -391,7 +391,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     driver_.step_soon();
   }
 
-  void fail_rows(const Shipment::Refusals& refused) {
+  void fail_rows(const Shipment::Refusals& refused) {  // retries refused rows, or gives them to the error policy
     OutboxBatch& batch = batches_.front();
     if (const auto pause = node_.pause_before_retry(refused.begin()->second, batch.retried))
       return driver_.pause(*pause);
@@ -426,9 +426,9 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     release_tokens();
     open_ = nullptr;
     std::size_t dropped = 0;
-    for (; last_is_at_once(); batches_.pop_back()) dropped += batches_.back().rows->size();
+    for (; last_is_at_once(); batches_.pop_back()) dropped += batches_.back().rows->size();  // no snapshot has them
     if (dropped > 0 && node_.snapshotter() != nullptr) node_.snapshotter()->element_is_lost(halt_);
-    while (!backlog_.empty()) backlog_.left(node_);
+    while (!backlog_.empty()) backlog_.left(node_);  // releases the waiting marks
     is_awaited_ = false;
     room_.add_abandoned(dropped);
     room_.remove(dropped);
@@ -450,7 +450,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     return false;
   }
 
-  void release_tokens() {
+  void release_tokens() {  // tells the sources that these elements are not done
     for (OutboxBatch& batch : batches_) {
       for (Stamp& stamp : batch.stamps) std::exchange(stamp.token, {}).mark_not_done();
     }
@@ -467,11 +467,11 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   Markers markers_;
   CommitOrder commit_order_{node_, *this};
   std::shared_ptr<SourceWatcher> watcher_;
-  std::vector<Delivery> ends_;  // the ends that wait for the first recover()
-  std::exception_ptr halt_;     // while halted, the error for further elements
-  bool has_begun_ = false;      // see begin()
-  bool has_source_run_ = false;
-  bool has_ended_ = false;
+  std::vector<Delivery> ends_;     // the ends that wait for the first recover()
+  std::exception_ptr halt_;        // while halted, the error for further elements
+  bool has_begun_ = false;         // see begin()
+  bool has_source_run_ = false;    // a source has started, so a failed call is an error even without rows
+  bool has_ended_ = false;         // the end of the stream has come
   bool wants_check_ = false;       // recover() is due, also without rows
   bool is_awaited_ = false;        // a mark waits for the batches
   bool omits_markers_ = false;     // set after the last snapshot of an idempotent sink

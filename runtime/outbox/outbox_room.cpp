@@ -1,3 +1,4 @@
+// Counts the rows in an outbox, and makes emit() wait while the outbox is full.
 #include "runtime/outbox/outbox_room.hpp"
 
 #include <algorithm>
@@ -9,6 +10,7 @@
 namespace penstock::detail {
 
 void OutboxRoom::check() const {
+  // This bounds the memory of the elements that are let in while a barrier is awaited.
   constexpr std::size_t kMostAboveLimit = 4'000'000;
   if (above_limit_ < kMostAboveLimit) return;
   throw NodeIsFull("'" + node_.name() + "' has " + std::to_string(size_) +
@@ -18,6 +20,7 @@ void OutboxRoom::check() const {
 void OutboxRoom::add(Delivery& delivery) {
   resize(size_ + 1);
   if (size_ < limit_) return;
+  // The outbox is full. An element that is let in does not wait. An emit() that brings several rows is held only once.
   if (free_ > 0) {
     --free_;
     ++above_limit_;

@@ -1,3 +1,5 @@
+// Calls the destination of an outbox on the driver's thread, and gives the results to the outbox on its loop. The file
+// also has the functions of Shipment and Destination that a sink calls during such a call.
 #include "runtime/outbox/sender.hpp"
 
 #include <utility>
@@ -34,7 +36,10 @@ Sender::Sender(NodeBase& node, CommitDriver& driver, std::shared_ptr<Destination
 
 Sender::~Sender() {
   to_->is_cancelled_ = true;
+  // This waits for the running call.
   driver_.join();
+  // With empty arguments, join() makes the destination forget this node's lease, shard and id, so another node can use
+  // it.
   join({}, "");
   to_->is_attached_ = false;
 }
@@ -46,6 +51,8 @@ void Sender::join(const StateContext& context, const std::string& id) {
 }
 
 bool Sender::is_ready() {
+  // The *lease* is the right of this copy of the program to write. If another copy has it now, the running call is
+  // cancelled. A pause of zero ends the present pause, so that the next call fails at once.
   const bool is_replaced = to_->lease_ && !to_->lease_->is_held() && !to_->lease_->loss().empty();
   if (is_replaced || driver_.is_call_overdue()) to_->is_cancelled_ = true;
   if (is_replaced) driver_.pause({});
@@ -79,6 +86,7 @@ void Sender::commit(std::shared_ptr<const OutboxRows> rows, const std::shared_pt
 
 // Under skip() or with dead letters, a broken destination would otherwise take a whole stream without a message.
 void Sender::note_failed_rows(const Shipment::Refusals& refused, bool are_all) {
+  // The warning needs this many refused rows without a successful commit in between.
   constexpr std::size_t kSuspiciousRows = 100;
   constexpr std::chrono::minutes kBetweenWarnings{1};
   failed_since_commit_ += refused.size();

@@ -32,7 +32,8 @@ class Sender {
   // Tells the destination about the other copies of the program. Call it before the first call.
   void join(const StateContext& context, const std::string& id);
   const std::shared_ptr<HealthProbe>& health_probe() const { return to_->health_probe_; }
-  // Whether no call runs and no pause lasts. After a signal, it cancels a call that takes long.
+  // Whether a call may begin. It also cancels the running call if that takes too long after a signal, or if another
+  // copy of the program has taken over.
   bool is_ready();
   // Whether commit() may be called without recover().
   bool has_recovered() const { return has_recovered_; }

@@ -1,3 +1,4 @@
+// Decodes the wanted columns of a Parquet file in batches of limited size, beginning at any row.
 #include "runtime/parquet/batch_cursor.hpp"
 
 #include <arrow/array/data.h>
@@ -16,6 +17,7 @@
 namespace penstock::detail {
 namespace {
 
+// Appends the arrays without children, in the order of the file's columns.
 void collect_leaves(const std::shared_ptr<arrow::ArrayData>& array, arrow::ArrayDataVector& leaves) {
   if (array->child_data.empty()) leaves.push_back(array);
   for (const auto& child : array->child_data) collect_leaves(child, leaves);
@@ -31,6 +33,8 @@ BatchCursor::BatchCursor(int descriptor) {
 
   const std::shared_ptr<parquet::FileMetaData> footer = reader_->file().parquet_reader()->metadata();
   const bool has_total = footer->num_rows() != 0;  // some writers do not set it
+  // The loop notes where each row group starts, and checks the counts of the footer. `left` has the rows that no group
+  // has claimed yet, and becomes negative after an impossible count.
   std::int64_t left = has_total ? footer->num_rows() : INT64_MAX;
   for (int group = 0; group < footer->num_row_groups() && left >= 0; ++group) {
     const std::int64_t count = footer->RowGroup(group)->num_rows();
@@ -42,6 +46,8 @@ BatchCursor::BatchCursor(int descriptor) {
 }
 
 bool BatchCursor::has_values(int leaf) const {
+  // The scan reads this many values at a time. It must also read Parquet's definition and repetition levels, which are
+  // not used here.
   constexpr int kStep = 1024;
   std::vector<std::int16_t> definitions(kStep);
   std::vector<std::int16_t> repetitions(kStep);
@@ -50,6 +56,7 @@ bool BatchCursor::has_values(int leaf) const {
     const auto group = reader_->file().parquet_reader()->RowGroup(index);
     const auto chunk = group->metadata()->ColumnChunk(leaf);
     const auto known = chunk->statistics();
+    // A group needs no scan if it is empty, or if its statistics say that all values are null.
     if (chunk->num_values() == (known && known->HasNullCount() ? known->null_count() : 0)) continue;
     const auto column = group->Column(leaf);
     std::int64_t found = 0;
@@ -62,6 +69,8 @@ bool BatchCursor::has_values(int leaf) const {
 }
 
 BatchCursor::Batch BatchCursor::batch_with(std::uint64_t row, const std::vector<int>& leaves) {
+  // `has_failed_` stays set if this call throws. A reader only moves forward within one group, so an earlier row or one
+  // beyond the group needs open_group() too.
   if (std::exchange(has_failed_, true) || row < next_ || row >= group_end_) open_group(row, leaves);
   const auto first = static_cast<std::int64_t>(row - group_begin_);
   const std::int64_t count = std::min(size_.rows(), static_cast<std::int64_t>(group_end_ - row));
@@ -86,6 +95,7 @@ void BatchCursor::open_group(std::uint64_t row, const std::vector<int>& leaves) 
   size_.begin_group(reader_->file(), index, leaves);
   reader_->open(index, leaves);
 
+  // The columns of the type INT96 are also read in milliseconds: see `coarse_reader_`.
   std::vector<int> int96 = leaves;
   std::erase_if(int96,
                 [this](int leaf) { return schema().descr->Column(leaf)->physical_type() != parquet::Type::INT96; });

@@ -1,3 +1,4 @@
+// Estimates how many rows of a Parquet file fit into one batch, so that long texts and lists cannot exhaust the memory.
 #include "runtime/parquet/batch_size.hpp"
 
 #include <parquet/arrow/schema.h>
@@ -11,11 +12,13 @@
 namespace penstock::detail {
 namespace {
 
+// A batch aims at this size after decoding.
 constexpr double kBytesOfParquetBatch = 8 << 20;
 constexpr double kMostRowsOfBatch = 4096;  // so that the columns of a batch stay in the cache
 // All long values of a group may be neighbours. So a larger group than this gets fewer rows, whatever their average
 // size.
 constexpr double kHarmlessGroupBytes = 128 << 20;
+// That precaution alone never makes a batch smaller than this.
 constexpr double kFewestCautiousRows = 256;
 
 // Returns the size of the longest text in the dictionary of a column, or 0. In the page, each text follows its length.
@@ -36,6 +39,8 @@ bool has_encoding(const parquet::ColumnChunkMetaData& chunk, parquet::Encoding::
   return std::ranges::count(chunk.encodings(), encoding) > 0;
 }
 
+// Returns the size of a column's texts in one group after decoding. Without statistics, it assumes that each value is
+// the longest text of the dictionary.
 double decoded_text_bytes(parquet::RowGroupReader& group, int leaf, const parquet::ColumnChunkMetaData& chunk) {
   if (const auto sizes = chunk.size_statistics()) {
     if (const auto bytes = sizes->unencoded_byte_array_data_bytes) return static_cast<double>(*bytes);
@@ -69,8 +74,11 @@ void BatchSize::begin_group(parquet::arrow::FileReader& file, int group, const s
   for (const int leaf : leaves) {
     const auto chunk = reader->metadata()->ColumnChunk(leaf);
     const parquet::ColumnDescriptor& column = *file.manifest().descr->Column(leaf);
+    // Each value takes at least 8 bytes. A column with a repetition level is in a list, so its rows differ in size.
     (column.max_repetition_level() > 0 ? uneven_bytes : even_bytes) +=
         static_cast<double>(chunk->num_values()) * std::max(column.type_length(), 8);
+    // Only texts that are decoded add further bytes. A column that Arrow keeps as a dictionary has only an index for
+    // each row.
     const bool stays_coded =
         file.manifest().column_index_to_field.at(leaf)->field->type()->id() == arrow::Type::DICTIONARY;
     if (column.physical_type() != parquet::Type::BYTE_ARRAY || stays_coded) continue;
@@ -80,6 +88,8 @@ void BatchSize::begin_group(parquet::arrow::FileReader& file, int group, const s
   const double cautious = kMostRowsOfBatch * kHarmlessGroupBytes / std::max(uneven_bytes, kHarmlessGroupBytes);
   most_ = std::min(rows_that_fit(reader->metadata()->num_rows(), even_bytes + uneven_bytes),
                    static_cast<std::int64_t>(std::max(cautious, kFewestCautiousRows)));
+  // With prefixes, the footer says little about the decoded size. So the first batch has one row, and learn_from() lets
+  // each further one grow by at most a factor of 8.
   rows_ = has_prefixes ? 1 : most_;
 }
 

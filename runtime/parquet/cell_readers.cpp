@@ -102,6 +102,7 @@ class DigitsCellReader final : public FixedWidthReader {
   }
 };
 
+// Returns the shortest text of the number, without an exponent unless it would be too long.
 template <class Real>
 std::string digits_of_real(Real value) {
   std::array<char, 40> text{};
@@ -176,6 +177,7 @@ class DecimalCellReader final : public FixedWidthReader {
   }
 
   void read_value(std::int64_t index, void* to) override {
+    // This tries the direct division first, with a span of just this member.
     if (read_values(index, {static_cast<char*>(to), 0, 1}) > 0) return;
     const bool is_double = shape->size == sizeof(double);
     const std::string text = text_at(index);
@@ -184,6 +186,7 @@ class DecimalCellReader final : public FixedWidthReader {
     if (const Refusal why = read_cell(text, *shape, to, spelling_, evidence)) refuse(text, why);
   }
 
+  // Returns a text such as "-12.50". The value is a little-endian integer, which is sign-extended to 256 bits here.
   std::string text_at(std::int64_t index) const {
     const std::uint8_t* const first = bytes_ + index * width_;
     const bool is_negative = first[width_ - 1] >= 0x80;
@@ -233,6 +236,7 @@ class TextCellReader final : public ColumnReader {
     letters_ = texts_->buffers.size() > 2 ? texts_->GetValues<char>(2, 0) : nullptr;
   }
 
+  // Notes for each row where the dictionary has its text. The padding at the start stands for the array's offset.
   void bind_indices(const arrow::ArrayData& array) {
     const std::shared_ptr<arrow::ArrayData> plain = array.Copy();
     plain->type = storage_of(*array.type).GetSharedPtr();
@@ -248,6 +252,7 @@ class TextCellReader final : public ColumnReader {
 
   std::string_view text_at(std::int64_t index) const {
     if (!indices_.empty()) index = indices_[static_cast<std::size_t>(index)];
+    // Arrow has four layouts: 32-bit offsets, 64-bit offsets, a fixed width, and views.
     if (offsets_ != nullptr) return {letters_ + offsets_[index], letters_ + offsets_[index + 1]};
     if (arrow::is_large_binary_like(type_->id())) {
       const auto* const ends = texts_->GetValues<std::int64_t>(1, index);
@@ -272,6 +277,8 @@ class TextCellReader final : public ColumnReader {
       return 0;
     const std::int32_t* const starts = offsets_ + index;
     const char* const letters = letters_;
+    // store_plain_text() may read kPlainPadding bytes beyond a text, so this shortcut stops before the end of the
+    // buffer.
     const std::int64_t padded = texts_->buffers[2]->size() - static_cast<std::int64_t>(kPlainPadding);
     const std::int64_t end = std::min(padded, starts[0] + static_cast<std::int64_t>(kMostTextBytesOfColumn));
     std::size_t i = 0;
@@ -281,9 +288,11 @@ class TextCellReader final : public ColumnReader {
   }
 
   bool is_nothing(std::int64_t index) const override {
+    // The kinds before kOptional are those of single values, such as numbers and times.
     return !is_text(*shape) && shape->kind < Shape::Kind::kOptional && means_nothing(text_at(index), *shape);
   }
 
+  // Fills a member that is no string: a list gets the bytes, and any other member gets the parsed text.
   void convert(std::string_view text, void* to) const {
     if (shape->kind == Shape::Kind::kList) {
       shape->clear(to);
@@ -336,6 +345,7 @@ CellReader decimal_reader(const arrow::DecimalType& type, const Shape& shape) {
                                                                        : nullptr;
 }
 
+// Returns the reader for a column whose ticks last `unit` nanoseconds. It only copies if the member has the same ticks.
 CellReader time_reader(const arrow::DataType& type, std::int64_t unit, const Shape& shape) {
   if (type.byte_width() == sizeof(std::int32_t)) return std::make_unique<TimeCellReader<std::int32_t>>(unit);
   const bool is_int64 =
@@ -344,11 +354,13 @@ CellReader time_reader(const arrow::DataType& type, std::int64_t unit, const Sha
   return std::make_unique<TimeCellReader<std::int64_t>>(unit);
 }
 
+// Returns the nanoseconds of one tick. Arrow's units are seconds, milliseconds, microseconds and nanoseconds.
 template <class Type>
 std::int64_t unit_of_column(const arrow::DataType& type) {
   return std::array{1'000'000'000, 1'000'000, 1'000, 1}.at(static_cast<const Type&>(type).unit());
 }
 
+// Returns a reader that writes dates or timestamps into strings, in the form of ISO 8601.
 CellReader time_text_reader(const arrow::DataType& type, std::int64_t unit, bool is_int96, bool is_utc) {
   std::unique_ptr<TickReader> reader;
   if (is_int96) {
@@ -376,12 +388,15 @@ CellReader time_point_reader(const arrow::DataType& type, const parquet::ColumnD
   if (shape.kind == Shape::Kind::kString) return time_text_reader(type, unit, is_int96, is_utc);
   if (!is_time_member(shape)) return nullptr;
   if (is_int96) return std::make_unique<Int96CellReader>();
+  // Only a time without a zone must be converted from the user's time zone.
   if (is_utc || spelling.time_zone == absl::UTCTimeZone() || tick_of_member(shape) % kNanosOfParquetDay == 0)
     return time_reader(type, unit, shape);
   if (type.id() == arrow::Type::DATE32) return std::make_unique<LocalTimeCellReader<std::int32_t>>(unit);
   return std::make_unique<LocalTimeCellReader<std::int64_t>>(unit);
 }
 
+// Returns the reader for a column of texts or bytes. Only a duration has `shape.unit`, and only an enum has
+// `shape.names`.
 CellReader bytes_reader(const parquet::LogicalType& logical, const Shape& shape) {
   if (logical.is_interval()) return shape.unit != 0 ? std::make_unique<IntervalCellReader>() : nullptr;
   if (logical.is_UUID() && shape.kind == Shape::Kind::kString) return std::make_unique<UuidCellReader>();
@@ -399,6 +414,8 @@ std::size_t ColumnReader::read_rows(std::int64_t row, RecordSpan members) {
   const std::size_t limit = *text_bytes + kMostTextBytesOfColumn;
   std::size_t done = 0;
   try {
+    // Without nulls, the shortcut reads as many values as it can. The loop reads the rest, and stops at a value that
+    // warns.
     if (present_ == nullptr) done = read_values(first_ + row, members);
     for (; done < members.count && *text_bytes < limit; ++done) {
       read(row + static_cast<std::int64_t>(done), members[done]);
@@ -449,6 +466,7 @@ std::unique_ptr<ColumnReader> cell_reader(const arrow::DataType& type, const par
     case Id::DATE64:
     case Id::TIMESTAMP:
       return time_point_reader(type, column, shape, spelling);
+    // A time of day or a duration fits only a member that is a duration, for which `shape.unit` is set.
     case Id::TIME32:
     case Id::TIME64:
       return shape.unit != 0 ? time_reader(type, unit_of_column<arrow::TimeType>(type), shape) : nullptr;

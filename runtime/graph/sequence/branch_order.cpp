@@ -1,3 +1,5 @@
+// Records in which order a program has connected the branches of a node, and makes the sequence numbers of elements
+// follow that order. A join then gets its input in the same order with and without workers.
 #include "runtime/graph/sequence/branch_order.hpp"
 
 #include <algorithm>
@@ -24,6 +26,7 @@ void collect_fork(NodeBase& node, std::vector<NodeBase*>& members, std::vector<s
   if (node.sequence() == nullptr || std::ranges::find(members, &node) != members.end()) return;
   members.push_back(&node);
   for (const BranchOrder::Branch& branch : node.sequence()->branch_order.branches)
+    // A branch without a rank begins with a transparent node, which belongs to the fork.
     branch.rank != 0 ? ranks.push_back(branch.rank) : collect_fork(branch.inlet->node(), members, ranks);
 }
 
@@ -35,6 +38,7 @@ void note_branch(OutletBase& from, Upstreams& inlet) {
   if (!is_needed && node.sequence() == nullptr) return;
   BranchOrder& order = node.need_sequence().branch_order;
   const MutexLock lock(sequence_mutex());
+  // A list that exists gets the new edge. Otherwise the first edge that needs the list fills it with all present edges.
   if (!order.branches.empty()) return order.branches.push_back({&inlet, rank_for(inlet)});
   if (!is_needed) return;
   for (Upstreams* const each : from.downstreams().inlets()) order.branches.push_back({each, rank_for(*each)});
@@ -44,6 +48,7 @@ void forget_branch(NodeBase& from, const Upstreams& inlet) {
   if (from.sequence() == nullptr) return;
   const MutexLock lock(sequence_mutex());
   std::vector<BranchOrder::Branch>& branches = from.sequence()->branch_order.branches;
+  // A stream may be connected to one inlet several times. Only the newest of these edges is removed.
   const auto newest = std::ranges::find(branches.rbegin(), branches.rend(), &inlet, &BranchOrder::Branch::inlet);
   if (newest != branches.rend()) branches.erase(std::prev(newest.base()));
 }
@@ -57,6 +62,8 @@ std::vector<NodeBase*> fork_at(NodeBase& node) {
   return std::ranges::is_sorted(ranks) ? std::vector<NodeBase*>() : members;
 }
 
+// Tells the queues in the branches from which tracker their numbers derive. The first node of a fork reserves new
+// numbers for that, and a transparent node uses those that the element already has.
 void BranchVisit::begin(NodeBase& from, bool is_element) {
   NodeSequence& sequence = *from.sequence();
   if (!sequence.branch_order.is_ranked.load(std::memory_order_acquire)) return;

@@ -1,3 +1,5 @@
+// Finds the joins whose inputs may arrive out of order because some elements wait for workers. It gives each such join
+// a Sequencer, and tells the queues before it to number their elements.
 #include "runtime/graph/sequence/sequence_plan.hpp"
 
 #include <algorithm>
@@ -47,9 +49,11 @@ class SequencePlanner {
   }
 
  private:
-  // Takes the node through the first pass. The nodes before it have been visited.
+  // Takes the node through the first pass: it finds the queues before the node, and creates a sequencer if the node's
+  // inputs come from different ones. The nodes before it have been visited.
   void find_queues(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
     PlannedNode& planned = planned_[&node];
+    // First, collect the queues before all inputs, and compare the last queue of each input with that of the others.
     for (const GraphEdge& edge : edges_into(node)) {
       if (!closes_no_cycle(edge)) {
         has_cycles_ = true;
@@ -66,7 +70,8 @@ class SequencePlanner {
       add_trackers(planned.before_queue.all, before.before_output.all);
       planned.before_queue.nearest = before.before_output.nearest;
     }
-    // Any thread may push into the other nodes of distributed streams, so only a loop's nodes can have a sequencer.
+    // Second, create the sequencer, whose inputs count as queues too. A sequencer is not thread-safe, so its node needs
+    // a loop. can_be_destroyed() is false for those nodes of distributed streams into which any thread may push.
     planned.joins_queues = planned.joins_queues && node.can_be_destroyed() && node.loop() != nullptr;
     if (planned.joins_queues && sequencer_of(node) == nullptr) node.need_sequence().sequencer = new Sequencer(node);
     if (Sequencer* const sequencer = sequencer_of(node)) {
@@ -75,6 +80,7 @@ class SequencePlanner {
       add_trackers(planned.before_queue.all, inputs);
       if (planned.joins_queues) planned.before_queue.nearest = std::move(inputs);
     }
+    // Third, add the node's own queue, for the nodes after it.
     planned.before_output = planned.before_queue;
     SequenceTracker* const tracker = tracker_of(node);
     if (tracker != nullptr) {
@@ -82,8 +88,9 @@ class SequencePlanner {
       add_trackers(planned.before_output.all, planned.before_output.nearest);
     }
     if (tracker != nullptr || planned.joins_queues) planned.last_queue = &node;
-    // Results that may overtake each other are like those of a source. But if they waited for another branch of their
-    // queues, they could block that branch.
+    // If the node's results may overtake each other, they have no order to keep, so later nodes treat the node as a
+    // source. The exception is a node whose queues also feed another branch: its results could block that branch while
+    // they wait for it.
     if (node.sequence() != nullptr && node.sequence()->has_unordered_queue && !planned.shares_queues) {
       planned.before_output = {};
       planned.last_queue = nullptr;
@@ -120,7 +127,8 @@ class SequencePlanner {
     });
   }
 
-  // Takes the node through the second pass. The nodes after it have been visited.
+  // Takes the node through the second pass: it tells the node's trackers and sequencer their tasks, and notes in each
+  // feeder what later sequencers need from it. The nodes after it have been visited.
   void apply(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
     PlannedNode& planned = planned_[&node];
     if (SequenceTracker* const tracker = tracker_of(node)) {
@@ -146,6 +154,7 @@ class SequencePlanner {
     std::size_t open = 0;
     for (const GraphEdge& edge : planned.edges) {
       if (!sequencer.has_ended(edge)) ++open;
+      // This call turns off the feeder's direct call of the next node, which would bypass the sequencer.
       if (!edge.has_dead_letters) edge.from.as_outlet()->downstreams().show_to_sequencer();
       inputs.push_back({.edge = edge,
                         .upstream = planned_[&edge.from].before_output,
@@ -211,6 +220,8 @@ bool forks_before_sequencer(NodeBase& node) {
   for (Upstreams* const branch : branches) {
     for (const NodeBase* const later : walk_along({&branch->node()}, Direction::kDown, carries_elements)) {
       const Sequencer* const sequencer = sequencer_of(*later);
+      // One walk returns each node once. So a node that is in `reached` already was also reached from an earlier
+      // branch.
       if (sequencer != nullptr && sequencer->is_needed() && !reached.insert(later).second) return true;
     }
   }

@@ -1,3 +1,5 @@
+// Gives the elements in queues their sequence numbers, from which a join learns the order of a local graph. The header
+// explains how a number such as 7.0.1 is built.
 #include "runtime/graph/sequence/sequence_tracker.hpp"
 
 #include <algorithm>
@@ -9,8 +11,10 @@
 namespace penstock::detail {
 namespace {
 
+// A tracker with more numbers than this is crowded: see is_crowded().
 constexpr std::size_t kMostSequenceNumbers = 65'536;
 
+// The innermost scopes of this thread, or null.
 constinit thread_local RunScope* current_run = nullptr;
 constinit thread_local BranchScope* current_branch = nullptr;
 
@@ -65,16 +69,21 @@ SequenceTracker* SequenceTracker::find_parent() const {
 
 void SequenceTracker::add_child_of(const SequenceTracker* owner, SequenceNumber& parent) {
   SequenceNumber& number = numbers_.emplace_back(parent);
+  // In a fork, the rank of the branch becomes a part of the number. Rank 0 means that this queue belongs to the fork
+  // itself, so the element keeps its number.
   if (owner == BranchScope::current_tracker()) {
     if (current_branch->rank_ == 0) return;
     number.insert(number.end() - 1, current_branch->rank_);
   }
   number.push_back(0);
+  // The parent counts this child, so that its next child gets a later number.
   ++parent.back();
 }
 
 Reservation SequenceTracker::reserve_locked(std::size_t count) {
   const std::uint64_t first = first_ + numbers_.size();
+  // If the elements are the run that this thread pushes, its RunScope numbers them. Otherwise they become children of
+  // the earliest element upstream, or get new top-level numbers if there is none.
   if (count > 1 && current_run != nullptr && current_run->elements_ == count) {
     current_run->number_branch(*this);
   } else {
@@ -85,6 +94,8 @@ Reservation SequenceTracker::reserve_locked(std::size_t count) {
   return {Shared(this), first, first + count};
 }
 
+// Releases the numbers with the indices from `first` to before `end`. If the earliest number is among them, the
+// sequencers that wait for this queue are woken.
 void SequenceTracker::release(std::uint64_t first, std::uint64_t end) {
   std::vector<std::shared_ptr<SequenceWaiter>> woken;
   {
@@ -141,11 +152,14 @@ RunScope::~RunScope() {
 std::size_t RunScope::current_elements() { return current_run != nullptr ? current_run->elements_ : 1; }
 
 void RunScope::number_branch(SequenceTracker& branch) {
+  // If each element of the run has its own number, it gets a child of that number.
   if (reservation_ && reservation_.end_ - reservation_.first_ == elements_) {
     for (std::uint64_t index = reservation_.first_; index < reservation_.end_; ++index)
       branch.add_child_of(reservation_.tracker_.get(), reservation_.tracker_->at(index));
     return;
   }
+  // Otherwise all elements share one parent, which the first branch finds. The index of the element comes before that
+  // of the branch in each number, so all branches of one element sort before the next element.
   if (parent_.empty()) {
     parent_tracker_ = Shared(branch.find_parent());
     parent_index_ = parent_tracker_ ? parent_tracker_->first_ : 0;

@@ -122,12 +122,14 @@ class SequenceTracker : public Counted {
   const std::uint16_t label_ = ++last_label;
   std::atomic<Use> use_{Use::kNothing};
   std::atomic<std::size_t> capacity_{0};
+  // The calls of pause() that have had no resume() yet.
   std::atomic<std::size_t> pauses_{0};
   UpstreamQueues upstream_ PENSTOCK_GUARDED_BY(sequence_mutex());
   // The numbers increase. A released number is empty, and stays until those before it are released too.
   std::deque<SequenceNumber> numbers_ PENSTOCK_GUARDED_BY(sequence_mutex());
   std::uint64_t first_ PENSTOCK_GUARDED_BY(sequence_mutex()) = 0;  // the index of the first number
   std::vector<std::shared_ptr<SequenceWaiter>> waiters_ PENSTOCK_GUARDED_BY(sequence_mutex());
+  // The emits that wait for the end of the pause.
   std::vector<Delivery> paused_ PENSTOCK_GUARDED_BY(sequence_mutex());
 };
 
@@ -212,7 +214,7 @@ class RunScope {
   SequenceNumber parent_;
   Shared<SequenceTracker> parent_tracker_;
   std::uint64_t parent_index_ = 0;
-  std::uint64_t branches_ = 0;
+  std::uint64_t branches_ = 0;  // the queues that the run has entered so far
 };
 
 // Exists while this thread passes the first element of a tracker to the branches of a fork: see branch_order.hpp.

@@ -1,3 +1,5 @@
+// Makes the elements and marks that come to a join wait until it is their turn, so that the join gets them in the order
+// of a local graph. It also limits how many may wait, by making their senders wait.
 #include "runtime/graph/sequence/sequencer.hpp"
 
 #include <algorithm>
@@ -20,6 +22,7 @@ namespace {
 // needs a large limit, so that it can start many tasks.
 constexpr std::size_t kMostWaitingAfterOwnQueue = 16;
 constexpr std::size_t kMostWaitingOtherwise = 1024;
+// If a watermark comes while more entries than this wait at its input, the queues at the start of the graph are paused.
 constexpr std::size_t kMostWaitingWithWatermarks = 65'536;
 
 std::size_t largest_capacity(const SequenceTrackers& trackers) {
@@ -36,6 +39,7 @@ class Pause {
   // paused.
   Pause(const Shared<SequenceTracker>& input, std::optional<std::uint16_t> label) PENSTOCK_REQUIRES(sequence_mutex())
       : queues_(input->upstream().empty() ? SequenceTrackers{input} : input->upstream()) {
+    // The constructor keeps only the first queues, and of these only the ones with the label, if there are any.
     const auto is_later = [](const Shared<SequenceTracker>& queue)
                               PENSTOCK_REQUIRES(sequence_mutex()) { return !queue->upstream().empty(); };
     const auto is_other = [label](const Shared<SequenceTracker>& queue) { return queue->label() != label; };
@@ -107,6 +111,8 @@ Sequencer::Sequencer(NodeBase& node)
     : node_(node), has_ports_(node.inlets().size() > 1), waiter_(std::make_shared<SequenceWaiter>()) {
   shape_mutex().assume_held();
   watch(node);  // the meter tells whether the node has emitted anything
+  // A tracker upstream calls this on any thread when its earliest element has left. Entries here may then have their
+  // turn.
   waiter_->wake = [life = node.life(), this] {
     if (const auto loop = life->context().domain->shared_loop()) {
       loop->post(WhileAlive(life, [this] {
@@ -215,6 +221,8 @@ void Sequencer::note_end(const NodeBase& from, const Upstreams& inlet) {
 // ---- arrivals -----------------------------------------------------------------------------------
 
 void Sequencer::take_element(NodeBase& from, Upstreams& inlet, const ElementOnEdge& element, Delivery& delivery) {
+  // `now` passes the element to the node at once. `later` stores the element in an action, for the case that it must
+  // wait.
   const auto now = [&](Delivery& own) { enter_element(from, inlet, element, own); };
   if (is_idle()) return now(delivery);
   const ElementCalls& calls = element.calls;
@@ -264,6 +272,8 @@ void Sequencer::take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, ab
   const InputPtr input = find(from, inlet);
   const bool is_mark = entry.mark.has_value();
   const bool is_watermark = is_mark && entry.mark->is_watermark();
+  // Two cases need no turn: an edge that the plan does not know, and a watermark on an edge of dead letters at which
+  // nothing waits.
   if (!input || (is_watermark && !input->tracker->orders_watermarks() && input->entries.empty())) {
     lock.unlock();
     return now(sender);
@@ -276,6 +286,8 @@ void Sequencer::take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, ab
 
   if (is_next) {
     is_passing_ = true;
+    // Only an element at a node with several inlets may wait for a partner, and so needs the separate delivery of
+    // deliver().
     is_mark || !has_ports_ ? now(sender) : deliver(input, sender.stamp(), &sender, now);
     reservation = {};
     is_passing_ = false;
@@ -289,6 +301,8 @@ void Sequencer::take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, ab
     input->entries.push_back(std::move(entry));
   }
   pump();
+  // The rest applies back-pressure. The comparison with the smallest limit spares the lock in limit_of(). A sender in a
+  // cycle is not blocked.
   const std::size_t stored = input->entries.size() + input->unfinished;
   if (stored > kMostWaitingAfterOwnQueue && !input->is_in_cycle && stored > limit_of(*input))
     input->blocked.push_back(sender.hold());
@@ -323,12 +337,15 @@ Sequencer::InputPtr Sequencer::next_input() {
   return nullptr;
 }
 
+// Gives the node the oldest entry of this input. Then it releases senders for which there is room now, and runs the
+// actions of after_waiting() that have waited only for this entry.
 void Sequencer::pass_first(const InputPtr& input) {
   const std::uint64_t arrival = input->entries.front().arrival;
   {
     Entry entry = std::move(input->entries.front());
     input->entries.pop_front();
     if (entry.is_row) --waiting_elements_;
+    // Subtracts this end from `waiting_ends`. If that count is 0 already, withdraw_end() has taken the end back.
     const auto is_withdrawn = [&input] {
       const MutexLock lock(sequence_mutex());
       return std::exchange(input->waiting_ends, std::max<std::size_t>(input->waiting_ends, 1) - 1) == 0;
@@ -350,29 +367,35 @@ void Sequencer::pass_first(const InputPtr& input) {
   }
 }
 
-// The element gets a delivery of its own, so that its sender does not wait for a partner. `sender` is null if the
-// element has waited here.
+// Passes an entry to the node, and decides who waits if the node or a later one holds it. The entry gets a separate
+// delivery, so that its sender does not wait for a partner. `sender` is null if the entry has waited here.
 void Sequencer::deliver(const InputPtr& input, Stamp stamp, Delivery* sender, Pass pass) {
   Delivery own(std::move(stamp));
   const std::uint64_t emitted = has_ports_ ? node_.meter()->emitted_so_far() : 0;
   {
+    // Within an OutcomeDelivery, an emit() into scatter() does not wait for a slot (outcome_delivery.hpp). The new
+    // delivery gets that right if the entry has waited here, or if its sender is a result or has gone round a cycle.
     const Delivery* const outcome = OutcomeDelivery::in_progress();
     std::optional<OutcomeDelivery> scope;
     if (sender == nullptr || (outcome != nullptr ? outcome->id() == sender->id() : sender->came_round()))
       scope.emplace(own);
     guarded(node_, own, [&] { pass(own); });
   }
+  // Case 1: no node has held the delivery, so only its error remains to be passed on.
   if (own.immediate()) {
     if (std::exception_ptr error = own.take_error())
       sender != nullptr ? sender->fail(std::move(error)) : node_.graph()->report(std::move(error));
     return;
   }
+  // If the join has held the element and emitted nothing, the element waits for a partner: it is *unpaired*.
   const bool is_unpaired = has_ports_ && node_.meter()->emitted_so_far() == emitted;
+  // Case 2: a node downstream holds the delivery, and the sender is still here, so the sender waits for that node.
   if (sender != nullptr && !is_unpaired && !input->is_in_cycle) {
     return std::move(own).finish([held = sender->hold()](std::exception_ptr error) mutable {
       if (error) held.fail(std::move(error));
     });
   }
+  // Case 3: the element waits for a partner. It counts against the first queue that it has entered.
   if (is_unpaired) {
     UniqueLock lock(sequence_mutex());
     const std::uint16_t label = input->tracker->label_of_first_queue();
@@ -380,6 +403,7 @@ void Sequencer::deliver(const InputPtr& input, Stamp stamp, Delivery* sender, Pa
     count_unpaired(*input, label, true);
     return finish_later(node_, std::move(own), [this, input, label] { count_unpaired(*input, label, false); });
   }
+  // Case 4: a node downstream holds the delivery, but no sender can wait. The entry counts against the input's limit.
   ++input->unfinished;
   finish_later(node_, std::move(own), [this, input] {
     --input->unfinished;
@@ -425,6 +449,7 @@ void Sequencer::refuse_later() {
   const auto check = [this, emitted = node_.meter()->emitted_so_far()] {
     {
       const MutexLock lock(shape_mutex());
+      // `false` asks about the local graph, in which no element waits for a task.
       if (!is_fed_by_one_source(node_, false)) return;
     }
     const auto is_paused = [](const InputPtr& input) {
@@ -434,6 +459,7 @@ void Sequencer::refuse_later() {
     if (std::ranges::none_of(inputs_, is_paused)) return;
     const bool is_stuck = SequenceTracker::earliest_of(trackers_) == nullptr;
     lock.unlock();
+    // If no queue has an element and the join has emitted nothing since the timer was set, the waiting emits fail.
     if (is_stuck && node_.meter()->emitted_so_far() == emitted) node_.refuse_vain_waits();
     refuse_later();
   };

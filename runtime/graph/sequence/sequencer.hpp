@@ -41,9 +41,9 @@ class Sequencer {
   struct InputPlan {
     GraphEdge edge;
     UpstreamQueues upstream;
-    bool orders_watermarks = false;
-    bool is_in_cycle = false;
-    bool has_own_queue = false;  // the last queue before it feeds no other input
+    bool orders_watermarks = false;  // false for an edge of dead letters, whose watermarks need no turn
+    bool is_in_cycle = false;        // the node's own output can come back along this edge
+    bool has_own_queue = false;      // the last queue before it feeds no other input
   };
 
   explicit Sequencer(NodeBase& node);
@@ -83,7 +83,9 @@ class Sequencer {
   using Pass = absl::FunctionRef<void(Delivery&)>;
 
   InputPtr find(const NodeBase& from, const Upstreams& inlet) const PENSTOCK_REQUIRES(sequence_mutex());
+  // Returns the input of the edge, and creates it if there is none.
   InputPtr need_input(const GraphEdge& edge) PENSTOCK_REQUIRES(sequence_mutex());
+  // Whether everything may pass at once, without a number.
   bool is_idle() const { return !is_needed() && waiting_ == 0; }
 
   void take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, absl::FunctionRef<Action()> later,
@@ -114,9 +116,9 @@ class Sequencer {
   SequenceTrackers trackers_ PENSTOCK_GUARDED_BY(sequence_mutex());
   std::vector<PendingAction> pending_actions_;
   std::uint64_t arrivals_ = 0;  // counts the entries that have had to wait
-  bool is_passing_ = false;
-  Loop::Timer refusal_;  // the timer of refuse_later(), which looks for a deadlock
-  Flight flight_;        // keeps drain() waiting while anything waits here
+  bool is_passing_ = false;     // an entry is being passed to the node, so one that comes meanwhile must wait
+  Loop::Timer refusal_;         // the timer of refuse_later(), which looks for a deadlock
+  Flight flight_;               // keeps drain() waiting while anything waits here
 };
 
 }  // namespace penstock::detail

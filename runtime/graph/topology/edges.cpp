@@ -1,3 +1,4 @@
+// Lists the edges of a node, and decides which of them a search of the graph follows.
 #include "runtime/graph/topology/edges.hpp"
 
 #include <algorithm>
@@ -13,6 +14,8 @@ bool Without::follows(const GraphEdge& edge) const {
   if (!side_inputs && !joins) return true;
   NodeBase& to = edge.inlet.node();
   const std::vector<Upstreams*> inlets = to.inlets();
+  // A node with a table, such as look_up(), does not count as a join. Its first inlet has the elements, and the other
+  // one is the side input.
   if (to.facts().has_table) return !side_inputs || &edge.inlet == inlets.front();
   return !joins || inlets.size() == 1;
 }

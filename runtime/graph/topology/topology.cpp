@@ -1,3 +1,5 @@
+// Answers questions about the shape of a graph, such as whether an input is finite. Most functions collect the nodes
+// before or after a given one, and combine the facts that these nodes declare.
 #include "runtime/graph/topology/topology.hpp"
 
 #include <algorithm>
@@ -13,6 +15,8 @@
 namespace penstock::detail {
 namespace {
 
+// Returns the nodes `from` and all that can be reached from them without the `skipped` edges. The search does not go
+// beyond a border node, unless it began there.
 std::vector<NodeBase*> reached_from(const std::vector<NodeBase*>& from, Direction direction, Without skipped,
                                     IsBorder is_border = no_border) PENSTOCK_REQUIRES(shape_mutex()) {
   return walk_along(from, direction, [&](const GraphEdge& edge) {
@@ -28,6 +32,7 @@ std::vector<NodeBase*> borrowed(const std::vector<NodePtr>& nodes) {
   return plain;
 }
 
+// Returns owning pointers to those of the nodes that are not destroyed.
 std::vector<NodePtr> pin_all(const std::vector<NodeBase*>& nodes) PENSTOCK_REQUIRES(shape_mutex()) {
   std::vector<NodePtr> pinned;
   for (const NodeBase* const node : nodes) {
@@ -38,6 +43,7 @@ std::vector<NodePtr> pin_all(const std::vector<NodeBase*>& nodes) PENSTOCK_REQUI
 
 InputFacts facts_of_input(const std::vector<NodeBase*>& nodes) PENSTOCK_REQUIRES(shape_mutex()) {
   InputFacts input;
+  // An inlet is *open* here if no stream is connected to it, as in a dead-letter stream. No end of a source reaches it.
   bool has_open_inlet = false;
   for (NodeBase* const node : nodes) {
     const NodeFacts facts = node->facts();
@@ -59,8 +65,10 @@ InputFacts facts_of_input(const std::vector<NodeBase*>& nodes) PENSTOCK_REQUIRES
   return input;
 }
 
-// Whether elements may leave the node after the call that has brought them.
+// Whether elements may leave the node after the call that has brought them. Without `counts_workers`, a queue with a
+// tracker does not count, because its elements keep the order of a local graph.
 bool passes_later(NodeBase& node, bool counts_workers) {
+  // can_be_destroyed() is false for the nodes of distributed streams into which other threads push.
   if (counts_workers) return node.life()->passes_later() || !node.can_be_destroyed();
   const bool is_unordered = node.sequence() != nullptr && node.sequence()->has_unordered_queue;
   return is_unordered || (node.life()->passes_later() && tracker_of(node) == nullptr);
@@ -160,6 +168,8 @@ std::vector<NodePtr> nodes_beside(NodeBase& node) {
 
 std::vector<NodePtr> chain_before(NodeBase& node) {
   const MutexLock lock(shape_mutex());
+  // The chain follows an edge only if it is the single stream into the node's first inlet. A second inlet ends the
+  // chain, unless it is the table of an earlier node.
   const auto is_only_input = [&node](const GraphEdge& edge) {
     shape_mutex().assume_held();
     NodeBase& to = edge.inlet.node();
@@ -198,6 +208,7 @@ bool is_fed_by_one_source(NodeBase& join, bool counts_workers) {
 }
 
 std::unordered_set<const NodeBase*> nodes_aside(const std::vector<NodeBase*>& all) {
+  // Begin with all nodes after a stream of dead letters or late elements.
   std::vector<NodeBase*> first;
   for (NodeBase* const node : all) {
     if (sets_aside(*node)) first.push_back(node);
@@ -205,7 +216,8 @@ std::unordered_set<const NodeBase*> nodes_aside(const std::vector<NodeBase*>& al
   if (first.empty()) return {};
   const std::vector<NodeBase*> after = walk(first, Direction::kDown);
   std::unordered_set<const NodeBase*> aside(after.begin(), after.end());
-  // Repaired elements may join the others again, even at their source.
+  // Then take out the nodes that ordinary elements reach too, because repaired elements may join those again. If they
+  // join them at the source, all nodes are in `aside`, so the search for ordinary elements begins at the sources.
   std::vector<NodeBase*> others;
   std::ranges::copy_if(all, std::back_inserter(others), [&](NodeBase* node) { return !aside.contains(node); });
   const auto has_results = [](NodeBase& node) {

@@ -1,3 +1,5 @@
+// Searches a graph breadth-first, and sorts nodes in the direction in which elements flow. Neither uses recursion,
+// because a graph can be a very long chain.
 #include "runtime/graph/topology/walk.hpp"
 
 #include <algorithm>
@@ -32,6 +34,8 @@ std::vector<NodeBase*> neighbours_along(NodeBase& node, Direction direction, Edg
   return found;
 }
 
+// Returns the nodes that can be reached from `from`, the nearest first. The result also serves as the queue of the
+// search.
 std::vector<NodeBase*> search_graph(const std::vector<NodeBase*>& from, Direction direction, EdgeChoice follows,
                                     absl::FunctionRef<bool(NodeBase&)> enters) PENSTOCK_REQUIRES(shape_mutex()) {
   std::unordered_set<const NodeBase*> seen;
@@ -73,6 +77,8 @@ std::vector<NodeBase*> feeders_of(Upstreams& inlet, Without skipped) {
   return feeders;
 }
 
+// This is Kahn's topological sort. It begins with the nodes without feeders, in the order of their creation, and
+// appends each other node when its last feeder has been placed.
 std::vector<NodeBase*> feeders_first(std::vector<NodeBase*> nodes) {
   std::ranges::sort(nodes, {}, [](const NodeBase* node) { return node->life()->id(); });
   std::unordered_map<const NodeBase*, std::size_t> unplaced;  // for each node, the feeders that are not sorted yet

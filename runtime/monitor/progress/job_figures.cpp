@@ -1,3 +1,4 @@
+// Adds up the counts of all nodes and the progress of all sources, for the progress bar and the summary of run().
 #include "runtime/monitor/progress/job_figures.hpp"
 
 #include <algorithm>
@@ -18,6 +19,7 @@
 namespace penstock::detail {
 namespace {
 
+// The members of JobCounts, so that a loop can treat all of them.
 constexpr std::array kJobCounts = {&JobCounts::read, &JobCounts::written, &JobCounts::failed, &JobCounts::late};
 
 // Returns the counts of one node. `is_aside` says that it gets only dead letters or late elements.
@@ -51,6 +53,9 @@ JobCounts total_of_job(const std::vector<NodeBase*>& nodes, const std::vector<Jo
   std::vector<std::uint64_t> counts(nodes.size());
   for (const auto member : kJobCounts) {
     std::ranges::transform(of_nodes, counts.begin(), member);
+    // Read and failed rows are simply added. For written and late rows, RowTotals takes the largest of parallel
+    // branches, and limits the sum to the rows that were read. `true` raises that limit for nodes that make more rows
+    // than they get.
     total.*member += member == &JobCounts::read || member == &JobCounts::failed
                          ? std::accumulate(counts.begin(), counts.end(), std::uint64_t{0})
                          : totals.limited(totals.with_results(counts), counts, total.read, true);
@@ -69,8 +74,10 @@ long double share_that_has_returned(NodeBase& source) {
     if (scatter == after.end()) return 1;
     (*scatter)->report(report);
   }
+  // `rest` adds the figures that need other locks, so it must run without shape_mutex().
   report.rest(report);
   const InFlightReport& elements = report.in_flight;
+  // `used` counts the slots of the in-flight limit that are taken now.
   return elements.used == 0 ? 1 : static_cast<long double>(elements.finished) / (elements.finished + elements.used);
 }
 
@@ -87,6 +94,7 @@ JobFigures JobMeter::figures() {
   return {count(), read_so_far};
 }
 
+// Returns the totals of this job so far, and remembers the counts of each node.
 JobCounts JobMeter::count() {
   std::vector<NodeBase*> roots;
   roots.reserve(sources_.size());
@@ -105,6 +113,7 @@ JobCounts JobMeter::count() {
     of_nodes_[id] = own;
     earlier.erase(id);
   }
+  // The nodes that remain in `earlier` have left the graph since the last call. Their last counts stay in the totals.
   for (const auto& [id, last] : earlier) {
     for (const auto member : kJobCounts) destroyed_.*member += last.*member;
     // The node may be connected again, and must not count twice then.
@@ -135,6 +144,7 @@ std::optional<SourceProgress::Figures> JobMeter::input() const {
   }
   const auto least = std::ranges::min_element(
       sums, {}, [](const auto& each) { return static_cast<long double>(each.second.done) / each.second.total; });
+  // While a source of unknown size still runs, 100 % would be wrong, so the progress then counts as unknown.
   if (least == sums.end() || (has_unknown_rest && least->second.done == least->second.total)) return std::nullopt;
   return least->second;
 }

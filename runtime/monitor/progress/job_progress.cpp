@@ -1,3 +1,4 @@
+// Prints the progress of run() from a separate thread: as a bar on a terminal, and otherwise as lines in the log.
 #include "runtime/monitor/progress/job_progress.hpp"
 
 #include <sys/ioctl.h>
@@ -18,7 +19,9 @@
 namespace penstock::detail {
 namespace {
 
+// The time between two redraws of the bar.
 constexpr std::chrono::milliseconds kBetweenBars{200};
+// Without a terminal, the pause between two lines begins at the first value, and doubles up to the second.
 constexpr std::chrono::milliseconds kFirstProgressPause{2'000};
 constexpr std::chrono::milliseconds kLongestProgressPause{60'000};
 
@@ -45,6 +48,7 @@ JobProgress::JobProgress(std::vector<NodePtr> sources)
     : has_terminal_(Progress::is_shown()),
       meter_(std::move(sources)),
       thread_([this](const std::stop_token& stop) { show_until(stop); }) {
+  // The count tells other code that the last line of the terminal has a bar (status_line.hpp).
   if (has_terminal_) ++shown_status_lines;
 }
 
@@ -59,6 +63,7 @@ JobProgress::~JobProgress() {
 }
 
 void JobProgress::show_until(const std::stop_token& stop) {
+  // The mutex protects nothing. The condition variable needs it for a sleep that a stop request can end.
   std::mutex own;
   std::unique_lock lock(own);
   std::condition_variable_any stopped;

@@ -1,3 +1,4 @@
+// Formats the progress of a job as text, and estimates its rate and its remaining time from recent figures.
 #include "runtime/monitor/progress/progress_text.hpp"
 
 #include <algorithm>
@@ -9,7 +10,9 @@
 namespace penstock::detail {
 namespace {
 
+// The rate is the average over about this many seconds.
 constexpr double kSecondsOfRate = 30;
+// The limits of the bar's width, in characters. A bar that would be narrower is left out.
 constexpr std::size_t kWidestBar = 30;
 constexpr std::size_t kNarrowestBar = 10;
 
@@ -28,6 +31,7 @@ std::string progress_bytes(double bytes) {
 
 std::string progress_rate(double elements) { return with_decimals(elements, elements < 10 ? 2 : 0) + " per second"; }
 
+// Returns a text such as "42 s", "2 min 40 s" or "1 h 5 min". The limits end in .5 so that rounding never gives "60 s".
 std::string progress_time(double seconds, int decimals) {
   if (seconds < 59.5) return with_decimals(seconds, decimals) + " s";
   const bool has_hours = seconds >= 3599.5;
@@ -36,6 +40,7 @@ std::string progress_time(double seconds, int decimals) {
          with_decimals(std::fmod(parts, 60), 0) + (has_hours ? " min" : " s");
 }
 
+// Scales the finished share of the input to `whole`, such as 100 percent or the width of the bar.
 std::size_t done_of(const SourceProgress::Figures& input, std::size_t whole) {
   return static_cast<std::size_t>(static_cast<long double>(input.done) * whole / input.total);
 }
@@ -45,8 +50,9 @@ std::size_t done_of(const SourceProgress::Figures& input, std::size_t whole) {
 std::string ProgressText::line(const JobFigures& figures, double seconds) {
   const SourceProgress::Figures input = figures.input.value_or(SourceProgress::Figures{.unit = unit_});
   const Sample now{seconds, static_cast<double>(figures.counts.read), static_cast<double>(input.done - input.at_start)};
+  // Samples in bytes and in elements cannot be compared, so a change of the unit drops them.
   if (std::exchange(unit_, input.unit) != input.unit) samples_ = {Sample()};
-  // Slow elements need a longer time for a rate.
+  // A sample is added only after progress, and two always stay. So the rate of slow elements covers a longer time.
   if (now.done != samples_.back().done || now.read != samples_.back().read) samples_.push_back(now);
   while (samples_.size() > 2 && seconds - samples_[1].seconds >= kSecondsOfRate) samples_.pop_front();
   const Sample& first = samples_.front();

@@ -1,3 +1,5 @@
+// Pauses the sources of the input of a join that is ahead, so that the join need not store their elements. A timer ends
+// the pause if the other input does not move, which prevents a deadlock.
 #include "penstock/detail/nodes/joins/join_pause.hpp"
 
 #include <algorithm>
@@ -13,6 +15,7 @@
 namespace penstock::detail {
 namespace {
 
+// A pause ends if the other input has not moved for this long.
 constexpr Duration kPatienceOfPause = std::chrono::seconds{1};
 
 std::shared_ptr<SourceThrottle> throttle_of(NodeBase& node) {
@@ -20,8 +23,8 @@ std::shared_ptr<SourceThrottle> throttle_of(NodeBase& node) {
   return source != nullptr ? source->throttle() : nullptr;
 }
 
-// Returns whether a live source still has a backlog to read. That is at a server already, so it cannot depend on a
-// paused source.
+// Returns whether a running live source, such as a Kafka topic, is still reading the input that it found at its start.
+// That input is at a server already, so it will come whether or not another source is paused.
 bool awaits_backlog_of_partitions(NodeLife& life) {
   const NodePtr node = life.pin();
   const SourceControl* const source = node ? node->as_source() : nullptr;
@@ -95,6 +98,7 @@ void JoinPause::watch_sources() {
 
 void JoinPause::pause_if_needed(std::size_t side) {
   counts_[side] = 0;
+  // A pause needs the loop for its timer. If both inputs share a source, a pause would stop the awaited input too.
   if (paused_side_ || own_loop() == nullptr || share_a_source()) return;
   watch_sources();
   if (!must_wait(side)) return;
@@ -136,6 +140,7 @@ void JoinPause::look_later() {
       look_later();
       return resume_unless_needed();
     }
+    // The other input may depend on the paused one. So the pause ends, and `lead_` doubles, without an overflow.
     lead_ += std::min(lead_, UINT64_MAX - lead_);
     resume();
   }));

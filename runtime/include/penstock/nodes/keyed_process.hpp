@@ -130,6 +130,7 @@ class KeyedStepNode
     const Change change(*this);
     if (expiry_.is_on()) drop_idle(now);  // a busy loop delays the timer
     if (slots_.size() >= max_keys_ && slots_.find(checked_key(context.key())) == nullptr) refuse_key(*this, max_keys_);
+    // The last argument keeps the keys in the order of their use, which only expiry and snapshots need.
     Slot& slot = slots_.use(
         context.key(),
         [&] {

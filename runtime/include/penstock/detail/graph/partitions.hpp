@@ -45,6 +45,7 @@ class Partitions {
   // Returns an id that is unique in the process, and never 0.
   std::uint64_t add(std::string name);
   void remove(std::uint64_t id);
+  // Notes whether the source has read all that the partition has now. If so, this call also does end_backlog().
   void set_caught_up(std::uint64_t id, bool is_caught_up);
   // Notes that the source has read all that the partition had at the start. set_caught_up() notes that too, but a busy
   // partition may never catch up.

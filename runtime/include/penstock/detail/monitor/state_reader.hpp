@@ -63,7 +63,8 @@ struct StateQuery {
     return StateQuery<CopiedText<View>, State>{show, only != nullptr ? &key : nullptr, wants_all}.read(access);
   }
 
-  // Returns false if the node has other types.
+  // Tries each kind of table in which a node may keep keys K with states State, and reads the one that the node has.
+  // Each lambda finds the user's state in an entry of that table. Returns false if the node has other types.
   bool read(const StateAccess& access) const {
     if (const auto* const table = access.table_as<RecentKeys<K, RunningState<std::pair<K, State>>>>())
       return read(table->by_key(), [](const auto& entry) { return std::addressof(entry.value.peek().second); });

@@ -59,15 +59,16 @@ class Batcher {
   NodeBase& node_;
   const std::size_t size_;
   const Duration timeout_;
-  std::deque<Stamp> stamps_;  // There is one for each stored element.
-  std::deque<Part> parts_;    // They cover the oldest elements.
-  std::size_t open_ = 0;      // So many elements follow the parts, and form the open batch.
-  bool is_working_ = false;
+  std::deque<Stamp> stamps_;      // There is one for each stored element.
+  std::deque<Part> parts_;        // They cover the oldest elements.
+  std::size_t open_ = 0;          // So many elements follow the parts, and form the open batch.
+  bool is_working_ = false;       // work() is running.
   std::vector<Delivery> paused_;  // These emits wait for a retry.
+  // It keeps each mark until the elements before it have left.
   Backlog backlog_{Backlog::End::kInTurn};
   Loop::Timer timer_;
-  bool is_due_ = false;  // The timeout of the open batch has expired.
-  OneByOne due_batches_;
+  bool is_due_ = false;   // The timeout of the open batch has expired.
+  OneByOne due_batches_;  // It delivers the batches that the timer has closed, one at a time.
 };
 
 }  // namespace penstock::detail

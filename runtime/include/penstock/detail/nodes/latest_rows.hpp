@@ -43,6 +43,7 @@ class LatestRows {
   // set(), erase() and apply() return the tokens of the rows that have left. Release them last, because their callbacks
   // may emit.
   Token set(K key, Row row, Token token, RowOrigin origin, bool is_tombstone) {
+    // Only a row from a refreshing source competes with the old row of its key. Any other row simply replaces it.
     const Entry* const old = is_refreshed_row(origin) ? find(key) : nullptr;
     if (old == nullptr) return put(std::move(key), std::move(row), std::move(token), RowChoice(origin, is_tombstone));
     Row chosen = copy_of(
@@ -56,6 +57,7 @@ class LatestRows {
     by_key_.erase(old);
     return token;
   }
+  // Removes the rows that the sweep reports as gone. If a key has another row left, that one takes over.
   std::vector<Token> apply(const TableSweep& sweep) {
     std::vector<Token> tokens;
     // The loop may visit a replaced entry again, which does not change it.
@@ -85,6 +87,7 @@ class LatestRows {
     const auto rows = saved.type<Row>();
     const auto write = [&](Entry& entry) {
       rows.write(entry.row);
+      // A *fallback* is a row that no source refreshes, and that counts again if the chosen row is deleted.
       if (const void* const fallback = entry.choice.save(saved)) rows.write(*static_cast<const Row*>(fallback));
     };
     by_key_.saves(saved, keys, write, [&](K&& key) {

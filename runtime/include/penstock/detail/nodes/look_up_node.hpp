@@ -52,6 +52,8 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
     if constexpr (kSide == 0) {
       bool may_match = true;
       const K& key = detail::key_as<K>(key_, std::as_const(value), may_match);
+      // `may_match` is now false if the conversion to the key type of the rows has changed the key, so no row can
+      // match. checked_key() throws for a key that does not equal itself, such as NaN.
       checked_key(key);
       if (!load_.is_loaded() || waiting_.size() > 0) [[unlikely]] {
         if (must_wait(delivery)) return wait(K(key), std::forward<U>(value), delivery);
@@ -64,8 +66,10 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
       if constexpr (!std::is_null_pointer_v<Tombstone>)
         is_tombstone = static_cast<bool>(detail::invoke(is_tombstone_, std::as_const(value)));
       const RowOrigin origin = load_.origin_of(delivery);
+      // The tombstone of a refreshing source is stored like a row, because it counts only while that source has it.
       const bool deletes = is_tombstone && !is_refreshed_row(origin);
       if (rows_.find(checked_key(key)) == nullptr && !deletes) load_.admit_row(rows_.size());
+      // This token is declared first so that it is released after the Change has ended. Its callback may emit.
       Token replaced;
       const Change change(*this);
       replaced = deletes ? rows_.erase(key)
@@ -84,6 +88,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
   }
 
   EventNanos on_watermark(EventNanos watermark, Delivery& /*delivery*/) override {
+    // A watermark must not overtake waiting elements. kUntimed passes none on, and release_first() does that later.
     return waiting_.size() > 0 ? kUntimed : watermark;
   }
   std::size_t unflushed_elements() const override { return waiting_.size(); }
@@ -163,6 +168,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
   void emit(const typename LatestRows<K, Row>::Entry* found, U&& value, Delivery& delivery) {
     if (found == nullptr || found->choice.is_tombstone())
       return this->push_down(Out(std::forward<U>(value), std::nullopt), delivery);
+    // The result also carries the token of the row, so the row does not count as done before the result does.
     std::optional<WithToken> both;
     if (found->token) both.emplace(delivery, Token::join(delivery.token(), found->token));
     this->push_down(Out(std::forward<U>(value), found->row), delivery);

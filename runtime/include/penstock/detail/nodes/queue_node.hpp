@@ -35,6 +35,7 @@ class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
     if constexpr (kDelays) due = this->loop()->now() + interval_;
     queue_.push_back({due, keep<T>(std::forward<U>(value)), delivery.stamp(), {}});
     if (queue_.size() > size_ && !in_hand_.includes(delivery)) queue_.back().delivery = delivery.hold();
+    // entered() returns true if the queue was empty, so that no call of pump() is due yet.
     if (backlog_.entered(this->graph())) wake();
   }
 
@@ -105,6 +106,7 @@ class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
       std::size_t size;
       ~Leave() {
         queue.pop_front();
+        // The item at `size - 1` has just got a slot. Destroying its delivery lets its emit() return.
         if (queue.size() >= size) const Delivery entered = std::move(queue[size - 1].delivery);
       }
     } const leave{queue_, size_};

@@ -92,8 +92,8 @@ class TableLoad final : public JoinPause {
   const Owned<Sources> table_sources_;
   std::atomic<State> state_{State::kLoading};
   std::atomic<bool> has_reader_{false};
-  bool is_outdated_ = false;  // The table has broken after it was loaded.
-  bool was_loaded_ = false;
+  bool is_outdated_ = false;      // The table has broken after it was loaded.
+  bool was_loaded_ = false;       // The state has been kLoaded, and has not been kBroken since.
   bool may_be_restoring_ = true;  // Arriving rows may still be those of a snapshot.
   std::string broken_source_;
   // kSending lasts during send_probe(), within which a probe that need not wait already ends.

@@ -110,12 +110,15 @@ class Outbox {
   // Call it after the element was added. It holds the delivery if the outbox is full.
   virtual void added(Delivery& delivery) = 0;
 
+  // Gives the node a loop, and makes the outbox connect when a source starts.
   virtual void start() = 0;
   // Returns true if the outbox has taken the mark, and passes it on when the rows before it are committed.
   virtual bool keeps(Mark mark, Delivery& delivery) = 0;
+  // These two hold the delivery until the rows are committed: at the end of the stream, and before the program exits.
   virtual void end(Delivery& delivery) = 0;
   virtual void before_exit(Delivery& delivery) = 0;
   virtual void saves(SavedState& saved, std::size_t slot) = 0;
+  // Releases all waiting emits, marks and tokens, because the node is being destroyed.
   virtual void dismantle() = 0;
   // Says what the outbox is waiting for, if anything.
   virtual NodeBase::Holdup holdup() const = 0;
