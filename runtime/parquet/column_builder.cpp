@@ -1,3 +1,4 @@
+// Builds Arrow's columns from the encoded rows of to_parquet(). The top of row_layout.cpp describes that encoding.
 #include "runtime/parquet/column_builder.hpp"
 
 #include <arrow/array/data.h>
@@ -23,6 +24,7 @@ std::shared_ptr<arrow::DataType> arrow_number(const Shape& shape) {
   return std::array{arrow::uint8(), arrow::uint16(), arrow::uint32(), arrow::uint64()}[step];
 }
 
+// Returns Arrow's type for a column whose nested columns are `parts`. `unit` is that of a timestamp, in nanoseconds.
 std::shared_ptr<arrow::DataType> arrow_type(const RowLayout& layout, const arrow::FieldVector& parts,
                                             std::int64_t unit) {
   using Type = RowLayout::Type;
@@ -88,6 +90,7 @@ ColumnBuilder::ColumnBuilder(const RowLayout& layout, const ToParquetOptions& op
     : layout_(layout),
       drops_nanoseconds_(layout.unit == 1 && !options.keep_nanoseconds.value_or(!is_bound_of_window)),
       values_(arrow::system_memory_pool()) {
+  // The first two members of a window are its start and its end. A binary column gets no builder for its items.
   const bool is_window = layout.shape != nullptr && layout.shape->is_window;
   arrow::FieldVector fields;
   if (!options.bytes_as_binary || !is_list_of_bytes(layout)) {
@@ -98,6 +101,7 @@ ColumnBuilder::ColumnBuilder(const RowLayout& layout, const ToParquetOptions& op
                         layout.optional != nullptr);
 }
 
+// Moves one value of any type from the start of `bytes` to the column.
 [[gnu::always_inline]] inline void ColumnBuilder::take_value(std::string_view& bytes) {
   if (layout_.optional != nullptr) {
     if (*take_spooled(bytes, 1) == 0) return add_null();
@@ -108,6 +112,7 @@ ColumnBuilder::ColumnBuilder(const RowLayout& layout, const ToParquetOptions& op
   if (layout_.width != 0) return move_spooled(bytes, layout_.width, values_);
   std::uint32_t count = 0;
   std::memcpy(&count, take_spooled(bytes, sizeof count), sizeof count);
+  // Without parts, the value is a text or binary, and `count` counts bytes. Otherwise it counts the items of a list.
   parts_.empty() ? move_spooled(bytes, count, values_) : take_items(bytes, count);
   add_offset();
 }

@@ -1,3 +1,4 @@
+// Finds a Parquet file that an earlier run of to_parquet() has written, so that new files can keep its column types.
 #include "runtime/parquet/earlier_columns.hpp"
 
 #include <arrow/type.h>
@@ -32,6 +33,7 @@ std::string glob_of_fields(std::string_view pattern) {
     const bool is_doubled = pattern.starts_with("%%") || pattern.starts_with("{{") || pattern.starts_with("}}");
     const bool is_field = !is_doubled && (pattern[0] == '%' || pattern[0] == '{');
     result += is_field ? "*" : escaped_for_glob(pattern.substr(0, 1));
+    // This is the index of the last character of the field, the doubled character or the plain character.
     std::size_t last = is_doubled || is_field ? 1 : 0;
     if (is_field && pattern[0] == '{') last = pattern.find('}');
     pattern.remove_prefix(std::min(last, pattern.size() - 1) + 1);

@@ -68,6 +68,7 @@ class ParquetRows final : public FileReader {
     if (!plan_.warning.empty() && !reading.has_warned.exchange(true)) warn_of_input(subject() + plan_.warning);
   }
 
+  // Reads one row. A row that does not fit counts as read, but after a lack of memory the position stays before it.
   Found next(void* element) override {
     if (row_ >= batch_.end && !load()) return {};
     const auto index = static_cast<std::int64_t>(row_++ - batch_.begin);
@@ -84,6 +85,7 @@ class ParquetRows final : public FileReader {
     return {.kind = Found::Kind::kElement, .line = row_};
   }
 
+  // Fills a batch from the rows that are decoded already. The position moves only in advance().
   std::size_t peek(RecordBatch& records) override {
     if (row_ >= batch_.end) return 0;
     records.set_first_line(row_ + 1);
@@ -194,9 +196,12 @@ FileSetup parquet_setup(const std::string& path, ShapeOf shape, const FromParque
   reading->path = path;
   reading->listed = columns;
   reading->may_round = options.allow_rounding;
+  // The member that gets the path of the file has no column.
   for (const MemberShape& member : shape().members()) {
     if (member.offset != options.file_name.offset) reading->members.push_back(member);
   }
+  // A Spelling says how numbers and times are written in strings. Each member begins with the options of the source. A
+  // member that the user has listed in `columns` then gets its own name and options.
   reading->spellings.assign(reading->members.size(), Spelling(setup.subject(), options, true));
   for (const CsvMember& column : reading->listed) {
     const std::string start = setup.subject() + ": the column " + quoted_start(column.name);

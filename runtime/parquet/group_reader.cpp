@@ -1,3 +1,4 @@
+// Decodes a Parquet row group from any row on, so that several workers can share one large group.
 #include "runtime/parquet/group_reader.hpp"
 
 #include <arrow/array/array_base.h>
@@ -13,6 +14,7 @@
 namespace penstock::detail {
 namespace {
 
+// Each column reads the file through a buffer of this size.
 constexpr std::int64_t kReadBytesOfColumn = std::int64_t{64} << 10;
 
 // Arrow can skip pages through a filter, but its reader of arrays offers no way to set one. So FilteredGroup and
@@ -98,6 +100,7 @@ void GroupReader::open(int group, const std::vector<int>& leaves) {
   positions_.clear();
   const parquet::SchemaDescriptor& schema = *file_->manifest().descr;
   arrow::FieldVector fields;
+  // The leaves of one top-level column are neighbours. Each such range gets one reader.
   for (auto first = leaves.begin(); first != leaves.end();) {
     const auto end = std::find_if(first, leaves.end(),
                                   [&](int leaf) { return schema.GetColumnRoot(leaf) != schema.GetColumnRoot(*first); });

@@ -1,3 +1,4 @@
+// Corrects the offsets in the footers of small Parquet files, so that to_parquet() can join them without decoding.
 #include "runtime/parquet/joined_footer.hpp"
 
 #include <parquet/schema.h>
@@ -12,6 +13,7 @@
 namespace penstock::detail {
 namespace {
 
+// Copies the description of one column of a row group, and adds `shift` to the offsets of its pages.
 void copy_moved_column(const parquet::ColumnChunkMetaData& from, std::int64_t shift,
                        parquet::ColumnChunkMetaDataBuilder& to) {
   if (const auto known = from.encoded_statistics()) {
@@ -26,6 +28,8 @@ void copy_moved_column(const parquet::ColumnChunkMetaData& from, std::int64_t sh
     (pages.page_type == parquet::PageType::DICTIONARY_PAGE ? dictionary_pages : data_pages)[pages.encoding] +=
         pages.count;
   const bool has_dictionary = from.has_dictionary_page();
+  // The -1 says that there is no index page. The second flag says that the dictionary became too large, so that the
+  // writer fell back to plain values.
   to.Finish(from.num_values(), has_dictionary ? from.dictionary_page_offset() + shift : 0, -1,
             from.data_page_offset() + shift, from.total_compressed_size(), from.total_uncompressed_size(),
             has_dictionary, has_dictionary && data_pages.contains(parquet::Encoding::PLAIN), dictionary_pages,
@@ -36,6 +40,7 @@ void copy_moved_column(const parquet::ColumnChunkMetaData& from, std::int64_t sh
 
 // A file has "PAR1", the groups, the footer, the size of the footer, and "PAR1" again.
 PackedGroups PackedGroups::of(std::string_view file) {
+  // This is the size of the two "PAR1" and of the number that gives the size of the footer.
   constexpr std::size_t kFrame = 12;
   std::uint32_t size = 0;
   if (file.size() >= kFrame) std::memcpy(&size, &file[file.size() - 8], sizeof size);

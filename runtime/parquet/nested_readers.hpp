@@ -34,6 +34,7 @@ class OptionalColumnReader final : public ColumnReader {
   void bind_values(const arrow::ArrayData& array) override { item_->bind(array); }
   void read_value(std::int64_t index, void* to) override {
     if (item_->is_nothing(index)) return shape->clear(to);
+    // add() makes a new item in the optional or container, and lets the lambda fill it.
     shape->add(to, [&](void*, void* item) { item_->read_value(index, item); });
   }
 
@@ -112,6 +113,7 @@ class ListColumnReader final : public ColumnReader {
       return;
     }
     shape->clear(to);
+    // The keys and values of a map are children of an array of structs, which has an offset of its own.
     const std::int64_t begin = first + (key_ ? array_->child_data[0]->offset : 0);
     for (std::int64_t at = begin; at < begin + count; ++at) {
       shape->add(to, [&](void* key, void* item) {

@@ -1,3 +1,4 @@
+// Checks the `column=value` folders in the paths of to_parquet(), and warns if pandas would refuse the dataset.
 #include "runtime/parquet/pandas_folders.hpp"
 
 #include <arrow/type.h>

@@ -1,3 +1,4 @@
+// Matches the members of the user's struct with the columns of one Parquet file, and makes a reader for each pair.
 #include "runtime/parquet/read_plan.hpp"
 
 #include <algorithm>
@@ -44,16 +45,20 @@ struct ReadPlanner {
     const auto listed = [&names] { return "The columns are " + list_of_columns(names); };
     const bool is_row = column.empty();
     auto reader = std::make_unique<StructColumnReader>();
+    // The key is the index of the column, because Arrow returns the chosen columns in the order of the file.
     std::map<std::size_t, StructColumnReader::Member> matched;
     std::size_t absent = 0;
     const bool has_unused =
         std::ranges::count_if(bindings, [](const auto& each) { return each.column.has_value(); }) < std::ssize(fields);
     for (std::size_t i = 0; i < members.size(); ++i) {
       const MemberShape& member = members[i];
+      // A member of a tuple has no name, so it takes the column at its own position.
       const ColumnBinding binding = member.name.empty() ? ColumnBinding{i, std::nullopt} : bindings[i];
       const std::string name = (is_row ? "" : column + ".") + std::string(member.name.empty() ? names[i] : member.name);
+      // doubt() returns a message if it is not clear which column the member means.
       if (const std::string doubt = binding.doubt(names, "the file"); !doubt.empty()) throw Misfit{name, doubt};
       if (is_row) spelling = &settings.spellings[i];
+      // The member gets its value from its column, or else from a folder in the path, or else it stays empty.
       if (binding.column) {
         matched[*binding.column] = {0, member.offset, of_column(fields[*binding.column], member.shape(), name)};
       } else if (const FolderValue* const value = is_row ? in_folders(i, name) : nullptr) {

@@ -1,3 +1,5 @@
+// Chooses the Parquet type of each member of a row, and encodes rows as the bytes that wait on disk for their file.
+//
 // A row is encoded as its members in order, without names. Numbers and times have a fixed width, and are little-endian.
 // A text, list or map begins with its length in 4 bytes. An optional is the byte 0, or the byte 1 and its value.
 #include "runtime/parquet/row_layout.hpp"
@@ -20,6 +22,7 @@ namespace {
 
 static_assert(std::endian::native == std::endian::little);
 
+// This limit on nesting ends the recursion for a struct that contains itself.
 constexpr int kDeepestLayout = 32;
 
 [[noreturn]] void refuse_member(const std::string& path, const std::string& why) {
@@ -36,6 +39,7 @@ void lay_out_time(RowLayout& layout) {
   layout.units_of_tick = tick / layout.unit;
 }
 
+// Returns the layout of one member and of all its parts. `whole` is its type, which may be an optional.
 RowLayout lay_out(const Shape& whole, const std::string& name, const std::string& path, int depth) {
   using Is = Shape::Kind;
   using Type = RowLayout::Type;
@@ -107,6 +111,7 @@ class RowBytes {
       out_.append(static_cast<const char*>(bytes), size);
     } else {
       char* const to = collected_.data() + std::exchange(used_, used_ + size);
+      // With a constant size, the compiler can inline the copy.
       size == 8 ? std::memcpy(to, bytes, 8) : size == 4 ? std::memcpy(to, bytes, 4) : std::memcpy(to, bytes, size);
     }
   }
@@ -183,6 +188,7 @@ class RowBytes {
         ++count;
       });
     }
+    // The placeholder is in out_ if it has been flushed meanwhile, and otherwise still in collected_.
     std::memcpy(begin < out_.size() ? &out_[begin] : &collected_[begin - out_.size()], &count, sizeof count);
   }
 

@@ -64,6 +64,7 @@ class TickReader : public FixedWidthReader {
       return store_real(static_cast<double>(nanoseconds) / static_cast<double>(tick), *shape, to);
     const auto narrow = static_cast<std::int64_t>(nanoseconds);  // dividing 64 bits is much faster
     WideInteger ticks = narrow == nanoseconds ? narrow / tick : nanoseconds / tick;
+    // The value lies between two ticks. A time point is always rounded down, but a date or duration only on request.
     if (ticks * tick != nanoseconds) {
       if (!may_round && shape->kind != Shape::Kind::kTime) return kWouldBeRounded;
       if (nanoseconds < 0) --ticks;
@@ -88,6 +89,7 @@ class TimeCellReader final : public TickReader {
   // This shortcut needs one unit to be a multiple of the other. `is_finer` means that the member has the finer unit, or
   // the same.
   std::size_t read_values(std::int64_t index, RecordSpan members) override {
+    // Only a time point with 64 bits takes the shortcut. Its `count` is its tick in nanoseconds.
     if (!is_plain_time(*shape)) return 0;
     const bool is_finer = unit_ % shape->count == 0;
     if (!is_finer && shape->count % unit_ != 0) return 0;

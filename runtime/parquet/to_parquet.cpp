@@ -33,6 +33,7 @@
 namespace penstock::detail {
 namespace {
 
+// A row group ends at this size before compression, even if it has fewer rows than the user has asked for.
 constexpr std::size_t kMostRowGroupBytes = std::size_t{64} << 20;
 // A column with more distinct values continues without a dictionary. Arrow's default would hash all values of a row
 // group.
@@ -149,6 +150,8 @@ class ParquetEncoder final : public FileEncoder {
 
   void finish() override {
     if (rows_.length() > 0) write_group();
+    // With copied groups, the writer's own footer would be incomplete. So the output is detached before Close() writes
+    // that footer, and the joined one goes to the file through `rest`.
     EncoderOutput rest(copied_.empty() ? nullptr : output_->detach());
     PARQUET_THROW_NOT_OK(writer_->Close());
     if (!copied_.empty()) parquet::WriteFileMetaData(*joined_footer(*writer_->metadata()), &rest);
@@ -163,6 +166,7 @@ class ParquetEncoder final : public FileEncoder {
     int own_groups_before;
   };
 
+  // Returns a footer that lists the writer's own groups and the copied ones, in the order of the file.
   std::shared_ptr<parquet::FileMetaData> joined_footer(const parquet::FileMetaData& own) {
     std::shared_ptr<parquet::FileMetaData> all = own.Subset({});
     int next = 0;
@@ -221,6 +225,8 @@ arrow::Compression::type codec_named(const std::string& name) {
   throw Error("to_parquet(): compression must be snappy, zstd, gzip, lz4, brotli or none, not '" + name + "'");
 }
 
+// Checks the options, and makes the shared settings. A worker writes no page index, because the offsets in it would be
+// wrong after the sink has copied the groups.
 std::shared_ptr<ParquetWriting> prepare_writing(ShapeOf shape, const ToParquetOptions& options, bool is_on_worker) {
   auto writing = std::make_shared<ParquetWriting>();
   writing->options = options;
@@ -276,6 +282,7 @@ SinkEncoder read_parquet_encoder(Decoder& in) {
   const auto writing = prepare_writing(shape, options, true);
   return {[writing](const void* row, std::string& rows) { writing->layout.encode(row, rows); },
           [writing, packs](std::string_view rows, std::size_t count, std::string& out) {
+            // If `out` stays empty, the rows travel to the sink unpacked.
             if (!packs || (count < std::min(writing->group_rows, kLeastPackedRows) && rows.size() < kLeastPackedBytes))
               return;
             ParquetEncoder file(writing, [&out](std::string_view bytes) { out += bytes; });

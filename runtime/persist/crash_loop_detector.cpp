@@ -1,3 +1,4 @@
+// Counts in a small file how often a program has started from the same snapshot, to notice repeated crashes.
 #include "runtime/persist/crash_loop_detector.hpp"
 
 #include <fcntl.h>
@@ -21,6 +22,7 @@ CrashLoopDetector::CrashLoopDetector(const std::string& state_file, std::uint64_
   if (const off_t size = ::lseek(file, 0, SEEK_END); size == 0 || size == kSize) {
     path_ = path;
     if (Page last; ::pread(file, &last, sizeof(Page), 0) == kSize && last.snapshot == loaded) before_ = last;
+    // This run has written the loaded snapshot again, so the next run would load the number after it.
     const Page now{loaded + 1, before_.starts + 1};
     if (::pwrite(file, &now, sizeof(Page), 0) == kSize && crashes() > 0) {
       void* const page = ::mmap(nullptr, sizeof(Page), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);

@@ -1,3 +1,4 @@
+// Wraps SQLite's C interface for the state file of persist(), and turns its result codes into exceptions.
 #include "runtime/persist/database.hpp"
 
 #include <sqlite3.h>
@@ -7,6 +8,7 @@
 namespace penstock::detail {
 namespace {
 
+// Throws DatabaseError unless the result is a success. The low byte of a result is SQLite's primary code.
 void check_sqlite(sqlite3* database, int result) {
   using Kind = DatabaseError::Kind;
   const int code = result & 0xFF;

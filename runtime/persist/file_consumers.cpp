@@ -1,3 +1,5 @@
+// Looks at the nodes after each source, to tell persist() whether the source may remove its files or repeat its
+// elements.
 #include "runtime/persist/file_consumers.hpp"
 #include "runtime/graph/topology/topology.hpp"
 
@@ -20,6 +22,7 @@ std::vector<const NodePlan*> consumers_of(const NodePlan& source, const PlansByN
   return consumers;
 }
 
+// Whether a snapshot may have elements of this node. A node with several inputs saves those that are in flight to it.
 bool may_save_elements(const NodePlan* plan) {
   const ElementUse use = plan->node->facts().elements;
   return plan->has_several_inputs() || use == ElementUse::kStores ||

@@ -1,3 +1,5 @@
+// Refuses a persisted graph that uses one file in two roles, such as input and output. It also finds the saved state of
+// a file whose path is spelt differently than in the last run.
 #include "runtime/persist/file_roles.hpp"
 
 #include <filesystem>
@@ -38,6 +40,7 @@ void check_two_roles(const std::string& subject, const FileRole& output, const F
   if (is_one_file(output.use.path, other.use.path)) throw Error(start + other.role + ". Give each its own file");
 }
 
+// Throws Error if the file is the state file, or one of the files that SQLite and persist() keep beside it.
 void check_is_no_state(const std::string& subject, const std::string& state_file, const FileRole& role) {
   check_two_roles(subject, {{state_file, true}, "the state file"}, role);
   for (const char* const suffix : {"-wal", "-journal", "-starts", "-afresh", "-files-0", "-messages"}) {
@@ -66,7 +69,9 @@ void check_file_roles(const std::string& subject, const std::string& state_file,
 
 void match_spellings(SnapshotPlan& graph_plan, const StoredState& stored) {
   for (NodePlan& plan : graph_plan.nodes) {
+    // A node that users cannot name, such as that of a dead-letter file, is stored under its shared_name.
     if (plan.state.spec.shared_name.empty() || plan.state.spec.files.empty()) continue;
+    // Look for the stored nodes that have written the same file, and prefer the one with the same spelling.
     const StoredNode* best = nullptr;
     for (const StoredNode& node : stored.nodes) {
       Decoder in(node.state);

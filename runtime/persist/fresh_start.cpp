@@ -1,3 +1,4 @@
+// Removes the output of a persisted job that starts from its beginning, so that no result appears twice.
 #include "runtime/persist/fresh_start.hpp"
 
 #include <algorithm>
@@ -14,6 +15,7 @@
 namespace penstock::detail {
 namespace {
 
+// Lets one sink remove its output. The sink gets its old state if that fits, because the state lists its files.
 void remove_output_of(NodePlan& plan, const StoredState& old) {
   const std::string signature = plan.state.signature();
   const auto stored = std::ranges::find_if(old.nodes, [&](const StoredNode& node) {

@@ -1,3 +1,4 @@
+// Finds the journals of durable sources beside the state file, so that persist() drops no confirmed message unnoticed.
 #include "runtime/persist/journals.hpp"
 
 #include <algorithm>
@@ -35,6 +36,7 @@ std::vector<FoundJournal> journals_beside(const std::string& state_file) {
     const std::string name = entry.path().filename();
     if (!is_journal_id(name)) continue;
     const std::filesystem::directory_iterator files(entry.path(), error);
+    // A folder that cannot be listed is assumed to have messages.
     FoundJournal& journal = journals.emplace_back(FoundJournal{entry.path(), static_cast<bool>(error)});
     for (const auto& file : files) {
       if (file.path().filename() != kJournalHead && file.file_size(error) > 0) journal.has_messages = true;
@@ -58,6 +60,7 @@ void check_journals(const std::string& subject, const std::string& state_file, c
                   "messages");
     }
     const std::string& name = owner->header.name;
+    // All is well if the program still has that source, or if the user has forgotten or renamed it.
     if (std::ranges::find(graph_plan.nodes, name, &NodePlan::name) != graph_plan.nodes.end() ||
         std::ranges::find(options.forget, name) != options.forget.end() ||
         std::ranges::find(options.upgrades, name, &Upgrade::from) != options.upgrades.end())

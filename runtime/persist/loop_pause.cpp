@@ -1,3 +1,4 @@
+// Blocks the event loops of a graph for a while, so that another thread can safely load or fork its nodes.
 #include "runtime/persist/loop_pause.hpp"
 
 #include <chrono>
@@ -25,6 +26,8 @@ LoopPause::LoopPause(const std::vector<NodePtr>& nodes) : state_(std::make_share
   std::set<Loop*> loops;
   for (const NodePtr& node : nodes) loops.insert(node->loop());
   for (Loop* const loop : loops) {
+    // The caller's own loop cannot run meanwhile, and neither can a loop that runs only inside the calls that wait for
+    // it.
     if (loop == nullptr || loop->on_loop_thread() || runs_in_calls(*loop)) continue;
     loop->post([state = state_, loop] {
       std::unique_lock lock(state->mutex);

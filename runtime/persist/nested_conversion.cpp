@@ -1,3 +1,5 @@
+// Extends the user's conversion of one type to saved values that contain that type, such as a vector of it. The result
+// rewrites the encoded bytes: it converts the values of that type, and copies all others.
 #include "runtime/persist/nested_conversion.hpp"
 
 #include <algorithm>
@@ -77,6 +79,7 @@ class SignatureWalk {
   }
   bool skip(std::string_view both) { return skip(both, both); }
 
+  // Returns a function that applies the user's conversion. That appends nothing if it cannot decode the value.
   Transcode converting() {
     has_converted_ = true;
     return [&part = part_](Decoder& in, std::string& out) {
@@ -103,6 +106,7 @@ class SignatureWalk {
 
   Transcode closed_by(std::string_view end, Transcode inner) { return skip(end) ? std::move(inner) : nullptr; }
 
+  // Handles the rest of a duration: the type of its count, and then its unit, which must be the same in both.
   Transcode duration() {
     Transcode count = next();
     return closed_by(from_.substr(0, from_.find(')') + 1), std::move(count));
@@ -117,6 +121,9 @@ class SignatureWalk {
     if (skip("{[" + from + "];[i8];}", "{[" + to + "];[i8];}"))
       return in_turn({repeating<std::uint64_t>(converting()), repeating<std::uint64_t>(copying(8))});
     if (from != to && begins_with_type(from_, from) && begins_with_type(to_, to) && skip(from, to)) return converting();
+    // The signature [x] is a sequence, ?x an optional, {x;y;} a struct, and (x,y,) a tuple. The letter t begins a time
+    // point, d a duration and e an enum, while s is a string and b a bool. A number has its kind and its bytes, as in
+    // i8.
     if (skip("[")) return closed_by("]", repeating<std::uint64_t>(next()));
     if (skip("?")) return repeating<bool>(next());
     if (skip("{f8;f8;}")) return copy_two_doubles;

@@ -1,3 +1,5 @@
+// Follows the barriers through one node. It saves the node's state and watermarks, and records the elements that are in
+// flight to a node with several inputs, so that all nodes save the same point of the stream.
 #include "runtime/persist/node_snapshotter.hpp"
 
 #include <algorithm>
@@ -52,6 +54,8 @@ void load_watermarks(const NodePlan& plan, std::string_view bytes) {
   }
   for (std::size_t i = 0; i < plan.inlets.size(); ++i) {
     InputTimes& times = InputTimes::of(*plan.inlets[i]);
+    // Both of the inlet's watermarks continue from the saved one. unless_too_late() drops a watermark that this node,
+    // or one before it, has declared wrong.
     times.entered = times.arrived = plan.state.unless_too_late(all.first[i]);
   }
 }
@@ -108,6 +112,7 @@ bool NodeSnapshotterImpl::barrier_enters(Upstreams& inlet, const NodeBase& from,
   const bool is_first = !waits && enter(barrier.time);
   last = barrier.time;
   if (barrier.time <= entered_) --open_edges_;
+  // A snapshot waits for one part from each edge and one from each node. This finishes the part of the edge.
   coordinator_->of(barrier.time)->finish_part();
   return is_first;
 }
@@ -137,12 +142,14 @@ void NodeSnapshotterImpl::count_elements(std::uint64_t& counter) {
 }
 
 bool NodeSnapshotterImpl::element_enters(Upstreams& inlet, const NodeBase& from, void* element, Delivery& delivery) {
+  // A source has no inlet, so the node after it counts its elements: see count_elements().
   if (const auto& sender = static_cast<const NodeSnapshotterImpl&>(*from.snapshotter());
       sender.counted_inlet_ == &inlet)
     ++*sender.counter_;
   if (plan_.has_several_inputs() && open_edges_ > 0) record(edge_of(inlet, from), delivery.event_time(), element);
   // A sink gets an element only while this copy has the lease, which is the right to publish output.
   if (!plan_.is_fenced() || plan_.state.context.lease->is_held() || plan_.state.context.lease->wait()) return true;
+  // The lease is lost, so the element is dropped. It fails only if the program itself emits, which no stop can reach.
   delivery.token().mark_not_done();
   if (!coordinator_->step_down()) delivery.fail(plan_.state.context.lease->error());
   return false;
@@ -156,6 +163,7 @@ void NodeSnapshotterImpl::watermark_enters(Upstreams& inlet, const NodeBase& fro
 void NodeSnapshotterImpl::record(std::size_t edge, EventNanos time, void* element) {
   const NodePlan::Edge& from = plan_.edges[edge];
   for (std::int64_t barrier = edge_barriers_[edge] + 1; barrier <= entered_; ++barrier) {
+    // A node without these slots gets failures, which cannot be encoded. The snapshot is then skipped.
     if (!plan_.recorded.slots.empty()) {
       coordinator_->of(barrier)->record(
           plan_, index_, {element == nullptr, static_cast<std::uint32_t>(from.inlet), time}, element, from.label);
@@ -181,6 +189,7 @@ void NodeSnapshotterImpl::set_awaits_input(bool awaits) {
   if (std::exchange(awaits_input_, awaits) != awaits) coordinator_->set_awaits_input(index_, awaits);
 }
 
+// Barriers wait while a source's position is kPending, so this also starts those that have waited.
 void NodeSnapshotterImpl::set_position(Position position) {
   position_ = position;
   start_barriers(wanted_);
@@ -199,6 +208,7 @@ void NodeSnapshotterImpl::start_barriers(std::int64_t last) {
     const Mark barrier = Mark::barrier(entered_ + 1);
     enter(barrier.time);
     run_on_behalf_of_nobody(*plan_.node, [this, barrier](Delivery& delivery) {
+      // A source sends the barrier downstream. Any other node gets it at its first inlet.
       plan_.inlets.empty() ? plan_.node->pass_down(barrier, delivery) : plan_.inlets.front()->arrive(barrier, delivery);
     });
   }

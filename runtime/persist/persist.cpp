@@ -65,10 +65,12 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
   if (is_on_server) standby.emplace(*nodes.front()->graph());
   std::optional<LoopPause> pause(std::in_place, nodes);
   try {
+    // 1. Ask the nodes what they save, and check the graph. `fixed` has no value if this copy may take any free shard.
     SnapshotPlan graph_plan(subject, nodes);
     check_file_roles(subject, file, graph_plan);
     for (const NodePlan& plan : graph_plan.nodes) refuse_own_output(*plan.node);
     const std::optional<Shard> fixed = divide_sources(subject, graph_plan, options, is_on_server);
+    // 2. Open the store, read the last snapshot, and tell the nodes which shard they run.
     std::unique_ptr<StateStore> store;
     if (is_on_server) {
       check_can_move(subject, graph_plan, options);
@@ -86,21 +88,25 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
       plan.state.context.shard = shard;
       plan.state.context.lease = store->lease();
       plan.state.context.start_of_shards = stored.start_of_shards;
+      // `former` has the states of the old shards if their number has just changed.
       plan.state.context.is_new_shard = !stored.former.empty();
     }
     const ReshardLimits limits =
         is_on_server ? choose_reshard_modes(graph_plan, options, stored.readiness) : ReshardLimits();
     match_spellings(graph_plan, stored);
+    // 3. Check that the program fits the stored state. No output has changed so far.
     const FreshStart fresh_start(subject, file);
     check_exchanges_continue(subject, graph_plan, stored, options, fresh_start.is_wanted());
     if (fresh_start.is_wanted() && !stored.former.empty())
       throw Error(subject + ": a new shard cannot start afresh, because the others continue. Choose another .name");
     if (!fresh_start.is_wanted()) check_journals(subject, file, graph_plan, stored, options);
     Restoration restoration(subject, graph_plan, options, std::move(stored), fresh_start.is_wanted());
+    // 4. Load the nodes. accept() cuts the output files back, and returns the first snapshot of this run.
     if (fresh_start.is_wanted()) fresh_start.remove_output(graph_plan, restoration.stored());
     restoration.load();
     open_exchanges(graph_plan, *store, options);
     const auto first = restoration.accept();
+    // 5. Write the first snapshot, and remove what it makes unnecessary.
     FileHeader header = restoration.header();
     header.shard = shard;
     graph_plan.counts =
@@ -111,6 +117,7 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
     remove_unused_journals(file, *first);
     if (fresh_start.is_wanted()) fresh_start.finish();
     warn_of_sources_without_journal(graph_plan);
+    // 6. Start the coordinator. The loaded snapshot is the one before the first.
     const auto crash_detector = std::make_shared<CrashLoopDetector>(file, store->number() - 1);
     auto coordinator =
         SnapshotCoordinatorImpl::start(std::move(graph_plan), restoration.take_replay(), std::move(store),

@@ -1,3 +1,5 @@
+// Brings a graph back to its last snapshot. It finds the stored state of each node, explains the differences between
+// the program and the file, loads the nodes, and makes the first snapshot of the new run.
 #include "runtime/persist/restore.hpp"
 
 #include <algorithm>
@@ -54,6 +56,7 @@ void warn_of_old_lines(const NodePlan& plan, bool is_forgotten) {
     if (!file.is_appended || std::filesystem::file_size(file.path, no_regular_file) == 0 || no_regular_file) continue;
     std::ifstream in(file.path);
     std::string line;
+    // A file that has only its header needs no warning.
     if (!std::getline(std::getline(in, line), line) && file.has_header) continue;
     log(LogLevel::kWarning, "persist",
         plan.title() + (is_forgotten ? " is forgotten" : " has no saved state") + ", so it appends to '" + file.path +
@@ -91,6 +94,7 @@ void RestoredNode::resume(const NodePlan& plan) {
     report_when_over(node, std::move(delivery));
   };
   with_delivery(kUntimed, [&](Delivery& delivery) { node.on_restored(delivery); });
+  // The snapshot has not saved where a row of a table came from, so such rows are marked as restored.
   const RowOrigin origin = !entries.empty() && output_of(node, kOnlyStreams).fills_table ? kRestoredRow : kPlainRow;
   for (Entry& entry : entries) {
     Upstreams& inlet = *plan.inlets[entry.inlet];
@@ -119,6 +123,7 @@ Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const Pe
   check_options();
   // These are the sources that start from the beginning, and the nodes after them.
   std::set<const NodeBase*> reading_again;
+  // 1. Choose the stored state of each node, and compare their types and settings.
   for (NodePlan& plan : plans_) {
     const StoredNode*& chosen =
         chosen_.emplace_back(plan.is_stored() && !starts_afresh ? choose_stored(plan) : nullptr);
@@ -134,6 +139,7 @@ Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const Pe
     if (chosen == nullptr) continue;
     const std::string difference = compare(plan, *chosen);
     if (difference.empty()) continue;
+    // A node whose name persist() has made up simply starts empty. For any other, the user must decide.
     if (!plan.is_named_by_user && plan.state.spec.shared_name.empty()) {
       chosen = nullptr;
     } else {
@@ -141,6 +147,8 @@ Restoration::Restoration(std::string subject, SnapshotPlan& graph_plan, const Pe
           "\n" + plan.title() + " " + difference + ", or " + or_forget(chosen->header.name, chosen->header.flags);
     }
   }
+  // 2. Drop the stored nodes that no node has chosen. That is an error unless the user wants it, or the node may
+  // vanish.
   for (const StoredNode& node : stored_.nodes) {
     const FileNodeHeader& header = node.header;
     if (std::ranges::find(chosen_, &node) != chosen_.end()) continue;
@@ -217,6 +225,7 @@ std::string Restoration::fit_slots(NodeState& state, const std::string& signatur
   const std::vector<std::string> old = with_added_settings(lines_of_signature(signature), state);
   const std::string both = on_one_line(state.signature()) + ", but the file has " + on_one_line(signature);
   if (old.size() != state.slots.size()) return "saves " + both + ". Undo that change";
+  // First, each upgrade of this node is given to the slots that it can convert, from the last slot to the first.
   for (const Upgrade& upgrade : options_.upgrades) {
     const Conversion* const conversion =
         upgrade.to == plan.name && upgrade.from == stored.header.name ? upgrade.conversion.get() : nullptr;
@@ -234,6 +243,7 @@ std::string Restoration::fit_slots(NodeState& state, const std::string& signatur
       return "has an upgrade from " + conversion->old_signature + " to " + conversion->new_signature + ". It saves " +
              both + ". Correct the types";
   }
+  // Then each slot must be unchanged or have a conversion.
   for (std::size_t i = 0; i < old.size(); ++i) {
     const StateSlot& slot = state.slots[i];
     if (slot.signature == old[i] || slot.conversion != nullptr) continue;
@@ -247,6 +257,7 @@ std::string Restoration::fit_slots(NodeState& state, const std::string& signatur
   return "";
 }
 
+// Lists the nodes that this run stores, with their ids and flags. It also notes the obstacles to a reshard.
 void Restoration::make_header() {
   std::set<std::uint64_t> used;
   for (const StoredNode& node : stored_.nodes) used.insert(node.header.id);
@@ -256,6 +267,7 @@ void Restoration::make_header() {
     const NodePlan& plan = plans_[i];
     FileNodeHeader& header = header_.nodes.emplace_back();
     if (!plan.is_stored()) continue;
+    // A node keeps the id of its stored state. Otherwise it gets the first id that the file does not use.
     std::uint64_t& id = ids[plan.name];
     if (chosen_[i] != nullptr) id = chosen_[i]->header.id;
     while (id == 0) id = used.contains(++unused) ? 0 : unused;
@@ -273,6 +285,8 @@ void Restoration::make_header() {
                                     " ran in several shards before its exchange was added, and their states cannot be "
                                     "combined. Start again under another .name";
     }
+    // A placement checks that a node's keys are those of the exchange before it, so that a reshard can divide them.
+    // Keys that an earlier run has saved without that check are in doubt.
     if (!plan.state.placement || chosen_[i] == nullptr) continue;
     header.flags |= chosen_[i]->header.flags & FileNodeHeader::kWasDivided;
     if (plan.state.context.shard.count == 1 && chosen_[i]->keys > 0 && chosen_[i]->header.mode() != ReshardMode::kKeys)
@@ -286,6 +300,7 @@ void Restoration::load(bool (*is_wanted)(const NodePlan&)) {
   for (std::size_t i = 0; i < plans_.size(); ++i) {
     NodeState& state = plans_[i].state;
     states[plans_[i].node] = &state;
+    // If a node has declared its saved watermarks after some time wrong, the nodes after it drop theirs too.
     for (const NodePlan::Edge& edge : plans_[i].edges) {
       if (!edge.closes_cycle)
         state.latest_watermark = std::min(state.latest_watermark, states.at(edge.from)->latest_watermark);
@@ -308,6 +323,7 @@ void Restoration::load(bool (*is_wanted)(const NodePlan&)) {
 void Restoration::load_node(std::size_t index) {
   NodePlan& plan = plans_[index];
   const StoredNode& stored = *chosen_[index];
+  // After a change of the number of shards, the node loads from the former shards instead, and may need none of them.
   if (stored_.former.empty()) {
     load_state(plan, stored, nullptr);
     load_watermarks(plan, stored.watermarks);
@@ -318,6 +334,7 @@ void Restoration::load_node(std::size_t index) {
     return;
   }
   load_recorded(plan, stored, replay_.emplace_back(RestoredNode{index}));
+  // The conversions are needed only for loading.
   for (NodeState* const state : {&plan.state, &plan.recorded}) {
     for (StateSlot& slot : state->slots) slot.conversion = nullptr;
   }
@@ -361,11 +378,13 @@ void Restoration::load_recorded(NodePlan& plan, const StoredNode& stored, Restor
 // first regular snapshot would write the output twice.
 std::shared_ptr<Snapshot> Restoration::accept() {
   for (const auto& change : when_accepted_) change();
+  // This snapshot has no barrier and waits for no parts, because all nodes are saved right here.
   auto first = std::make_shared<Snapshot>(0, plans_.size(), 0, [] {});
   for (std::size_t i = 0; i < plans_.size(); ++i) {
     if (plans_[i].state.has_state) first->save_node(plans_[i], i, &shared_);
     if (plans_[i].is_stored()) first->nodes[i].watermarks = save_watermarks(plans_[i]);
   }
+  // The recorded elements have not been delivered yet, so this snapshot must have them again.
   for (const RestoredNode& node : replay_) {
     for (const RestoredNode::Entry& entry : node.entries)
       first->record(plans_[node.index], node.index,
@@ -375,6 +394,7 @@ std::shared_ptr<Snapshot> Restoration::accept() {
   if (const std::exception_ptr error = first->result().error) std::rethrow_exception(error);
   for (NodeChanges& node : first->nodes) node.finish();
   for (std::size_t i = 0; i < plans_.size(); ++i) {
+    // A sink that starts without its state cannot cut its file back.
     const bool was_stored = stored_as(plans_[i].name) != nullptr;
     if (chosen_[i] == nullptr && (was_stored || stored_.number == 0)) warn_of_old_lines(plans_[i], was_stored);
   }

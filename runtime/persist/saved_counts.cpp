@@ -1,3 +1,4 @@
+// Saves the dashboard's counts of rows in each snapshot, so that rows which are processed again do not count twice.
 #include "runtime/persist/saved_counts.hpp"
 
 #include <algorithm>
@@ -11,6 +12,7 @@
 namespace penstock::detail {
 namespace {
 
+// Returns an id for the extra node that neither the file nor the program uses.
 std::uint64_t id_for_counts(const StoredState& stored, const FileHeader& header) {
   std::set<std::uint64_t> used;
   for (const StoredNode& node : stored.nodes) used.insert(node.header.id);
@@ -88,6 +90,7 @@ void SavedCounts::barrier_enters(std::size_t index, std::int64_t barrier) {
 
 void SavedCounts::barrier_leaves(std::size_t index, Snapshot& snapshot) {
   const Node& own = nodes_[index];
+  // Nodes have meters only while the graph is monitored.
   const bool is_watched = nodes_.front().node->meter() != nullptr;
   const MutexLock shape_lock(shape_mutex());
   const MutexLock lock(mutex_);
@@ -95,6 +98,7 @@ void SavedCounts::barrier_leaves(std::size_t index, Snapshot& snapshot) {
   if (is_watched) {
     NodeReport report{};
     own.node->report(report);
+    // Elements that have entered the node behind the barrier belong to the next snapshot.
     if (!report.on_workers && own.node->meter() != nullptr) {
       report.figures = own.node->meter()->figures();
       report.figures.taken = barrier.taken[index];
@@ -103,6 +107,7 @@ void SavedCounts::barrier_leaves(std::size_t index, Snapshot& snapshot) {
   }
   if (!is_watched || (own.node->meter() != nullptr && own.node->meter()->began_late()))
     barrier.content.is_partial = true;
+  // The last node that the barrier leaves puts all counts into the extra node of the snapshot.
   if (++barrier.passed < nodes_.size()) return;
   if (is_watched || was_stored_) snapshot.nodes.back().state.bytes = with_earlier(std::move(barrier.content));
   open_.erase(open_.begin(), open_.upper_bound(snapshot.barrier));

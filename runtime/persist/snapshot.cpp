@@ -1,3 +1,4 @@
+// Collects the state of all nodes for one barrier, and tells those who wait whether it was committed.
 #include "runtime/persist/snapshot.hpp"
 
 #include <utility>
@@ -74,6 +75,7 @@ void Snapshot::save_node(NodePlan& plan, std::size_t index, SharedByNodes* share
     // shard that gets none.
     if (plan.state.key_sample && !(plan.state.key_sample->has_no_key && plan.state.context.is_only_in_first_shard))
       nodes[index].key_sample = *plan.state.key_sample;
+    // This call of saves() must have reached all types that its first call has declared.
     for (std::size_t i = call.next_slot; i < plan.state.slots.size(); ++i) {
       if (!plan.state.slots[i].is_setting) throw Error("its saves() must make the same calls each time");
     }
@@ -86,6 +88,7 @@ void Snapshot::record(NodePlan& plan, std::size_t index, const RecordedHead& hea
                       const std::string& edge) {
   constexpr std::size_t kMostRecordedBytes = std::size_t{256} << 20;
   StateBytes& out = nodes[index].recorded;
+  // The first snapshot of a run has the barrier 0. It has no limit, because it only saves the loaded elements again.
   if (out.bytes.size() > kMostRecordedBytes && barrier > 0)
     return abort("more than 256 MiB were in flight to " + plan.title() + ". Make the queues before it smaller");
   SavesCall call{.mode = SavesCall::Mode::kSave,
@@ -115,6 +118,7 @@ void Snapshot::add_notice(std::function<void(SnapshotResult)> notice) {
 }
 
 void Snapshot::set_over(bool are_later_ones_refused) {
+  // The nodes get their notices before the callers of when_over() continue. All callbacks run without the lock.
   UniqueLock notices_lock(mutex_);
   const auto notices = std::exchange(notices_, {});
   const bool is_durable = !result_.error && result_.skipped.empty();

@@ -1,3 +1,5 @@
+// Decides when the snapshots of a graph begin: on a timer, for save(), and at the end of the input. It also stops the
+// job when no further snapshot may be written, and explains why a snapshot is stuck.
 #include "runtime/persist/snapshot_coordinator.hpp"
 
 #include <algorithm>
@@ -22,6 +24,7 @@
 namespace penstock::detail {
 namespace {
 
+// After this many periods without a committed snapshot, the user gets a warning.
 constexpr unsigned kTicksUntilStuck = 10;
 // If its snapshots are skipped, save() gives up after this many.
 constexpr int kMostAttempts = 20;
@@ -71,6 +74,7 @@ std::shared_ptr<SnapshotCoordinatorImpl> SnapshotCoordinatorImpl::start(
     const std::shared_ptr<CrashLoopDetector>& crash_detector, Duration every) {
   const std::shared_ptr<SnapshotCoordinatorImpl> self(new SnapshotCoordinatorImpl(std::move(graph_plan), every));
   std::vector<NodePlan>& plans = self->plans_;
+  // 1. Find the roots, and start the writer. In virtual time, the writer has no thread, so that tests are repeatable.
   bool has_virtual_time = false;
   for (std::size_t i = 0; i < plans.size(); ++i) {
     if (plans[i].is_root) self->roots_.push_back(i);
@@ -86,6 +90,7 @@ std::shared_ptr<SnapshotCoordinatorImpl> SnapshotCoordinatorImpl::start(
   self->drain_order_ = store->drain_order();
   self->writer_ =
       Writer::start(std::move(store), std::move(header), first, crash_detector, !has_virtual_time, reporter_for(root));
+  // 2. The last snapshot must wait for the end of each root, and of each exchange, where other shards add elements.
   {
     const MutexLock own(self->mutex_);
     self->open_.insert(self->roots_.begin(), self->roots_.end());
@@ -93,6 +98,8 @@ std::shared_ptr<SnapshotCoordinatorImpl> SnapshotCoordinatorImpl::start(
       if (exchange_of(*plans[i].node) != nullptr) self->open_.insert(i);
     }
   }
+  // 3. Give each node its snapshotter. That sees single elements only if it may have to record them (several inputs),
+  // or to hold them back without the lease (a fenced sink).
   {
     const MutexLock lock(shape_mutex());
     for (std::size_t i = 0; i < plans.size(); ++i)
@@ -109,6 +116,7 @@ std::shared_ptr<SnapshotCoordinatorImpl> SnapshotCoordinatorImpl::start(
         "the option every has no effect, because '" + root.name() +
             "' has no loop. Call save() between emits, or give the stream a loop");
   }
+  // 4. Begin the run.
   self->watch_lease();
   self->explain_crashes(*crash_detector, first);
   self->replay_and_begin(std::move(replay));
@@ -117,6 +125,7 @@ std::shared_ptr<SnapshotCoordinatorImpl> SnapshotCoordinatorImpl::start(
 }
 
 SnapshotCoordinatorImpl::~SnapshotCoordinatorImpl() {
+  // After hurry(), the store does not wait for the end of an outage, which would delay the exit.
   if (lease_) lease_->hurry();
   if (drain_order_) drain_order_->watch(nullptr);
   if (writer_) writer_->stop();
@@ -156,6 +165,8 @@ void SnapshotCoordinatorImpl::replay_and_begin(Replay replay) {
   for (auto node = replay.rbegin(); node != replay.rend(); ++node)
     by_loop[plans_[node->index].node->loop()].push_back(std::move(*node));
   if (clock_ != nullptr) on_thread_of(*clock_, [this] { tick_later(); });
+  // The callbacks of this thread run last, so that those of all other loops are queued before an element can reach
+  // them.
   std::vector<Loop::Callback> here;
   for (auto& [loop, nodes] : by_loop) {
     NodeBase& any = *plans_[nodes.front().index].node;
@@ -181,6 +192,7 @@ std::shared_ptr<Snapshot> SnapshotCoordinatorImpl::take(Reason reason) {
     snapshot->is_at_end = last_ || reason == Reason::kEnd;
     if (snapshot->is_at_end) last_ = snapshot;
   }
+  // Start the barrier at all roots, with one callback for each loop.
   std::map<Loop*, std::vector<std::size_t>> by_loop;
   for (const std::size_t root : roots_) by_loop[plans_[root].node->loop()].push_back(root);
   for (auto& [loop, roots] : by_loop) {
@@ -221,6 +233,7 @@ void SnapshotCoordinatorImpl::save_before_exit() {
 }
 
 bool SnapshotCoordinatorImpl::save_within(std::optional<Duration> limit) {
+  // Refuse a call that would block the graph's own thread, and choose a loop to wait on.
   Loop* waited = nullptr;
   for (const NodePlan& plan : plans_) {
     Loop* const loop = plan.node->loop();
@@ -230,6 +243,8 @@ bool SnapshotCoordinatorImpl::save_within(std::optional<Duration> limit) {
     if (loop != nullptr) loop->check_after_fork();
     if (waited == nullptr) waited = loop;
   }
+  // Each attempt takes a snapshot and blocks until it is over. A skipped one is repeated, and an error is thrown by
+  // wait().
   for (int attempt = 1;; ++attempt) {
     Waiter waiter;
     const LoopWait waits(waited, "save()", "another thread", waiter);
@@ -280,6 +295,7 @@ void SnapshotCoordinatorImpl::input_ends(std::size_t node, Delivery* delivery) {
   const bool flushes = may_end_last && flushes_with_its_end(*plan.node);
   {
     const MutexLock lock(mutex_);
+    // open_ has the nodes whose end the last snapshot still waits for. A source with may_read_again only fills tables.
     const bool was_awaited = open_.erase(node) > 0 || plan.is_root;
     // The source of a table may end later, but a snapshot after the flush would make the incomplete windows final.
     if (flushes && !last_ &&
@@ -295,6 +311,7 @@ void SnapshotCoordinatorImpl::input_ends(std::size_t node, Delivery* delivery) {
       open_ = awaiting_input_;
     if (!open_.empty()) return;
   }
+  // No further end is awaited. The barrier starts here at once, so that it travels ahead of this node's end mark.
   const std::shared_ptr<Snapshot> last = take(Reason::kEnd);
   snapshotter(node).start_barriers(last->barrier);
   if (clock_ != nullptr) on_thread_of(*clock_, [this] { clock_->loop()->cancel(timer_); });
@@ -346,6 +363,7 @@ bool SnapshotCoordinatorImpl::step_down() {
     writer_->refuse_all(error);
     plans_.front().node->graph()->report(error);
     for (const NodePlan& plan : plans_) {
+      // The connector stops reconnecting to its server, so that the program can end.
       if (plan.state.spec.health_probe) plan.state.spec.health_probe->abandon();
     }
   }
@@ -361,6 +379,7 @@ void SnapshotCoordinatorImpl::tick_later() {
   timer_ = loop.call_at(loop.now() + every_, clock_->while_alive([this] { tick(); }));
 }
 
+// Runs once in each period. It warns once if nothing was committed for long, and begins a snapshot unless one is open.
 void SnapshotCoordinatorImpl::tick() {
   if (has_given_up_) return;
   tick_later();

@@ -1,3 +1,5 @@
+// Prepares a graph for snapshots: it sorts the nodes, chooses where barriers start, asks each node what it saves, and
+// gives it the name under which it is stored.
 #include "runtime/persist/snapshot_plan.hpp"
 
 #include <algorithm>
@@ -15,6 +17,7 @@
 namespace penstock::detail {
 namespace {
 
+// Gives the index of each node in a vector of plans.
 using PlanOf = std::unordered_map<const NodeBase*, std::size_t>;
 
 PlanOf indices_of(const std::vector<NodePlan>& plans) {
@@ -38,6 +41,7 @@ NodePlan plan_with_edges(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
 // Sorts the nodes so that each comes after those that feed it. Edges that close a cycle do not count.
 std::vector<NodePlan> upstream_first(std::vector<NodePlan> plans) {
   const PlanOf index = indices_of(plans);
+  // For each node, `unplaced` counts its inputs that are not sorted yet, and `fed` lists the nodes that it feeds.
   std::vector<std::size_t> unplaced(plans.size());
   std::vector<std::vector<std::size_t>> fed(plans.size());
   std::set<std::size_t> ready;
@@ -65,6 +69,7 @@ void choose_roots(std::vector<NodePlan>& plans) {
   const PlanOf index = indices_of(plans);
   std::vector<bool> is_reached(plans.size());
   const auto is_known = [&](NodeBase& node) -> bool { return is_reached[index.at(&node)]; };
+  // The first round takes only nodes without inputs, and the second takes any node that is still not reached.
   for (const bool takes_any : {false, true}) {
     for (std::size_t root = 0; root < plans.size(); ++root) {
       if (is_reached[root] || (!takes_any && !plans[root].edges.empty())) continue;
@@ -93,6 +98,7 @@ void describe_node(NodePlan& plan) {
   } catch (const UndeclaredState&) {
     plan.state.is_declared = false;
   }
+  // A snapshot records the elements that are in flight to a node with several inputs. Failures cannot be recorded.
   if (!plan.has_several_inputs()) return;
   if (std::ranges::any_of(plan.inlets, [](Upstreams* inlet) { return takes_failures(*inlet); })) return;
   describe_with(*plan.node, plan.recorded, [&](SavedState& saved) {
@@ -136,6 +142,8 @@ std::string give_names(std::vector<NodePlan>& plans) {
     const std::string given = users_name_of(*plan.node).value_or("");
     nearest[i] = given.empty() ? before : given;
     if (!plan.state.has_state && plan.recorded.slots.empty()) continue;
+    // A stored node takes the first of these names: the shared_name of a node that users cannot name, the user's name,
+    // or one that is made up, such as "x after orders", if the node allows that.
     plan.is_named_by_user = plan.state.spec.shared_name.empty() && !given.empty();
     if (!plan.state.spec.shared_name.empty() || !given.empty()) {
       plan.name = plan.is_named_by_user ? given : plan.state.spec.shared_name;
@@ -146,6 +154,7 @@ std::string give_names(std::vector<NodePlan>& plans) {
       if (feeder != plan.edges.end()) unnamed += ", after '" + feeder->from->name() + "'";
     }
   }
+  // The label of an edge is its inlet and the nearest name before it, so it survives new nodes without names.
   for (NodePlan& plan : plans) {
     std::map<std::string, int> labels;
     for (NodePlan::Edge& edge : plan.edges)
@@ -154,6 +163,7 @@ std::string give_names(std::vector<NodePlan>& plans) {
   return unnamed;
 }
 
+// Returns why the node cannot be saved, as the end of a sentence that begins with its name, or an empty text.
 std::string problem_of(const NodePlan& plan) {
   if (!plan.state.is_declared)
     return "is a custom node that does not say what it saves. Give it a function saves(), which may be empty: see "

@@ -1,3 +1,5 @@
+// Writes the snapshots of persist() to a SQLite file, each in one transaction, and checks them when it reads them back.
+//
 // The table `snapshot` has one row with the number of the last snapshot, and `node` has a row for each stored node.
 // `entry` has the rows of the nodes with keys, so that a snapshot writes only the keys that have changed. The high bits
 // of an entry's `key` are the id of its node. Its `turn` is the order in which it is loaded, and a change with the turn
@@ -44,6 +46,7 @@ std::uint32_t checksum_of_node(const FileNodeHeader& header, std::string_view po
   return sum.add(position).add(keys).add(watermarks).add(recorded).add(state).value();
 }
 
+// Reports the file as damaged unless `is_sound`. `what` describes the damage.
 void require_sound(bool is_sound, const std::string& what) {
   if (!is_sound) throw DatabaseError(DatabaseError::Kind::kDamaged, what);
 }
@@ -193,6 +196,7 @@ void StateFile::read_rows(StoredState& state) {
     const std::uint64_t key = row.number(0);
     const std::uint64_t turn = row.number(1);
     const std::string_view value = row.bytes(3);
+    // Both the nodes and the entries are sorted by the id of the node, so the search only moves forwards.
     while (node != state.nodes.end() && node->header.id < key >> kKeyBits) ++node;
     require_sound(node != state.nodes.end() && node->header.id == key >> kKeyBits &&
                       row.number(2) == Checksum().add(key).add(turn).add(value).value(),
@@ -205,6 +209,7 @@ void StateFile::read_rows(StoredState& state) {
   for (const StoredNode& each : state.nodes) require_sound(each.rows.size() == each.keys, "entries are missing");
 }
 
+// Only the state of one of several shards has the table `shard`.
 void StateFile::read_shard(StoredState& state) {
   if (database_->number("SELECT count(*) FROM sqlite_master WHERE name = 'shard'") == 0) return;
   Statement row = database_->prepare("SELECT shard, shards, checksum FROM shard");
@@ -246,6 +251,7 @@ void StateFile::shrink() {
   constexpr std::uint64_t kLeastFreeBytes = std::uint64_t{1} << 20;
   try {
     const std::uint64_t free = database_->number("PRAGMA freelist_count") * database_->number("PRAGMA page_size");
+    // After a failure, it tries again only when the free space has doubled. The member stays set if VACUUM throws.
     if (free < kLeastFreeBytes + 2 * free_after_failure_ || 2 * free < size()) return;
     free_after_failure_ = free;
     database_->run("VACUUM; PRAGMA wal_checkpoint(TRUNCATE)");
@@ -255,6 +261,7 @@ void StateFile::shrink() {
   }
 }
 
+// Writes one snapshot in one transaction. `stored` has the indices of the nodes that the file keeps.
 void StateFile::write_all(const FileHeader& header, const SnapshotContent& snapshot,
                           const std::vector<std::size_t>& stored) {
   Database& database = *database_;
@@ -271,6 +278,7 @@ void StateFile::write_all(const FileHeader& header, const SnapshotContent& snaps
         .add(Checksum().add(index).add(count).value())
         .run();
   }
+  // Only the first commit of a run deletes the nodes that the program has dropped.
   for (const std::uint64_t id : is_adopted_ ? std::vector<std::uint64_t>() : header.dropped) {
     database.prepare("DELETE FROM node WHERE id = ?").add(id).run();
     database.prepare("DELETE FROM entry WHERE key >= ? AND key < ?")

@@ -1,3 +1,4 @@
+// Implements the command `penstock state`: it describes, copies and reshards saved states without their program.
 #include "runtime/persist/state_summary.hpp"
 
 #include <algorithm>
@@ -105,6 +106,7 @@ std::vector<StateServer::Entry> chosen_states(const std::string& address, const 
 StoredState state_to_copy(const std::string& from, StateChoice& choice) {
   if (is_server_address(from)) {
     const std::vector<StateServer::Entry> entries = chosen_states(from, choice);
+    // The entries are ordered by name. A former entry is the state of an old shard during a change of their number.
     const bool has_one_name = entries.front().name == entries.back().name;
     if (has_one_name && entries.front().is_former)
       throw Error("the number of shards of '" + entries.front().name + "' is changing. Start all new shards first");
@@ -124,6 +126,7 @@ StoredState state_to_copy(const std::string& from, StateChoice& choice) {
   return state;
 }
 
+// Stores the state under this name. Throws Error if the database has a snapshot of that name and shard.
 void copy_to_server(const StoredState& state, const std::string& address, const std::string& name) {
   if (name.empty()) throw Error("a state in PostgreSQL needs a name. Add --name with the option .name of persist()");
   check_state_name("--name", name);

@@ -1,3 +1,4 @@
+// Commits complete snapshots to the state file or to PostgreSQL, in order, and keeps the figures that reports show.
 #include "runtime/persist/writer.hpp"
 
 #include <algorithm>
@@ -44,6 +45,7 @@ std::shared_ptr<Writer> Writer::start(std::unique_ptr<StateStore> store, FileHea
 
 // The graph may be destroyed by a callback on the writer's own thread.
 void Writer::stop() {
+  // A forked child lacks the writer's thread, and must not close the parent's store. So it never destroys the writer.
   // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): this leak is intended
   if (stayed_in_parent(maker_)) return never_free(new auto(shared_from_this()));
   {
@@ -53,6 +55,7 @@ void Writer::stop() {
   }
   if (has_thread_) thread_.get_id() == std::this_thread::get_id() ? thread_.detach() : thread_.join();
   write_amendments();
+  // This is declared before the locks, so that the snapshots and their callbacks are destroyed without them.
   std::deque<std::shared_ptr<Snapshot>> incomplete;
   const MutexLock store_lock(store_mutex_);
   crash_detector_->clear();
@@ -107,6 +110,7 @@ std::string Writer::last_skipped() const {
   return last_skipped_;
 }
 
+// Runs when a snapshot has become complete. It wakes the writer's thread, or writes here if there is none.
 void Writer::completed() {
   while (!has_thread_ && write_next()) {
   }
@@ -123,6 +127,8 @@ void Writer::run() {
   } while (write_next());
 }
 
+// Commits or drops the oldest snapshot, and tells those who wait for it. Returns false if none is open, or if the
+// oldest is incomplete.
 bool Writer::write_next() {
   std::shared_ptr<Snapshot> snapshot;
   bool is_news = false;
@@ -138,6 +144,7 @@ bool Writer::write_next() {
     const Snapshot::Result result = snapshot->result();
     lock.lock();
     open_.pop_front();
+    // Only the first of a series of errors goes to the error handler.
     is_news = result.error && figures_.problem.empty();
     if (result.error) figures_.problem = Failure{result.error, ""}.message();
     if (result.error || !result.skipped.empty()) {
@@ -153,7 +160,10 @@ bool Writer::write_next() {
   return true;
 }
 
+// Writes the snapshot unless it has failed or was skipped. If it is not written, its changes wait for the next one.
 void Writer::commit(Snapshot& snapshot) {
+  // First complete the changes of each node: add the bytes that it supplies only at the commit, and its uncommitted
+  // rows.
   try {
     for (std::size_t i = 0; i < snapshot.nodes.size(); ++i) {
       snapshot.nodes[i].finish();
@@ -174,6 +184,7 @@ void Writer::commit(Snapshot& snapshot) {
   if (const Snapshot::Result result = snapshot.result(); !result.error && result.skipped.empty()) {
     try {
       amendable_.clear();
+      // write() returns false if nothing has changed. Only real progress ends the suspicion of a crash loop.
       if (store_->write(header_, snapshot)) crash_detector_->clear();
       note_saved(snapshot);
       if (std::ranges::any_of(snapshot.nodes, [](const NodeChanges& node) { return node.amend != nullptr; }))
@@ -202,6 +213,7 @@ void Writer::write_amendments() try {
   log(LogLevel::kWarning, "persist", std::string("cannot note that the last rows have arrived: ") + error.what());
 }
 
+// Runs the nodes' after_commit() functions, tells the lease, and updates the figures.
 void Writer::note_saved(const Snapshot& snapshot) {
   std::uint64_t bytes = 0;
   for (const NodeChanges& node : snapshot.nodes) {

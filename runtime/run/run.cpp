@@ -84,7 +84,10 @@ class Runner {
     return run();
   }
 
+  // Runs the job to its end, and returns the exit code that run.hpp describes.
   int run() {
+    // 1. Start the sources. take_error_count() resets the count, and JointStart keeps the first source from filling a
+    // join before the others run.
     prepare_for_no_memory();
     set_interrupted(false);
     take_error_count();
@@ -97,9 +100,11 @@ class Runner {
         if (signal_ == 0 && !attempt([&] { source.control->start_source(); })) ++errors;
       }
     }
+    // 2. Wait for their end or a signal, and stop them.
     wait_for_sources();
     for (const Start& source : sources_) source.control->stop_source();
     const auto cut_short = std::ranges::find_if(sources_, is_cut_short);
+    // 3. After a signal, save the persisted graphs. Close and flush all graphs that do not continue in the next run.
     if (signal_ != 0) save_all();
     note_unread_input();
     close_all(sources_);
@@ -111,6 +116,7 @@ class Runner {
     for (const Start& source : sources_) {
       if (source.node->snapshotter() != nullptr) source.node->snapshotter()->coordinator().amend_before_exit();
     }
+    // 4. Choose the exit code. If another copy has taken over the shard, that has been reported already.
     const bool ends_early = signal_ != 0 && cut_short != sources_.end();
     if (ends_early && !cut_short->control->has_failed())
       log(LogLevel::kWarning, "run", "a signal has stopped '" + cut_short->handle.name() + "' before its end");
@@ -124,6 +130,7 @@ class Runner {
       if (source.control->has_failed()) return fail("'" + source.handle.name() + "' has failed before its end");
     }
     const auto is_finite = [](const Start& source) { return source.control->is_finite(); };
+    // As in a shell, 128 plus the number of the signal says that the signal has left the job unfinished.
     return ends_early || (leaves_shards && std::ranges::all_of(sources_, is_finite)) ? 128 + signal_ : 0;
   }
 
@@ -283,6 +290,7 @@ class Runner {
   void account_for_the_rest(const Start& source) {
     if (continues_in_next_run(source)) return;
     Graph& graph = *source.node->graph();
+    // Closing one such stream may leave another without input. The loop also ends if a stream could not be closed.
     for (NodePtr errors, before; (errors = spent_dead_letter_stream(graph)) && errors != before; before = errors)
       close_all({Start(errors)});
     attempt([&] {

@@ -1,3 +1,4 @@
+// Computes the checksum of all bytes of an input file, by which a later run notices that the file was corrected.
 #include "runtime/sources/content_digest.hpp"
 
 #include <algorithm>
@@ -13,6 +14,7 @@ bool feeds_totals(NodeBase& source, bool as_table) {
 }
 
 std::uint64_t ContentDigest::of(const FollowedFile& file, std::uint64_t size) {
+  // Each of the four lanes takes 8 bytes of a group.
   constexpr std::uint64_t kGroup = 32;
   if (size == 0 || size > kMostBytes) return 0;
   if (size < added_) *this = {};
@@ -33,6 +35,7 @@ std::uint64_t ContentDigest::of(const FollowedFile& file, std::uint64_t size) {
   }
   Checksum all;
   for (const Checksum& lane : lanes_) all.add(lane.all_bits());
+  // The lowest bit is set, because 0 means that there is no digest.
   return all.add(file.bytes_at(added_, size % kGroup)).all_bits() | 1U;
 }
 

@@ -166,6 +166,8 @@ asio::awaitable<void> FileSource::emit_all(Next next) {
   filled_ = 0;  // an earlier run may have left records, which the input still has
   for (;;) {
     Delivery delivery;
+    // After a turn, the input has nothing more, or a worker is not ready (kWait), or the loop needs time (kBusy).
+    // Otherwise the last delivery must settle.
     const Found found = emit_for_a_turn(next, delivery);
     if (!found) co_return note_lag();
     if (found.kind == Found::Kind::kWait) {
@@ -187,6 +189,7 @@ asio::awaitable<void> FileSource::emit_all(Next next) {
 // Returns the last result of find(). If that was pushed, the caller must settle the delivery.
 Found FileSource::emit_for_a_turn(Next next, Delivery& delivery) {
   const Turn turn(*loop());
+  // File sinks buffer their lines until the turn ends, which saves system calls.
   WriteBurst burst(loop());
   for (;;) {
     Unread unread;
@@ -198,6 +201,7 @@ Found FileSource::emit_for_a_turn(Next next, Delivery& delivery) {
     if (pushed_ < filled_) {
       if (push_batch(turn, delivery)) return found;
     } else {
+      // No batch is left, so find() has returned either a record that failed, or the results of a worker.
       delivery.set_origin(unread.error ? origin_ : 0);
       guarded(*this, delivery, [&] {
         unread.error ? give_up(unread.error, std::move(unread.record), delivery)
@@ -217,6 +221,8 @@ Found FileSource::find(Next next, Unread& unread) {
   origin_ = kUnknownOrigin;
   try {
     RecordBatch& records = batch();
+    // peek() reads many records without moving the input. If the last batch was cut, it would only fail at the same
+    // record.
     if (!records.is_cut()) filled_ = input_->peek(records);
     std::uint64_t line = records.first_line();
     if (filled_ == 0) {
@@ -226,6 +232,7 @@ Found FileSource::find(Next next, Unread& unread) {
         if (line > 0) origin_ = input_->origin_of(line, found.task->report().parts[found.part].lines + 1);
         return found;
       }
+      // Unlike peek(), next() has moved the input past its record.
       filled_ = passed_ = 1;
     }
     if (line > 0) origin_ = input_->origin_of(line, filled_);
@@ -269,6 +276,7 @@ bool FileSource::push_batch(const Turn& turn, Delivery& delivery) {
   }
 }
 
+// Moves the position of the input past the records that were pushed.
 void FileSource::advance_input() {
   if (passed_ < pushed_) input_->advance(pushed_ - std::exchange(passed_, pushed_));
 }

@@ -74,6 +74,8 @@ class PerWorker {
   operator T&() const { return **this; }  // NOLINT: implicit by design
 
   // ---- for the library ----
+  // prepare_for_task() makes the object before the task's function runs. The other two return the state that the copies
+  // of this handle share.
   void prepare_for_task() const { **this; }
   std::shared_ptr<const void> uses() const { return state(); }
   std::shared_ptr<detail::ObjectHandle> object_handle() const { return state(); }

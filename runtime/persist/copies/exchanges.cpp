@@ -1,3 +1,5 @@
+// Decides which exchange() nodes must send elements between shards, and connects them. It follows how the elements of
+// each stream are spread over the shards, and refuses the nodes that would give wrong results with that spread.
 #include "runtime/persist/copies/exchanges.hpp"
 
 #include <algorithm>
@@ -63,6 +65,7 @@ std::string problem_after_exchange(NodeBase& node, const std::vector<Spread>& in
   if (node.facts().replaces_rows)
     return "is a table that comes through an exchange, so look_up() cannot tell when it is complete. Give the table a "
            "source that each shard reads whole, or use as_of()";
+  // The inputs of a join must be spread alike. An input that each shard has whole suits any other.
   const auto differs = [all](Spread input) { return input != kInEachShard && input != (all & ~kInEachShard); };
   if (inputs.size() > 1 && std::ranges::any_of(inputs, differs))
     return "has inputs whose equal keys are in different shards. Put an exchange() by the same key on each input";
@@ -114,6 +117,7 @@ void check_mail_is_readable(const std::string& subject, const FileNodeHeader& st
               "`penstock state reshard --force` before you start this one");
 }
 
+// Marks the roots whose elements reach an exchange that sends mail.
 void mark_exchanged_sources(SnapshotPlan& graph_plan) {
   const auto sends_mail = [](const NodePtr& node) { return exchange_of(*node) != nullptr; };
   for (NodePlan& plan : graph_plan.nodes) {
@@ -125,17 +129,21 @@ void mark_exchanged_sources(SnapshotPlan& graph_plan) {
 }  // namespace
 
 std::string find_exchanges(SnapshotPlan& graph_plan, std::vector<NodePlan*>& exchanges, bool warns) {
+  // This has the spread of each node's output. The plan lists each node after its inputs, so one pass fills it.
   std::map<const NodeBase*, Spread> spreads;
   std::string problems;
   for (NodePlan& plan : graph_plan.nodes) {
+    // `inputs` gets the spread of each inlet, and `all` gets their union.
     std::vector<Spread> inputs(plan.inlets.size());
     Spread all = plan.is_root ? spread_of_root(plan) : 0;
     for (const NodePlan::Edge& edge : plan.edges) all |= inputs[edge.inlet] |= spreads[edge.from];
     std::string problem = (all & kAfterExchange) != 0 ? problem_after_exchange(*plan.node, inputs, all) : "";
+    // A join of a whole input with a divided one has divided results.
     if (inputs.size() > 1 && all != kInEachShard) all &= ~kInEachShard;
     plan.state.context.is_only_in_first_shard = all == kInFirstShard;
 
     auto* const node = as_exchange(*plan.node);
+    // An exchange sends no mail if it only fills a table that each shard has whole.
     if (node != nullptr && !(all == kInEachShard && ends_only_in_tables(*node))) {
       problem = problem_of_exchange(*node, graph_plan);
       if ((all & kInEachShard) != 0 && warns) warn_of_whole_input(*node);
@@ -173,6 +181,7 @@ std::string plan_exchanges(SnapshotPlan& graph_plan, std::size_t shards, bool is
 
 void check_exchanges_continue(const std::string& subject, const SnapshotPlan& graph_plan, const StoredState& stored,
                               const PersistOptions& options, bool starts_afresh) {
+  // First, each stored exchange must still have a node that reads its mail. The number 0 means that no snapshot exists.
   for (const StoredNode& node : stored.nodes) {
     if (stored.number > 0 && node.header.kind == ExchangeNode::kKind)
       check_mail_is_readable(subject, node.header, graph_plan, options);
@@ -189,6 +198,7 @@ void check_exchanges_continue(const std::string& subject, const SnapshotPlan& gr
               "results stay divided. To compute them again, choose another .name");
     }
     if (node == stored.nodes.end()) continue;
+    // One shard must not drop the state of an exchange, by a fresh start or by the option forget.
     const bool forgets =
         std::ranges::count(options.forget, plan.name) > 0 && (node->header.flags & FileNodeHeader::kWasForgotten) == 0;
     if (!starts_afresh && !forgets) continue;

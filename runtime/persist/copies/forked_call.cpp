@@ -1,3 +1,4 @@
+// Runs a function in a forked child that is cut off from the program's files and connections, and reports its result.
 #include "runtime/persist/copies/forked_call.hpp"
 
 #include <fcntl.h>
@@ -58,6 +59,7 @@ ForkedCall::ForkedCall(absl::FunctionRef<void()> work) {
   if (child_ < 0) refuse_trial();
   if (child_ > 0) return;
   try {
+    // Only the child gets here. It must die with its parent, which may have ended even before prctl().
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != parent) ::_exit(0);
     detach_descriptors();

@@ -1,3 +1,5 @@
+// Recognises the address of a state in PostgreSQL, checks that the graph could continue on another machine, and waits
+// as a standby until this copy of the program gets a shard.
 #include "runtime/persist/copies/server.hpp"
 
 #include <algorithm>
@@ -95,12 +97,15 @@ std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std
   const Duration timeout = options.takeover_after;
   if (timeout < std::chrono::milliseconds{100} || timeout > std::chrono::hours{1})
     throw Error(subject + ": takeover_after must be from 100 ms to 1 h");
+  // The claim tells the server which state this copy wants, and what to do while it waits.
   StateClaim claim{subject, address, options.name, std::nullopt, fixed ? fixed->count : options.shards, timeout};
   if (fixed) claim.shard = static_cast<std::size_t>(fixed->index);
   // A standby that starts afresh would drop the state at its takeover.
   claim.may_stand_by = !is_asked_to_start_afresh();
   claim.is_interrupted = [life = graph_plan.nodes.front().node->life()] { return life->is_interrupted(); };
   for (const NodePlan& plan : graph_plan.nodes) {
+    // A connector's health probe lets the standby find out whether it reaches that connector's server. A source without
+    // a state cannot read its elements again, so it is also listed in servers_without_replay.
     if (exchange_of(*plan.node) != nullptr) claim.has_exchange = true;
     if (plan.state.spec.health_probe) claim.servers.push_back(plan.state.spec.health_probe);
     if (plan.is_root && !plan.state.has_state) claim.servers_without_replay.push_back(plan.state.spec.health_probe);

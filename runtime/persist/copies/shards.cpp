@@ -1,3 +1,5 @@
+// Decides for each source whether it reads only the share of its shard or its whole input. It refuses a graph in which
+// several shards would repeat results, or write the same file.
 #include "runtime/persist/copies/shards.hpp"
 
 #include <algorithm>
@@ -50,6 +52,7 @@ class SourceRoles {
       return std::ranges::any_of(node.inlets(), [](Upstreams* inlet) { return takes_failures(*inlet); });
     };
     Nodes found;
+    // The sink of a dead-letter stream makes no output in this sense.
     if (input == 0 && last.inlets().size() == 1 && handles_failures(last)) return found;
     for (const NodePtr& node : input == 0 ? nodes_before(last, kSkipped, handles_failures)
                                           : nodes_before(*last.inlets()[1], kSkipped, handles_failures)) {
@@ -89,8 +92,10 @@ std::string mark_divided_sources(SnapshotPlan& graph_plan, const std::vector<std
     if (!plan.is_root || has_own_shard(plan)) continue;
     const std::string name = plan.is_named_by_user ? plan.name : plan.node->name();
     unknown.erase(name);
+    // Each shard reads the whole source if the user has asked for that, or if it only fills tables.
     if (std::ranges::count(undivided, name) > 0 || (roles.feeds_table(plan) && !roles.feeds_output(plan))) continue;
     const std::string way_out = ". If each shard should read all of it, add {.undivided = {\"" + name + "\"}}";
+    // Each source that can read a share has set own_shard, even if the user has given it no option .shard.
     if (!plan.state.spec.own_shard) {
       problems +=
           "\n" + plan.title() + " cannot read a share of its input, so each shard would repeat its results" + way_out;
@@ -129,6 +134,7 @@ void choose_compared_nodes(SnapshotPlan& graph_plan) {
     std::vector<Sources> inputs(plan.inlets.size());
     for (const NodePlan::Edge& edge : plan.edges)
       inputs[edge.inlet].insert(divided[edge.from].begin(), divided[edge.from].end());
+    // No divided source feeds one of the inputs, so this is the first kind of node. The second kind is skipped below.
     if (inputs.empty() || std::ranges::count(inputs, Sources()) > 0) continue;
     const bool has_no_key = (plan.state.spec.has_no_key || drops_by_the_clock(plan)) &&
                             std::ranges::none_of(plan.state.slots, &StateSlot::is_key);
@@ -157,6 +163,7 @@ std::string outputs_of_all_shards(const SnapshotPlan& graph_plan) {
 std::optional<Shard> divide_sources(const std::string& subject, SnapshotPlan& graph_plan, const PersistOptions& options,
                                     bool is_on_server) {
   const std::size_t shards = options.shards.at_least(1, subject + ": shards");
+  // A shard is fixed if the options of the sources name it. Otherwise the copy takes any free one from PostgreSQL.
   const std::optional<Shard> fixed = shard_of_sources(subject, graph_plan, shards);
   if (!fixed && shards == 1) return Shard();
   if (!fixed && !is_on_server) {
@@ -173,6 +180,7 @@ std::optional<Shard> divide_sources(const std::string& subject, SnapshotPlan& gr
 }
 
 std::string problems_with_more_shards(SnapshotPlan graph_plan, const PersistOptions& options) {
+  // A graph that already runs in several shards has passed these checks.
   if (graph_plan.nodes.front().state.context.shard.count > 1) return "";
   const std::string problems = mark_divided_sources(graph_plan, options.undivided);
   std::vector<NodePlan*> exchanges;

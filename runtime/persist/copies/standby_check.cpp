@@ -1,3 +1,4 @@
+// Lets a standby test in the background whether it could load the saved states, so that a takeover does not fail.
 #include "runtime/persist/copies/standby_check.hpp"
 
 #include <algorithm>
@@ -45,10 +46,12 @@ std::vector<std::size_t> StandbyCheck::look(std::vector<StateEntry> states, bool
   return loaded_;
 }
 
+// Does one round of checks, and returns the shards that it could load. If these are all, it marks the standby as ready.
 std::vector<std::size_t> StandbyCheck::check_all(const std::vector<StateEntry>& states, bool has_reached) {
   std::vector<std::size_t> loaded;
   std::size_t misfits = 0;
   for (const StateEntry& state : states) {
+    // A state with the number 0 has no snapshot yet.
     if (state.number == 0 || is_cancelled_) continue;
     Finding& finding = findings_[state.shard.index];
     check_if_due(state, finding);
@@ -95,6 +98,7 @@ std::string StandbyCheck::problem_of(const StateEntry& state, bool& is_misfit) t
     plan.state.context.lease = lease;
   }
   match_spellings(graph_plan, stored);
+  // The constructor only compares names, types and settings. It changes no node, so it can run in this process.
   std::optional<Restoration> restoration;
   try {
     restoration.emplace(subject_, graph_plan, options_, std::move(stored));
@@ -103,6 +107,7 @@ std::string StandbyCheck::problem_of(const StateEntry& state, bool& is_misfit) t
     return error.what() + (". This copy is a standby of " + state.holder +
                            ". If that runs another job, choose another .name than '" + state.name + "'");
   }
+  // The loops pause during the fork, so that the child gets no node in the middle of a change.
   std::optional<LoopPause> pause(std::in_place, graph_plan.nodes.front().node->graph()->nodes());
   ForkedCall trial([&restoration] { restoration->load(may_try_to_load); });
   pause.reset();

@@ -1,3 +1,4 @@
+// Loads the nodes of a new shard from the states of the old shards, after the number of shards has changed.
 #include "runtime/persist/reshard/former_shards.hpp"
 
 #include <algorithm>
@@ -28,6 +29,7 @@ std::vector<const StoredNode*> former_nodes(const StoredState& state, const File
 StoredState with_former_headers(StoredState state) {
   if (state.former.empty()) return state;
   for (const StoredNode& node : state.former.front()->nodes) {
+    // Such a node starts empty, and so do the dashboard's counts of rows.
     if (node.header.mode() == ReshardMode::kNothing || node.header.has_row_counts()) continue;
     FileNodeHeader& header = state.nodes.emplace_back().header = node.header;
     const auto has_rows = [](const StoredNode* each) { return !each->rows.empty(); };
@@ -43,6 +45,8 @@ bool load_from_former_shards(NodePlan& plan, const FileNodeHeader& header, const
   if (mode != header.mode())
     throw Error(
         "it follows other sources or exchanges than in the former shards. Start each new shard once with their graph");
+  // With kOnlyFirst, only the new shard 0 loads, and only from the old shard 0. With kCopy, each new shard loads the
+  // state of the old shard 0, but the smallest watermarks of all. The other modes load all old states.
   if (mode == ReshardMode::kOnlyFirst && plan.state.context.shard.index != 0) return false;
   std::vector<const StoredNode*> nodes = former_nodes(state, header);
   if (mode == ReshardMode::kOnlyFirst) nodes.resize(1);
@@ -52,6 +56,7 @@ bool load_from_former_shards(NodePlan& plan, const FileNodeHeader& header, const
 
   ReshardInput reshard_input{.is_merging = mode == ReshardMode::kKeys || mode == ReshardMode::kMerged,
                              .own_partitions = &own_partitions};
+  // Each old state gets one call of the node's saves(). The last call gets the rows of all of them.
   for (const StoredNode* const node : nodes) {
     reshard_input.next_watermark = 0;
     reshard_input.is_last = node == nodes.back();

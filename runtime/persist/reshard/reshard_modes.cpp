@@ -1,3 +1,5 @@
+// Chooses how each node would get its state after a change of the number of shards. It first computes which shard gets
+// the elements of each stream. From that and from the node's own offer follows a mode, or a reason against the change.
 #include "runtime/persist/reshard/reshard_modes.hpp"
 
 #include <algorithm>
@@ -65,6 +67,7 @@ class Distributions {
   }
 
  private:
+  // Returns the distribution of the node's output. A node with a table emits in the shard of its first input.
   Distribution after(const NodePlan& plan) {
     const NodeFacts facts = plan.node->facts();
     Distribution distribution = facts.has_table ? before(plan, 0) : before(plan);
@@ -89,12 +92,14 @@ std::string plan_keys(NodePlan& plan, const Distribution& input, const Readiness
     return plan.title() +
            " has keys, but no exchange decides their shards. Put exchange() by its key before each of its inputs";
   }
+  // Shards compare samples of their keys. The warning about a key in two shards names these exchanges.
   if (state.key_sample) {
     for (const ExchangeNode* const exchange : input.exchanges) {
       std::string& names = state.key_sample->exchanges;
       names += (names.empty() ? "the exchange '" : " and the exchange '") + exchange->name() + "'";
     }
   }
+  // If an exchange and the node hash even a default-constructed key differently, their keys cannot be the same.
   std::string refusal = refusal_of_stray_keys(plan.name);
   const auto differs = [&](const ExchangeNode* each) {
     const std::optional<std::uint64_t> hash = each->hash_of_empty_key();
@@ -109,12 +114,16 @@ std::string plan_keys(NodePlan& plan, const Distribution& input, const Readiness
       if (shard.index != shard_of_hash(hash(key), shard.count)) placement->has_stray_key = true;
     };
   }
+  // With several shards, the check above finds stray keys. With one shard, no key can stray, so the node compares its
+  // keys with those that the exchanges have seen. If a node between them stores elements, that needs a set of the seen
+  // keys.
   if (state.context.shard.count > 1) return "";
   state.placement->is_direct = input.is_direct;
   for (ExchangeNode* const exchange : input.exchanges) {
     auto& seen = state.placement->routes.emplace_back(exchange->show_route())->seen;
     if (!input.is_direct && seen.empty()) seen = std::vector<std::atomic<std::uint64_t>>(RoutedKeys::kWordsOfSeen);
   }
+  // If the last snapshot had stray keys, the loaded keys stay in doubt until this run has compared some.
   state.placement->is_in_doubt = last.detail.find(refusal) != std::string::npos;
   return "";
 }
@@ -128,6 +137,8 @@ std::string choose_reshard_mode(NodePlan& plan, Distributions& distributions, co
     return std::string();
   };
   const Distribution input = distributions.before(plan);
+  // The first case that applies decides. `offered` is the mode that the node's saves() has declared it can handle.
+  // ReshardMode describes the modes.
   if (plan.is_last && reshard.offered == ReshardMode::kMerged) return choose(ReshardMode::kMerged);
   if (std::ranges::any_of(state.spec.files, &FileUse::is_output))
     return plan.title() + " writes one file, which cannot move to other shards. Use a rolled output or a table";

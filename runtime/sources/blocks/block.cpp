@@ -1,3 +1,4 @@
+// Describes the range of a file that a worker should read, and lets the worker check that it sees the same file.
 #include "runtime/sources/blocks/block.hpp"
 
 #include <cstdlib>
@@ -10,6 +11,7 @@
 namespace penstock::detail {
 namespace {
 
+// Returns an id that is equal only for processes on the same running kernel, or an empty text if it is unknown.
 const std::string& kernel_of_machine() {
   static const std::string id = [] {
     std::string line;

@@ -1,3 +1,4 @@
+// Keeps track of the blocks that workers read ahead of a source, and limits their number and their memory.
 #include "runtime/sources/blocks/read_ahead.hpp"
 
 #include <algorithm>
@@ -6,6 +7,7 @@
 namespace penstock::detail {
 namespace {
 
+// A source may have this many tasks for each thread of the workers, and this many bytes in all tasks together.
 constexpr std::size_t kBlocksPerThread = 3;
 constexpr double kMostBytesAhead = 256 << 20;
 
@@ -50,6 +52,7 @@ void ReadAhead::submit(const std::shared_ptr<Task>& task, const std::shared_ptr<
 }
 
 std::optional<Found> ReadAhead::poll(Task& task, absl::FunctionRef<void()> review) {
+  // Another executor means that the nodes after the source have changed, so the task has done the wrong work.
   if (task.executor_ != setup_.find_executor()) task.drop();
   if (!task.work_) return std::nullopt;
   if (!task.work_->is_ready()) return Found{Found::Kind::kWait, task.work_.get()};

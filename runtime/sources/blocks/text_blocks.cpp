@@ -1,3 +1,5 @@
+// Cuts a large text file into blocks that workers parse, and uses their results in the order of the file. It adapts the
+// size of the blocks to the workers' speed, and pauses the blocks while they save no work.
 #include "runtime/sources/blocks/text_blocks.hpp"
 
 #include <chrono>
@@ -6,8 +8,11 @@
 namespace penstock::detail {
 namespace {
 
+// A block should take a worker about kBlockTime, or up to kLongBlockTime if short blocks make too much work for the
+// client.
 constexpr std::chrono::nanoseconds kBlockTime = std::chrono::milliseconds{30};
 constexpr std::chrono::nanoseconds kLongBlockTime = std::chrono::milliseconds{160};
+// The results of a block of the usual length should not exceed this size.
 constexpr std::size_t kUsualResultBytes = std::size_t{512} << 10;
 // A block has few results if the file has so many bytes for each byte of them.
 constexpr std::uint64_t kBytesForFewResults = 64;
@@ -22,6 +27,7 @@ constexpr std::uint64_t kMostPausedBlocks = 8192;  // This counts blocks of the 
 std::size_t size_of_records(std::string_view bytes, char end, std::optional<char> quote) {
   std::size_t size = bytes.rfind(end) + 1;
   if (!quote) return size;
+  // An odd number of quotes means that the cut is inside a quoted field. So it moves back to the `end` before.
   for (auto quotes = std::ranges::count(bytes.substr(0, size), *quote); quotes % 2 != 0;) {
     const std::size_t earlier = size > 1 ? bytes.rfind(end, size - 2) + 1 : 0;
     quotes -= std::ranges::count(bytes.substr(earlier, size - earlier), *quote);
@@ -54,6 +60,7 @@ std::uint64_t TextBlocks::bytes() const {
   return all;
 }
 
+// Bytes are stored only while is_open_ is true, so one value both sets the flag and is the result.
 bool TextBlocks::drain() { return is_draining_ = is_open_; }
 
 // Returns nothing unless another block may be submitted now.
@@ -66,14 +73,17 @@ std::optional<TextBlocks::Chance> TextBlocks::chance() {
 
 std::optional<Found> TextBlocks::next() {
   if (!is_open_) return Found();
+  // 1. Drop the blocks that are used up.
   while (!blocks_.empty() && blocks_.front().used == blocks_.front().size) {
     spare_ = std::move(blocks_.front().bytes);
     blocks_.pop_front();
   }
+  // 2. Submit further blocks while the workers have room. An empty Found asks the source for more bytes.
   while (const std::optional<Chance> now = chance()) {
     if (open_.size() < block_bytes_ && !is_draining_) return Found();
     if (open_.size() < block_sizes().least || !cut(*now)) break;
   }
+  // 3. Continue in the first block. If none is left, stop collecting, and give the parser the rest.
   if (!blocks_.empty()) return use(blocks_.front());
   is_open_ = is_draining_ = false;
   spare_ = {};
@@ -94,10 +104,12 @@ bool TextBlocks::cut(const Chance& chance) {
 
 bool TextBlocks::skip_in(const std::shared_ptr<FollowedFile>& file) {
   const std::optional<Chance> now = is_open_ && ahead_.workers_see_files() ? chance() : std::nullopt;
+  // With quotes, the end of a record can be found only by reading all bytes before it.
   if (!now || now->start.quote) return false;
   const std::uint64_t offset = file->position() - open_.size();
   const std::uint64_t end = std::min(offset + block_bytes_, file->status().size);
   if (end <= file->position()) return false;
+  // Read only the last bytes of the planned block, and cut it after the last record that ends there.
   const std::uint64_t from = end - std::min<std::uint64_t>(end - file->position(), kSearchedBytes);
   const std::size_t found = file->bytes_at(from, end - from).rfind(parser_.record_end().value_or('\n'));
   if (found == std::string::npos) return false;
@@ -122,6 +134,8 @@ std::optional<Found> TextBlocks::use(Block& block) {
     if (const auto wait = ahead_.poll(*block.task, [&] { review(block); })) return wait;
     const BlockReport::Part* const part = block.task->take_part();
     const bool is_within = part != nullptr && part->bytes > 0 && part->bytes <= block.size - block.used;
+    // There are three cases. The worker has left the part to the parser. Or it has done the part and has assumed the
+    // parser's true state, so its results count. Otherwise the parser reads the whole rest of the block.
     if (is_within && !part->is_done) {
       block.own_until += part->bytes;
     } else if (const auto start = is_within ? parser_.block_start() : std::nullopt;
@@ -159,6 +173,7 @@ void TextBlocks::review(Block& block) {
   const std::int64_t time = std::clamp(report.wanted_nanoseconds, kBlockTime.count(), kLongBlockTime.count());
   const bool is_long = time > kBlockTime.count();
   const double most_results = is_long ? kMostResultBytesOfBlock / 2.0 : kUsualResultBytes;
+  // The load compares the block with its limits of time and of results. A load of 2 means that it was twice too large.
   const double load =
       std::max(static_cast<double>(std::max<std::int64_t>(report.nanoseconds, 1)) / static_cast<double>(time),
                static_cast<double>(report.unpacked_bytes) / most_results);
@@ -174,6 +189,7 @@ void TextBlocks::review(Block& block) {
 // Pauses the blocks after one that has saved no work. The parser reads for a while, and twice as long if that happens
 // again.
 void TextBlocks::set_back(const Block& block) {
+  // A block that was submitted before the last pause began must not start another one.
   if (block.setbacks != setbacks_) return;
   ++setbacks_;
   const std::uint64_t least = block_sizes().least;

@@ -1,3 +1,4 @@
+// Remembers how a file looked when one of its records failed, so that a later run can tell a correction from new data.
 #include "runtime/sources/folder/bad_records.hpp"
 
 #include <algorithm>
@@ -10,8 +11,10 @@
 namespace penstock::detail {
 namespace {
 
+// The checksum covers at most this many bytes at the start of a file. It reads them in pieces of the next size.
 constexpr std::uint64_t kMostComparedBytes = std::uint64_t{64} << 20;
 constexpr std::uint64_t kComparedAtOnce = std::uint64_t{64} << 10;
+// This many lines near the start are remembered, to recognise the file after a correction.
 constexpr std::size_t kSampledLines = 8;
 
 std::uint64_t checksum_of_start(const FollowedFile& file, std::uint64_t size) {
@@ -37,6 +40,7 @@ std::vector<std::uint64_t> checksums_of_lines(const FollowedFile& file) {
 
 void BadRecords::add(const FollowedFile& file, bool is_handled) {
   if (!is_handled) ++raised_;
+  // Only the first bad record takes the checksums.
   if (checked_bytes_ > 0) return;
   const std::uint64_t size = std::min(file.status().size, kMostComparedBytes);
   checksum_ = checksum_of_start(file, size);

@@ -1,3 +1,5 @@
+// Finds the files that the source of a folder has yet to read. It lists the folders, follows the changes that the
+// kernel reports, and hands out each file when it is complete.
 #include "runtime/sources/folder/file_discovery.hpp"
 
 #include <algorithm>
@@ -29,6 +31,7 @@ FileDiscovery::FileDiscovery(const FileSetup& setup, const FilePattern& pattern,
                 loop) {
   if (pattern.is_one_file()) FollowedFile::open(setup.path, false);  // throws if the file cannot be opened
   if (!pattern.is_one_file()) skipped_.check_above();
+  // List the files once. Finding none is an error, unless the source watches or has read files in earlier runs.
   SeenFiles seen;
   const std::vector<std::string> names = list(seen);
   const std::string folder = pattern.path_of("");
@@ -44,6 +47,7 @@ FileDiscovery::FileDiscovery(const FileSetup& setup, const FilePattern& pattern,
     warn_of_input(text);
   }
   note_all(seen);
+  // The known files that are neither ready nor settling were finished earlier. They count for the progress.
   for (const std::string& name : names) {
     const FilePositions::File* const known = positions.find(name);
     if (known != nullptr && !ready_.contains(name) && !settling_.contains(name)) earlier_bytes_ += known->version.size;
@@ -82,6 +86,7 @@ std::vector<std::string> FileDiscovery::list(SeenFiles& seen) {
 // Warns of a file that has names in two shards. Neither shard may skip the file, because it cannot know whether the
 // other one reads it before that name is removed.
 void FileDiscovery::warn_of_links_in_other_shards(const SeenFiles& own) {
+  // This has the names of this shard that may be links, by the identity of their files.
   std::map<std::pair<std::uint64_t, std::uint64_t>, std::string> linked;
   for (const auto& [name, version] : own) {
     if (!version || !(version->has_hard_links || lister_.has_link(name))) continue;
@@ -147,6 +152,7 @@ bool FileDiscovery::is_second_name(const std::string& name, const FileStamp& ver
 // FilePositions must see both names of a file that has moved, also if it moves during this look, or into a new folder.
 void FileDiscovery::note_all(SeenFiles& seen) {
   constexpr int kMostRounds = 4;
+  // Tells whether a known name now has no file, or another file.
   const auto has_left = [this](const auto& file) {
     const FilePositions::File* const known = positions_.find(file.first);
     return known != nullptr && (!file.second || file.second->inode != known->version.inode);
@@ -181,11 +187,14 @@ void FileDiscovery::note(const std::string& name, const std::optional<FileStamp>
     skipped_.warn(name, "the symbolic link is skipped, because its target does not exist. Correct or remove it");
   const FilePositions::File* const known = positions_.find(name);
   const bool is_unchanged = known != nullptr && known->version == version;
+  // A ready file that has changed is judged again.
   if (const auto ready = ready_.find(name); ready != ready_.end()) {
     if (!version || ready->second == version) return;  // confirm() reports a file that is gone
     ready_bytes_ -= ready->second.size;
     ready_.erase(ready);
   }
+  // There is nothing to read if the file is gone, is finished, was renamed out of the pattern, or is read under another
+  // name.
   if (!version || (is_unchanged && known->stage == FilePositions::Stage::kFinished) ||
       (known != nullptr && !pattern_.matches(name)) || is_second_name(name, *version)) {
     settling_.erase(name);
@@ -238,6 +247,7 @@ bool FileDiscovery::confirm(const ArrivedFile& taken, const FollowedFile* file) 
     warn_of_input(
         setup_.subject_of(file->path()) +
         ": the file is still open for writing, so it may be incomplete. The option watch waits for such files");
+  // With watch, a file that has a writer or has changed since it was found must settle again.
   if (!watch_ || (!is_open && file->status() == taken.version)) return true;
   settling_.put_back(taken.name, file->status(), now_);
   return false;

@@ -1,3 +1,6 @@
+// Keeps the position of a folder's source in each file. It follows files that are renamed, compressed, replaced or
+// removed, and warns or refuses where records would be repeated or lost. The header defines *lost*, *gone* and
+// *absent*.
 #include "runtime/sources/folder/file_positions.hpp"
 
 #include <algorithm>
@@ -47,6 +50,7 @@ const FilePositions::File* FilePositions::find(const std::string& name) const {
 
 void FilePositions::add_known(SeenFiles& seen) {
   const std::uint64_t folder = stamp_of_target(pattern_.path_of("")).inode;
+  // An empty folder with another inode is probably a mount point without its file system. Its files have not left.
   if (seen.empty() && folder != folder_) return;
   folder_ = folder;
   for (const auto& [name, row] : rows_) {
@@ -55,6 +59,7 @@ void FilePositions::add_known(SeenFiles& seen) {
 }
 
 FilePositions::Row* FilePositions::put(std::unique_ptr<Row> row) {
+  // When the index by inode has grown too large, remove its entries that are out of date.
   if (names_.size() > 2 * (rows_.size() + kMostAbsent)) {
     std::erase_if(names_, [this](const auto& each) {
       const auto absent = absent_.find(each.second);
@@ -145,6 +150,7 @@ void FilePositions::follow_return(const std::string& name, const FileStamp& vers
 // Handles the known files that have left their names. A rotation renames several files at once, so all of them leave
 // their names first.
 void FilePositions::follow_departures(const SeenFiles& seen) {
+  // 1. Find the known names that now have no file, or another one.
   std::unordered_multimap<std::uint64_t, std::string> by_inode;
   std::vector<std::string> left;
   for (const auto& [name, version] : seen) {
@@ -154,6 +160,7 @@ void FilePositions::follow_departures(const SeenFiles& seen) {
     left.push_back(name);
   }
   if (left.empty()) return;
+  // 2. Look for their files under other names.
   std::vector<std::pair<std::string, std::string>> renames;
   for (const auto& [name, version] : seen) {
     if (!version) continue;
@@ -164,6 +171,7 @@ void FilePositions::follow_departures(const SeenFiles& seen) {
     renames.emplace_back(old->second, name);
     by_inode.erase(old);
   }
+  // 3. Move the rows of the renamed files. `gone` collects the files that have left, but stay in a total.
   Rows moved;
   for (const auto& [from, to] : renames) moved[to] = std::move(rows_.extract(from).mapped());
   std::vector<std::string> gone;
@@ -173,6 +181,7 @@ void FilePositions::follow_departures(const SeenFiles& seen) {
     if ((*row)->stage == Stage::kGone) row->change().stage = Stage::kFinished;
     put(std::move(row));
   }
+  // 4. Each remaining file was compressed, or else it is lost, gone or absent.
   for (const std::string& name : left) {
     if (!rows_.contains(name)) continue;
     if (!seen.at(name)) {  // otherwise begin() compares the file that has replaced it
@@ -324,6 +333,8 @@ bool FilePositions::has_news(File& known, const FollowedFile& file) const {
   const FileStamp now = file.status();
   const std::string subject = subject_of(known.name);
   const std::string records = std::to_string(known.records);
+  // Case 1: the known bytes have changed. The file is read from its start, unless its old records are in a total, it is
+  // a correction whose good records would come again, or the old file was read only in part.
   if (!begins_as_before(known, file) || known.bad.has_changed(file) ||
       (known.digest != 0 && known.digest != ContentDigest().of(file, known.version.size))) {
     if (is_added_up_ && known.records > 0 && known.bad.is_empty()) {
@@ -353,6 +364,7 @@ bool FilePositions::has_news(File& known, const FollowedFile& file) const {
     known.place = {};
     return true;
   }
+  // Case 2: the file was finished, and has not grown.
   if (known.is_finished() && now.size == known.version.size) {
     if (now.modified != known.version.modified && known.digest == 0)
       warn_of_input(subject +
@@ -362,6 +374,8 @@ bool FilePositions::has_news(File& known, const FollowedFile& file) const {
                     kStartAfresh);
     return false;
   }
+  // Case 3: the file has further records. The reader skips the old ones, so it must divide the text into records as
+  // before.
   if (known.place.records > 0 && known.division != division_) {
     throw UnreadableFile(
         subject +
@@ -396,6 +410,8 @@ void FilePositions::saves(SavedState& saved) {
     saved.numbers(folder_);
   }
   const auto write = [&](File& file) { transfer_position_row(saved, file); };
+  // After a reshard, is_merging() is true, and the rows of all former shards are loaded. This shard keeps its own
+  // files.
   const auto read = [&] {
     File file;
     transfer_position_row(saved, file);
@@ -408,6 +424,7 @@ void FilePositions::saves(SavedState& saved) {
     if (is_wanted) put(std::make_unique<Row>(table_, std::move(file)));
   };
   table_.saves(saved, rows_.size(), write, read, is_merging(saved) ? EqualKeys::kMerge : EqualKeys::kRefuse);
+  // The first call of saves() neither saves nor loads, and the graph is complete by then.
   if (is_describing(saved)) is_added_up_ = !setup_.watch && feeds_totals(*context_of(saved).node);
   if (saved.is_loading()) {
     has_loaded_ = true;

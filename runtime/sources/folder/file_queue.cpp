@@ -1,3 +1,6 @@
+// Gives the next files of a source to workers, and hands out their results in order. It sizes the tasks by their
+// *load*, an estimate of their work that it learns from finished tasks. A load of 1 is the most that a task should
+// have.
 #include "runtime/sources/folder/file_queue.hpp"
 
 #include <algorithm>
@@ -12,6 +15,7 @@ namespace {
 constexpr double kLoadOfBatch = 1.0 / 16;
 // While no task runs, each file lowers the estimated load per byte by this factor.
 constexpr double kFadingOfLoad = 0.9;
+// These two limits bound the size of a task and of the queue if the files are tiny.
 constexpr std::size_t kMostSplitsInBatch = 256;
 constexpr std::size_t kMostQueuedFiles = 65'536;
 constexpr double kBytesOfOpening = 2048;            // opening a file costs as much as reading this number of bytes
@@ -69,6 +73,7 @@ void FileQueue::submit(std::uint64_t records, bool is_untouched) {
     while (has_more && batch->load < kLoadOfBatch && work.splits.size() < kMostSplitsInBatch)
       has_more = add_split(batch, work, is_untouched);
     if (work.splits.empty()) return;
+    // A load of 1 stands for half of the limit on results. Before the first measurement, expect the whole limit.
     const double share_of_limit = load_per_byte_ ? batch->load / 2 : 1;
     ahead_.submit(batch, executor, BlockHead::of(std::move(work.splits)), work.content,
                   share_of_limit * kMostResultBytesOfBlock);
@@ -80,6 +85,7 @@ bool FileQueue::add_split(const std::shared_ptr<Batch>& batch, Work& work, bool 
   if (submitted_ == files_.size() && !add_file()) return false;
   File& file = files_[submitted_];
   const bool is_first = submitted_ == 0;
+  // A file that is known already may have been read in part, which is checked only at its turn.
   if (!is_first && positions_.find(file.name) != nullptr) return false;
   std::optional<Split> split;
   try {
@@ -88,8 +94,10 @@ bool FileQueue::add_split(const std::shared_ptr<Batch>& batch, Work& work, bool 
   } catch (const Error&) {  // the source gets the error again at the file's turn
     split.reset();
   }
+  // The file gets no further split, so the next call continues with the file after it.
   if (!split || split->count == Split::kAll) ++submitted_;
   if (!split) return true;
+  // A range of records is assumed to have its share of the file's bytes.
   auto bytes = static_cast<double>(file.version.size);
   if (file.submitted > 0)
     bytes *= static_cast<double>(file.submitted - split->first) / static_cast<double>(file.ends.back());
@@ -110,6 +118,7 @@ std::optional<Split> FileQueue::next_split(File& file, bool is_untouched, std::s
   };
   const bool has_groups = setup_.make_reader && ahead_.workers_see_files();
   const double load = load_of(static_cast<double>(file.version.size));
+  // A small file becomes one split. If the workers cannot see it, the task brings its bytes along.
   if (is_untouched && load <= (has_groups ? kLoadOfBatch : 1)) {
     if (ahead_.workers_see_files()) return split;
     const std::string bytes = open()->bytes_at(0, file.version.size);
@@ -122,6 +131,7 @@ std::optional<Split> FileQueue::next_split(File& file, bool is_untouched, std::s
   if (file.ends.empty()) set_groups(file, *open_reader(setup_, open()));
   const auto end = std::ranges::upper_bound(file.ends, split.first);
   if (end == file.ends.end()) return std::nullopt;
+  // Divide the rest of the group into equal splits of at most `most` records, and take the first of them.
   double most = static_cast<double>(file.ends.back()) / load;
   if (!load_per_byte_) most = std::min(most, kMostUnmeasuredRecords);
   const std::uint64_t left = *end - split.first;
@@ -145,10 +155,13 @@ std::optional<Found> FileQueue::next(std::uint64_t& records) {
   if (splits.empty() || records < splits.front().from) return std::nullopt;
   SubmittedSplit& split = splits.front();
   Batch& batch = *split.batch;
+  // The source has read past the start of this split itself, so its results would repeat records.
   if (records > split.from) batch.drop();
   if (const auto wait = ahead_.poll(batch, [&] { review(batch); })) return wait;
   const std::vector<BlockReport::SplitEnd>& reached = batch.report().split_ends;
   const BlockReport::SplitEnd done = split.index < reached.size() ? reached[split.index] : BlockReport::SplitEnd();
+  // Take the next part of the split. If the worker has left it undone, the source reads its records. If claim() fails,
+  // the task is dropped, and the source asks again.
   if (const BlockReport::Part* const part = batch.take_part(done.end_of_parts)) {
     if (part->is_done && !batch.claim()) return Found{Found::Kind::kBusy};
     split.from += part->records;
@@ -156,6 +169,7 @@ std::optional<Found> FileQueue::next(std::uint64_t& records) {
     records = split.from;
     return batch.results(part->first_line);
   }
+  // The split is used up. Either the file ends here, or the workers have room for another task.
   splits.pop_front();
   if (done.ends_file) return Found();
   submit(records, false);
@@ -171,6 +185,7 @@ void FileQueue::review(Batch& batch) {
   const double of_limits =
       std::max(results / kMostResultBytesOfBlock, static_cast<double>(std::max<std::int64_t>(report.nanoseconds, 1)) /
                                                       static_cast<double>(block_sizes().longest_task.count()));
+  // The factor 2 makes a load of 1 use half of the limits, which leaves room for a wrong estimate.
   load_per_byte_ = 2 * of_limits /
                    std::accumulate(batch.bytes.begin(), batch.bytes.begin() + static_cast<std::ptrdiff_t>(splits), 0.0);
 }

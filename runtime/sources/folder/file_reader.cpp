@@ -1,3 +1,4 @@
+// Reads the records of one complete text file for the source of a folder, and can resume in the middle of that file.
 #include "runtime/sources/folder/file_reader.hpp"
 
 #include <algorithm>
@@ -18,6 +19,7 @@ class TextFileReader final : public FileReader {
       : source_(source), file_(std::move(file)), setup_(setup_of_file()), content_(setup_) {}
 
   Found next(void* element) override {
+    // Without a record, the content needs more bytes, unless the file has ended. kBusy makes the source call again.
     if (const Found found = content_.next(element); found || has_ended_) return found;
     feed();
     return {Found::Kind::kBusy};

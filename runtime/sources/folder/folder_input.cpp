@@ -1,3 +1,5 @@
+// Reads the files of a folder or pattern one after the other. It takes each record from a worker that has read ahead,
+// or else reads it itself, and keeps the position exact for snapshots.
 #include "runtime/sources/folder/folder_input.hpp"
 
 #include <algorithm>
@@ -72,6 +74,8 @@ void FolderInput::give_up() {
 
 Found FolderInput::step(void* element) {
   if (!current_) return {begin_file() ? Found::Kind::kBusy : Found::Kind::kNothing};
+  // The queue answers if a worker has the next records. An answer of kNothing, also from read(), means the end of the
+  // file.
   const std::optional<Found> ahead = queue_->next(current_->records);
   if (const Found found = ahead ? *ahead : read(element)) return found;
   finish_file();
@@ -93,6 +97,7 @@ bool FolderInput::begin_file() {
   }
   const auto file = FollowedFile::open(pattern_.path_of(next->name), true);
   const FilePositions::File* const known = positions_.find(next->name);
+  // A file that was finished and has grown since had this size. It is 0 for any other file.
   const std::uint64_t old_end = known != nullptr && known->is_finished() ? known->version.size : 0;
   FilePositions::Row* const row =
       discovery_->confirm(*next, file.get()) ? positions_.begin(next->name, *file) : nullptr;
@@ -103,6 +108,7 @@ bool FolderInput::begin_file() {
   current_ = Current{file, row, (*row)->records};
   queue_->set_version((*row)->version);
   queue_->submit(current_->records, true);
+  // If the old end is in the middle of a line, the last record was emitted before it was complete.
   if (current_->records > 0 && is_within_a_line(setup_, *file, old_end)) {
     row->change().bad.add(*file, source_.life()->error_kind() != ErrorPolicy::Kind::kRaise);
     throw Error(setup_.subject_of(file->path()) + ": record " + std::to_string(current_->records) +
@@ -122,11 +128,13 @@ Found FolderInput::read(void* element) {
     return {Found::Kind::kBusy};
   }
   if (!now.reader || now.read < now.records) prepare_reader();
+  // Once no task of the queue covers this file, the reader may cut it into blocks for the workers itself.
   if (!now.has_blocks && (now.has_blocks = !queue_->has_splits())) now.reader->allow_blocks();
   Found found;
   try {
     found = now.reader->next(element);
   } catch (const Error& error) {
+    // Any other error is that of one bad record. It counts as read, and the row remembers it.
     if (dynamic_cast<const UnreadableFile*>(&error) == nullptr && dynamic_cast<const FileError*>(&error) == nullptr) {
       now.row->change().bad.add(*now.file, source_.life()->error_kind() != ErrorPolicy::Kind::kRaise);
       now.read = ++now.records;
@@ -192,6 +200,7 @@ void FolderInput::finish_file() {
 void FolderInput::note_position() {
   if (!current_ || (*current_->row)->records == current_->records) return;
   FilePositions::File& row = current_->row->change();
+  // The reader knows its place only up to its own position. The records that workers have done since are added below.
   if (auto place = current_->reader ? current_->reader->place() : std::nullopt) {
     row.place = *std::move(place);
     row.records = current_->read;
@@ -203,6 +212,8 @@ void FolderInput::note_position() {
 std::function<bool()> FolderInput::present_files() {
   return [this, since = source_.loop()->now(), left = std::optional<std::vector<std::string>>(),
           has_warned = false]() mutable {
+    // Wait for a look at the folder that began after the question. `left` then gets the files that were unread at that
+    // time, and each call removes those that were read since.
     if (!discovery_ || discovery_->looked_at() < since) return false;
     const std::string open = current_ ? (*current_->row)->name : "";
     if (!left) {

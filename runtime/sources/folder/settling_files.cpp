@@ -1,3 +1,4 @@
+// Holds back the new files of a watched folder until they are complete, so that a source reads no half-written file.
 #include "runtime/sources/folder/settling_files.hpp"
 
 #include <algorithm>
@@ -60,6 +61,9 @@ void SettlingFiles::promote(TimePoint now, absl::FunctionRef<bool(const std::str
   }
 }
 
+// Whether the file has been quiet for the settle time, has no writer, and does not look unfinished. After kPatience
+// settle times it is *overdue*, and its content no longer matters. This also updates `file`, and warns of a stalled
+// writer.
 bool SettlingFiles::is_complete(const std::string& name, File& file, TimePoint now) const {
   const Duration quiet = loop_.now() - file.changed;
   if (quiet < rules_.settle_time) return false;
@@ -73,6 +77,7 @@ bool SettlingFiles::is_complete(const std::string& name, File& file, TimePoint n
   } catch (const FileError&) {  // a copy may get its permissions last
     return is_overdue && !unclosed_.contains(name);
   }
+  // A file that has changed begins to settle again. One that is gone counts as complete, with an empty version.
   if (const FileStamp version = open ? open->status() : FileStamp(); !open || version != file.version) {
     set_version(file, version);
     return !open;

@@ -1,3 +1,5 @@
+// Warns of data that the pattern of a source leaves out, and of table formats whose files must not be read directly.
+//
 // FilePattern::States are the positions in the pattern that a path has reached. Stepping them with Entry::kAny tells
 // whether an entry would match if its name did not mark it as hidden or unfinished.
 #include "runtime/sources/folder/skipped_files.hpp"
@@ -55,6 +57,7 @@ void SkippedFiles::check(const FileLister::Listing& listing) {
 
 void SkippedFiles::check_above() {
   std::filesystem::path folder = real_path(pattern_.folder());
+  // A table keeps its files in folders such as data/day=1, so its log may be above these.
   while (folder.filename() == "data" || folder.filename().native().find('=') != std::string::npos) {
     folder = folder.parent_path();
     for (const TableLog& each : kTableLogs) check_table(folder, each.folder);
@@ -84,7 +87,10 @@ void SkippedFiles::check_folder(const FileLister::Listing& listing, const std::s
   const std::string name = listing.folder + entry;
   const FilePattern::States as_folder = pattern_.step(listing.states, entry, FilePattern::Entry::kFolder);
   const FilePattern::States states = pattern_.step(listing.states, entry, FilePattern::Entry::kAny);
+  // If the pattern would enter a real folder of this name, the lister can have skipped it only as a symbolic link.
   const bool is_link = pattern_.may_go_on(as_folder);
+  // The path is a plain folder, whose sub-folders are not read. The empty name limits this warning to one for all of
+  // them.
   if (pattern_.is_folder() && as_folder != 0 && !is_link && is_first("")) {
     const std::string folder = pattern_.path_of("");
     warn_of_input(setup_.subject() + ": it skips folders such as '" + entry + "'. Use the pattern \"" + folder +

@@ -1,3 +1,5 @@
+// Tracks the input files that no committed snapshot has yet. After the commit, it moves or removes them if the user has
+// asked for that, so a crash never loses their records.
 #include "runtime/sources/folder/unsaved_files.hpp"
 
 #include <fcntl.h>
@@ -88,6 +90,8 @@ void UnsavedFiles::write_to_journal(const File& file) {
 }
 
 void UnsavedFiles::committed(std::uint64_t number) {
+  // Take the covered files out of the queue, and rewrite the journal with the others. The first commit always does
+  // that, to drop the entries of the last run.
   std::vector<File> saved;
   {
     const MutexLock lock(mutex_);

@@ -1,3 +1,4 @@
+// Reads standard input, a pipe or a device without blocking, so that a silent input does not stall the event loop.
 #include "runtime/sources/inputs/byte_stream.hpp"
 
 #include <fcntl.h>

@@ -91,6 +91,7 @@ class RowTotals {
         if (!std::exchange(steps_[step.next[followed]].is_seen, true)) path.emplace_back(step.next[followed], 0);
         continue;
       }
+      // All edges were followed. A next node that is not sorted yet is still on the path, so its edge closes a cycle.
       std::erase_if(step.next, [this](std::size_t next) { return !steps_[next].is_sorted; });
       step.is_sorted = true;
       last_first_.push_back(index);
@@ -124,6 +125,7 @@ class RowTotals {
       const Step& step = steps_[index];
       const bool is_counted = is_reached[index] || step.is_source();
       if (is_counted) total += counts[index];
+      // The results of a window are new rows, so they count even if the window is not on a largest branch.
       if (!step.next.empty() && (step.node.is_window ? has_results : is_counted))
         is_reached[largest_branch(step, paths)] = true;
     }
