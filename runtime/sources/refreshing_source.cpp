@@ -17,8 +17,10 @@ void CoroutineNode::begin_refresh() {
   if (partitions_) throw Error("'" + name() + "' has partitions, so it cannot use begin_refresh()");
   if (!refresh_) {
     refresh_.reset(new TableRefresh);
+    // The throttle is the object that the source shares with the nodes after it. It also carries the table's version.
     throttle_->set_table(refresh_->first_version());
   }
+  // The elements need the ids of their rows only if they reach the table of a look_up().
   stamps_rows_ = output_of(*this, kOnlyStreams).fills_table;
   refresh_->begin();
 }

@@ -1,3 +1,4 @@
+// Collects a sample of the keys of each node, and warns if the sample of another shard has the same keys.
 #include "runtime/state/key_samples.hpp"
 
 #include <algorithm>
@@ -24,6 +25,8 @@ std::string KeySamples::update(const std::vector<NodeChanges>& nodes) {
     const KeySample& sample = node.key_sample;
     for (const std::uint64_t hash : sample.hashes) samples_[sample.node].add_hash(hash);
     if (!sample.hashes.empty()) samples_[sample.node].exchanges = sample.exchanges;
+    // A node without a key gets the empty key once its state differs from that in its first snapshot. The change shows
+    // that the node receives elements in this shard.
     if (!sample.has_no_key || samples_.contains(sample.node)) continue;
     const std::size_t state = std::hash<std::string>()(node.state.bytes);
     if (first_states_.try_emplace(sample.node, state).first->second != state) (samples_[sample.node] = sample).add("");

@@ -1,3 +1,4 @@
+// Tracks whether this copy of a program may still write output, and makes sinks wait or fail while it may not.
 #include "runtime/state/lease.hpp"
 
 #include <fcntl.h>
@@ -11,11 +12,13 @@
 
 namespace penstock::detail {
 
+// doubt() closes the socket.
 Lease::~Lease() { doubt(""); }
 
 std::chrono::nanoseconds Lease::now() { return LoopTurn::now(); }
 
 bool Lease::is_certain() const {
+  // poll() returns at once, and reports an event only if the connection was closed or has failed.
   pollfd closed{socket_, POLLRDHUP, 0};
   return ::poll(&closed, 1, 0) <= 0 && is_held();
 }
@@ -60,8 +63,10 @@ void Lease::when_lost(std::function<void()> notice) {
 
 // The lease keeps its own descriptor, because that of the store may be closed and used again at any time.
 void Lease::attach(int socket) {
+  // Close the previous socket. The lease is then in doubt until the next renew().
   doubt("");
   const MutexLock lock(mutex_);
+  // The copy must not take the number of a closed standard stream.
   socket_ = ::fcntl(socket, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
 }
 

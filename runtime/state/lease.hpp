@@ -73,6 +73,7 @@ class Lease {
   // Returns whether the lease is held, and the server has not closed the socket.
   bool is_certain() const PENSTOCK_REQUIRES(mutex_);
 
+  // The lease is held until this time of now(). It is 0 after doubt() or lose().
   std::atomic<std::chrono::nanoseconds> until_{};
   std::atomic<bool> is_hurried_{false};
   std::atomic<std::uint64_t> saved_{0};

@@ -1,3 +1,5 @@
+// Prepares a node's part of a snapshot for the store. It inserts the texts that have arrived late, sorts the rows, and
+// adds the rows of a snapshot that was not committed.
 #include "runtime/state/node_changes.hpp"
 
 #include <algorithm>
@@ -16,6 +18,7 @@ void fill_gaps(StateBytes& all, std::vector<RowChange>& rows) {
   std::string filled;
   std::size_t copied = 0;
   auto gap = all.gaps.begin();
+  // Copies the old bytes up to the offset `end` into `filled`, with the texts of the gaps among them.
   const auto copy_until = [&](std::size_t end) {
     for (; gap != all.gaps.end() && gap->at <= end; ++gap) {
       filled.append(all.bytes, copied, gap->at - copied);
@@ -26,6 +29,7 @@ void fill_gaps(StateBytes& all, std::vector<RowChange>& rows) {
     copied = end;
   };
   for (RowChange& row : rows) {
+    // An erased row has no bytes.
     if (row.turn == 0) continue;
     copy_until(row.offset);
     const std::size_t end = row.offset + row.size;
@@ -58,6 +62,7 @@ void NodeChanges::finish() {
 }
 
 void NodeChanges::add_earlier(const NodeChanges& earlier) {
+  // This snapshot is newer, so an earlier row is taken only if none of the first `own` rows has its key.
   const auto own = static_cast<std::ptrdiff_t>(rows.size());
   for (const RowChange& row : earlier.rows) {
     if (std::ranges::binary_search(rows.begin(), rows.begin() + own, row.key, {}, &RowChange::key)) continue;

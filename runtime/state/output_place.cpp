@@ -1,3 +1,5 @@
+// Recognises a sink's output file after a restart, so that the sink never cuts back a file that belongs to somebody
+// else.
 #include "runtime/state/output_place.hpp"
 
 #include <filesystem>
@@ -35,7 +37,9 @@ bool OutputPlace::leads_to(const OutputPlace& now) const {
 }
 
 bool OutputPlace::was_copied_to(const OutputPlace& now, std::uint64_t offset, bool is_recognised) const {
+  // A copy of the whole job has another state file, and its output has the same path relative to that file.
   if (state.is_same_file(now.state) || from_state != now.from_state) return false;
+  // If the original is gone, there is nothing to compare the copy with.
   if (!stamp_of_target(path).is_same_file(file)) return is_recognised || path == now.path;
   const std::string original = some_bytes_from(path, offset);
   return original.starts_with(some_bytes_from(now.path, offset));

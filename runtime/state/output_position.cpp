@@ -1,3 +1,5 @@
+// Saves the length of an output file with each snapshot, and cuts the file back to that length after a restart, so that
+// no line appears twice. Before it cuts a file, it checks that this job has written it.
 #include "runtime/state/output_position.hpp"
 
 #include <algorithm>
@@ -16,6 +18,7 @@
 namespace penstock::detail {
 namespace {
 
+// A snapshot saves this many of the last bytes of the file, by which a restart recognises it.
 constexpr std::uint64_t kOutputSampleBytes = 256;
 
 }  // namespace
@@ -24,6 +27,8 @@ std::shared_ptr<OutputPosition> OutputPosition::join(SavedState& saved, const st
                                                      const std::string& path) {
   SavesCall& call = SavesCall::of(saved);
   const struct stat status = file->status();
+  // All nodes of the graph see `shared`. The key is the device and the inode, so any path to the file finds the same
+  // object.
   auto& known = (*call.shared)["output " + std::to_string(status.st_dev) + " " + std::to_string(status.st_ino)];
   if (!known) known = std::make_shared<OutputPosition>(file, path, call.state.context);
   auto position = std::static_pointer_cast<OutputPosition>(known);
@@ -60,11 +65,15 @@ void OutputPosition::write(std::string_view bytes, std::int64_t last_barrier) {
   // After the loss of the lease, the copy that has taken over writes these lines.
   if (lease_ && !lease_->wait()) return;
   const MutexLock lock(mutex_);
+  // If the restart has postponed cutting the file back, that must happen before the first new line.
   if (!bytes.empty()) roll_back_locked();
   write_all(bytes);
+  // These lines belong before each barrier that has passed another sink but not this one, so its snapshot must contain
+  // them.
   for (auto entry = extents_.upper_bound(last_barrier); entry != extents_.end(); ++entry) entry->second.rest += bytes;
 }
 
+// Writes all bytes or none, and counts their lines against those that the restart has cut off.
 void OutputPosition::write_all(std::string_view bytes) {
   std::string_view rest = bytes;
   try {
@@ -76,6 +85,7 @@ void OutputPosition::write_all(std::string_view bytes) {
   if (owed_lines_ > 0) owed_lines_ -= std::min<std::uint64_t>(owed_lines_, std::ranges::count(bytes, '\n'));
 }
 
+// Removes the bytes of a partial write from the end of the file. If that fails, all later snapshots fail.
 void OutputPosition::take_back(std::size_t bytes) {
   try {
     if (bytes > 0) file_->truncate(size() - bytes);
@@ -96,6 +106,8 @@ void OutputPosition::save(SavedState& saved) {
   const MutexLock lock(mutex_);
   const auto [entry, is_first] = extents_.try_emplace(snapshot_of(saved).barrier());
   Extent& extent = entry->second;
+  // The first sink that the barrier reaches takes the length. If the file is yet to be cut back, the loaded length
+  // counts.
   if (is_first) {
     extent.length = loaded_.sinks > 0 ? loaded_.length : size();
     extent.end = bytes_before(extent.length);
@@ -140,9 +152,12 @@ bool OutputPosition::load(SavedState& saved) {
   then.saves(saved);
   const std::string& path = then.path;
   Extent& extent = then.extent;
+  // Whether the state is about the file that the sink writes now.
   const bool is_meant =
       path == path_ || then.place.leads_to(place_) || (!then.place.is_known() && real_path(path) == place_.path);
   if (!is_meant && extent.length == 0 && extent.rest.empty()) return false;
+  // Refuse the file if it is too short, if it has other bytes before the saved length, or if the bytes after it may be
+  // foreign.
   if (size() < extent.length) {
     throw Error("its file '" + std::filesystem::absolute(path_).string() + "' " +
                 (size() == 0 ? "was missing or empty" : "has " + std::to_string(size()) + " bytes") +
@@ -158,6 +173,7 @@ bool OutputPosition::load(SavedState& saved) {
                 std::to_string(extent.length) + " bytes");
   }
   const MutexLock lock(mutex_);
+  // Each sink of the file has saved an extent. The sink that the barrier reached last has the longest `rest`.
   if (loaded_.sinks == 0 || extent.rest.size() > loaded_.rest.size()) loaded_ = std::move(extent);
   loaded_.sinks = 1;
   if (!waits_for_lines_) restore_of(saved).when_accepted([self = shared_from_this()] { self->roll_back(); });
@@ -180,6 +196,7 @@ void OutputPosition::roll_back() {
   roll_back_locked();
 }
 
+// Gives the file the content of the loaded snapshot, and notes how many lines that removes. Later calls do nothing.
 void OutputPosition::roll_back_locked() {
   if (loaded_.sinks == 0) return;
   if (!waits_for_lines_) owed_lines_ = lines_after(loaded_.length);
@@ -188,6 +205,7 @@ void OutputPosition::roll_back_locked() {
   loaded_ = {};
 }
 
+// Returns up to kOutputSampleBytes that end at `length`, or an empty text if they cannot be read.
 std::string OutputPosition::bytes_before(std::uint64_t length) const {
   std::string bytes(std::min(length, kOutputSampleBytes), '\0');
   return reader_ && reader_->read_at(length - bytes.size(), bytes).size() == bytes.size() ? bytes : "";
@@ -199,6 +217,7 @@ std::uint64_t OutputPosition::lines_after(std::uint64_t length) const {
   return static_cast<std::uint64_t>(lines);
 }
 
+// Flushes the file to the disk before a snapshot is committed. Throws Unavailable if the file may lack lines.
 void OutputPosition::sync() {
   if (file_->is_deleted_or_replaced(absolute_))
     throw Unavailable("the output file '" + path_ + "' was deleted or replaced");

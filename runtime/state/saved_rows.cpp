@@ -1,3 +1,6 @@
+// Tracks which rows of a node's tables have changed, writes only these into a snapshot, and loads all rows after a
+// restart.
+//
 // The store knows a row by a key that consists of its *group* and its id. The group is in the high bits, and says which
 // of the node's tables has the row. The id is given out at the row's first snapshot.
 //
@@ -16,6 +19,7 @@ namespace penstock {
 namespace detail {
 namespace {
 
+// The keys of a group begin at a multiple of this number. A parameter named `group` is that first key.
 constexpr std::uint64_t kRowsInGroup = std::uint64_t{1} << RowChange::kIdBits;
 
 std::span<const LoadedRow> rows_of_group(std::span<const LoadedRow> all, std::uint64_t group) {
@@ -50,6 +54,7 @@ struct RowChanges {
     holes = 0;
   }
 
+  // Returns an unused id. It prefers that of an erased row, then one from a gap, and only then a new highest one.
   std::uint32_t new_id() {
     // This room lets the destructors of rows work without allocating.
     if (erased.capacity() <= ids_in_use) erased.reserve(2 * ids_in_use + 16);
@@ -65,6 +70,8 @@ struct RowChanges {
     return id;
   }
 
+  // If the row is in `routed`, compares the hash of its key with the hash that the exchange has used, and tells
+  // `placement`.
   void compare_with_route(const SavedRow& row, std::uint64_t hash) {
     const auto found = std::ranges::find(routed, &row, &Routed::row);
     if (found == routed.end()) return;
@@ -77,12 +84,14 @@ struct RowChanges {
     NodeChanges& to = *call.changes;
     to.rows.reserve(to.rows.size() + erased.size() + changed.size() - holes);
     free_ids.insert(free_ids.end(), erased.begin(), erased.end());
+    // An erased row has the turn 0 and no value.
     for (const std::uint32_t id : erased) to.rows.push_back({group | id, 0, 0, 0});
     erased.clear();
     for (SavedRow*& row : changed) {
       if (row == nullptr) continue;
       const std::size_t offset = to.values.bytes.size();
       write(*row);
+      // write() sets row_hash if the row has a key that must be checked.
       if (call.row_hash) compare_with_route(*row, *std::exchange(call.row_hash, std::nullopt));
       if (row->id_ == 0) row->id_ = new_id();
       to.rows.push_back({group | row->id_, ++last_turn, offset, to.values.bytes.size() - offset});
@@ -100,6 +109,7 @@ struct RowChanges {
     std::vector<std::pair<std::uint64_t, const LoadedRow*>> in_turn;
     in_turn.reserve(rows.size());
     erased.reserve(rows.size());
+    // First note which ids are free, and sort the rows by their turns. Then let the node read each row.
     for (const LoadedRow& row : rows) {
       const auto id = static_cast<std::uint32_t>(row.key);
       if (id <= last_id) throw Error("the saved state has an invalid key");
@@ -120,12 +130,14 @@ struct RowChanges {
       call.check_input(true);
       last_turn = turn;
       const auto id = static_cast<std::uint32_t>(row->key);
+      // The node has merged this row into another one, so the next snapshot erases it from the store.
       if (!is_new) {
         erased.push_back(id);
         continue;
       }
       ++ids_in_use;
       changed.back()->id_ = id;
+      // The store has this row already, so it does not count as changed, unless an upgrade has converted it.
       if (call.rewrites_rows) continue;
       changed.back()->change_ = 0;
       changed.pop_back();
@@ -146,6 +158,7 @@ struct RowChanges {
       const std::size_t before = changed.size() - holes;
       read();
       const bool is_new = changed.size() - holes > before;
+      // The key belongs to another of the new shards, so read() must have skipped the row.
       if (std::exchange(call.is_foreign_row, false)) {
         if (is_new) throw Error("it has loaded a key of another shard");
         continue;
@@ -175,6 +188,7 @@ SavedRows::~SavedRows() = default;
 void SavedRow::note() {
   changes_->changed.push_back(this);
   change_ = static_cast<std::uint32_t>(changes_->changed.size());
+  // For the first few changed rows, remember by which hash the exchange has routed the present element.
   if (!changes_->placement || changes_->routed.size() == RowChanges::kMostRouted) return;
   if (const auto hash = changes_->placement->route()) changes_->routed.push_back({this, *hash});
 }
@@ -191,6 +205,7 @@ void SavedRow::forget() {
   if (++changes.holes > changes.changed.size() / 2) changes.compact();
 }
 
+// Leaves one position for each changed row. put_before() then overwrites these positions from the back.
 void SavedRows::reorder() {
   if (!changes_) return;
   changes_->changed.resize(changes_->changed.size() - std::exchange(changes_->holes, 0));
@@ -210,6 +225,8 @@ void detail::SavedRows::saves_with(SavedState& saved, std::size_t size, const Ca
   saved.rows(*this, size, write, read, equal);
 }
 
+// Describes, loads or saves the node's next table. Each row has its own bytes, so the function redirects the input or
+// output of the call meanwhile.
 void SavedState::rows(detail::SavedRows& rows, std::size_t size, absl::FunctionRef<void(detail::SavedRow&)> write,
                       absl::FunctionRef<void()> read, detail::EqualKeys equal) {
   const std::uint64_t group = detail::kRowsInGroup * call_.next_rows++;
@@ -222,6 +239,7 @@ void SavedState::rows(detail::SavedRows& rows, std::size_t size, absl::FunctionR
   rows.changes_->placement = call_.state.placement;
   if (is_loading()) {
     Decoder* const state = call_.in;
+    // After the number of shards has changed, the rows come from the former shards.
     call_.reshard_input != nullptr ? rows.changes_->inherit(group, call_, read, equal)
                                    : rows.changes_->load(detail::rows_of_group(call_.rows, group), call_, read, equal);
     call_.in = state;

@@ -1,3 +1,5 @@
+// Implements SavedState, through which a node writes its state into a snapshot and reads it back after a restart.
+//
 // persist() calls a node's saves() first to *describe* the state, then to load it, and then for each snapshot. So each
 // function of SavedState acts by the mode of its SavesCall (saves_call.hpp). The describing call records each type and
 // setting as a *slot*. Later calls must ask for the same slots in the same order, and pass values by the numbers of
@@ -53,6 +55,7 @@ void transfer_plain(SavesCall& call, T& value) {
   if (!call.in->read(value)) call.check_input(false);
 }
 
+// Makes `all` also run `work`, after the work that it has already.
 void add_commit_work(std::function<void()>& all, std::function<void()> work) {
   if (!work) return;
   all = [earlier = std::move(all), work = std::move(work)] {
@@ -155,9 +158,12 @@ void SavedState::when_durable(std::function<void()> notice) {
   });
 }
 
+// Returns the slot for values of this type. The describing call adds that slot, and later calls only find it again.
 std::size_t SavedState::declare(const detail::StoredType& type, detail::Upstreams* inlet) {
   if (!call_.is_describing()) return detail::next_slot(call_, type.info);
   if (type.signature != nullptr) return detail::add_slot(call_, {type.signature(), type});
+  // A type without a signature cannot be encoded here. If it is the element of a distributed stream, the node before
+  // `inlet` saves the values. Otherwise persist() will refuse this node.
   detail::EncodedElements* const encoded =
       type.is_encoded && inlet != nullptr ? detail::encoded_elements_before(*inlet) : nullptr;
   if (encoded == nullptr) {
@@ -200,6 +206,7 @@ void SavedState::added_setting(std::string_view name, std::string_view text) {
 
 // A new shard that merges the states of several former shards takes the smallest of their watermarks.
 void SavedState::watermark(detail::EventNanos& watermark) {
+  // The store ignores these offsets when it tests whether a snapshot has changes.
   if (call_.is_saving()) call_.changes->watermarks_in_state.push_back(call_.out->bytes.size());
   numbers(watermark);
   if (is_loading()) watermark = call_.state.unless_too_late(watermark);
@@ -217,6 +224,7 @@ std::uint64_t SavedState::number(std::uint64_t now) {
 
 std::size_t SavedState::count(std::size_t now) {
   if (!is_loading()) return number(now);
+  // Each item takes at least one byte, so a count that exceeds the remaining bytes is invalid.
   if (!call_.in->length(now, 1)) call_.check_input(false);
   return now;
 }
@@ -239,6 +247,7 @@ void SavedState::text(std::string& text) { detail::transfer_plain(call_, text); 
 // between both clocks is kept until it is wrong by more than kJitter. So an unchanged time gives the same bytes in each
 // snapshot, and the store can skip the snapshots of an idle stream.
 void SavedState::time(TimePoint& time) {
+  // Times are limited to 100 years from now, so that the sums below cannot overflow.
   constexpr Duration kFarthest = std::chrono::hours{24 * 365 * 100};
   constexpr Duration kJitter = std::chrono::milliseconds{50};
   const Loop& loop = *call_.node().loop();
@@ -255,6 +264,8 @@ void SavedState::time(TimePoint& time) {
 }
 
 void SavedState::due_time(TimePoint& time, bool has_timeout) {
+  // flag() returns whether the saved state has a time. If the program has removed the timeout since, that time is
+  // skipped.
   if (flag(has_timeout)) has_timeout ? this->time(time) : static_cast<void>(number(0));
 }
 
@@ -269,6 +280,8 @@ void SavedState::require(bool is_consistent) const {
   if (is_loading() && !is_consistent) throw Error("the saved state contradicts itself");
 }
 
+// Saves or loads one value of a slot. If the value is a key, it is also added to the node's KeySample, and
+// note_row_key() checks that it belongs to this shard.
 void SavedState::value(std::size_t slot, void* value) {
   if (call_.is_describing()) return;
   const detail::StateSlot& of = call_.state.slots[slot];
@@ -282,6 +295,7 @@ void SavedState::value(std::size_t slot, void* value) {
     if (has_row_key) call_.note_row_key(call_.state.spec.reshard.key_hash(value));
     return;
   }
+  // Load the value. If the user has upgraded its type, convert the old bytes first.
   if (of.conversion == nullptr) {
     if (!of.type.read(*call_.in, value)) call_.check_input(false);
   } else {
@@ -291,6 +305,7 @@ void SavedState::value(std::size_t slot, void* value) {
     if (converted.empty() || !of.type.read(in, value)) call_.check_input(false);
   }
   if (has_row_key) call_.note_row_key(call_.state.spec.reshard.key_hash(value));
+  // The sample needs the bytes of the key in its present type, so the key is encoded again.
   if (!of.is_key || !call_.state.key_sample || call_.is_foreign_row) return;
   std::string key;
   of.type.write(value, key);

@@ -1,3 +1,5 @@
+// Implements the operations with which a node takes part in a snapshot beyond writing values, such as supplying a value
+// later or learning of the commit. Most of them only leave a note in the node's NodeChanges for the writer.
 #include "runtime/state/snapshot_access.hpp"
 
 #include <exception>
@@ -72,6 +74,8 @@ void SnapshotAccess::when_over(std::function<void(SnapshotResult)> notice) const
                               notice = std::move(notice)](SnapshotResult result) {
     const std::shared_ptr<Loop> loop = weak.lock();
     if (!loop) return;
+    // The notice is dropped if the node is gone by then. The captured Flight makes drain() wait until the notice has
+    // run.
     loop->post(WhileAlive(life, [life, notice, result, flight = Flight(life->graph())] {
       try {
         notice(result);

@@ -1,3 +1,5 @@
+// Does the work that the SQLite and PostgreSQL stores share before a commit: it skips periodic snapshots in which
+// nothing has changed, checks the limit of size, and chooses the nodes to write.
 #include "runtime/state/state_store.hpp"
 
 #include <algorithm>
@@ -33,12 +35,14 @@ std::size_t digest_of_snapshot(const SnapshotContent& snapshot) {
 std::vector<std::size_t> nodes_to_store(const FileHeader& header, const SnapshotContent& snapshot) {
   std::map<std::uint64_t, std::size_t> by_id;
   for (std::size_t i = 0; i < header.nodes.size(); ++i) {
+    // The entry with the dashboard's counts of rows is stored only if it has content.
     if (header.nodes[i].has_row_counts() && snapshot.nodes[i].state.bytes.empty()) continue;
     std::size_t& longest = by_id.try_emplace(header.nodes[i].id, i).first->second;
     if (snapshot.nodes[i].state.bytes.size() > snapshot.nodes[longest].state.bytes.size()) longest = i;
   }
   std::vector<std::size_t> indices;
   for (const auto& [id, index] : by_id) {
+    // The id 0 marks the nodes that are not stored.
     if (id != 0) indices.push_back(index);
   }
   return indices;
@@ -46,6 +50,7 @@ std::vector<std::size_t> nodes_to_store(const FileHeader& header, const Snapshot
 
 // The limit is that of a row in SQLite, so that each state fits into both stores.
 void check_state_sizes(const FileHeader& header, const SnapshotContent& snapshot) {
+  // This much of the limit is left for the other columns of the row, such as the node's name.
   constexpr std::size_t kOtherColumns = std::size_t{1} << 20;
   const std::size_t limit = 1'000'000'000 - kOtherColumns;
   for (std::size_t i = 0; i < header.nodes.size(); ++i) {
@@ -95,6 +100,7 @@ void StateStore::fill(const StoredState& state) {
       to.values.bytes += row.value;
     }
   }
+  // write() adds 1, so the snapshot keeps its number.
   number_ = state.number - 1;
   write(header, snapshot);
 }

@@ -1,3 +1,5 @@
+// Sorts the entries of a hash table by their keys, so that windows emit their results in order. It sorts by ranks,
+// which are numbers made of the first bytes of the keys, and so rarely reads a key again.
 #include "penstock/detail/tables/key_order.hpp"
 
 #include <algorithm>
@@ -16,6 +18,7 @@ struct RankedEntry {
 
 // Sorts in place with a radix sort, by the highest eight bits in which the ranks differ.
 void sort_ranked(std::span<RankedEntry> all, bool (*comes_first)(void*, void*)) {
+  // Up to this many entries, a comparison sort is used. It also sorts entries whose ranks are all equal.
   constexpr std::size_t kFewEntries = 48;
   std::uint64_t differing = 0;
   for (const RankedEntry& each : all) differing |= each.rank ^ all.front().rank;
@@ -26,10 +29,13 @@ void sort_ranked(std::span<RankedEntry> all, bool (*comes_first)(void*, void*)) 
   }
   const int shift = std::max(0, 56 - std::countl_zero(differing));
   const auto bucket_of = [shift](const RankedEntry& each) { return each.rank >> shift & 255U; };
+  // Count the entries of each bucket, and turn the counts into ranges. A bucket is filled up to `next`, and ends at
+  // `ends`.
   std::array<std::size_t, 256> next{};
   std::array<std::size_t, 256> ends{};
   for (const RankedEntry& each : all) ++ends[bucket_of(each)];
   for (std::size_t bucket = 1; bucket < ends.size(); ++bucket) ends[bucket] += next[bucket] = ends[bucket - 1];
+  // Each swap moves one entry into its own bucket. When a bucket is complete, sort it by the lower bits.
   for (std::size_t bucket = 0, begin = 0; bucket < ends.size(); begin = ends[bucket++]) {
     while (next[bucket] < ends[bucket]) {
       for (std::size_t i = next[bucket]; i < ends[bucket]; ++i) std::swap(all[i], all[next[bucket_of(all[i])]++]);

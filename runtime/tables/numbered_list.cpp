@@ -1,3 +1,5 @@
+// Implements the part of NumberedList that all types of values share: a std::map from numbers to values, which also
+// links the values in the order of their numbers.
 #include "penstock/detail/tables/numbered_list.hpp"
 
 #include <iterator>

@@ -1,3 +1,5 @@
+// Allocates and frees the slabs of a pool. These steps are rare and the same for all types of values, so they are not
+// inline.
 #include "penstock/detail/tables/slabs.hpp"
 
 namespace penstock::detail {
@@ -14,6 +16,7 @@ void SlabPool::swap(SlabPool& other) noexcept {
   std::swap(alignment_, other.alignment_);
 }
 
+// Gives memory to the first open slab. If no slab is open, it adds one.
 void SlabPool::allocate(std::size_t size, std::uint32_t alignment) {
   if (open_ == kNoSlabId) {
     const auto number = static_cast<SlabId>(slabs_.size());
@@ -32,7 +35,9 @@ void SlabPool::allocate(std::size_t size, std::uint32_t alignment) {
 
 // One empty slab stays, so that a value that comes and goes allocates nothing.
 void SlabPool::retire(SlabId number) {
+  // A large pool that has become empty frees everything, by swapping with a new pool.
   if (taken_ == 0 && slabs_.size() > kSmallSlabs) return SlabPool().swap(*this);
+  // This slab becomes the spare one. The previous spare slab is freed, unless it has got values again.
   const SlabId before = std::exchange(spare_, number);
   if (before != number && before != kNoSlabId && slabs_[before].taken == none_taken(before)) free_memory(before);
 }

@@ -1,3 +1,5 @@
+// Lists the shared libraries of this process with their versions and files, so that a client and a worker can check
+// that they run the same code. It combines the dynamic linker's list with /proc/self/maps.
 #include "penstock/detail/tasks/libraries.hpp"
 
 #include <algorithm>
@@ -54,6 +56,7 @@ std::map<std::uintptr_t, LibraryMapping> library_mappings() {
     char dash = 0;
     std::string skipped;
     fields.str(line);
+    // A line has the fields "begin-end permissions offset device inode path".
     fields >> std::hex >> mapping.begin >> dash >> end >> skipped >> skipped >> skipped >> mapping.inode;
     mappings.emplace(end, std::move(mapping));
   }
@@ -106,6 +109,7 @@ class LibraryHashes {
     std::string hash;
     std::filesystem::file_time_type written;
   };
+  // With this many hashes, the cache is emptied and begins again.
   static constexpr std::size_t kMost = 4096;
 
   Mutex mutex_;
@@ -115,10 +119,12 @@ class LibraryHashes {
 }  // namespace
 
 std::vector<Library> loaded_libraries() {
+  // The cache is never destroyed, so it can still be used while the process exits.
   static auto& hashes = *new LibraryHashes;
   const std::vector<ListedModule> modules = list_modules();
   const auto mappings = library_mappings();
   std::vector<Library> libraries;
+  // Module 0 is the program itself.
   for (std::size_t i = 1; i < modules.size(); ++i) {
     const auto& [module, soname, address] = modules[i];
     const auto found = mappings.upper_bound(address);
@@ -126,6 +132,8 @@ std::vector<Library> loaded_libraries() {
     const LibraryMapping& mapping = found->second;
     Library library{soname.empty() ? module.name : soname, module.build_id, mapping.path,
                     !belongs_to_system(soname, mapping.path)};
+    // The kernel marks a file that has no name any more. It can still be opened if it was loaded through a descriptor
+    // in /proc, or from a file in memory. Otherwise the library has no path.
     if (library.path.ends_with(" (deleted)"))
       library.path = module.path.starts_with("/proc/") || mapping.path.starts_with("/memfd:") ? module.path : "";
     if (library.build_id.empty()) library.build_id = hashes.of(library.path, mapping);

@@ -1,3 +1,5 @@
+// Constructs and owns the objects of per_worker() and per_thread(). Handles with the same type and arguments share one
+// object, so a costly object such as a model is constructed only once in each process or thread.
 #include "penstock/detail/tasks/worker_object.hpp"
 
 #include <algorithm>
@@ -40,6 +42,7 @@ class WorkerObject : public std::enable_shared_from_this<WorkerObject> {
   const std::string arguments_;
   std::atomic<void*> only_{nullptr};  // the instance of per_worker(), which can be read without the lock
   Mutex mutex_;
+  // The instance of per_worker() is stored under the id that stands for no thread.
   std::map<std::thread::id, Object> objects_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
@@ -94,6 +97,7 @@ class ObjectsOfThread {
   }
 
  private:
+  // Destructors of other thread-local objects may still call add(), which must then not use the destroyed list.
   static inline constinit thread_local bool has_ended = false;
   std::vector<std::weak_ptr<WorkerObject>> objects_;
 };
@@ -104,12 +108,14 @@ WorkerObject::~WorkerObject() {
   KnownObjects& known = known_objects();
   const MutexLock lock(known.mutex);
   const auto found = known.by_arguments.find({&kind_, arguments_});
+  // find_or_add() may already have replaced the entry with that of a new object.
   if (found != known.by_arguments.end() && found->second.owner == this) known.by_arguments.erase(found);
 }
 
 // Other threads wait while the constructor runs.
 void* WorkerObject::of_process(absl::FunctionRef<void*()> make) {
   if (void* const object = only_.load(std::memory_order_acquire)) return object;
+  // TaskSetup pauses the task's timeout during the construction, and makes a failure count as an outage.
   const TaskSetup setup("the constructor of " + name());
   const MutexLock lock(mutex_);
   if (objects_.empty()) only_ = objects_.emplace(std::thread::id(), made_by(make)).first->second.get();
@@ -135,6 +141,8 @@ void WorkerObject::forget_this_thread() {
   own = objects_.extract(std::this_thread::get_id());
 }
 
+// Calls make(), and turns its exceptions into Unavailable. MissingSharedValue passes unchanged, because it only says
+// that an argument is not in the worker's cache yet.
 WorkerObject::Object WorkerObject::made_by(absl::FunctionRef<void*()> make) const {
   try {
     return {make(), kind_.destroy};

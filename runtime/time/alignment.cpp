@@ -1,3 +1,5 @@
+// Decides how many elements each partition of a source may emit next, so that none gets far ahead of the others in
+// event time.
 #include "runtime/time/alignment.hpp"
 
 #include <algorithm>
@@ -17,6 +19,7 @@ void Alignment::follow_sources() {
 void Alignment::look(TimePoint now, EventNanos wall, bool is_waiting) {
   follow_sources();
   wall_ = wall;
+  // Find the earliest time and the total progress of the partitions that have a backlog.
   EventNanos slowest = kEndOfTime;
   std::uint64_t progress = 0;
   for (const auto& partition : all_) {
@@ -24,11 +27,14 @@ void Alignment::look(TimePoint now, EventNanos wall, bool is_waiting) {
     slowest = std::min(slowest, partition->time.load());
     progress += partition->elements;
   }
+  // The source is stuck while one of its partitions waits and these partitions emit nothing. Any progress restarts the
+  // wait.
   if (std::exchange(slowest_, slowest) != slowest) forced_turn_ = kTurn;
   if (std::exchange(progress_, progress) != progress || slowest == kEndOfTime) stuck_since_.reset();
   if (!stuck_since_ && is_waiting) stuck_since_ = now;
   is_forced_ = stuck_since_ && now - *stuck_since_ >= kPatience;
   if (!is_forced_) return;
+  // Grant one forced turn, of twice the previous length. The minimum prevents an overflow.
   stuck_since_.reset();
   forced_turn_ += std::min(forced_turn_, UINT64_MAX - forced_turn_);
 }

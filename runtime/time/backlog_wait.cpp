@@ -1,3 +1,6 @@
+// Holds the watermark back, for the option any_order, until the sources have emitted the input that they already have.
+// Otherwise the older parts of an unsorted input would be late.
+//
 // A round has three steps. ask_sources() sends a probe that asks each source, on its own thread, whether it has emitted
 // its backlog. That repeats until all have. follow_elements() then sends a probe after the elements that are still in
 // flight. When that probe arrives, end_round() releases the watermark.
@@ -15,6 +18,7 @@
 namespace penstock::detail {
 namespace {
 
+// The sources are asked at this interval until they have emitted their backlog.
 constexpr Duration kBetweenQuestions = std::chrono::milliseconds{10};
 
 // Returns the sources before the node that have not ended. The result is empty unless one of them is live.
@@ -44,6 +48,7 @@ void BacklogWait::offer(EventNanos newest) {
 void BacklogWait::begin_round() {
   is_waiting_ = true;
   if (sources_to_ask(node_).empty()) return;
+  // The questions need timers, so the node needs a loop. The first timer is set on that loop's thread.
   node_.need_loop({});
   run_on_behalf_of_nobody(node_,
                           [this](Delivery& /*delivery*/) { ask_later(std::make_shared<Round>(Round{offered_})); });
@@ -57,14 +62,17 @@ void BacklogWait::ask_later(const std::shared_ptr<Round>& round) {
 void BacklogWait::ask_sources(const std::shared_ptr<Round>& round) {
   Probe probe{sources_to_ask(node_)};
   if (probe.nodes.empty() || has_passed_end(node_)) return;
+  // The probe calls `visit` for each source, and any source can clear is_read. Then it calls `then` in this node.
   round->is_read = true;
   probe.visit = [round](NodeBase& node, Delivery& /*delivery*/) {
     auto& source = *node.as_source();
+    // A finite source must end first. A source that is not running, or whose thread this is not, is asked again later.
     if (source.is_finite() || !source.is_running() || node.loop() == nullptr || !node.loop()->on_loop_thread()) {
       round->is_read = false;
       return;
     }
     PresentInput& input = round->inputs[node.life()->id()];
+    // The test is made at the first visit, so input that arrives later does not prolong the round.
     if (!input.is_read) input = source.present_input();
     round->is_read = input.is_read() && round->is_read;
     round->recurs = round->recurs || input.recurs;
@@ -80,6 +88,7 @@ void BacklogWait::follow_elements(const std::shared_ptr<Round>& round) {
 }
 
 void BacklogWait::end_round(const Round& round) {
+  // If later input is unsorted too, only the time from the start of the round is safe. Otherwise the newest time is.
   released_ = round.recurs ? round.newest : offered_;
   const auto push = [&](Delivery& delivery) { release_(released_, !round.recurs, delivery); };
   const auto go_on = [this, recurs = round.recurs] {
@@ -87,6 +96,7 @@ void BacklogWait::end_round(const Round& round) {
     if (recurs && offered_ > released_) begin_round();
   };
   const Flight flight(node_.graph());
+  // deliver() returns true if the nodes downstream have taken the watermark at once. Otherwise it calls go_on() later.
   if (deliver(node_, {}, push, go_on)) go_on();
 }
 

@@ -1,3 +1,5 @@
+// Computes the bounds of windows that follow the calendar: windows of months, and windows in a time zone whose clocks
+// change. It also checks their sizes, offsets and zones, which the user passes to tumbling() or hopping().
 #include "runtime/time/calendar.hpp"
 
 #include <algorithm>
@@ -29,11 +31,13 @@ constexpr std::int64_t kSecondNanos = 1'000'000'000;
 constexpr Duration kPlainDay = std::chrono::days{1};
 constexpr Duration kAverageMonth = std::chrono::months{1};
 constexpr Duration kShortestMonth = std::chrono::days{28};
+// In a time zone, steps up to this length count elapsed time, and longer steps follow the local clock. See Unit.
 constexpr Duration kLongestElapsedStep = std::chrono::hours{1};
 // This limit is far beyond EventTime, and far from an overflow. Only the numbers in a damaged state file reach it.
 constexpr std::int64_t kFarthestMonth = std::int64_t{12} * 2000;
 constexpr std::int64_t kFarthestSecond = kFarthestMonth * (kAverageMonth.count() / kSecondNanos);
 
+// Divides and rounds down, also for times before 1970, which are negative.
 WideNanos floor_quotient(WideNanos value, std::int64_t divisor) {
   return value / divisor - (value % divisor < 0 ? 1 : 0);
 }
@@ -74,6 +78,7 @@ std::int64_t months_in(const std::string& subject, Interval time) {
   return time.is_in_months() ? time / kAverageMonth : 0;
 }
 
+// Splits the offset of windows of months into whole months and a rest. Throws Error if that is not possible.
 MonthsAndRest offset_of_months(const std::string& call, Interval offset) {
   if (offset % kAverageMonth == Duration::zero()) return {offset / kAverageMonth, {}};
   if (!offset.is_in_months()) {
@@ -96,6 +101,7 @@ absl::TimeZone zone_named(const std::string& call, const std::string& name) {
   absl::TimeZone zone = absl::UTCTimeZone();
   if (name.empty() || (is_name_of_zone(name) && absl::LoadTimeZone(name, &zone))) return zone;
   const std::string subject = call + "the time zone \"" + printable(name) + "\"";
+  // Each database has this zone, so its absence tells a missing database from a wrong name.
   if (!absl::LoadTimeZone("Europe/Berlin", &zone)) {
     throw Error(subject +
                 " cannot be loaded, because the time zone database is missing. Install tzdata, or set TZDIR to its "
@@ -122,6 +128,7 @@ std::shared_ptr<const CalendarGrid> CalendarGrid::if_needed(const std::string& c
   CalendarGrid made;
   if (options.zone.name() != "UTC") made.zone_name_ = options.zone.name();
   made.zone_ = zone_named(call, made.zone_name_);
+  // Windows of months always need the calendar. Windows of shorter units need it only in a zone other than UTC.
   if (size_months > 0) {
     const MonthsAndRest offset = offset_of_months(call, options.offset);
     made.size_ = size_months;
@@ -170,6 +177,7 @@ WideNanos CalendarGrid::bound(WideNanos units) const {
     return when_clock_reaches(WideNanos{first - absl::CivilSecond(1970)} * kSecondNanos + offset_nanos_);
   }
   // Each step of UTC contains exactly one bound, whatever the local clock does.
+  // So the shift from UTC is reduced to its remainder within one step.
   const WideNanos shift = offset_nanos_ - utc_offset_at(units);
   return units + shift - floor_quotient(shift, step_) * step_;
 }
@@ -192,6 +200,7 @@ WideNanos CalendarGrid::units_near(EventNanos time) const {
   return absl::CivilMonth(absl::CivilSecond(1970) + whole_seconds_of(local)) - absl::CivilMonth(1970) - offset_months_;
 }
 
+// This function and the next begin with an estimate, and correct it by comparing the real bounds.
 WideNanos CalendarGrid::first_window_at(EventNanos time) const {
   WideNanos window = floor_quotient(units_near(time) - size_, step_) + 1;
   while (end(window) <= time) ++window;

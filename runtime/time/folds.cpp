@@ -5,6 +5,8 @@
 namespace penstock::detail {
 namespace {
 
+// The quantile lies at the position q * (size - 1) of the sorted values, between two of them if that is no whole
+// number. Only these two values are needed, so the vector is not sorted completely.
 template <class R>
 R select_quantile(std::vector<R>& values, double q) {
   if (values.empty() || std::ranges::any_of(values, is_nan<R>)) return kNan<R>;

@@ -1,3 +1,5 @@
+// Checks the arguments of windows in event time, and converts between times and the numbers of windows. It also has the
+// helpers of window nodes that need not be compiled for each type of element.
 #include "penstock/detail/time/grid.hpp"
 
 #include <algorithm>
@@ -16,6 +18,7 @@ std::int64_t saturated(WideNanos value) {
 // Limits the number of a window so that adding 1 cannot overflow.
 std::int64_t window_number(WideNanos window) { return std::min(saturated(window), INT64_MAX - 1); }
 
+// Returns time / step, rounded down also for negative times.
 std::int64_t steps_in(WideNanos time, std::int64_t step) {
   return window_number(time / step - (time % step < 0 ? 1 : 0));
 }
@@ -31,6 +34,7 @@ Grid::Grid(const char* its_kind, Interval its_size, Interval its_step, const Eve
   options.max_windows.at_least(1, call + "max_windows");
   if (options.early_every) options.early_every->positive(call + "early_every");
   calendar_ = CalendarGrid::if_needed(call, size, step, options);
+  // An element is in up to size / step windows, rounded up.
   if (static_cast<std::size_t>((size.count() - 1) / step.count()) >= options.max_windows)
     throw Error(call + "each element would be in more than max_windows windows. Use a larger step");
 }
@@ -43,6 +47,7 @@ Grid::Grid(const char* its_kind, NodeBase& upstream, Interval its_size, Interval
     require_times(kind, upstream, {{"allowed_lateness", options.allowed_lateness}});
     return;
   }
+  // Watermarks advance in steps of the resolution of event_time(), so these durations must be multiples of it.
   require_times(kind, upstream,
                 {{"the size", size},
                  {"the step", step},
@@ -63,6 +68,8 @@ Grid::~Grid() = default;
 
 Grid::Slice Grid::slice_at(EventNanos time) const {
   const Numbers windows = windows_at(time);
+  // The set of windows changes wherever one starts or ends. So the slice lies between the nearest such bounds around
+  // `time`.
   const EventNanos from = std::max(start(windows.last), end(std::max(windows.first, INT64_MIN + 1) - 1));
   const EventNanos to = std::min(start(windows.last + 1), end(windows.first));
   // The numbers of very short windows saturate at the ends of the range of times.
@@ -129,6 +136,7 @@ void FailedWindows::add(const Token& window, const Token& slice, EventNanos time
 void FailedWindows::give_up(NodeBase& node, Delivery& delivery) {
   for (auto& [error, stamp] : all_) {
     const WithStamp own(delivery, std::move(stamp));
+    // The error belongs to a window, so the dashboard must not count it as the failure of an input element.
     note_rowless_error(node);
     node.give_up(error, {}, delivery);
   }

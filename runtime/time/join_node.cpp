@@ -20,6 +20,8 @@ JoinSetup::JoinSetup(const char* its_kind, NodeBase& left, NodeBase& right, Dura
 }
 
 bool saves_lack_of_partner(SavedState& saved, bool is_alone) {
+  // The flag exists only if it is true. So a save writes it only then, and a load reads it only if the row has bytes
+  // left.
   return (saved.is_loading() ? saved.has_more() : is_alone) && saved.flag(is_alone);
 }
 

@@ -1,3 +1,5 @@
+// Notices when one input of a join in event time holds the other back for long, and logs a warning that names that
+// input.
 #include "penstock/detail/time/join_watch.hpp"
 
 #include <chrono>
@@ -15,8 +17,11 @@ namespace {
 
 // An input may be this far behind without stalling, because the inputs of a healthy join rarely pause at the same time.
 constexpr Duration kUsualLead = std::chrono::seconds{5};
+// A join logs at most one warning in this time.
 constexpr Duration kBetweenStallLines = std::chrono::minutes{5};
 
+// Returns the watermark of an input. One that has ended or was disconnected holds nothing back, so it counts as
+// complete.
 EventNanos progress_of_input(const Upstreams& input) {
   return input.is_over() || input.deserted() ? kEndOfTime : input.input_watermark();
 }
@@ -46,6 +51,8 @@ TimePoint JoinWatch::now() const {
   return loop != nullptr ? loop->now() : std::chrono::steady_clock::now();
 }
 
+// Finds the present stall, notes when it began, and warns once it has lasted long enough. Until then, a timer calls
+// this function again, because a stalled join may get no further element.
 void JoinWatch::look(std::array<std::size_t, 2> stored, std::optional<std::size_t> side_of_element) {
   const bool had_elements = side_of_element && stored_[*side_of_element] > 0;
   stored_ = stored;
@@ -55,6 +62,7 @@ void JoinWatch::look(std::array<std::size_t, 2> stored, std::optional<std::size_
     stall_.reset();
     return set_timer(std::nullopt);
   }
+  // A stall counts as new whenever the slow watermark has moved.
   const bool is_new = !stall_ || stall_->side != found->side || stall_->watermark != found->watermark;
   // The watermark follows its element, so an element of the slow input may be about to end the wait.
   if (!is_new && (stall_->is_logged || timer_ || side_of_element == stall_->side)) return;
@@ -64,6 +72,7 @@ void JoinWatch::look(std::array<std::size_t, 2> stored, std::optional<std::size_
   // If the right input is a table and the left one is silent, no result is overdue. That is a problem only if the table
   // grows, so only a right element triggers the warning.
   const bool needs_element = right_is_table_ && stall_->side == 0;
+  // patience.until_log is the time after which Penstock logs any long wait, 10 s by default.
   const TimePoint due = stall_->since + patience.until_log.load();
   if (time < due) {
     // A timer keeps io_context::run() from returning, so none is set for a warning that next_line_ would suppress.
@@ -71,6 +80,7 @@ void JoinWatch::look(std::array<std::size_t, 2> stored, std::optional<std::size_
     return;
   }
   if (time < next_line_ || (needs_element && side_of_element != 1)) return;
+  // The option any_order holds a watermark back on purpose, so the wait begins again.
   if (awaits_backlog(join_)) {
     stall_->since = time;
     return;

@@ -1,3 +1,4 @@
+// Stores the event-time timers of keyed_process(): it sets, cancels and saves them, and hands out those that are due.
 #include "penstock/detail/time/key_timers.hpp"
 
 #include "penstock/detail/time/timed_node.hpp"
@@ -33,6 +34,7 @@ void KeyTimers::set_new(Own& own, EventNanos time) {
   add({time, ++last_number_, &own});
 }
 
+// Adds the timer to both sequences, or to neither if memory runs out.
 void KeyTimers::add(const Timer& timer) {
   all_.insert(timer);
   try {
@@ -50,6 +52,7 @@ void KeyTimers::saves(SavedState& saved, Own& own) {
     Timer timer{0, 0, &own};
     saved.numbers(timer.time, timer.number);
     if (is_merging(saved)) timer.number = ++last_number_;  // Each former shard has its own numbers.
+    // Refuse a damaged state, in which a key has a time twice, or two timers have the same time and number.
     const Timer* const next = all_.find([&](const Timer& other) { return other < timer; });
     if (has_timer(own, timer.time) || (next != nullptr && !(timer < *next)))
       throw Error("the saved state has a timer twice");

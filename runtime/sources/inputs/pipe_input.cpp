@@ -24,6 +24,7 @@ class PipeInput final : public FileInput {
   asio::awaitable<void> emit() override {
     if (!stream_) stream_.emplace(setup_.path);
     const auto loop = source_.context().domain->shared_loop();
+    // `watch` tells the loop when the pipe is readable. It is made at the first wait. until_readable() takes a list.
     std::optional<asio::posix::stream_descriptor> watch;
     std::vector<asio::posix::stream_descriptor*> watches;
     TimePoint last_read = loop->now();
@@ -37,6 +38,7 @@ class PipeInput final : public FileInput {
         last_read = loop->now();
         continue;
       }
+      // The pipe is silent. Wait for one poll interval first. If it stays silent, pause the parser and wait longer.
       if (!watch) watches.push_back(&watch.emplace(loop->executor(), stream_->new_watch()));
       std::optional<Duration> longest = setup_.poll_interval;
       if (loop->now() - last_read >= setup_.poll_interval) {
@@ -44,6 +46,7 @@ class PipeInput final : public FileInput {
         co_await emit_content();
         longest = kLongestWait;
       }
+      // While the source waits, it counts as having caught up with its input.
       source_.set_is_behind(false);
       co_await until_readable(loop, watches, longest);
       source_.set_is_behind(true);
@@ -53,6 +56,7 @@ class PipeInput final : public FileInput {
 
   void saves(SavedState& saved) override {
     saved.setting("input", "a pipe");
+    // There is no position to lose, so the program need not give this source a name for persist().
     if (StateSpec* const spec = spec_of(saved)) spec->needs_no_name = true;
   }
 

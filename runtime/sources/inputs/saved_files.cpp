@@ -1,3 +1,6 @@
+// Saves how far a source has read its file or log, and finds that position again after a restart. Much of this file
+// checks whether the log was rotated, replaced or edited in between, so that no line is lost or counted twice.
+//
 // The saved state has the time of the snapshot (`saved_at`), the path of the source, and a SavedFile for each open
 // file. Two optional parts follow: the options of the parser (check_division()), and a digest of the content
 // (check_content()).
@@ -73,6 +76,7 @@ std::shared_ptr<FollowedFile> find_again(const std::filesystem::path& log, const
   for (std::filesystem::directory_iterator it(log.parent_path(), error), end;
        has_samples && has_same_path && !error && it != end; it.increment(error))
     add(it->path());
+  // First pass: the inode must match. continue_from() compares the samples, and moves the file to the saved position.
   for (const auto& path : candidates) {
     const auto status = FileStamp::of_regular(path);
     const bool is_same =
@@ -80,6 +84,7 @@ std::shared_ptr<FollowedFile> find_again(const std::filesystem::path& log, const
     auto file = is_same ? open_if_readable(path) : nullptr;
     if (file && file->continue_from(saved)) return file;
   }
+  // Second pass: any inode will do. Without samples any file would match, so only the log itself is tried.
   for (std::size_t i = 0; i < (has_samples ? related : 1); ++i) {
     if (auto file = open_if_readable(candidates[i]); file && file->continue_from(saved)) return file;
   }
@@ -98,6 +103,7 @@ std::shared_ptr<FollowedFile> find_again(const std::filesystem::path& log, const
               ", and the folder has no rotated copy. Put the old file back, with gunzip if it was compressed");
 }
 
+// Gives the file a new parser, and moves both to the bookmark.
 OpenFile resumed(const FileSetup& setup, std::shared_ptr<FollowedFile> file, const FileContent::Bookmark& bookmark) {
   auto content = std::make_shared<FileContent>(setup);
   content->resume(*file, bookmark);
@@ -115,6 +121,7 @@ std::vector<std::filesystem::path> unread_rotations(const std::filesystem::path&
                                                     std::chrono::nanoseconds saved_at) {
   std::vector<std::filesystem::path> paths = rotated_since(log, saved_at);
   std::erase_if(paths, [&](const std::filesystem::path& path) {
+    // app.log.1.gz adds no lines while app.log.1 still exists.
     if (looks_compressed(path)) return FileStamp::of_regular(path.parent_path() / path.stem()).has_value();
     return is_at(loaded.current, path) ||
            std::ranges::any_of(loaded.rotated, [&](const OpenFile& old) { return is_at(old, path); }) ||
@@ -133,18 +140,22 @@ std::vector<std::filesystem::path> unread_rotations(const std::filesystem::path&
 
 // Opens the files to which the log was rotated since the snapshot. A log that was empty or missing has no content to
 // recognise, so the times of the rotated files decide.
+// It appends the files to loaded.later, and may replace loaded.current. Throws Error if a file would stay unread.
 void add_later_files(const FileSetup& setup, const std::filesystem::path& log, bool has_samples,
                      std::chrono::nanoseconds saved_at, LoadedFiles& loaded) {
   if (has_samples && is_at(loaded.current, log)) return;
   std::vector<std::filesystem::path> later;
   if (loaded.current.file && !is_at(loaded.current, log)) {
+    // The saved file was rotated away, so the files that were rotated after it come next.
     later = rotated_after(log, *loaded.current.file).value_or(later);
   } else if (later = unread_rotations(log, loaded, saved_at); !later.empty()) {
+    // The log had no content at the snapshot, but was rotated since. Reading begins with the oldest rotated file.
     if (const auto packed = std::ranges::find_if(later, looks_compressed); packed != later.end())
       refuse_unread_file(*packed);
     loaded.current = resumed(setup, FollowedFile::open(later.front(), false), {});
     later.erase(later.begin());
   }
+  // The present log is read last.
   if (loaded.current.file && !is_at(loaded.current, log) && FileStamp::of_regular(log)) later.push_back(log);
   for (const auto& path : later) loaded.later.push_back(FollowedFile::open(path, false));
   if (const auto unread = unread_rotations(log, loaded, saved_at); !unread.empty()) refuse_unread_file(unread.front());
@@ -197,6 +208,7 @@ void check_division(SavedState& saved, const FileSetup& setup) {
               ") and cannot become (" + now + "). Undo that change, or start afresh with PENSTOCK_START_AFRESH=1");
 }
 
+// Returns how many bytes at the start of the file were parsed, or skipped for the option from_end.
 std::uint64_t bytes_before(const FileContent::Bookmark& bookmark) {
   return std::max(bookmark.offset, bookmark.skips_to);
 }
@@ -207,10 +219,14 @@ void check_content(SavedState& saved, const FileSetup& setup, const FollowedFile
                    std::chrono::nanoseconds saved_at) {
   std::uint64_t digest = 0;
   if (saved.has_more()) saved.numbers(read, digest);
+  // may_read_again marks a table. feeds_totals() says whether the records reach a total that later runs continue. With
+  // its argument `true`, the rows that look_up() passes on from a table count too.
   if (file == nullptr || (read == 0 && !context_of(saved).may_read_again) || setup.tail ||
       !feeds_totals(*context_of(saved).node, true))
     return;
+  // Return if the file is unchanged. If the snapshot has no digest, only the file's time can show that.
   if (digest != 0 ? digest == ContentDigest().of(*file, read) : file->status().modified <= saved_at.count()) return;
+  // A proven change of records that were added up is an error. A changed table or a mere suspicion gets a warning.
   const bool is_table = !feeds_totals(*context_of(saved).node);
   if (digest != 0 && !is_table) {
     throw Error("its file '" + setup.path + "' has changed within the " + std::to_string(read) +
@@ -229,12 +245,14 @@ void save_files(SavedState& saved, const FileSetup& setup, const std::vector<Ope
   if (StateSpec* const spec = spec_of(saved)) spec->files.push_back({.path = setup.path, .is_output = false});
   // This time is compared with the times of files, so it is from the system's clock, also on a VirtualLoop.
   EventNanos now = std::chrono::nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count();
+  // The time is saved as a watermark, because a changed watermark alone does not make the store write a snapshot.
   saved.watermark(now);
   std::string path = setup.path;
   saved.text(path);
   saved.count(files.size());
   if (!saved.is_saving()) return;
   const SnapshotAccess snapshot = snapshot_of(saved);
+  // Whether the position in some file includes a count of elements.
   bool counts = false;
   std::uint64_t read = 0;  // the bytes that were read of the current file
   for (const auto& [file, content] : files) {
@@ -249,6 +267,8 @@ void save_files(SavedState& saved, const FileSetup& setup, const std::vector<Ope
     // restart refuses a shorter file. It must not fail the snapshot, because read-only file systems may refuse the call.
     if (!snapshot.is_first() || setup.from_end) saved.before_commit([file = file] { ::fdatasync(file->handle()); });
   }
+  // The two optional parts follow. The digest can be found only after the options, so these are then saved even if
+  // empty.
   std::string division = counts ? setup.make_parser()->division() : "";
   // A table is read again in each run, so its position does not say which rows earlier results have.
   if (context_of(saved).may_read_again && !files.empty()) read = files.back().file->status().size;
@@ -267,6 +287,7 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
   bool has_samples = false;  // the current file has saved samples
   std::uint64_t read = 0;    // the bytes that were read of the current file
   const std::size_t count = saved.count(0);
+  // Find each saved file again, and move it to its position. A missing rotated file is left out.
   for (std::size_t left = count; left > 0; --left) {
     SavedFile one;
     one.saves(saved);
@@ -289,6 +310,7 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
     if (file)
       (left == 1 ? loaded.current : loaded.rotated.emplace_back()) = resumed(setup, std::move(file), one.bookmark);
   }
+  // Check that the positions are still valid, and then add the files that rotations have made since the snapshot.
   check_division(saved, setup);
   check_content(saved, setup, loaded.current.file.get(), read, saved_at);
   const std::shared_ptr<FollowedFile> found = loaded.current.file;

@@ -65,6 +65,8 @@ class TailInput final : public FileInput {
     const auto loop = source_.context().domain->shared_loop();
     const auto without_looking = [this](void* element) { return tail_->next(element); };
     ChangeWait changes(loop, tail_->watch());
+    // Each round emits the lines that the parser has, and reads one more chunk. If there is none, it waits for a
+    // change.
     for (;;) {
       {
         Lookout lookout(loop, *tail_, setup_.poll_interval);
@@ -77,6 +79,7 @@ class TailInput final : public FileInput {
       source_.set_position_is_pending(tail_->is_switching());
       // `idle` is the longest time to wait, and is set only if there was nothing to read.
       if (idle) {
+        // A parser that looks ahead may still hold elements back. pause() makes it release them before the wait.
         tail_->pause();
         co_await source_.emit_all(without_looking);
         source_.set_is_behind(tail_->has_unread_files());

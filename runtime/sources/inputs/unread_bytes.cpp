@@ -1,3 +1,4 @@
+// Measures how much of its files a source has read and how much is left, for its reports and its progress bar.
 #include "runtime/sources/inputs/unread_bytes.hpp"
 
 #include <fcntl.h>
@@ -35,6 +36,7 @@ std::function<void(NodeReport&)> unread_bytes_of(const std::vector<OpenFile>& fi
     std::uint64_t unread = 0;
     for (const auto& [weak, position] : positions) {
       const auto file = weak.lock();
+      // A file that the source has closed since has no unread bytes.
       const std::optional<std::uint64_t> size = file ? cached_size_of(*file) : position;
       if (!size) return;
       unread += *size - std::min(*size, position);

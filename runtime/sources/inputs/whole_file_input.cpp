@@ -53,6 +53,7 @@ class WholeFileInput final : public FileInput {
 
   void saves(SavedState& saved) override {
     if (saved.is_loading()) return continue_with(load_files(saved, setup_));
+    // With `true`, the rows that look_up() passes on from a table count too.
     if (is_describing(saved)) is_added_up_ = feeds_totals(*context_of(saved).node, true);
     if (saved.is_saving()) open();
     save_files(saved, setup_, current_file(), is_added_up_ ? &digest_ : nullptr);
@@ -93,12 +94,14 @@ class WholeFileInput final : public FileInput {
     co_await source_.emit_all(next);
   }
 
+  // Emits all remaining elements of file_. Reports an error if the file is truncated meanwhile.
   asio::awaitable<void> emit_to_end() {
     for (;;) {
       co_await emit_content();
       // If a worker reads the next block from the file itself, this process need not read it.
       if (content_->skip_in(file_)) continue;
       const auto bytes = file_->read();
+      // At the end of the file, some bytes may still wait to fill a block for a worker. flush() releases them.
       if (bytes.empty() && !content_->reads_ahead()) break;
       bytes.empty() ? content_->flush() : content_->append(bytes);
       // Text without a line end never suspends in emit_all(), so let the loop run other work here.
@@ -111,6 +114,7 @@ class WholeFileInput final : public FileInput {
                                               " bytes, because the file was truncated before they were read")));
     } else {
       // The last line may be unfinished, so the next run must read it again.
+      // input_ends() therefore asks for the last snapshot now, before end() releases that line.
       if (source_.snapshotter() != nullptr && later_.empty()) source_.snapshotter()->input_ends(nullptr);
       content_->end();
       co_await emit_content();

@@ -1,3 +1,5 @@
+// Keeps the saved list of the files that filenames() has emitted. After a restart, it matches that list with the files
+// that exist now, so that no file is emitted twice, even if the folder was moved or copied.
 #include "runtime/sources/names/emitted_files.hpp"
 
 #include <algorithm>
@@ -49,6 +51,7 @@ void transfer_file(SavedState& saved, EmittedFiles::File& file) {
   saved.numbers(file.stamp.size, file.sampled_size, file.sample);
 }
 
+// Returns the last `count` components of the path. For "/data/in/a.csv" and 2, that is "in/a.csv".
 fs::path last_parts_of(fs::path path, std::size_t count) {
   fs::path last = path.filename();
   while (--count > 0) last = (path = path.parent_path()).filename() / last;
@@ -85,6 +88,7 @@ std::unique_ptr<EmittedFiles::Row> EmittedFiles::take_restored(const fs::path& p
   auto known = restored_.extract(name_of(path));
   if (!known) return nullptr;
   const FileStamp& then = (*known.mapped())->stamp;
+  // If another file has taken the name since, the old row is dropped, so the new file will be emitted.
   return now.changed == then.changed || now.is_same_file(then) ? std::move(known.mapped()) : nullptr;
 }
 
@@ -127,6 +131,7 @@ void EmittedFiles::saves(SavedState& saved) {
   };
   rows_.saves(saved, 0, write, read);
   if (saved.is_saving()) save(saved);
+  // The state of an earlier release ends before the folder.
   if (saved.has_more()) {
     saved.text(folder_.path);
     folder_.stamp.saves_identity(saved);
@@ -141,6 +146,8 @@ void EmittedFiles::saves(SavedState& saved) {
   load(saved, std::move(loaded));
 }
 
+// Does the part of a snapshot that is not in the rows: it notes the folder, and arranges that the emitted files are
+// moved or removed after the commit. The first call creates unsaved_.
 void EmittedFiles::save(SavedState& saved) {
   const StateContext& context = context_of(saved);
   const fs::path folder = real_path(split_->folder());
@@ -154,9 +161,11 @@ void EmittedFiles::save(SavedState& saved) {
                                               reporter_of(*context.node));
     // The program may have died between the commit and the move.
     for (const auto& [name, row] : restored_) {
+      // The number 0 marks a file of an earlier run.
       if (disposal.is_wanted() && split_->finds(absolute / name) && fs::path(name).is_relative())
         unsaved_->add({0, name, (*row)->stamp, (*row)->stays});
     }
+    // If an element fails further downstream, the graph calls keep_file, so that its file is not moved or removed.
     const MutexLock lock(shape_mutex());
     if (disposal.is_wanted())
       context.node->files()->keep_file = [unsaved = unsaved_](const std::string& path) {
@@ -164,6 +173,7 @@ void EmittedFiles::save(SavedState& saved) {
       };
   }
   const SnapshotAccess snapshot = snapshot_of(saved);
+  // "\1" is the encoded flag that saves() reads last.
   snapshot.append_at_commit([unsaved = unsaved_] { return std::string(unsaved->has_late_failure() ? "\1" : ""); });
   snapshot.set_position(pattern_);
   saved.after_commit([unsaved = unsaved_, count = count_] { unsaved->committed(count); });
@@ -193,6 +203,7 @@ void EmittedFiles::load(SavedState& saved, std::vector<std::unique_ptr<Row>> row
   const bool is_same_folder = !is_old_state && stamp_of_target(folder).is_same_file(folder_.stamp);
   std::vector<fs::path> copies;
   std::vector<fs::path> unknown;
+  // Move all rows to restored_. If the folder is another one, first give each row the name and stamp of its file there.
   for (std::unique_ptr<Row>& row : rows) {
     if (const fs::path name = (*row)->name; !is_same_folder || name.is_absolute()) {
       const fs::path before = !is_old_state ? folder_.path / name : real_path(name.parent_path()) / name.filename();
@@ -218,6 +229,7 @@ void EmittedFiles::load(SavedState& saved, std::vector<std::unique_ptr<Row>> row
     const std::string name = (*row)->name;
     restored_.try_emplace(name, std::move(row));
   }
+  // Refuse the restart if a file is in doubt. Warnings wait until persist() has accepted the states of all nodes.
   if (!unknown.empty()) {
     throw Error(
         "it has emitted files with the same names in another folder, and cannot tell whether these are copies: " +
@@ -240,6 +252,8 @@ void EmittedFiles::load(SavedState& saved, std::vector<std::unique_ptr<Row>> row
 std::string EmittedFiles::lost_files(const SavedState& saved) const {
   const bool is_same_folder = stamp_of_target(split_->folder()).is_same_file(folder_.stamp);
   std::vector<fs::path> lost;
+  // The journal is a file in which UnsavedFiles lists the emitted files by number. The snapshot covers those up to
+  // count_.
   for (const UnsavedFiles::File& file : UnsavedFiles::read_journal(UnsavedFiles::journal_of(context_of(saved)))) {
     if (file.number <= count_) continue;
     const auto now = FileStamp::of(split_->folder() / file.name);

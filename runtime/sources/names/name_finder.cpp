@@ -1,3 +1,5 @@
+// Finds the files that match the pattern of filenames(), and hands out each path once.
+//
 // FileLister reports names to note_listing() and note_change(). note_name() drops the names of files that were emitted.
 // The other names wait in settling_ if there is a settle time, and then in found_, from which next() takes them in
 // sorted order.
@@ -25,8 +27,10 @@ void NameFinder::look(const Loop& loop) {
     settling_.emplace(SettlingFiles::Rules{"filenames", *options_.settle_time, is_empty}, pattern_, loop);
   }
   auto changes = watch_.take();
+  // If the pattern was built again, the reported changes belong to the old one.
   if (takes_new_files_ && choose_root()) changes.clear();
   for (const auto& change : changes) {
+    // An overflow means that the kernel has lost reports, so it is no longer known which files are open for writing.
     if (settling_ && change.kind == FolderChange::Kind::kOverflow) settling_->forget_writers();
     lister_.apply(change);
   }
@@ -60,6 +64,7 @@ bool NameFinder::has_found() {
   if (!found_.empty() || !settling_) return !found_.empty();
   const RepeatedWarnings::Scope limited(warnings_);
   settling_->promote(now_, [this](const std::string& name, const FileStamp& /*version*/) {
+    // Warn if this file overtakes an incomplete one, but only once for each incomplete file.
     if (settling_->size() > 0 && settling_->first_name() < name &&
         std::exchange(passed_, settling_->first_name()) != settling_->first_name()) {
       warn_of_input("filenames(): '" + pattern_.path_of(passed_) +
@@ -83,6 +88,7 @@ std::optional<std::string> NameFinder::next() {
     std::string path = pattern_.path_of(folder + name);
     if (const auto stamp = FileStamp::of(path)) {
       auto& emitted = folders_.at(folder).emitted[name] = emitted_.take_restored(path, *stamp);
+      // An earlier run has emitted this file.
       if (emitted) continue;
       emitted = emitted_.add(path, *stamp);
       last_ = emitted.get();
@@ -105,6 +111,8 @@ bool NameFinder::choose_root() {
   return true;
 }
 
+// Takes the complete list of one folder. It forgets the emitted files that are gone, and adds the new names. If the
+// folder cannot be read, a finder that watches warns once, and any other throws UnreadableFile.
 void NameFinder::note_listing(const FileLister::Listing& listing) {
   Folder& folder = folders_[listing.folder];
   const bool failed = listing.error && !listing.is_missing();
@@ -130,6 +138,7 @@ void NameFinder::note_change(const std::string& folder, const std::string& name,
 
 // Adds the name, unless it still belongs to a file that was emitted.
 void NameFinder::note_name(const std::string& folder, const std::string& name, FolderChange::Kind kind) {
+  // With a settle time, a name with a temporary ending such as ".part" is ignored, unless the pattern asks for it.
   if (settling_ && !pattern_.parts().back().ends_with(unfinished_ending(name, false))) return;
   if (takes_new_files_) ++listed_;
   ByName& all = folders_[folder].emitted;
@@ -138,6 +147,7 @@ void NameFinder::note_name(const std::string& folder, const std::string& name, F
       const FileStamp& then = (*emitted->second)->stamp;
       const bool other = !now->is_same_file(then);
       const bool changed = now->changed != then.changed;
+      // The name was reported as removed but exists, so a file has come back under it.
       const bool has_left = kind == FolderChange::Kind::kRemoved;
       // Some network file systems invent new inode numbers for files that have not changed.
       const bool is_new = (other && (changed || lister_.is_local(folder))) || (has_left && changed);

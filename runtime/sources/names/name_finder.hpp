@@ -83,6 +83,8 @@ class NameFinder final : private FileLister::Listener {
   ChangeWatch watch_;
   EmittedFiles emitted_;
   EmittedFiles::Row* last_ = nullptr;  // the row of the last next(), until the next look()
+  // Whether the files of earlier runs that no longer exist were forgotten. That happens once, when next() first finds
+  // nothing.
   bool has_dropped_restored_ = false;
   std::string passed_;  // the incomplete file that later names have overtaken, as of the last warning
   std::map<std::string, Folder> folders_;

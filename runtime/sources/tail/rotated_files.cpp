@@ -1,3 +1,5 @@
+// Searches the folder of a log for the files to which it was rotated, and puts them in the order of their age. A source
+// needs them to read the lines of rotations that it has missed.
 #include "runtime/sources/tail/rotated_files.hpp"
 
 #include <algorithm>
@@ -23,6 +25,7 @@ struct Sibling {
 bool is_rotated_earlier(const Sibling& a, const Sibling& b) {
   const auto order = [](const Sibling& of) {
     const std::string name = of.path.filename();
+    // Find the last number in the name. It is a counter if it follows a dot and has at most three digits.
     const std::size_t end = name.find_last_of("0123456789") + 1;
     const std::size_t begin = end == 0 ? 0 : name.find_last_not_of("0123456789", end - 1) + 1;
     const bool is_counter = begin > 0 && name[begin - 1] == '.' && end - begin <= 3;
@@ -55,6 +58,7 @@ std::string naming_scheme(const fs::path& log, const fs::path& path) {
   return scheme;
 }
 
+// Returns the siblings that were rotated after `known`, and whose names follow the same scheme.
 std::vector<fs::path> later_than(const Sibling& known, const fs::path& log, const std::vector<Sibling>& siblings) {
   std::vector<fs::path> later;
   const std::string scheme = naming_scheme(log, known.path);
@@ -92,6 +96,7 @@ std::vector<fs::path> rotated_since(const fs::path& log, std::chrono::nanosecond
   std::vector<fs::path> paths;
   for (const auto& [path, status] : siblings_of(log)) {
     const std::string name = looks_compressed(path) ? path.stem() : path.filename();
+    // The name is that of the log, then one of ".-_", and then only digits and these separators: app.log-2024-05-01.
     const bool has_number = name.starts_with(start) && name.find_first_of(".-_", start.size()) == start.size() &&
                             name.find_first_not_of(".-_0123456789", start.size()) == std::string::npos;
     if (has_number && status.size > 0 && status.modified > time.count()) paths.push_back(path);

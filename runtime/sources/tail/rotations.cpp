@@ -1,3 +1,4 @@
+// Finds and opens, in their order, the files that the path of a log has led to, so that a tail misses no rotation.
 #include "runtime/sources/tail/rotations.hpp"
 
 #include <algorithm>
@@ -13,8 +14,10 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::size_t kMaxLinks = 40;  // as in Linux
+// If renames disturb this many attempts in a row, update() returns no files, and a later call tries again.
 constexpr int kMaxOpenAttempts = 20;
 
+// Resolves the symbolic links in the folder of the path, but not in its last component.
 fs::path in_real_folder(const fs::path& path) {
   std::error_code error;
   const fs::path folder = fs::canonical(path.has_parent_path() ? path.parent_path() : ".", error);
@@ -39,6 +42,7 @@ Rotations::Update Rotations::update(std::size_t most) {
   const bool late = now - updated_ > poll_interval_ + std::chrono::seconds{1};
   take_changes({});
   for (int attempt = 0; attempt < kMaxOpenAttempts && most > 0; ++attempt) {
+    // Usually the path still leads to the newest known file, and there is nothing to open.
     if (const auto status = FileStamp::of_regular(path_);
         arrivals_.empty() && status && newest_ && status->id() == newest_->status().id()) {
       overflowed_ = false;
@@ -52,6 +56,7 @@ Rotations::Update Rotations::update(std::size_t most) {
     open(rest, most, update);
     if (!plan.empty()) wait_for_renames();
     if (take_changes(plan)) continue;
+    // No change has interfered, so the opened files are the right ones.
     arrivals_ = std::move(rest);
     if (!update.files.empty()) {
       newest_ = update.files.back();
@@ -82,6 +87,8 @@ bool Rotations::take_changes(const std::vector<Arrival>& plan) {
   return concerned;
 }
 
+// Handles a name that has appeared. If it ends the rename of a waiting file, that file gets the name. Otherwise it is a
+// new arrival if it is the path of the log, or the target of one of its links.
 void Rotations::note_added(const fs::path& path, const FolderChange& change) {
   bool known = false;
   for (auto& arrival : arrivals_) {
@@ -100,6 +107,7 @@ void Rotations::note_added(const fs::path& path, const FolderChange& change) {
   }
 }
 
+// Handles a name that has vanished. If that begins a rename, note_added() finds the file again by the rename's number.
 void Rotations::note_removed(const fs::path& path, const FolderChange& change) {
   for (auto& arrival : arrivals_) {
     if (arrival.path.native() == path.native()) arrival = {{}, change.rename};
@@ -107,6 +115,7 @@ void Rotations::note_removed(const fs::path& path, const FolderChange& change) {
 }
 
 // Both the link and its target may be replaced, so the folders of both are watched.
+// This function rebuilds names_, and updates the watched folders.
 void Rotations::follow_links() {
   std::vector<fs::path> names{in_real_folder(path_)};
   while (names.size() <= kMaxLinks) {
@@ -127,6 +136,7 @@ bool Rotations::is_followed(const fs::path& path) const { return std::ranges::fi
 
 // Makes a plan from the files that the folder has now. update() uses it if the watch has reported no new file, or has
 // lost reports.
+// `late` says that the last update() was long ago. The function sets update.maybe_missed if the plan may have a gap.
 std::vector<Rotations::Arrival> Rotations::search(bool late, Update& update) const {
   std::vector<Arrival> plan;
   std::error_code error;
@@ -156,6 +166,7 @@ void Rotations::open(std::vector<Arrival>& plan, std::size_t most, Update& updat
         if (FileStamp::of_regular(next->path)) break;  // its permissions may be fixed later
       }
     }
+    // A rotated file that cannot be opened is lost. A file that equals the one before it is not returned again.
     const auto previous = update.files.empty() ? newest_ : update.files.back();
     if (!file && !is_followed(next->path)) ++update.missed;
     if (file && (!previous || previous->status().id() != file->status().id())) update.files.push_back(std::move(file));

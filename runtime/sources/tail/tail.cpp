@@ -1,3 +1,5 @@
+// Reads a growing log across its rotations. It decides which of the open files to read next, when to switch to a newer
+// one, and when to tell the user that lines were lost.
 #include "runtime/sources/tail/tail.hpp"
 
 #include <algorithm>
@@ -44,6 +46,7 @@ std::vector<OpenFile> Tail::files() const {
 
 std::vector<OpenFile> Tail::all_files() const {
   std::vector<OpenFile> all = files();
+  // Without a current file, files() already has the first waiting one.
   for (std::size_t i = current_ ? 0 : 1; i < waiting_.size(); ++i) all.push_back({waiting_[i].file});
   return all;
 }
@@ -53,6 +56,7 @@ std::function<bool()> Tail::present_bytes() const {
   const Part* const newest = !waiting_.empty() ? &waiting_.back() : current_ ? &*current_ : nullptr;
   if (newest == nullptr) return [] { return false; };
   return [this, file = newest->file, size = std::max(newest->file->status().size, newest->file->position())] {
+    // The bytes are emitted once the tail has moved past that file, or has parsed it up to its noted size.
     if (!current_ || is_switching_ || std::ranges::find(waiting_, file, &Part::file) != waiting_.end()) return false;
     return current_->file != file || current_->lines->bookmark(file->position()).offset >= size;
   };
@@ -63,6 +67,7 @@ bool Tail::has_unread_files() const {
 }
 
 Found Tail::next(void* element) {
+  // Errors come before further lines. Each call throws one of them.
   if (missed_ > 0) {
     report_gap("lost the lines of " + std::to_string(missed_) + (missed_ == 1 ? " file that was" : " files that were") +
                " deleted, moved to another folder or unreadable after a rotation; keep rotated files longer");
@@ -78,6 +83,7 @@ Found Tail::next(void* element) {
   }
   if (!complaint_.empty() && !std::exchange(complained_, true)) throw FileError(complaint_);
   const Found found = lines_ ? lines_->next(element) : Found();
+  // A switch is over when the ended file has no lines left.
   is_switching_ = is_switching_ && found;
   return found;
 }
@@ -91,6 +97,7 @@ void Tail::pause() {
 std::optional<Duration> Tail::read(TimePoint now) {
   lines_.reset();
   look();
+  // Older lines come first: those of rotated files, then those of the current file, and then the next file begins.
   if (read_rotated(now)) return std::nullopt;
   if (current_) return read_current(now) ? std::nullopt : hand_over(now);
   if (waiting_.empty()) return poll_interval_;
@@ -109,6 +116,7 @@ void Tail::look() {
   check_sizes();
 }
 
+// Tells the watch which files are open, so that a write to any of them ends the wait for changes.
 void Tail::watch_files() {
   std::vector<int> files;
   for (const auto& part : rotated_) files.push_back(part.file->handle());
@@ -139,12 +147,14 @@ bool Tail::read_rotated(TimePoint now) {
     } catch (const Error&) {
       bytes.reset();  // the file was read to its end, and a network file system refuses a deleted file
     }
+    // `bytes` has no value if the file was truncated or is unreadable, and is empty if the file has nothing new.
     if (bytes && append(*part, *bytes, now)) return true;
     if (bytes && std::exchange(part->needs_pause, false)) {
       lines_ = part->lines;
       lines_->pause();
       return true;
     }
+    // Close the file if it is unusable, if it was deleted and stays quiet, or if too many rotated files are open.
     const bool expired = part->file->status().deleted && now - part->last_read >= kKeepDeleted;
     const bool evicted =
         rotated_.size() > kMaxRotated && part == std::ranges::min_element(rotated_, {}, &Part::last_read);
@@ -171,10 +181,12 @@ bool Tail::read_current(TimePoint now) {
     current_.reset();
     return true;
   }
+  // There are three cases: the file was truncated (no value), it has new bytes, or the tail is at its end (empty).
   const auto at_end = std::exchange(current_->at_end, bytes && bytes->empty() ? std::optional(now) : std::nullopt);
   if (!bytes) {
     continue_after_truncation(at_end && now - *at_end <= poll_interval_ + kLongestQuiet);
   } else if (!append(*current_, *bytes, now)) {
+    // At the end, release the bytes that wait to fill a block for a worker. A copy cannot grow, so it is finished.
     if (current_->lines->reads_ahead()) {
       lines_ = current_->lines;
       lines_->flush();
@@ -187,6 +199,7 @@ bool Tail::read_current(TimePoint now) {
   return true;
 }
 
+// Gives the bytes to the parser of the file, and makes next() use that parser. Returns false if there are no bytes.
 bool Tail::append(Part& part, std::string_view bytes, TimePoint now) {
   if (bytes.empty()) return false;
   part.lines->append(bytes);
@@ -201,6 +214,7 @@ bool Tail::append(Part& part, std::string_view bytes, TimePoint now) {
 // tail was at the end of the file shortly before.
 void Tail::continue_after_truncation(bool caught_up) {
   const auto file = current_->file;
+  // Open the copies. The first one continues the truncated file, so the others are not used without it.
   std::vector<Part> parts;
   if (!current_->is_copy) {
     for (const auto& path : copies_of(rotations_.target(), *file)) {
@@ -212,6 +226,8 @@ void Tail::continue_after_truncation(bool caught_up) {
       }
     }
   }
+  // Report any loss. `saved` counts the bytes that were read or are in the copy. status() has the size before the
+  // truncation.
   const std::uint64_t saved = std::max(file->position(), parts.empty() ? 0 : parts.front().file->status().size);
   if (file->status().size > saved) {
     report_gap("lost at least " + std::to_string(file->status().size - saved) +
@@ -222,6 +238,7 @@ void Tail::continue_after_truncation(bool caught_up) {
     log(LogLevel::kWarning, "stream",
         setup_.subject() + ": the file was truncated; lines that were written just before may be lost");
   }
+  // Move the first copy to the position that was reached. The log itself waits to be read again from its start.
   if (!current_->is_copy) {
     if (!parts.empty() && file->position() > 0) parts.front().file->go_to(file->position());
     for (auto& part : parts) {
@@ -230,6 +247,7 @@ void Tail::continue_after_truncation(bool caught_up) {
     file->start_again();
     waiting_.push_front({file});
   }
+  // Without a copy, the old content ends here. Otherwise its parser continues in the first copy.
   if (parts.empty()) {
     end_lines(*current_);
     current_.reset();
@@ -248,6 +266,8 @@ std::optional<Duration> Tail::hand_over(TimePoint now) {
   const bool behind = filled > 1 || waiting_.size() >= kMaxWaiting;
   if (filled == 0 && !behind) return poll_interval_;
   if (!handover_) handover_ = now;
+  // Wait until the old file has been quiet for a while, and then end its last line. If it is still written after
+  // kLongestHandover, switch anyway, but leave its last line open for the writer to finish.
   const TimePoint quiet = std::max(*handover_, current_->last_read) + std::min(poll_interval_, kLongestQuiet);
   if (behind || now >= quiet) {
     end_lines(*current_);
@@ -260,6 +280,7 @@ std::optional<Duration> Tail::hand_over(TimePoint now) {
   return std::nullopt;
 }
 
+// Makes the first waiting file the current one. It gets a new parser, unless it was read before.
 void Tail::begin_next() {
   Part part = waiting_.front();
   const auto id = part.file->status().id();

@@ -109,6 +109,7 @@ class Tail {
   std::shared_ptr<FileContent> lines_;  // has the lines for next()
   std::optional<TimePoint> handover_;   // since when a waiting file has content
   std::optional<FileStamp> skipped_;    // the file whose existing lines the option from_end has yet to skip
+  // next() throws these errors about lost lines, one in each call.
   std::deque<std::exception_ptr> errors_;
   std::size_t missed_ = 0;     // files that could not be opened; next() reports them
   bool maybe_missed_ = false;  // files may have come and gone unnoticed; next() reports that

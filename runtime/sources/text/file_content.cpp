@@ -1,3 +1,6 @@
+// Turns the bytes of one file into elements: it decompresses them, leaves out those that must not be emitted, and lets
+// the parser or workers parse the rest. It also tracks the position that a snapshot saves.
+//
 // Appended bytes wait in input_. feed() passes them through the decompressor, if there is one, and through ahead_ to
 // the parser.
 //
@@ -22,6 +25,7 @@ struct Magic {
 constexpr std::array<Magic, 3> kMagics{{{"\x1F\x8B\x08", Compression::kGzip},
                                         {"\x28\xB5\x2F\xFD", Compression::kZstd},
                                         {"\x50\x2A\x4D\x18", Compression::kZstd}}};
+// The longest entry of kMagics has this many bytes.
 constexpr std::size_t kMagicBytes = 4;
 
 const Magic* magic_of(std::string_view start) {
@@ -60,10 +64,13 @@ bool is_cut_off(const FollowedFile& file, std::uint64_t most_bytes) {
   return false;
 }
 
+// Moves bookmark_ to the next element if its offset in the file is known. Otherwise, as in a compressed file, the old
+// offset stays, and `taken` counts the elements since.
 const FileContent::Bookmark& FileContent::bookmark(std::uint64_t position) {
   const bool has_place = form_ == Form::kKnown || form_ == Form::kRefused;
   if (!has_place || decompressor_ || is_skipping_ || to_drop_ > 0) return bookmark_;
   if (auto place = parser_->place()) {
+    // Subtract the bytes that still wait: in input_, in ahead_, and in the parser.
     bookmark_ = {.offset = position - (input_.size() - used_) - ahead_.bytes() - place->unused_bytes,
                  .notes = std::move(place->notes)};
   }
@@ -77,6 +84,7 @@ std::uint64_t FileContent::unparsed_bytes() const {
 }
 
 void FileContent::resume(FollowedFile& file, const Bookmark& bookmark) {
+  // Only a plain file has notes, so its form is known without its first bytes.
   if (!bookmark.notes.empty()) {
     form_ = Form::kKnown;
     parser_->resume(bookmark.notes);
@@ -92,6 +100,7 @@ void FileContent::skip_to(FollowedFile& file, std::uint64_t position) {
   file.go_to(0);
   const bool is_plain = magic_of(file.read(kMagicBytes)) == nullptr;
   file.go_to(0);
+  // The parser may be able to jump to the position. Otherwise next() parses all bytes before it, and discards them.
   if (position > 0 && is_plain && parser_->skip_to(file, position)) {
     form_ = Form::kKnown;
     return;
@@ -107,6 +116,7 @@ void FileContent::append(std::string_view bytes) {
   input_.append(bytes);
 }
 
+// Tries three things until one gives an answer: the parser, the blocks for workers (ahead_), and feeding more bytes.
 Found FileContent::next(void* element) {
   if (form_ == Form::kRefused || form_ == Form::kUnreadable) return {};
   try {
@@ -116,9 +126,12 @@ Found FileContent::next(void* element) {
       } else if (take(element)) {
         return {.kind = Found::Kind::kElement, .line = parser_->record_line()};
       }
+      // The parser needs more bytes. No value means that ahead_ has just given it some.
       const std::optional<Found> found = ahead_.next();
       if (!found) continue;
       if (found->kind == Found::Kind::kResults) bookmark_.taken += found->task->report().parts[found->part].records;
+      // Return the results of a worker, or the reason to wait for them. If ahead_ has nothing either, feed more bytes
+      // and try again. If there are none, return kNothing.
       if (*found || !feed()) return *found;
     }
   } catch (const UnreadableFile&) {
@@ -139,9 +152,11 @@ bool FileContent::take(void* element) {
     } catch (const UnreadableFile&) {
       // kRefused keeps the position in bytes. The error may ask the user to change an option, and the next run would
       // refuse that change if the saved position were a count of elements.
+      // Only a parser with a division() has such options, which decide where elements begin and end.
       if (!parser_->division().empty()) form_ = Form::kRefused;
       throw;
     } catch (const Error&) {
+      // A bad element counts like a good one. If it is dropped, its error is dropped too.
       if (to_drop_ > 0) continue;
       ++bookmark_.taken;
       throw;
@@ -149,6 +164,7 @@ bool FileContent::take(void* element) {
   }
 }
 
+// Parses and discards all elements in the bytes that the parser has.
 void FileContent::skip_elements() {
   for (bool more = true; more;) {
     try {
@@ -165,8 +181,11 @@ void FileContent::skip_elements() {
 bool FileContent::feed() {
   if (form_ == Form::kUnknown && !detect()) return false;
   if (!corruption_ && feed_bytes()) return true;
+  // No further bytes are available. Those that wait in ahead_ must be parsed before a pause, an end or an error.
   if ((std::exchange(is_flushing_, false) || is_paused_ || is_ending_ || corruption_) && ahead_.drain()) return true;
   if (corruption_) std::rethrow_exception(corruption_);
+  // The parser has got all bytes to skip. pause() makes it release the elements that it holds back, to discard them
+  // too.
   if (is_skipping_ && to_skip_ == 0) {
     parser_->pause();
     skip_elements();
@@ -174,6 +193,7 @@ bool FileContent::feed() {
     only_skipped_ = true;
     return true;
   }
+  // At last, pass on a requested end or pause, each only once.
   if (std::exchange(is_ending_, false)) {
     if (decompressor_ && !decompressor_->is_complete()) {
       throw UnreadableFile(setup_.subject() + ": the compressed file is incomplete, so its last part is missing");
@@ -186,6 +206,8 @@ bool FileContent::feed() {
   return true;
 }
 
+// Passes on one piece of input_, and returns whether that has made progress. It stores an error of the decompressor in
+// corruption_ instead of throwing it.
 bool FileContent::feed_bytes() {
   std::string_view input = std::string_view(input_).substr(used_, is_skipping_ ? to_skip_ : std::string_view::npos);
   const std::size_t available = input.size();
@@ -202,11 +224,13 @@ bool FileContent::feed_bytes() {
   if (is_skipping_) to_skip_ -= taken;
   if (output.empty()) return taken > 0;
   only_skipped_ = false;
+  // Elements that are left out bypass the workers, because this process must discard them itself.
   is_skipping_ || to_drop_ > 0 ? parser_->append(output) : ahead_.append(output);
   return true;
 }
 
 // Finds out whether the file is compressed. Returns false if more bytes may change the answer.
+// It sets form_, and makes the decompressor. Throws UnreadableFile if the program lacks a decompressor that it needs.
 bool FileContent::detect() {
   const Magic* const magic = magic_of(input_);
   if (magic == nullptr && !is_ending_ &&

@@ -101,6 +101,7 @@ class FileContent {
   std::uint64_t to_skip_ = 0;  // the bytes of the file that are still to be skipped
   bool is_skipping_ = false;
   bool only_skipped_ = false;  // the parser has got only skipped bytes, so its unfinished element must not be emitted
+  // pause(), flush() and end() only set these three flags. feed() acts on them after it has passed on all bytes.
   bool is_paused_ = false;
   bool is_flushing_ = false;
   bool is_ending_ = false;

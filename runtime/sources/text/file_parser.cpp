@@ -1,3 +1,4 @@
+// Logs the warnings of parsers and sources, and keeps repeated warnings from flooding the log.
 #include "runtime/sources/text/file_parser.hpp"
 
 #include "penstock/log.hpp"
@@ -5,6 +6,7 @@
 namespace penstock::detail {
 namespace {
 
+// A QuietParsing sets the first pointer while it exists, and a RepeatedWarnings::Scope sets the second.
 constinit thread_local std::size_t* counted_warnings = nullptr;
 constinit thread_local RepeatedWarnings* repeated_warnings = nullptr;
 
@@ -28,6 +30,8 @@ void RepeatedWarnings::warn(const std::string& text) {
     counts_.clear();
     until_ = now + std::chrono::minutes{1};
   }
+  // The path ends with "'): ", as in "from_csv('a.csv'): ...". If there is none, npos + 1 is 0, so the whole text
+  // counts.
   std::string kind = text.substr(text.find("'): ") + 1);
   std::erase_if(kind, [](char each) { return each >= '0' && each <= '9'; });
   const std::size_t count = ++counts_[kind.substr(0, kBytesOfKind)];

@@ -1,3 +1,5 @@
+// Divides the bytes of a file into the lines that from_textfile() emits, and keeps count of their numbers.
+//
 // The notes with which another parser continues (see FileParser) are "line N", where N is the number of the next line.
 // They are "skips" while the reader is discarding the rest of a line.
 #include "runtime/sources/text/line_reader.hpp"
@@ -17,6 +19,7 @@ LineReader::LineReader(const LineFormat& format)
 
 bool LineReader::skip_to(FollowedFile& file, std::uint64_t size) {
   file.go_to(0);
+  // In a long file, jump to shortly before the position. The jump lands within a line, whose rest is discarded.
   if (size > kLookBackBytes + TextDecoder::kStartBytes) {
     if (decoder_) {
       // Only the first bytes of the file show its encoding, so the decoder gets them before the jump.
@@ -28,6 +31,7 @@ bool LineReader::skip_to(FollowedFile& file, std::uint64_t size) {
     splitter_.skip_line();
     line_ = 0;
   }
+  // Read up to the position, and discard all complete lines. An unfinished line stays in the splitter.
   while (file.position() < size) {
     const auto bytes = file.read(size - file.position());
     if (bytes.empty()) break;
@@ -57,11 +61,13 @@ bool LineReader::next(void* element) try {
   count_lines(line ? 1 : 0);
   return line.has_value();
 } catch (const Error&) {
+  // A line that is too long has a number too.
   count_lines(1);
   throw;
 }
 
 std::size_t LineReader::peek(RecordBatch& batch) {
+  // This fast path needs a delimiter of one byte.
   if (!record_end_) return 0;
   const std::size_t count = lines_.find(splitter_.untouched(), *record_end_, splitter_.max_line_bytes(), batch.room());
   if (count == 0) return 0;
@@ -82,6 +88,7 @@ std::optional<FileParser::Place> LineReader::place() const {
 std::optional<FileParser::BlockStart> LineReader::block_start() {
   const std::optional<Place> now = place();
   if (!now || now->unused_bytes > 0 || splitter_.is_skipping()) return std::nullopt;
+  // Lines do not depend on earlier ones, so all blocks get the same notes, and count their lines from 1.
   return BlockStart{"line 1"};
 }
 
@@ -92,6 +99,7 @@ void LineReader::resume(std::string_view notes) {
   std::from_chars(notes.begin() + (notes.find(' ') + 1), notes.end(), line_);
 }
 
+// Discards all complete lines that the splitter has.
 void LineReader::drop_lines() {
   for (bool more = true; more;) {
     try {

@@ -55,6 +55,7 @@ class LineReader final : public FileParser {
 
  private:
   void drop_lines();
+  // An unknown line number, which is 0, stays unknown.
   void count_lines(std::uint64_t lines) { line_ += line_ > 0 ? lines : 0; }
 
   std::optional<TextDecoder> decoder_;  // empty if the format has a delimiter

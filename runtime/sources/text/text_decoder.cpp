@@ -1,3 +1,4 @@
+// Detects whether a text is UTF-8, UTF-16 or UTF-32, and converts it to UTF-8 chunk by chunk.
 #include "runtime/sources/text/text_decoder.hpp"
 
 #include <algorithm>
@@ -30,6 +31,7 @@ enum class Resembles : std::uint8_t { kNo, kSoFar, kYes };
 // the text is too short to tell.
 Resembles resembles_utf16(std::string_view start, bool big_endian) {
   if (start == "\n") return Resembles::kNo;  // a tail must not hold back an empty first line
+  // The high byte of each pair must be 0, and the low byte must not. A line end stops the test early.
   const std::size_t high = big_endian ? 0 : 1;
   for (std::size_t at = 0; at < TextDecoder::kStartBytes; ++at) {
     if (at == start.size()) return Resembles::kSoFar;
@@ -75,6 +77,7 @@ void TextDecoder::detect(bool at_end) {
   encoding_ = Encoding{1, false};
 }
 
+// Converts the complete characters of pending_, and leaves the rest there. With `at_end`, that rest becomes U+FFFD.
 std::string_view TextDecoder::convert(bool at_end) {
   text_.clear();
   if (!encoding_) detect(at_end);
@@ -87,6 +90,7 @@ std::string_view TextDecoder::convert(bool at_end) {
   std::size_t at = 0;
   for (; at + unit <= pending_.size(); at += unit) {
     char32_t code = unit_at(at);
+    // UTF-16 writes a character above U+FFFF as two units, a high and a low surrogate. The second may still be missing.
     if (unit == 2 && is_high_surrogate(code)) {
       if (at + 2 * unit > pending_.size()) break;
       if (const char32_t low = unit_at(at + unit); is_low_surrogate(low)) {
@@ -101,6 +105,7 @@ std::string_view TextDecoder::convert(bool at_end) {
   return text_;
 }
 
+// Returns the code unit, of 2 or 4 bytes, that begins at this offset of pending_.
 char32_t TextDecoder::unit_at(std::size_t at) const {
   const auto [size, big_endian] = *encoding_;
   char32_t unit = 0;

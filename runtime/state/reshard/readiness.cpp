@@ -1,3 +1,5 @@
+// Decides whether the number of shards can change now. It judges the snapshot of each shard, and combines these answers
+// into a refusal, a reason to wait, or consent.
 #include "runtime/state/reshard/readiness.hpp"
 
 #include <algorithm>
@@ -12,6 +14,7 @@
 namespace penstock::detail {
 namespace {
 
+// The saved names of the values of Readiness::Kind, in the same order.
 constexpr std::array<std::string_view, 5> kWordsOfReadiness{"unknown", "refused", "waiting", "ready", "paused"};
 
 // Returns a checksum of the names and types of the stored nodes. All shards must have the same one, because a new shard
@@ -19,6 +22,7 @@ constexpr std::array<std::string_view, 5> kWordsOfReadiness{"unknown", "refused"
 std::string checksum_of_nodes(const FileHeader& header) {
   std::uint64_t sum = 0;
   for (const FileNodeHeader& node : header.nodes) {
+    // Leave out the nodes that are not stored, and the entry that only has figures for the dashboard.
     if (node.id == 0 || node.has_row_counts()) continue;
     const auto mode = static_cast<std::uint64_t>(node.mode());
     sum += Checksum().add(node.name).add(node.kind).add(node.signature).add(mode).all_bits();
@@ -61,7 +65,9 @@ std::string refusal_of_stray_keys(const std::string& node) {
 }
 
 std::function<Readiness()> readiness_of(const FileHeader& header, const SnapshotContent& snapshot) {
+  // Without a state on a server, the answer is kUnknown.
   if (header.most_shards == 0) return [] { return Readiness(); };
+  // Collect the lasting obstacles in `refusal`, each after a line break, and the temporary ones in `delays`.
   std::string refusal = header.refusal_to_reshard;
   std::vector<ReshardObstacle> delays;
   for (std::size_t i = 0; i < header.nodes.size(); ++i) {
@@ -71,6 +77,7 @@ std::function<Readiness()> readiness_of(const FileHeader& header, const Snapshot
     if (!snapshot.nodes[i].recorded.bytes.empty()) obstacle = {.delay = "has elements in flight"};
     if (!obstacle.delay.empty()) delays.emplace_back(std::move(obstacle)).delay.insert(0, "'" + name + "' ");
   }
+  // `best` is the answer once all temporary obstacles have ended.
   Readiness best{snapshot.is_draining || snapshot.is_at_end ? Readiness::Kind::kPaused : Readiness::Kind::kReady,
                  header.most_shards, checksum_of_nodes(header)};
   if (!refusal.empty()) best = {Readiness::Kind::kRefused, header.most_shards, refusal.substr(1)};
@@ -93,9 +100,11 @@ ReshardVerdict judge_shards(const std::vector<ShardStanding>& shards, std::size_
     if (wanted > readiness.most_shards)
       return {"This stream can have at most " + std::to_string(readiness.most_shards) + " shards"};
     const std::string delay = delay_of_shard(shards[i]);
+    // Report the first delay, but prefer that of a shard that nobody runs, because only the user can end it.
     if (!delay.empty() && !shards[i].is_running) verdict.delay = title + delay + ", but nobody runs it. Start its copy";
     if (!delay.empty() && verdict.delay.empty()) verdict.delay = title + delay;
   }
+  // If no shard refuses or waits, each detail is the checksum of that shard's nodes.
   const auto differs = [&](const ShardStanding& each) { return each.readiness.detail != shards[0].readiness.detail; };
   if (verdict.delay.empty() && std::ranges::any_of(shards, differs))
     verdict.delay = "the shards have different nodes or types. Run the same program on all of them";

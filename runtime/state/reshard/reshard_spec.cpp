@@ -1,3 +1,6 @@
+// Lets each new shard pick its own rows when the number of shards changes. While a job runs, it also checks that the
+// keys of a node are those of the exchange before it, because only then can its rows be divided.
+//
 // Besides reshard_spec.hpp, this file implements the functions of SavedState, SavesCall and shard_keys.hpp that concern
 // a change of the number of shards.
 #include "runtime/state/reshard/reshard_spec.hpp"
@@ -19,6 +22,7 @@ bool RoutedKeys::may_have(std::uint64_t key_hash) const {
   return seen.empty() || (seen[key_hash / 64 % kWordsOfSeen] >> key_hash % 64 & 1U) != 0;
 }
 
+// If an earlier run has confirmed the loaded keys, they count as having passed the exchange.
 void KeyPlacement::note_loaded(std::uint64_t hash) {
   if (is_in_doubt) return;
   for (const auto& each : routes) each->add(hash);
@@ -26,6 +30,7 @@ void KeyPlacement::note_loaded(std::uint64_t hash) {
 }
 
 void KeyPlacement::note_changed(std::uint64_t hash) {
+  // With a direct exchange, saved_rows.cpp compares the keys exactly, so no count is needed.
   if (routes.empty() || is_direct) return;
   seen_minus_unseen += std::ranges::any_of(routes, [hash](const auto& each) { return each->may_have(hash); }) ? 1 : -1;
   is_in_doubt = false;
@@ -61,6 +66,7 @@ void delay_reshard(SavedState& saved, const char* why) {
 // a key is stray.
 void SavesCall::note_row_key(std::uint64_t hash) {
   row_hash = hash;
+  // `in` is set while the node loads. The barrier 0 is the snapshot that persist() takes before any element passes.
   if (in != nullptr) state.placement->note_loaded(hash);
   if (barrier > 0) state.placement->note_changed(hash);
   if (state.context.shard.index == shard_of_hash(hash, state.context.shard.count)) return;

@@ -81,6 +81,7 @@ class RangeDigest {
   static constexpr bool kIsText =
       std::is_same_v<T, std::string> || std::is_same_v<T, std::string_view> || std::is_same_v<T, const char*>;
 
+  // The factor is 2^64 divided by the golden ratio, which spreads the bits well.
   void add_number(std::uint64_t number) {
     value_ = (value_ ^ number) * 0x9E3779B97F4A7C15;
     value_ ^= value_ >> 32U;

@@ -29,6 +29,7 @@ struct RecordSpan {
 // then keep(). The next fresh() invalidates all records. Not thread-safe.
 class RecordBatch {
  public:
+  // room() never exceeds this number.
   static constexpr std::size_t kMostRecords = 256;
   static constexpr std::size_t kMostBytes = std::size_t{32} << 10;  // so that the records stay in the cache
 
@@ -59,6 +60,7 @@ class RecordBatch {
   // Notes how many of the fresh records were filled, and returns that number.
   std::size_t keep(std::size_t count) {
     is_cut_ = count < records_.count;
+    // After a cut, try one more record than has fitted. After a full batch, try about twice as many.
     room_ = std::min({is_cut_ ? count : 2 * room_, kMostRecords - 1, kMostBytes / records_.stride}) + 1;
     return count;
   }

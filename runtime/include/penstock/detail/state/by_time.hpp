@@ -51,6 +51,7 @@ class ByEventTime {
   }
   Timed<Item> take_first() {
     const SlabId id = order_.front().id;
+    // Load an entry that will be taken soon into the cache.
     prefetch(items_[order_.near_front(16).id]);
     order_.pop_front();
     const Erases afterwards{items_, id};

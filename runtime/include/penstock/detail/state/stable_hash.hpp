@@ -31,6 +31,7 @@ class StableHasher {
   }
 
  private:
+  // The factor is 2^64 divided by the golden ratio, which spreads the bits well.
   static std::uint64_t mixed(std::uint64_t word) {
     word *= 0x9E3779B97F4A7C15;
     return word ^ word >> 32U;
@@ -59,6 +60,8 @@ class StableHasher {
     }
   }
 
+  // Hashes the other types by the Kind into which the codec sorts them. A type that fits no case is hashed as its
+  // encoded bytes.
   template <Kind kKind, class T>
   void add_by_kind(const T& part) {
     if constexpr (kKind == Kind::kFields) {
@@ -86,6 +89,7 @@ class StableHasher {
     }
   }
 
+  // Hashes a duration as nanoseconds, so that 1 s and 1000 ms are the same key.
   template <class Rep, class Period>
   void add_duration(std::chrono::duration<Rep, Period> span) {
     using Nanos = std::ratio_divide<Period, std::nano>;
@@ -107,6 +111,7 @@ class StableHasher {
     add_word(sum);
   }
 
+  // The start value is arbitrary. These are digits of pi.
   std::uint64_t state_ = 0x243F6A8885A308D3;
 };
 

@@ -55,6 +55,7 @@ class FlatIndex {
     std::uint32_t hole = home(hash);
     while (slots_[hole].id != id) hole = after(hole);
     for (std::uint32_t at = after(hole); slots_[at].id != kNoSlabId; at = after(at)) {
+      // A slot stays if its home is after the hole, because a search from there would not find it in the hole.
       if (distance(home(slots_[at].hash), at) < distance(hole, at)) continue;
       slots_[hole] = slots_[at];
       hole = at;

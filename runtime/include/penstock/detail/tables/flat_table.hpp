@@ -78,6 +78,8 @@ class FlatTable {
   void prefetch(const K& key) const { index_.prefetch(hash_of_key(key)); }
   // Loads the entry of the key into the cache. It reads the index, so call prefetch() some time before.
   void prefetch_entry(const K& key) const {
+    // The first id with this hash will do, because comparing the keys would wait for the very memory that is to be
+    // loaded.
     const SlabId id = index_.find(hash_of_key(key), [](SlabId /*id*/) { return true; });
     if (id != kNoSlabId) detail::prefetch(entries_[id]);
   }

@@ -119,6 +119,7 @@ const K& checked_key(const K& key) {
 
 // Mixes the parts of a key into one hash. The hashes are only for tables in memory, and may differ between releases.
 // stable_hash.hpp has those that decide the shard of a key.
+// Its constants have no meaning, and only spread the bits.
 class KeyHasher {
  public:
   std::uint32_t hash() const { return static_cast<std::uint32_t>(state_ * 0xD6E8FEB86659FD93 >> 32U); }
@@ -130,6 +131,7 @@ class KeyHasher {
 
   [[gnu::always_inline]] void add(const std::string& text) {
     if (text.size() > ShortText::kMostBytes) return add_bits(std::hash<std::string>()(text));
+    // One wide multiplication mixes both words of a short text.
     const ShortText words(text);
     const auto product = static_cast<__uint128_t>(state_ ^ words.first) * (words.second ^ 0x9E3779B97F4A7C15);
     state_ = static_cast<std::uint64_t>(product) ^ static_cast<std::uint64_t>(product >> 64U);

@@ -22,8 +22,10 @@ std::uint64_t rank_of_key(const K& key) {
   if constexpr (OwnedString<K>) {
     return rank_of_text(key);
   } else if constexpr (std::is_integral_v<K>) {
+    // Flipping the sign bit puts negative numbers before positive ones.
     return static_cast<std::uint64_t>(key) ^ std::uint64_t{std::is_signed_v<K>} << 63U;
   } else {
+    // A pair or a tuple has the rank of its first part.
     return detail::rank_of_key(std::get<0>(key));
   }
 }

@@ -35,6 +35,7 @@ void prefetch(const T& value) {
 template <class T>
 void prefetch_strings(const T& value) {
   if constexpr (std::is_same_v<T, std::string>) {
+    // malloc() keeps the size of an allocation in the word before it.
     prefetch_line(reinterpret_cast<const void*>(reinterpret_cast<std::uintptr_t>(value.data()) - sizeof(void*)));
     prefetch_line(value.data());
   } else if constexpr (kIs<T, std::pair> || kIs<T, std::tuple>) {

@@ -36,6 +36,7 @@ class SlabPool {
   SlabPool(const SlabPool&) = delete;
   ~SlabPool();
 
+  // Each slab has this many ids, one for each bit of its masks.
   static constexpr SlabId kWidth = 64;
   static constexpr SlabId kSmallSlabs = 5;  // The first slabs have only 2, 4, 8, 16 and 32 values.
   static constexpr std::uint64_t kAll = ~std::uint64_t{0};
@@ -45,6 +46,7 @@ class SlabPool {
     void* values;         // It is null while the slab is unused.
     std::uint64_t taken;  // These positions are not free. Their values may be under construction or destruction.
     std::uint64_t live;   // These positions have complete values.
+    // This is the next slab in the list of those that have room.
     SlabId next_open;
   };
 
@@ -68,6 +70,7 @@ class SlabPool {
 
   void give_back(SlabId id) {
     Slab& slab = slabs_[id / kWidth];
+    // A full slab gets room again, so it joins the list of open slabs.
     if (slab.taken == kAll) slab.next_open = std::exchange(open_, id / kWidth);
     slab.taken &= ~bit(id);
     --taken_;

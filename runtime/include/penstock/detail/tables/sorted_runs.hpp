@@ -47,6 +47,7 @@ class SortedRuns {
   // Calls visit(entry) for the entries from that of find() on, until visit() returns false.
   template <class IsBefore, class Visit>
   void each_from(IsBefore is_before, Visit visit) const {
+    // Without runs there is at most one entry, which is visited unless it is before the position.
     if (!has_runs()) return static_cast<void>(size_ == 0 || is_before(only_) || visit(only_));
     Run* run = run_with(is_before);
     if (run == end_of_runs()) return;
@@ -125,6 +126,8 @@ class SortedRuns {
                                 [&](const Run& run) { return is_before(run.items.back()); });
   }
 
+  // Inserts into a container that is not empty. It splits a full run, appends the entry, and moves it back to its
+  // position.
   void insert_in_run(Entry entry) {
     if (!has_runs()) {
       run_.items.reserve(8);
@@ -145,6 +148,7 @@ class SortedRuns {
 
   // Returns the last run that does not begin after the entry, or else the first one.
   Run* run_for(const Entry& entry) const {
+    // Most entries belong near the end. So this many runs are tried from the back, before a binary search takes over.
     constexpr std::size_t kNear = 12;
     Run* const first = first_run();
     Run* run = end_of_runs() - 1;
@@ -155,6 +159,7 @@ class SortedRuns {
     return run;
   }
 
+  // Moves the second half of a run into a new run after it. The first split also moves run_ into many_.
   [[gnu::noinline]] void split(Run* run) {
     if (!many_) {
       Owned<Runs> runs(new Runs());
@@ -166,6 +171,7 @@ class SortedRuns {
     later.items.reserve(longest_run());
     later.items.assign(run->begin() + run->size() / 2, run->end());
     const std::size_t kept = run->items.size() - later.size();
+    // The insertion invalidates `run`, so the old run is reached as the one before the new run, and is then shortened.
     std::prev(many_->items.insert(many_->position_of(run + 1), std::move(later)))->items.resize(kept);
   }
 
@@ -173,6 +179,7 @@ class SortedRuns {
   [[gnu::noinline]] void remove(Run* run) {
     *run = {};
     many_->erase(run);
+    // Reclaim the positions of the runs that have left at the front, once they outnumber the remaining runs.
     if (many_->first <= many_->size()) return;
     many_->compact();
     if (many_->items.size() * 8 < many_->items.capacity()) many_->items.shrink_to_fit();

@@ -43,6 +43,7 @@ struct [[gnu::visibility("hidden")]] BatchTask : TaskType<BatchTask<F, T, Extra.
       rethrow_unless_divisible(elements);
       output.items.clear();
     }
+    // Report the number of handled elements, and no failures, for the dashboard.
     note_batch(output.items.size(), 0);
     value.emplace<FlattenOutput>(std::move(output));
   }

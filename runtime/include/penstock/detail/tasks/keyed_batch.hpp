@@ -110,6 +110,8 @@ struct KeyedBatchOutput {
 // Runs the keys of a task one after the other, and times each. An exception of the function fails only its element. A
 // state that cannot be decoded or encoded fails the whole task. F is the type of the function, S that of the state, and
 // T that of the elements.
+// With kReturnsState, the function returns a result besides the new state. With kWithState, each result is paired with
+// the state. The static functions are those that a worker calls for each kind of task.
 template <class F, class S, class T, bool kReturnsState, bool kWithState>
 struct [[gnu::visibility("hidden")]] KeyedBatchTask
     : TaskType<KeyedBatchTask<F, S, T, kReturnsState, kWithState>, F, KeyedBatchInput, KeyedBatchOutput> {
@@ -149,6 +151,7 @@ struct [[gnu::visibility("hidden")]] KeyedBatchTask
     std::size_t failures = 0;
   };
 
+  // Reads the state and the elements of one key, and writes an item for each element and then the new state.
   static void run_key(const F& function, KeyedBatchReader& in, KeyedBatchWriter& out, Counts& counts) {
     S state = S();
     Batch::decode_state(in.text(), state);
@@ -173,6 +176,7 @@ struct [[gnu::visibility("hidden")]] KeyedBatchTask
 template <class S, class T, bool kReturnsState, bool kWithState, class F>
 StageSpec keyed_batch_stage(const F& function) {
   using Task = KeyedBatchTask<std::decay_t<F>, S, T, kReturnsState, kWithState>;
+  // This instantiates the variable that registers the task, so that workers can find it.
   (void)sizeof(Anchor<&Task::registered>);
   return {&Task::entry, Bound<std::decay_t<F>>::constants(function), uses_of_function(function)};
 }

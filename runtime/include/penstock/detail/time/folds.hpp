@@ -84,6 +84,8 @@ struct Fold;
 // these change the state in place.
 template <class T, class A, class P, bool kMerges>
 struct Fold<T, Measure<A, P>, kMerges> {
+  // V is the type that the projection selects. Used is the aggregate as it applies to V, and State is the result of its
+  // of().
   using V = ValueFor<A, P, T>;
   using Used = Adapted<A, V>;
   using State = PartialOf<Used, V>;
@@ -98,6 +100,8 @@ struct Fold<T, Measure<A, P>, kMerges> {
   struct Projected {
     std::conditional_t<std::is_lvalue_reference_v<ValueFrom<A, P, T>>, const V&, V> value;
   };
+  // An aggregate with add() gets the value itself. For any other, the input is the state of a single element, to be
+  // merged.
   using Input = std::conditional_t<kAdds, Projected, State>;
 
   Input input(const T& element, EventNanos /*time*/) const {
@@ -136,6 +140,7 @@ struct Fold<T, Measure<A, P>, kMerges> {
 
 // The fold of means and of floating-point sums, which adds in place. Sum and Mean have no add() themselves, because a
 // derived aggregate with its own of() would inherit it.
+// SkipsMissing is true for optional values whose empty ones are left out. These have their own fold below.
 template <class T, class A, class P, bool kMerges>
   requires(std::same_as<A, aggregates::Mean> && !SkipsMissing<A, ValueFor<A, P, T>>) ||
           (std::same_as<A, aggregates::Sum> && std::is_floating_point_v<ValueFor<A, P, T>>)
@@ -242,6 +247,7 @@ struct Fold<T, Measure<A, P>, kMerges> {
   }
   State first(const Input& input) const { return input ? State(std::in_place, inner.first(*input)) : State(); }
   void add(State& state, const Input& input) const {
+    // A missing value changes nothing. The first value creates the state, and later ones are added to it.
     if (input) state ? inner.add(*state, *input) : static_cast<void>(state.emplace(inner.first(*input)));
   }
   void merge(State& older, const State& newer) const {
@@ -286,6 +292,7 @@ struct Fold<T, CollectAll, kMerges> {
   }
   Result result(State& state, bool last) const {
     const std::vector<std::size_t> order = order_of_times(state.times);
+    // An empty order means that the elements are sorted already, or have no times.
     if (order.empty()) return last ? std::move(state.elements) : Result(state.elements);
     Result sorted;
     sorted.reserve(order.size());

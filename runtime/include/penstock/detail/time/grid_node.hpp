@@ -49,6 +49,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   void receive(U&& value, Delivery& delivery) {
     const EventNanos time = required_time(*this, delivery);
     this->late_.count_input();
+    // An element without windows is either late, or lies in a gap between hopping windows and is ignored.
     if (aim_at(time)) [[likely]] {
       add(detail::key_of(this->key_, std::as_const(value)), this->fold_.input(value, time), time, delivery);
     } else if (aim_.is_late) {
@@ -60,6 +61,8 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   void merge(const typename Base::Folded& folded, Delivery& delivery) {
     this->late_.count_input(folded.elements);
     const bool has_windows = aim_at(folded.oldest);
+    // A worker folds only elements of one slice together. If its times span two slices here, its bounds differ from
+    // ours.
     if (!aim_.slice.contains(folded.newest)) refuse_other_bounds(*this);
     if (has_windows) return add(folded.key, folded, folded.oldest, delivery);
     if (aim_.is_late) this->late_.drop(folded.elements, folded.newest, this->figures_.watermark());
@@ -79,6 +82,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     if (panes_.first() != nullptr && panes_.first()->end <= watermark) emit_until(watermark, delivery);
   }
 
+  // Tells the nodes downstream that, with early results, a window may be emitted more than once.
   void change_timing(Timing& timing) const override {
     Base::change_timing(timing);
     if (grid_.options.early_every) note_revisions(timing);
@@ -140,6 +144,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     std::swap(aim_, earlier_aim_);
     if (aim_.slice.contains(time) && watermark < aim_.until) return true;
     aim_ = {.slice = grid_.slice_at(time)};
+    // Neither cached aim fits. Leave out the windows that were dropped. The new aim holds until its first window ends.
     Grid::Numbers& windows = aim_.slice.windows;
     if (windows.first > windows.last) return false;
     aim_.is_late = this->is_dropped(grid_.end(windows.last));
@@ -154,6 +159,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   void add(const K& key, const Piece& piece, EventNanos time, Delivery& delivery) {
     if (!aim_at(time)) [[unlikely]]
       return this->late_.drop(1, time, this->figures_.watermark());
+    // Try the two shortcuts first: the only pane of tumbling windows, and the slice that overlapping windows share.
     if (aim_.pane != nullptr) [[likely]]
       return static_cast<void>(add_to_pane(*aim_.pane, key, piece, delivery));
     if constexpr (F::kCommutes) {
@@ -191,8 +197,10 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   template <class Piece>
   [[gnu::noinline]] void add_to_all(const K& key, const Piece& piece, Delivery& delivery) {
     const Grid::Slice slice = aim_.slice;
+    // `revises` says that the first of these windows was emitted already. A slice would then delay the revision.
     const bool revises = aim_.until <= this->figures_.watermark();
     const bool has_slice = F::kCommutes && grid_.overlaps() && !revises;
+    // A new aim has no shortcut yet, although the slice may have the key already.
     if constexpr (F::kCommutes) {
       if (has_slice && aim_.shared == nullptr &&
           add_to_slice(*(aim_.shared = &slices_.slice_of(slice)), key, piece, delivery))
@@ -200,6 +208,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     }
     require_room_in_all(slice.windows, key);
     DueResults<Out> revisions;
+    // Walk along the existing panes, and let pane_of() create the missing ones. Each emitted pane gives a revision.
     Pane* next = panes_.from(slice.windows.first);
     for (std::int64_t number = slice.windows.first; number <= slice.windows.last; ++number) {
       Pane& pane =
@@ -209,8 +218,10 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
       if (!pane.is_emitted) continue;
       Due due{*this, delivery, &revisions};
       this->add_result(due, pane.start, pane.end, key, window, delivery);
+      // add_result() calls the user's code, which may have changed the panes.
       next = panes_.from(number + 1);
     }
+    // All windows have the key now, so its further elements can go to the slice.
     if (has_slice) slices_.add(slices_.slice_of(slice), key);
     push_all(revisions, delivery);
   }
@@ -254,6 +265,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     entry.second.change().is_reported = 0;
   }
 
+  // Finds or adds a pane. A new pane that the watermark has passed counts as emitted, so its elements cause revisions.
   [[gnu::noinline]] Pane& pane_of(std::int64_t number) {
     if (Pane* const next = panes_.from(number); next != nullptr && next->number == number) return *next;
     const EventNanos end = grid_.end(number);
@@ -282,6 +294,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
 
   [[gnu::noinline]] void push_all(DueResults<Out>& due, Delivery& delivery) { due.push(*this, delivery); }
 
+  // Emits the panes that end at this watermark or before, and drops those whose allowed lateness is over.
   [[gnu::noinline]] void emit_until(EventNanos watermark, Delivery& delivery) {
     for (Pane* pane = panes_.from(next_); pane != nullptr && pane->end <= watermark; pane = panes_.from(next_)) {
       next_ = pane->number + 1;
@@ -291,6 +304,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
       drop(*panes_.first());
   }
 
+  // Emits the results of all windows of a pane, after it has merged their slices into them.
   void emit(Pane& pane, Delivery& delivery) {
     pane.is_emitted = true;
     pane.unreported.clear();
@@ -300,6 +314,8 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     WindowList order = window_list(pane.rows.size());
     void** next = order.data();
     for (auto& window : pane.rows) *next++ = &window;
+    // If no revision can follow, the pane leaves the node first, and `dropped` keeps it alive while its results are
+    // pushed. Otherwise it stays, so all results are computed before the first one is pushed.
     if (this->is_dropped(pane.end)) {
       const auto dropped = drop(pane);
       add_results({*this, delivery, nullptr}, pane, order, delivery);
@@ -311,6 +327,8 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     failures.give_up(*this, delivery);
   }
 
+  // Emits an early result for each open window that has changed since its last one. It first merges and removes all
+  // slices, which invalidates the cached aims.
   void emit_early(Delivery& delivery) {
     FailedWindows failures;
     for (Pane* pane = panes_.from(next_); pane != nullptr; pane = panes_.after(pane)) {
@@ -346,6 +364,8 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     });
   }
 
+  // Sorts the windows in `order`, and passes their results to `due`. If the pane has left the node, the results may be
+  // moved out of the states.
   [[gnu::noinline]] void add_results(Due due, const Pane& pane, WindowList& order, Delivery& delivery) {
     Base::template sort<Entry>(order);
     for (void* const window : order) {
@@ -357,6 +377,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   // Takes a pane out of the node. The result owns the tokens of its windows, whose callbacks may emit.
   Owned<NumberedValue> drop(Pane& pane) {
     auto dropped = panes_.extract(pane);
+    // The windows live on in the result, but later snapshots must not contain them.
     if (this->snapshotter() != nullptr) {
       for (Entry& window : pane.rows) window.second.leave();
     }
@@ -368,7 +389,9 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   PanedState<K, Window, Pane> panes_;
   Slices slices_;
   std::int64_t next_ = INT64_MIN;  // All panes before this one are emitted.
+  // The next early results are due at this watermark.
   EventNanos next_early_ = grid_.options.early_every ? kUntimed : kEndOfTime;
+  // These cache the slices of the latest element and of the slice that was used before it.
   Aim aim_;
   Aim earlier_aim_;
 };

@@ -66,6 +66,7 @@ class JoinBuffer {
   template <class Visit>
   void each(const Owner& owner, EventNanos first, EventNanos last, Visit visit) {
     const JoinChain& chain = owner.second[side_];
+    // Visits the row if its time is in the range. Returns false once the range has ended.
     const auto goes_on = [&](Row& row) {
       const Item& item = *row;
       if (item.time > last) return false;
@@ -115,6 +116,7 @@ class JoinBuffer {
   };
   using Row = typename GroupedState<Item>::Row;
 
+  // Inserts an element into the chain of its key, by time. A list that is full is first turned into a SortedRuns.
   void link(JoinChain& chain, TimedId entry) {
     if (!chain.many && chain.size == JoinChain::kMostLinked) [[unlikely]] {
       Owned<SortedRuns<TimedId>> many(new SortedRuns<TimedId>());
@@ -140,6 +142,7 @@ class JoinBuffer {
     Row& row = items_[id];
     if (Owner* const owner = row->owner) {
       JoinChain& chain = owner->second[side_];
+      // Remove the first element of the chain. Then erase the key if neither input has an element with it.
       chain.many ? chain.many->pop_front() : static_cast<void>(chain.first = row->next);
       if (--chain.size == 0 && owner->second[1 - side_].size == 0) keys_.erase(keys_.find(owner->first));
     }

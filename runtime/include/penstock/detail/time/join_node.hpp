@@ -76,6 +76,7 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
     } else {
       self.template take<kSide>(std::move(key), keep<T>(std::forward<U>(value)), delivery);
     }
+    // Tell pause_ of the element, so that it can pause this input if that is too far ahead of the other one.
     pause_.count(kSide);
     look_for_stall(kSide);
   }
@@ -126,6 +127,7 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
   }
 
   const std::tuple<KeyA, KeyB> keys_;
+  // This has the watermark of the join, and the figures for its reports.
   TimeFigures figures_;
   std::array<LateElements, 2> late_{LateElements(*this, "late_left()"), LateElements(*this, "late_right()")};
   std::array<bool, 2> has_ended_{};
