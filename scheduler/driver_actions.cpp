@@ -31,7 +31,8 @@ grpc::Status status_of(CloseKind kind, const std::string& reason) {
   return {grpc::StatusCode::UNAVAILABLE, reason};
 }
 
-// `action` is a CloseClient or a CloseWorker.
+// Returns the function that closes the peer later, without the lock. An interruption ends only the connection, and the
+// peer may resume its session. `action` is a CloseClient or a CloseWorker.
 template <class PeerType, class Close>
 std::function<void()> closing(const std::shared_ptr<PeerType>& peer, const Close& action) {
   if (action.kind == CloseKind::kInterrupted) return [peer] { peer->interrupt(); };
@@ -80,6 +81,8 @@ void Driver::perform(SendTask& action) {
 void Driver::perform(SendCancel& action) {
   if (auto* peer = peer_of(action.worker)) {
     peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, action); });
+    // With `input`, the action cancels only one input of a batch. The cancellation of a whole task may overtake
+    // messages that wait.
     if (!action.input) peer->hurry_cancel(static_cast<std::uint64_t>(action.task));
   }
 }
@@ -132,6 +135,7 @@ void Driver::perform(SendRetire& action) {
   }
 }
 
+// Asks a client to upload its program, and lets the store of programs accept that upload.
 void Driver::perform(SendProgramRequest& action) {
   programs_.expect(action);
   if (auto* peer = peer_of(action.client)) {
@@ -200,6 +204,7 @@ void Driver::perform(CloseWorker& action) {
 }
 
 void Driver::perform(Log& action) {
+  // While the scheduler shuts down, lost peers are expected, so warnings become plain information.
   const bool warns = action.level == Log::Level::kWarning && !ending_;
   log().log(warns ? spdlog::level::warn : spdlog::level::info, "{}", action.text);
 }

@@ -35,6 +35,8 @@ void Driver::order_part(PeerType* peer, const ProfileRequest& request, PlanId pl
   });
 }
 
+// Sends the order to the stream's client, and to each worker that has one of its plans. `afterwards` collects the
+// messages, so that they are sent without the lock.
 void Driver::order_profile(const ProfileRequest& request) {
   Afterwards afterwards;
   {

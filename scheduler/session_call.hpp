@@ -57,6 +57,7 @@ class SessionCall final : public proto_service::Call, public std::enable_shared_
   void drop() { close(grpc::Status::CANCELLED, true); }
 
  private:
+  // A call must not be finished during a write. So a pending write is cancelled, and on_written() finishes the call.
   void close(const grpc::Status& status, bool drops) {
     const detail::MutexLock lock(mutex_);
     if (std::exchange(is_closed_, true)) return;

@@ -41,9 +41,12 @@ void add(ClientInbox& inbox, SendOutcome&& action) {
   auto& outcome = *inbox.batch.add_outcomes();
   outcome.set_id(action.id);
   outcome.set_run_ns(action.run.count());
+  // Each outcome has a payload, which stays empty for a failure.
   auto& value = inbox.payloads.emplace_back();
   if (auto* result = std::get_if<absl::Cord>(&action.result)) {
     value = std::move(*result);
+    // `kept` says that the value stays on its worker. `running` is set if a batch was divided, and one input still
+    // runs.
     outcome.set_kept(action.kept);
     if (!action.running.empty()) outcome.set_running(std::move(action.running));
     return;
@@ -131,6 +134,8 @@ void add(WorkerInbox& inbox, SendTask&& action) {
   run.set_deadline_ns(proto_clock::number_of(action.deadline));
   run.set_divisible(action.divisible);
   run.set_movable(action.movable);
+  // The account is the client that has caused the task. salted() keeps its id from matching a client of a restarted
+  // scheduler.
   run.set_account(salted(static_cast<std::uint64_t>(action.account)));
   run.set_shows_output(action.shows_output);
   if (action.resources)
@@ -139,6 +144,8 @@ void add(WorkerInbox& inbox, SendTask&& action) {
   inbox.payloads.push_back(std::move(action.input));
 }
 
+// Cancels a whole task or, with `input`, one input of a batch. If the reason is that a client has left, the message
+// also names that client, but only once for consecutive cancellations.
 void add(WorkerInbox& inbox, const SendCancel& action) {
   const auto gone = static_cast<std::uint64_t>(action.gone_client);
   const auto& told = inbox.batch.gone_clients();

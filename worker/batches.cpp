@@ -1,3 +1,5 @@
+// Runs many short inputs as one task, and packs their results into one message. If one input is slow, another thread
+// can take the finished results out, so that they need not wait.
 #include "worker/batches.hpp"
 
 #include <algorithm>
@@ -56,6 +58,7 @@ class BatchResults {
 
   // Adds the result of the next input. `last` names the last stage, for the error about a value that is too large.
   void add(Result result, const std::string& last) {
+    // A Kept result is meant to stay on the worker by itself. In a batch, its bytes are copied like any others.
     if (const auto* shared = std::get_if<Kept>(&result)) result = std::string(shared->value->bytes().view);
     auto* const value = std::get_if<std::string>(&result);
     if (value == nullptr) return add(std::get<Failure>(std::move(result)));
@@ -70,6 +73,8 @@ class BatchResults {
 
   // Returns all results. If the worker is going to store them, they are written straight to shared memory.
   Result take(bool may_share) {
+    // `was_cut_short` says that a filter has kept the last function from running. That is false for the batch if any
+    // input has passed.
     if (has_value_) detail::task_context().evidence.was_cut_short = false;
     bytes_.resize(used_);
     detail::SharedMemoryPtr memory = may_share && shown_.empty() ? detail::allocate_shared(size()) : nullptr;
@@ -87,6 +92,8 @@ class BatchResults {
   }
 
  private:
+  // Adds a failure as an item. Cancellations and lost inputs are no errors of the function, so the dashboard omits
+  // them.
   void add(Failure failure) {
     if (shown_.size() < kShownFailures && failure.kind != FailureKind::kInputLost &&
         failure.kind != FailureKind::kCancelled)
@@ -108,6 +115,7 @@ class BatchResults {
     used_ = static_cast<std::size_t>(std::copy(body.begin(), body.end(), to) - bytes_.data());
   }
 
+  // Writes only the head of the item. copy_to() inserts the value after it.
   void add_large(std::string value) {
     write({value}, "");
     large_bytes_ += value.size();
@@ -129,6 +137,7 @@ class BatchResults {
   std::size_t used_ = 0;                                    // the used part of bytes_
   std::size_t large_bytes_ = 0;
   std::string spare_;
+  // The first failures, for the dashboard.
   std::vector<Failure> shown_;
   bool has_value_ = false;  // a function has returned a value, and no filter has dropped it
 };
@@ -152,7 +161,9 @@ std::optional<RunningBatch::Division> RunningBatch::divide() {
   Owner nobody = Owner::kNobody;
   if (!owner_.compare_exchange_strong(nobody, Owner::kDivider)) return std::nullopt;
   const absl::Cleanup give_back = [this] { owner_ = Owner::kNobody; };
+  // The size 1 ends the loop of run() after the present input. If it was 1 already, there is nothing to divide.
   if (size_.exchange(1) == 1) return std::nullopt;
+  // `false` keeps these results out of shared memory, because they are sent at once.
   Division division{results_->take(false), std::string(proto_batch::batch_size({&input_, 1}), '\0')};
   proto_batch::write_batch(division.running.data(), {&input_, 1});
   results_->clear();
@@ -166,6 +177,7 @@ Result RunningBatch::call(const PlanFunction& one, std::string_view input, Batch
   results_ = &results;
   input_ = input;
   owner_.store(Owner::kNobody, std::memory_order_release);
+  // After the call, this thread owns the results again. It spins while divide() is still using them.
   const absl::Cleanup take_back = [this] {
     for (Owner seen = Owner::kNobody; !owner_.compare_exchange_strong(seen, Owner::kRunner); seen = Owner::kNobody) {
       std::this_thread::yield();
@@ -198,6 +210,8 @@ Result RunningBatch::run(const PlanFunction& one, const BatchTerms& terms, std::
       context.submitted.clear();  // stopping this input must not cancel the tasks of earlier ones
       results.add(call(one, input, results), terms.last);
     }
+    // Results that approach the size limit of a value fail the batch. A batch that may end early stops once it is large
+    // or slow, and returns the results so far.
     if (results.size() > proto_limits::kMaxValueBytes / 2) {
       return Failure{FailureKind::kRefused, "", "the results of the batch are too large to be sent together", ""};
     }

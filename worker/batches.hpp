@@ -52,6 +52,8 @@ class RunningBatch {
   std::size_t size() const { return size_.load(std::memory_order_relaxed); }
 
  private:
+  // The runner is the thread in run(), and the divider the one in divide(). Nobody is the owner during the user's
+  // function.
   enum class Owner : std::uint8_t { kRunner, kNobody, kDivider };
   static constexpr std::size_t kBits = 64;
 
@@ -63,6 +65,7 @@ class RunningBatch {
   std::string_view input_;
   std::atomic<std::size_t> begun_{0};
   std::atomic<std::size_t> size_{0};
+  // It has one bit for each input, which is set if the input was cancelled.
   std::array<std::atomic<std::uint64_t>, proto_limits::kMostInBatch / kBits> skipped_{};
 };
 

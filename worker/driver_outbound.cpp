@@ -22,6 +22,7 @@ constexpr std::size_t kDoneOverheadBytes = 32;
 // The approximate size of a stored value's location.
 constexpr std::size_t kKeptBytes = 256;
 
+// Returns the approximate size of an outcome in a message.
 std::size_t wire_bytes(const SendDone& done) {
   if (const auto* value = std::get_if<std::string>(&done.result)) {
     return value->size() + done.remarks.hidden_error.size() + kDoneOverheadBytes;
@@ -51,10 +52,12 @@ Take Driver::take(Outbound& out, std::size_t max_bytes) {
   const detail::MutexLock lock(mutex_);
   PENSTOCK_CHECK(out.empty());
   if (outbound_.empty()) {
+    // After the worker has left, nothing more will come. Otherwise the connection stops writing until there is more.
     if (left_) return Take::kFinished;
     writing_ = false;
     return Take::kNothing;
   }
+  // The lines that tasks have printed travel with the same message.
   printed_.take(outbound_.output);
   if (outbound_bytes_ <= max_bytes) {
     std::swap(out, outbound_);  // reuses the memory of both
@@ -62,6 +65,7 @@ Take Driver::take(Outbound& out, std::size_t max_bytes) {
     add_figures(out);
     return Take::kBatch;
   }
+  // The outcomes do not fit into one message, so the later ones stay.
   std::size_t bytes = 0;
   auto end = outbound_.done.begin();
   do {
@@ -82,6 +86,7 @@ Take Driver::take(Outbound& out, std::size_t max_bytes) {
   return Take::kBatch;
 }
 
+// Queues the outcome of a task. It also stores a Kept result, unless the task was cancelled or its client has left.
 void Driver::apply(Round& /*round*/, SendDone& action) {
   if (const Kept* kept = std::get_if<Kept>(&action.result)) {
     const Slot& slot = slots_[action.thread];
@@ -106,6 +111,7 @@ Duration Driver::longest_hold(Duration run) const {
 // Returns whether the outcome of a task that took the time `run` may wait for others. Nothing urgent may be waiting,
 // and more tasks must be queued than outcomes are held.
 bool Driver::may_hold(Duration run) const {
+  // `outbox_` is null without a session. While a message is being written, outcomes collect anyway.
   return outbox_ && !writing_ && run < longest_hold(run) && outbound_bytes_ < kMostHeldBytes &&
          outbound_.done.size() < core_.queued() && outbound_.waits.empty() && outbound_.returned.empty() &&
          !outbound_.status && !outbound_.leaving;

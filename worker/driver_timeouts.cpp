@@ -23,12 +23,14 @@ constexpr Duration kLeastGraceAfterSession = std::chrono::seconds(10);
 
 }  // namespace
 
+// Lets the slot's task time out after `timeout` from now, unless its plan has no timeout.
 void Driver::watch_time(Slot& slot, Duration timeout) {
   if (slot.job.plan->timeout == Duration{0}) return;
   slot.due = std::chrono::steady_clock::now() + timeout;
   check_time_at(slot.due);
 }
 
+// Makes sure that the timeouts are checked at this time or earlier. The connection (`outbox_`) owns the timer.
 void Driver::check_time_at(TimePoint at) {
   if (at >= next_check_) return;
   next_check_ = at;
@@ -49,6 +51,8 @@ void Driver::disown(const Inbound& inbound, std::vector<std::stop_source>& to_st
   }
 }
 
+// Marks the result as unwanted, and asks the task to stop. A slot is `assigned` while it has a task, and `stopping`
+// once that task was asked. The notification wakes a task that waits.
 void Driver::disown(Slot& slot, std::vector<std::stop_source>& to_stop) {
   slot.unwanted = true;
   if (!slot.assigned || slot.stopping) return;
@@ -65,6 +69,7 @@ void Driver::orphan(Slot& slot, std::vector<std::stop_source>& to_stop) {
   disown(slot, to_stop);
 }
 
+// Returns the abandoned tasks for the first message of a session, and notes that the scheduler knows of them.
 Abandoned Driver::greet() {
   const detail::MutexLock lock(mutex_);
   told_abandoned_ = core_.abandoned_counts();
@@ -82,6 +87,7 @@ void Driver::begin_grace(Slot& slot) {
   Duration grace = slot.job.plan->grace;
   // Old clients send no grace period. They expect that cancel() never restarts a worker.
   if (!is_replaceable_ || (grace == Duration{0} && !slot.orphaned)) return;
+  // An orphan gets the longer time if its plan has no grace period, or if it is from an earlier session.
   if (grace == Duration{0} || (slot.orphaned && slot.outlives_session))
     grace = std::max(grace, kLeastGraceAfterSession);
   slot.grace_end = std::chrono::steady_clock::now() + grace;
@@ -91,13 +97,16 @@ void Driver::begin_grace(Slot& slot) {
 // Asks the task to stop if its timeout has passed. Returns true once, when it has not stopped within its grace period.
 bool Driver::is_overdue(std::uint32_t thread, TimePoint now, std::vector<std::stop_source>& to_stop) {
   Slot& slot = slots_[thread];
-  // The task may wait for a setup that a client still needs. A new process would begin that again, and perhaps never
-  // finish it.
+  // First extend an expired grace period if a restart would be a waste. The task may wait for a setup, such as the
+  // loading of a model, that a client still needs. A new process would begin that again, and perhaps never finish it.
+  // An orphan also gets more time while an older, needed task runs, because a restart would wait for that one anyway.
   const auto is_in_setup = [](const Slot& any) { return !any.setup.empty() && !any.orphaned; };
   if (slot.grace_end <= now &&
       (std::ranges::any_of(slots_, is_in_setup) || (slot.orphaned && core_.has_older_neighbour(thread)))) {
     slot.grace_end = now + std::max(slot.job.plan->grace, kLongTask);
   }
+  // `due` is first the end of the timeout, and then that of the grace period after it. `grace_end` ends the grace
+  // period of a disowned task. So a timeout first only asks the task to stop. Any other expiry loses the thread.
   if (slot.due > now && slot.grace_end > now) return false;
   if (!std::exchange(slot.timed_out, true) && slot.grace_end > now) {
     slot.stopping = true;
@@ -123,12 +132,14 @@ std::string Driver::last_lost_task() const {
   return last_lost_task_;
 }
 
+// Returns whether lost tasks take all run slots, the places for tasks that run at once. A task that waits takes none.
 bool Driver::has_lost_all_threads() const {
   const detail::MutexLock lock(mutex_);
   const auto has_lost_run_slot = [](const Slot& slot) { return slot.lost && !slot.waits; };
   return static_cast<std::size_t>(std::count_if(slots_.begin(), slots_.end(), has_lost_run_slot)) >= run_slots_;
 }
 
+// Starts the timeout of a task whose stored inputs have been read. Other timeouts start with the task.
 void Driver::begins(std::uint32_t thread) {
   const detail::MutexLock lock(mutex_);
   watch_time(slots_[thread], slots_[thread].job.plan->timeout);
@@ -151,6 +162,7 @@ void Driver::ends_setup(std::uint32_t thread) {
   if (slot.timed_out) return;
   slot.setup.clear();
   watch_time(slot, slot.time_left);
+  // Disowned tasks may have waited for this setup, so their grace periods begin again.
   for (Slot& any : slots_) {
     if (any.assigned && any.grace_end != TimePoint::max()) begin_grace(any);
   }

@@ -1,3 +1,5 @@
+// Ends a worker process safely. It halts the tasks before exit() destroys their objects, limits the time for
+// destructors, and kills the process and its children if the supervisor dies.
 #include "worker/process_end.hpp"
 
 #include <fcntl.h>
@@ -49,6 +51,7 @@ struct Guard {
   const std::string timeout_warning;
   const std::string supervisor_status;  // a path in /proc
   std::atomic<bool> is_exiting{false};
+  // This value stays if a task calls exit(), because its code is unknown here. announce_exit() replaces it.
   std::atomic<int> exit_code{kExitCut};
 
   bool is_ordered(BlackBox::Order order) const { return black_box && black_box->is_ordered(order); }
@@ -58,6 +61,8 @@ constinit Guard* guard = nullptr;  // never destroyed
 
 // Returns whether the supervisor may not signal this process, because its program has given up root.
 bool is_out_of_reach() {
+  // The supervisor writes an order only if it may not send the signal. Without an order, the user ids decide, by the
+  // rule of kill(). They are read from the supervisor's status in /proc.
   if (guard->is_ordered(BlackBox::Order::kStop)) return true;
   const int file = open(guard->supervisor_status.c_str(), O_RDONLY | O_CLOEXEC);
   if (file < 0) return false;
@@ -74,6 +79,7 @@ bool is_out_of_reach() {
 // Kills the processes that tasks have left behind, if the supervisor may not. Runs after the program's destructors.
 [[gnu::destructor(101)]] void kill_rest_of_group() {
   if (guard == nullptr || getpid() != guard->process || !is_out_of_reach()) return;
+  // This process leaves its group first, so that it survives the signal and keeps its exit code.
   if (setpgid(0, getpgid(guard->supervisor)) == 0) kill(-guard->process, SIGKILL);
 }
 
@@ -84,6 +90,7 @@ bool is_out_of_reach() {
 
 // Writes the buffers of C's files as exit() does, but runs no destructors.
 [[noreturn]] void flush_and_exit(std::string_view last_words = {}) {
+  // The writes may block, so a timer ends the process after kFlushTimeout.
   std::signal(SIGALRM, [](int) { exit_at_once(); });
   sigset_t alarm;
   sigemptyset(&alarm);
@@ -107,6 +114,7 @@ int open_output_pipe() {
 
 // Waits up to `time` for the end of the supervisor. The pipe also shows that its program has called exec().
 bool loses_supervisor(std::chrono::milliseconds time) {
+  // A pipe reports POLLERR when its reader has closed it. poll() ignores the descriptor -1, and then only waits.
   pollfd output{guard->output_fd, 0, 0};
   if (poll(&output, 1, static_cast<int>(time.count())) > 0) {
     if ((output.revents & POLLERR) != 0) return true;
@@ -139,6 +147,7 @@ void leave_killing_to_guard() {
   prctl(PR_SET_PDEATHSIG, SIGCONT);
 }
 
+// The loop of the guard. It obeys the supervisor's orders, and ends only when an exit has exceeded kExitTimeout.
 void stand_guard() {
   bool has_passed_stop_on = false;
   for (Clock::time_point deadline = Clock::time_point::max(); Clock::now() < deadline;) {
@@ -154,6 +163,7 @@ void stand_guard() {
 // Halts the other tasks when a task calls exit(). They would compute their results with objects that exit() has
 // destroyed.
 void prepare_exit_of_task() {
+  // The first call starts the time limit, and records its thread, so that the supervisor blames the right task.
   if (!guard->is_exiting.exchange(true)) record_exit();
   if (halt_task_threads(Clock::now()) == Halted::kFailed) flush_and_exit();
 }

@@ -1,3 +1,5 @@
+// Starts the threads for tasks with a stack as large as that of a main thread. It also halts them with a signal before
+// the process exits, so that no task uses an object that exit() has destroyed.
 #include "worker/task_threads.hpp"
 
 #include <pthread.h>
@@ -30,6 +32,7 @@ constexpr std::size_t kUnlimitedStack = std::size_t{1} << 30;
 constexpr std::size_t kUnlimitedStackInLimitedSpace = std::size_t{32} << 20;
 
 constexpr std::chrono::seconds kHaltTimeout{1};  // for a thread to handle the signal
+// halt_task_threads() checks the threads this often.
 constexpr std::chrono::milliseconds kBetweenLooks{2};
 
 rlim_t soft_limit(int resource) {
@@ -78,6 +81,7 @@ struct TaskThreads {
   std::set<TaskThread*> all PENSTOCK_GUARDED_BY(mutex);
 };
 
+// The list is never destroyed, because it is needed during exit().
 TaskThreads& task_threads() {
   static auto* const threads = new TaskThreads;
   return *threads;
@@ -105,6 +109,7 @@ class ThreadLife {
   ThreadLife& operator=(const ThreadLife&) = delete;
   ~ThreadLife() {
     if (detail::cluster_stayed_in_parent()) return;  // a child of a task exits
+    // In the middle of a task, only exit() runs this destructor. Otherwise the thread ends normally.
     if (own_thread->is_in_task) {
       if (const auto handler = exit_handler.load()) handler();
       return;
@@ -120,6 +125,7 @@ class ThreadLife {
 
 void* run_task_thread(void* thread) {
   static thread_local const ThreadLife life(static_cast<TaskThread*>(thread));
+  // The function is moved out, so that its captures are destroyed when it returns.
   std::exchange(own_thread->run, nullptr)();
   return nullptr;
 }
@@ -144,6 +150,7 @@ void start_task_thread(std::function<void()> run, std::function<void()> ended) {
   pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
   std::size_t usual = 0;  // the default stack size, which the program may have raised
   pthread_attr_getstacksize(&attributes, &usual);
+  // If the system has no room for the stack, this tries again with half of the size.
   int error = EAGAIN;
   for (std::size_t bytes = std::max(stack_bytes(), usual); error == EAGAIN && bytes >= kLeastStack; bytes /= 2) {
     pthread_attr_setstacksize(&attributes, bytes);
@@ -164,6 +171,8 @@ Halted halt_task_threads(std::chrono::steady_clock::time_point deadline) {
   action.sa_handler = sleep_until_exit;
   sigfillset(&action.sa_mask);
   sigaction(halt_signal(), &action, nullptr);
+  // Each round signals the threads that are due, and finds the worst state of any thread. Threads that have ended are
+  // no longer in the list. kFailed is final only kHaltTimeout after the deadline.
   for (;; std::this_thread::sleep_for(kBetweenLooks)) {
     const auto now = std::chrono::steady_clock::now();
     Halted halted = Halted::kNone;

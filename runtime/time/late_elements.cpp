@@ -1,3 +1,5 @@
+// Counts the elements that came too late for a window or join, and writes the warnings that tell the user how many are
+// missing from the results and which option would help.
 #include "penstock/detail/time/late_elements.hpp"
 
 #include <algorithm>
@@ -18,6 +20,7 @@
 namespace penstock::detail {
 namespace {
 
+// The shortest time between two warnings of one input.
 constexpr std::chrono::seconds kBetweenLateLines{10};
 
 // Formats a delay. It rounds up, so that the delay suffices as it is printed.
@@ -44,6 +47,7 @@ std::string late_elements_text(std::uint64_t count) {
 // the graph is destroyed. A clock is the shared record of one event_time() node: its options, and the max_delay that
 // would have been enough for its elements.
 struct LateElements::Account {
+  // Returns whether any event_time() before the owner has this option.
   bool has(bool EventTimeOptions::*option) const {
     return std::ranges::any_of(clocks, [option](const auto& clock) { return clock->options.*option; });
   }
@@ -60,6 +64,7 @@ struct LateElements::Account {
            ". If one wrong time has moved the watermark, set max_ahead or max_jump";
   }
 
+  // It detects changes of the graph's edges.
   ShapeWatch shape;
   // These belong to the event_time() nodes before the owner, as `shape` has last seen them.
   Clocks clocks;
@@ -69,9 +74,11 @@ struct LateElements::Account {
   std::uint64_t unlogged = 0;
   // The last summary has named this number of elements.
   std::uint64_t in_summary = 0;
+  // No further warning is logged before this time.
   std::chrono::steady_clock::time_point next_line;
 };
 
+// Notes in the description of a node's output that its elements have no event time.
 void remove_times(Timing& timing) { timing = {.some_untimed = true}; }
 
 LateElements::LateElements(const NodeBase& owner, const char* accessor) : owner_(owner), accessor_(accessor) {}
@@ -105,6 +112,7 @@ void LateElements::show(const void* element, const std::type_info& type, const D
 
 NodePtr LateElements::note(EventNanos time, EventNanos watermark) {
   NodePtr node = listener();
+  // An element that no node reads is dropped, which may log a warning or throw.
   node ? static_cast<void>(passed_on_.fetch_add(1, std::memory_order_relaxed)) : drop(1, time, watermark);
   return node;
 }
@@ -135,6 +143,7 @@ void LateElements::drop(std::uint64_t elements, EventNanos time, EventNanos wate
 
 void LateElements::finish() {
   const std::uint64_t all = dropped() + dropped_earlier_;
+  // `account_` exists if `all` is not 0, because drop() and saves() create it.
   if (all == 0 || std::exchange(account_->in_summary, all) == all) return;
   std::string text = "the results of '" + owner_.name() + "' lack " + late_elements_text(all);
   if (dropped() == 0) {
@@ -153,6 +162,7 @@ void LateElements::finish() {
 
 void LateElements::saves(SavedState& saved) {
   Account& late = account();
+  // The next calls write these two numbers into a snapshot, or overwrite them with the loaded ones.
   std::uint64_t all = dropped() + dropped_earlier_;
   std::int64_t delay = late.enough_delay();
   saved.numbers(all, delay);

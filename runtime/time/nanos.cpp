@@ -17,6 +17,7 @@ std::string text_of_time(EventNanos time) {
   std::string text(date.data(), std::strftime(date.data(), date.size(), "%FT%T", &parts));
   const EventNanos fraction = (time % kNanosInSecond + kNanosInSecond) % kNanosInSecond;
   if (fraction == 0) return text + "Z";
+  // The added second gives the fraction its leading zeros, and substr() removes that second again.
   text += "." + std::to_string(kNanosInSecond + fraction).substr(1);
   return text.substr(0, text.find_last_not_of('0') + 1) + "Z";
 }

@@ -1,3 +1,5 @@
+// Finds the time of the slowest partition of a source such as Kafka. The watermark follows that time, so that the
+// elements of a slow partition do not become late.
 #include "runtime/time/partition_times.hpp"
 
 #include <algorithm>
@@ -14,6 +16,7 @@ std::unique_ptr<PartitionTimes> PartitionTimes::before(NodeBase& node) {
   for (const NodePtr& upstream : nodes_before(node, kOnlyStreams)) {
     const auto* const source = upstream->as_source();
     if (auto partitions = source != nullptr ? source->partitions() : nullptr) {
+      // The source lists its partitions only if a node has asked for them before its start.
       partitions->want();
       times->sources_.push_back(std::move(partitions));
     }
@@ -22,6 +25,7 @@ std::unique_ptr<PartitionTimes> PartitionTimes::before(NodeBase& node) {
 }
 
 void PartitionTimes::follow_sources() {
+  // The version of a source only rises, so the sum changes whenever one of them does.
   std::uint64_t version = 0;
   for (const auto& source : sources_) version += source->version();
   if (std::exchange(version_, version) == version) return;
@@ -42,6 +46,7 @@ void PartitionTimes::Lane::advance(EventNanos time) {
   is_idle = false;
 }
 
+// Publishes the progress of the partition to its source. The time is updated only when `latest` has been refilled.
 void PartitionTimes::Lane::measure_pace(EventNanos time) {
   latest[elements++ % latest.size()] = time;
   pace->elements.store(elements, std::memory_order_relaxed);
@@ -61,6 +66,7 @@ void PartitionTimes::note(std::uint64_t partition, EventNanos time) {
   }
   const auto found = lanes_.find(partition);
   if (found == lanes_.end()) return;  // Another consumer has taken the partition over.
+  // Only two events can change the slowest time: the slowest partition advances, or an idle one counts again.
   const bool may_be_slowest = found->second.is_idle || partition == slowest_;
   found->second.advance(time);
   found->second.measure_pace(time);
@@ -89,6 +95,7 @@ bool PartitionTimes::are_all_among(const std::set<std::uint64_t>& caught_up) {
   return std::ranges::all_of(lanes_, [&](const auto& lane) { return caught_up.contains(lane.first); });
 }
 
+// Updates `slowest_` and `newest_`. If all partitions are idle, `slowest_` becomes 0.
 void PartitionTimes::find_slowest() {
   std::uint64_t slowest = 0;
   EventNanos least = kEndOfTime;
@@ -103,6 +110,8 @@ void PartitionTimes::find_slowest() {
   newest_ = slowest != 0 ? least : most;
 }
 
+// Saves or loads the name and the newest time of each partition. Loaded times wait in `restored_` until their partition
+// appears.
 void PartitionTimes::saves(SavedState& saved) {
   std::vector<std::pair<std::string, EventNanos>> all(restored_.begin(), restored_.end());
   for (const auto& source : sources_) {
@@ -115,6 +124,7 @@ void PartitionTimes::saves(SavedState& saved) {
   for (auto& [name, newest] : all) {
     saved.text(name);
     saved.numbers(newest);
+    // This drops a time that max_ahead of event_time() rejects now.
     if (saved.is_loading()) newest = restore_of(saved).unless_too_late(newest);
   }
   if (saved.is_loading()) restored_.insert(all.begin(), all.end());

@@ -29,6 +29,7 @@
 namespace penstock::detail {
 namespace {
 
+// The longest pause between two looks for silence. It is also the tolerance for the age of an element.
 constexpr Duration kIdleStep = std::chrono::milliseconds{100};
 // A loop, an emit() or a source that is held up for longer than this has stalled.
 constexpr Duration kStall = std::chrono::seconds{1};
@@ -55,17 +56,23 @@ void WatermarkMaker::count_time(bool was_held_up) {
 
 // Decides whether the newest element is live, backlog, or old data.
 void WatermarkMaker::note_age(EventNanos time) {
+  // A timer that is overdue shows that the loop was blocked.
   count_time(is_held_up_ || loop()->now() > next_look_);
   if (is_held_up_) held_up_for_ = std::max(held_up_for_, loop()->now() - last_arrival_);
+  // The element is live until `recent_until`. After that, it is backlog if the one before it was live or backlog, and
+  // the holdup explains its age.
   const EventNanos recent_until = time_plus(time, options_.max_delay.count());
   const EventNanos wall = wall_time();
   is_backlog_ = (is_live_ || is_backlog_) && held_up_for_ > Duration::zero() &&
                 time_plus(recent_until, (held_up_for_ + kIdleStep).count()) >= wall;
   is_live_ = recent_until >= wall;
   if (is_live_) is_backlog_ = false;
+  // An element that is hardly older than the clock shows that the stream has caught up.
   if (is_live_ && time_plus(time, kIdleStep.count()) >= wall) held_up_for_ = {};
 }
 
+// Ends the silence, because an element has passed. If a node downstream holds its delivery, back-pressure may keep the
+// source from emitting, so `waiting_` watches that delivery.
 void WatermarkMaker::note_arrival(Delivery& delivery) {
   if (!delivery.immediate()) waiting_ = delivery.watch();
   behind_since_.reset();
@@ -106,9 +113,14 @@ void WatermarkMaker::look_for_silence() {
   const TimePoint now = loop()->now();
   note_stall(now);
   PartitionTimes* const partitions = partitions_;
+  // Partitions are checked once in each idle_after, even while elements come, because a single one may be idle. An
+  // input without partitions is checked after idle_after of silence. The probe is repeated at each look while all
+  // partitions are idle, or while a source is behind.
   const bool is_due = partitions != nullptr ? are_partitions_idle_ || now >= next_partition_check_
                                             : behind_since_ || now - silent_since_ >= *options_.idle_after;
   if (!is_due) return look_later();
+  // The data is old, so the clock must not move the watermark. The timer stops until the next element. If the element
+  // has only just missed max_delay, the user probably expects idle_after to work, and gets a warning.
   if (partitions == nullptr && !is_live_ && !is_backlog_ && newest_ != kUntimed) {
     is_watching_ = false;
     const bool seems_live = time_plus(newest_, 2 * options_.idle_after->count() + kStall.count()) >= wall_time();
@@ -127,6 +139,7 @@ void WatermarkMaker::look_for_silence() {
   look->is_behind = snapshotter() != nullptr && snapshotter()->coordinator().is_draining();
   if (partitions != nullptr && !look->is_behind) look->caught_up = partitions->caught_up();
   Probe probe = probe_to(*this);
+  // The probe's own visitor waits for incomplete batches. This one also asks each running source whether it has input.
   probe.visit = [look, wait_for_batch = std::move(probe.visit)](NodeBase& node, Delivery& delivery) mutable {
     wait_for_batch(node, delivery);
     if (!is_source(node) || has_passed_end(node)) return;
@@ -144,6 +157,7 @@ void WatermarkMaker::look_for_silence() {
 void WatermarkMaker::judge(const Look& look) {
   count_time(true);
   is_probing_ = false;
+  // First find out whether the input as a whole is idle, or held up.
   behind_since_ = look.is_behind ? behind_since_.value_or(look.time) : std::optional<TimePoint>();
   if (look.is_behind && look.time - *behind_since_ > kStall) silent_since_ = look.time;
   const bool is_silent = look.time - silent_since_ >= *options_.idle_after;
@@ -153,6 +167,8 @@ void WatermarkMaker::judge(const Look& look) {
   // No probe has looked since the last element, so the stream may have been held up since then.
   if (is_held_up_) held_up_for_ = std::max(held_up_for_, look.time - last_arrival_);
   if (partitions != nullptr) {
+    // With partitions, the input is idle if the last check found all of them idle, and they are still read to their
+    // end.
     if (look.time >= next_partition_check_) {
       next_partition_check_ = loop()->now() + *options_.idle_after;
       are_partitions_idle_ = partitions->find_idle(look.caught_up);
@@ -160,12 +176,16 @@ void WatermarkMaker::judge(const Look& look) {
     is_idle = are_partitions_idle_ =
         are_partitions_idle_ && !look.is_behind && partitions->are_all_among(look.caught_up);
   }
+  // A source that cannot tell its backlog may only be slow, so the clock counts only after a live element.
   if (is_idle && !look.is_certain) is_backlog_ = false;
+  // Then move the watermark. The time of the partitions may have advanced too, because idle ones no longer count.
   EventNanos time = is_idle ? time_in_silence(look.wall) : kUntimed;
   if (partitions != nullptr) time = std::max(time, partitions->newest());
   const auto push = [&](Delivery& delivery) {
     if (time != kUntimed) pass_watermark(time, delivery);
   };
+  // The next look waits until the watermark has been delivered. deliver() returns true if that has happened at once,
+  // and otherwise calls again() later.
   const auto again = [this] { look_later(); };
   const Flight flight(graph());
   if (deliver(*this, {}, push, again)) again();
@@ -194,6 +214,7 @@ void WatermarkMaker::lead_silent_inputs() {
   }
 }
 
+// Adds a leader, unless this node has had an element. It starts the timer, because no element has done that.
 void WatermarkMaker::follow(const Shared<NodeLife>& leader) {
   if (newest_ != kUntimed) return;
   std::erase_if(leaders_,

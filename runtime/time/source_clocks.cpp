@@ -1,3 +1,5 @@
+// Searches the graph after a source for its event_time() nodes. The Kafka source uses them to keep its partitions in
+// step, and to name a partition that holds a watermark back.
 #include "runtime/time/source_clocks.hpp"
 
 #include <algorithm>
@@ -34,6 +36,7 @@ bool has_ordered_times(NodeBase& source) {
 std::vector<std::shared_ptr<Partitions>> sources_in_step_with(NodeBase& source) {
   std::vector<std::shared_ptr<Partitions>> sources;
   if (!has_ordered_times(source)) return sources;
+  // Go downstream to the nodes that use event time, and from there upstream to all of their sources.
   std::vector<NodePtr> timed = nodes_after(source, kOnlyTimedEdges);
   std::erase_if(timed, [](const NodePtr& node) { return !node->facts().uses_event_time; });
   for (const NodePtr& node : nodes_before(timed, kOnlyTimedEdges)) {
@@ -54,6 +57,7 @@ std::vector<HeldWatermark> held_watermarks_after(NodeBase& source) {
     clock->report(report);
     const TimeReport time = report.time.value_or(TimeReport());
     if (std::cmp_less_equal(time.ahead_ns, kUsualGap.count())) continue;
+    // An event_time() describes its output with itself as the only clock. That is the way to its options.
     Timing timing;
     clock->change_timing(timing);
     held.push_back({clock->name(), time.partition, (*timing.clocks.begin())->options.idle_after.has_value()});

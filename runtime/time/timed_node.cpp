@@ -1,3 +1,5 @@
+// Checks that the input of a window or join has usable event times, and words the errors if it has not. It also decides
+// whether such a node may emit its open windows at the end of its input.
 #include "penstock/detail/time/timed_node.hpp"
 
 #include <algorithm>
@@ -66,6 +68,7 @@ void refuse_untimed(const NodeBase& node) {
 
 void refuse_more(const NodeBase& node, const char* what, const char* option, std::size_t limit) {
   const std::string start = "'" + node.name() + "' already has " + std::to_string(limit) + " " + what;
+  // awaits_backlog() is true while any_order keeps all windows open. The remedy is different then.
   if (!awaits_backlog(node))
     throw NodeIsFull(start + ". Raise " + option + ", or check whether an input holds the watermark back");
   throw NodeIsFull(start +
@@ -84,11 +87,14 @@ void TimeFigures::report(NodeReport& report, std::initializer_list<const LateEle
 
 void TimeFigures::saves(SavedState& saved) {
   saved.watermark(before_end_);
+  // A load restores the watermark. If the states of several former shards are merged, the smallest one counts, so the
+  // watermark may fall.
   if (before_end_ > watermark() || is_merging(saved)) watermark_ = before_end_;
 }
 
 void TimeFigures::saves_losses(SavedState& saved, std::initializer_list<LateElements*> inputs) {
   const bool has_any = has_emitted_all_ || std::ranges::any_of(inputs, &LateElements::has_ever_dropped);
+  // This part is optional. A load reads it if bytes are left, and a save writes it if there is a loss.
   if (!(saved.is_loading() ? saved.has_more() : has_any)) return;
   has_emitted_all_ = saved.flag(has_emitted_all_) || has_emitted_all_;
   for (LateElements* const input : inputs) input->saves(saved);
@@ -100,12 +106,15 @@ bool TimeFigures::may_flush(NodeBase& node) {
   const bool needs_whole_input = node.facts().needs_whole_input || awaits_backlog(node);
   const InputEnd end = input_end_of(node);
   if (end == InputEnd::kFailed || (end == InputEnd::kInterrupted && needs_whole_input)) {
+    // No results are lost if new shards take this state over. tells_first() is true only once for each node.
     const bool others_continue = node.snapshotter() != nullptr && node.snapshotter()->coordinator().is_replaced();
     if (node.life()->tells_first(NodeLife::kWithholdsResults) && node.unflushed_elements() > 0 && !others_continue)
       log(LogLevel::kWarning, "stream",
           "'" + node.name() + "' does not emit its incomplete results, because " + text_of_end(end));
     return false;
   }
+  // The flush happens. If a snapshot saves the state after it, a later run cannot continue these windows.
+  // `has_emitted_all_` remembers such a flush, so that the next one can warn.
   const bool may_become_final = needs_whole_input || has_emitted_all_ || ends_before_another_source(node);
   if (may_become_final && open() > 0 && std::exchange(has_emitted_all_, true)) {
     log(LogLevel::kWarning, "persist",

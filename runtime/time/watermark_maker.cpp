@@ -1,3 +1,6 @@
+// Makes the watermarks of event_time(), which tell windows and joins that no earlier element will come. It also rejects
+// times that are too far ahead, because one of these would make all other elements late.
+//
 // Most of this file moves the watermark for each element. The rest restores it from a snapshot. After the number of
 // shards has changed, saves() loads the state of each former shard in turn, which is_merging() tells.
 #include "penstock/detail/time/watermark_maker.hpp"
@@ -39,6 +42,7 @@ const EventTimeOptions& checked_options(const EventTimeOptions& options) {
 EventNanos watermark_after(EventNanos newest, const EventTimeOptions& options) {
   const std::int64_t resolution = options.resolution.count();
   const EventNanos exact = time_plus(newest, -options.max_delay.count());
+  // This rounds down also before 1970, where the remainder is negative.
   return time_plus(exact, -(exact % resolution + (exact % resolution < 0 ? resolution : 0)));
 }
 
@@ -53,6 +57,8 @@ WatermarkMaker::WatermarkMaker(const NodeContext& context, const EventTimeOption
       sees_all_(options.idle_after.has_value()) {
   if (options.idle_after) need_loop({});
   if (!options.any_order) return;
+  // With any_order, the BacklogWait holds the watermark back while the sources read their present input. It calls this
+  // function when the watermark may move.
   backlog_.reset(
       new BacklogWait(*this, facts_->awaits_backlog, [this](EventNanos newest, bool is_over, Delivery& delivery) {
         may_wait_ = !is_over;
@@ -76,20 +82,27 @@ void WatermarkMaker::report(NodeReport& report) const {
     partitions->report(*report.time);
 }
 
+// Saves or loads the newest time, the watermark, and the times of the partitions. When former shards are merged,
+// saved.watermark() keeps the smallest of their values, so that no unread element becomes late.
 void WatermarkMaker::saves(SavedState& saved) {
+  // Users need not name this node for persist().
   if (StateSpec* const spec = spec_of(saved)) spec->needs_no_name = true;
   offer_reshard_mode(saved, ReshardMode::kMerged);
+  // `inherited_` gets the largest newest time of the former shards. peek() reads it without consuming it.
   if (EventNanos newest = kUntimed; is_merging(saved) && !own_partitions_ && restore_of(saved).peek().read(newest))
     inherited_ = std::max(inherited_, newest);
   is_merging(saved) ? saved.watermark(newest_) : saved.numbers(newest_);
   saved.watermark(before_end_);
   saved.numbers(is_live_);
   if (saved.is_loading()) drop_saved_future(saved);
+  // The snapshot has the same layout with and without partitions.
   PartitionTimes none;
   (own_partitions_ ? *own_partitions_ : none).saves(saved);
+  // The last field is optional. It is saved only while the watermark has not followed the inherited time yet.
   if (saved.is_loading() ? saved.has_more() : inherited_ > followed_)
     inherited_ = std::max(inherited_, static_cast<EventNanos>(saved.number(static_cast<std::uint64_t>(inherited_))));
   if (saved.is_loading()) inherited_ = restore_of(saved).unless_too_late(inherited_);
+  // The rest runs once, after the last former shard was loaded.
   if (!own_partitions_ || !is_merging(saved) || !restore_of(saved).is_last_former_shard()) return;
   // The partitions of a new shard may all be ahead of the slowest former shard, and get no further element soon.
   const EventNanos slowest = own_partitions_->keep_restored(restore_of(saved).own_partitions());
@@ -123,6 +136,8 @@ void WatermarkMaker::drop_saved_future(SavedState& saved) {
   log(LogLevel::kWarning, "persist", text + "For right results, " + kStartAfresh);
 }
 
+// Lets the watermark follow the newest time of the former shards, as soon as the present input was read. That input may
+// still have older elements.
 void WatermarkMaker::follow_inherited_time() {
   if (inherited_ <= newest_) return;
   if (backlog_) return backlog_->offer(inherited_);
@@ -143,6 +158,7 @@ void WatermarkMaker::on_restored(Delivery& delivery) {
   followed_ = std::max(newest_, before_end_);
   lead_silent_inputs();
   pass_down(Mark::watermark(before_end_), delivery);
+  // The holdup is the age of the saved watermark. The limit keeps later sums from overflowing.
   held_up_for_ =
       std::chrono::nanoseconds(std::clamp<std::int64_t>(time_plus(wall_time(), -before_end_), 0, INT64_MAX / 2));
   if (options_.idle_after) note_arrival(delivery);
@@ -162,6 +178,7 @@ void WatermarkMaker::check_ahead(EventNanos time) {
                 ", " + text_of_time(base) + ". If this time is right, raise " + option + ", which is " +
                 std::to_string(most / std::chrono::seconds{1}) + " s");
   };
+  // Each option lowers `limit`, and throws if the time exceeds it. Without either option, there is only one warning.
   if (options_.max_ahead) require(wall_time(), *options_.max_ahead, "max_ahead", "the clock");
   if (options_.max_jump) {
     require(newest_ != kUntimed ? newest_ : time, *options_.max_jump, "max_jump", "the newest element");
@@ -182,6 +199,7 @@ void WatermarkMaker::advance(EventNanos time, Delivery& delivery) {
   if (options_.idle_after && time >= newest_) note_age(time);
   newest_ = std::max(newest_, time);
   PartitionTimes* const partitions = partitions_;
+  // The partition 0 means "unknown". A snapshot does not save the partition of an element that was in flight.
   const std::uint64_t partition = delivery.partition() == kRestoredRow ? 0 : delivery.partition();
   if (partitions != nullptr) partitions->note(partition, time);
   if (partitions != nullptr && partition == 0 && !std::exchange(has_warned_of_partitions_, true)) {
@@ -195,6 +213,7 @@ void WatermarkMaker::advance(EventNanos time, Delivery& delivery) {
 }
 
 void WatermarkMaker::note_disorder(EventNanos oldest, std::int64_t among_them) {
+  // While any_order holds the watermark back, disorder among the elements makes none of them late.
   const std::int64_t behind =
       std::max(oldest < followed_ ? time_plus(followed_, -oldest) : 0, may_wait_ ? 0 : among_them);
   if (behind > facts_->enough_delay) facts_->enough_delay = behind;

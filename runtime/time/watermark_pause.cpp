@@ -1,3 +1,5 @@
+// Decides whether a join in event time pauses the input that is ahead. The pause bounds the memory of the join, but it
+// is safe only if the other input will catch up.
 #include "penstock/detail/time/watermark_pause.hpp"
 
 #include <algorithm>
@@ -18,11 +20,16 @@ bool has_partition_with_backlog(NodeLife& life) {
 
 }  // namespace
 
+// Returns whether the input `side`, 0 or 1, must wait for the other one. If so, it also updates `pausable_`.
 bool WatermarkPause::must_wait(std::size_t side) {
   const Upstreams& own = *inputs_[side];
   const Upstreams& other = *inputs_[1 - side];
+  // There is no reason to wait if an input has ended, if the other has lost all its upstream nodes (deserted), or if
+  // this input is not ahead.
   if (own.is_over() || other.is_over() || other.deserted() || own.input_watermark() <= other.input_watermark())
     return false;
+  // Each open source of the other input must be sure to advance. A throttle is the handle that pauses a source and
+  // tells its state, so nothing is known about a source without one.
   bool waits_for_partitions = false;
   for (const Source& source : sources_of(1 - side)) {
     const SourceThrottle* const throttle = source.throttle.get();

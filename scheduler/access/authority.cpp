@@ -1,3 +1,5 @@
+// Makes the keys and certificates of a cluster with OpenSSL: a self-signed authority, and the certificates that it
+// issues to the scheduler, the workers and the clients.
 #include "scheduler/access/authority.hpp"
 
 #include <arpa/inet.h>
@@ -22,6 +24,7 @@ using proto_access::KeyPtr;
 
 using proto_access::WallTime;
 
+// An authority is valid for ten years.
 constexpr std::chrono::seconds kAuthorityLifetime = std::chrono::days(3653);
 // A certificate begins this long before it is issued, so that a machine with a slow clock accepts it.
 constexpr std::chrono::seconds kClockTolerance = std::chrono::hours(1);
@@ -75,6 +78,7 @@ std::string sign(const CertificateTemplate& draft, EVP_PKEY* key, X509* issuer, 
   X509* const made = owner.get();
   if (made == nullptr) return "";
   if (issuer == nullptr) issuer = made;
+  // The value 2 means X.509 version 3. The serial number is random, positive, and always 63 bits long.
   bool ok = X509_set_version(made, 2) == 1 && X509_set_pubkey(made, key) == 1 &&
             ASN1_INTEGER_set_uint64(X509_get_serialNumber(made), proto_random::number() >> 1U | 1ULL << 62U) == 1 &&
             ASN1_TIME_set(X509_getm_notBefore(made), draft.begins.time_since_epoch().count()) != nullptr &&
@@ -103,6 +107,7 @@ std::string authority_name(EVP_PKEY* key) {
          absl::BytesToHexString(published.substr(std::max<std::size_t>(published.size(), 4) - 4));
 }
 
+// Returns the hosts in OpenSSL's syntax, such as "IP:10.0.0.1,DNS:node1".
 std::string alternative_names(const std::set<std::string>& hosts) {
   std::string list;
   for (const std::string& host : hosts) {
@@ -132,6 +137,7 @@ absl::StatusOr<Authority> Authority::create(std::string key) {
 }
 
 bool Authority::is_own() const {
+  // Only create() gives a certificate the name that authority_name() derives from its key.
   const std::vector<CertificatePtr> own = proto_access::read_certificates(certificate);
   const KeyPtr secret = proto_access::read_key(key);
   std::array<char, 100> name{};
@@ -145,6 +151,7 @@ absl::StatusOr<proto_access::Access> Authority::issue(const CertificateRequest& 
   if (const absl::Status status = proto_access::check_key(certificate, key); !status.ok()) {
     return absl::InvalidArgumentError(absl::StrCat("the authority cannot be used: ", status.message()));
   }
+  // The subject carries the name and the role. All roles but the client may also accept connections.
   const bool is_client = request.role == proto_access::Role::kClient;
   CertificateTemplate draft{
       .subject = {{NID_organizationalUnitName, std::string(proto_access::kRolePrefix) + name_of(request.role)},
@@ -167,6 +174,7 @@ absl::StatusOr<proto_access::Access> Authority::issue(const CertificateRequest& 
                           proto_access::read_key(key).get()),
       .key = pem_of(secret.get())};
   if (access.certificate.empty() || access.key.empty()) return openssl_failure();
+  // The check proves that peers will accept the certificate, and reads its name, role and dates.
   auto holder = proto_access::verify(access.certificate, certificate, proto_access::Use::kConnects);
   if (!holder.ok()) return holder.status();
   access.holder = *std::move(holder);

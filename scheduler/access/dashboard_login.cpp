@@ -1,3 +1,5 @@
+// Logs browsers and programs in to the dashboard of a cluster with TLS. It exchanges the ticket of a login link for a
+// cookie, and checks cookies and bearer tokens.
 #include "scheduler/access/dashboard_login.hpp"
 
 #include <utility>
@@ -20,12 +22,14 @@ std::optional<proto_access::Holder> DashboardLogin::owner_of(TicketKind kind, st
   return holder;
 }
 
+// Returns the holder for a link that is valid and unused. With `uses_it_up`, the link then counts as used.
 std::optional<proto_access::Holder> DashboardLogin::owner_of_link(std::string_view ticket, bool uses_it_up) {
   const detail::MutexLock lock(mutex_);
   auto holder = owner_of(TicketKind::kLink, ticket, link_secret_ + cookie_secret());
   std::string signature(ticket.substr(ticket.rfind('.') + 1));
   if (!holder || used_links_.contains(signature)) return std::nullopt;
   if (uses_it_up) used_links_.insert(std::move(signature));
+  // The new secret invalidates all earlier links, so the forgotten ones cannot be used again.
   if (used_links_.size() >= kMaxUsedLinks) {
     used_links_.clear();
     link_secret_ = proto_random::token();
@@ -53,6 +57,7 @@ Login DashboardLogin::for_dashboard() {
   };
   login.accepts_bearer = [this](std::string_view token, std::string_view path) {
     if (path == "/metrics" && !token.empty() && proto_token::equal(token, watcher_.metrics_token())) return true;
+    // A program sends the same ticket with each request, so the check does not use it up.
     return owner_of_link(token, false).has_value();
   };
   return login;

@@ -1,3 +1,5 @@
+// Creates and changes the access folder, which holds the certificates and keys of a cluster. The scheduler and the
+// commands `penstock access` use it to add, renew and revoke certificates.
 #include "scheduler/access/folder.hpp"
 
 #include <fcntl.h>
@@ -36,9 +38,11 @@ constexpr const char* kAuthorityKeyFile = "/authority.key";
 constexpr const char* kRevokedFile = "/revoked.txt";
 constexpr const char* kMetricsTokenFile = "/metrics.token";
 constexpr std::size_t kMaxNameBytes = 64;  // RFC 5280 sets this limit for a common name.
+// revoke() accepts longer names than add(), because another authority may have issued the certificate.
 constexpr std::size_t kMaxRevokedNameBytes = 200;
 constexpr std::size_t kMaxRevocations = 5000;  // With the longest names, revoked.txt then has 1 MiB.
 
+// Returns the error for a system call that has just failed.
 absl::Status cannot(const std::string& action, const std::string& path) {
   return absl::UnavailableError(
       absl::StrCat("cannot ", action, " ", path, ": ", std::generic_category().message(errno)));
@@ -106,12 +110,14 @@ absl::StatusOr<std::string> read_if_there(const std::string& path) {
   return std::string(absl::StripPrefix(*text, "\xEF\xBB\xBF"));
 }
 
+// Returns whether the text is not empty, and has only ASCII letters, digits and these signs.
 bool consists_of(const std::string& text, std::string_view signs) {
   return !text.empty() && std::ranges::all_of(text, [&](char c) {
     return absl::ascii_isalnum(static_cast<unsigned char>(c)) || signs.find(c) != std::string_view::npos;
   });
 }
 
+// Returns the content of revoked.txt. `names` is a multiset, which has a name once for each revocation.
 std::string text_of(const proto_access::Revoked& names) {
   std::string text = "# `penstock access revoke` writes this file. Each line says how often a name was revoked.\n";
   for (auto name = names.begin(); name != names.end(); name = names.upper_bound(*name)) {
@@ -167,6 +173,8 @@ absl::Status AccessFolder::create(const std::string& address, std::set<std::stri
   absl::Status status = issuer.ok() ? ended.status() : issuer.status();
   if (status.ok() && metrics_token().empty()) status = write_private(path_ + kMetricsTokenFile, proto_random::token());
   if (status.ok()) status = write_private(path_ + kRevokedFile, text_of(*ended));
+  // The scheduler's file comes last, because it tells prepare() that the folder is complete. A revoked name gets no
+  // file.
   for (const Role role : {Role::kClient, Role::kWorker, Role::kAdmin, Role::kScheduler}) {
     CertificateRequest request{.name = name_of(role), .role = role};
     if (!status.ok() || is_there(file_of(request.name)) || ended->contains(request.name)) continue;
@@ -181,6 +189,7 @@ absl::Status AccessFolder::update(const std::string& address, std::set<std::stri
   if (!can_issue() || access(path_.c_str(), W_OK) != 0) return absl::OkStatus();
   auto own = proto_access::read_access(file_of(kSchedulerName));
   if (!own.ok()) return own.status();
+  // First give the new address to the files of the other roles.
   for (auto& [path, file] : files()) {
     // Files with another address were edited on purpose.
     if (own->address == address || !file.ok() || file->address != own->address) continue;
@@ -188,6 +197,7 @@ absl::Status AccessFolder::update(const std::string& address, std::set<std::stri
     file->address = address;
     if (absl::Status status = write_private(path, text_of(*file)); !status.ok()) return status;
   }
+  // Then update the scheduler's own file. It needs a new certificate only if the present one lacks a host.
   std::set<std::string> known = hosts_in(own->certificate);
   if (std::ranges::includes(known, hosts)) {
     if (std::exchange(own->address, address) == address) return absl::OkStatus();
@@ -230,6 +240,7 @@ absl::StatusOr<Holder> AccessFolder::add(CertificateRequest request) const {
                      "letter or digit. Leave out .json, and do not use \"scheduler\""));
   }
   const FolderLock lock(path_);
+  // Each step runs only if the one before it has succeeded, so `ended`, the revoked names, carries the first error.
   const auto issuer = lock.status.ok() ? authority() : lock.status;
   const auto own = issuer.ok() ? proto_access::read_access(file_of(kSchedulerName)) : issuer.status();
   const auto ended = own.ok() ? revoked() : own.status();
@@ -257,6 +268,7 @@ absl::Status AccessFolder::revoke(const std::string& name, bool even_if_unknown)
     return absl::InvalidArgumentError(
         "the scheduler's own certificate cannot be revoked. If its key was stolen, start with a new access folder");
   }
+  // Find the files with this name, and the count of revocations that ends all of their certificates.
   std::vector<std::string> paths;
   std::size_t count = ended->count(name) + 1;
   for (const auto& [path, file] : files()) {
@@ -276,6 +288,7 @@ absl::Status AccessFolder::revoke(const std::string& name, bool even_if_unknown)
   if (ended->size() - ended->count(name) + count > kMaxRevocations) {
     return absl::ResourceExhaustedError("5000 revocations are the limit. Start with a new access folder");
   }
+  // The list is written before the files are deleted, so that a failure leaves no valid certificate without its file.
   while (ended->count(name) < count) ended->insert(name);
   absl::Status status = write_private(path_ + kRevokedFile, text_of(*ended));
   for (const std::string& path : paths) {
@@ -309,6 +322,7 @@ absl::StatusOr<std::vector<Holder>> AccessFolder::renew(const std::string& name,
   auto issuer = lock.status.ok() ? authority() : lock.status;
   const auto ended = issuer.ok() ? revoked() : issuer.status();
   if (!ended.ok()) return ended.status();
+  // Choose the files. An unreadable one stops the renewal before anything has changed, and revoked ones are skipped.
   auto chosen = files();
   for (const auto& [path, file] : chosen) {
     if (!file.ok() && (name.empty() || path == file_of(name))) {
@@ -323,6 +337,7 @@ absl::StatusOr<std::vector<Holder>> AccessFolder::renew(const std::string& name,
     return absl::NotFoundError(
         absl::StrCat(path_, " has no access file for \"", name, "\". `penstock access add` makes one"));
   }
+  // A renewal of all names also renews the authority. Its key stays, so the old certificates remain valid.
   if (name.empty() && issuer->is_own()) {
     issuer = Authority::create(issuer->key);
     const absl::Status status =
@@ -356,6 +371,7 @@ absl::StatusOr<proto_access::Revoked> AccessFolder::revoked() const {
   const auto text = read_if_there(path_ + kRevokedFile);
   if (!text.ok()) return text.status();
   proto_access::Revoked names;
+  // A line such as "2 alice" puts that name into the multiset twice.
   for (absl::string_view line : absl::StrSplit(*text, absl::ByAnyChar("\r\n"), absl::SkipWhitespace())) {
     line = absl::StripAsciiWhitespace(line);
     if (line.front() == '#') continue;
@@ -382,6 +398,7 @@ absl::StatusOr<std::string> address_for_files(const std::string& advertised, con
   if (!advertised.empty()) {
     auto address = proto_address::complete(advertised);
     if (!address.ok()) return absl::InvalidArgumentError(absl::StrCat("--advertise: ", address.status().message()));
+    // complete() changes an address that has no port. Such an address gets the scheduler's real port.
     return *address == advertised ? advertised : absl::StrCat(advertised, ":", port);
   }
   if (listened != "0.0.0.0" && listened != "::") {

@@ -1,3 +1,5 @@
+// Polls the access folder, so that renewed and revoked certificates take effect while the scheduler runs. It also warns
+// of certificates that expire soon, and of a list of revocations that is out of date.
 #include "scheduler/access/folder_watcher.hpp"
 
 #include <algorithm>
@@ -12,6 +14,7 @@ namespace {
 
 // Certificates take a while to read. So they are read after the folder has changed, and otherwise only this often.
 constexpr std::chrono::minutes kCertificatePeriod{1};
+// This bounds the log, and the memory for the texts that were logged.
 constexpr std::size_t kMaxWarningsPerHour = 1000;
 
 }  // namespace
@@ -63,6 +66,7 @@ void AccessFolderWatcher::stop() {
   if (thread_.joinable()) thread_.join();
 }
 
+// Applies the changes in the folder. It runs once a second.
 void AccessFolderWatcher::look() {
   read_revoked();
   std::error_code error;
@@ -83,6 +87,7 @@ void AccessFolderWatcher::look() {
   check_expiry();
 }
 
+// Applies new revocations, and reads the token for metrics again.
 void AccessFolderWatcher::read_revoked() {
   std::string token = folder_.metrics_token();
   auto names = folder_.revoked();
@@ -108,6 +113,7 @@ void AccessFolderWatcher::read_own_file() {
   const std::shared_ptr<const proto_access::Access> own = credentials_.access();
   const std::string end = proto_access::in_words(own->holder.expires);
   awaits_own_file_ = !status.ok();
+  // "Unauthenticated" is about the dates of a certificate, and check_expiry() warns of an expiry.
   if (!status.ok() && !absl::IsUnauthenticated(status)) {
     warn_hourly(absl::StrCat(status.message(), ". Still using ", own->holder.in_words(), ", which is valid until ", end,
                              ". A restart would not keep it"));
@@ -150,6 +156,7 @@ void AccessFolderWatcher::check_expiry() {
       return each.name == holder.name && each.generation == holder.generation;
     });
   };
+  // First compare the certificates of the files and of the open connections with the revocations.
   for (const auto& holders : {in_folder_, options_.connected()}) {
     for (const proto_access::Holder& holder : holders) {
       if (is_revoked(holder, ended)) continue;
@@ -168,6 +175,7 @@ void AccessFolderWatcher::check_expiry() {
       if (holder.expires < first.expires) first = holder;
     }
   }
+  // Then warn of those that expire soon, and store the list for the dashboard.
   const proto_access::WallTime now = proto_access::wall_now();
   std::vector<CertificateSnapshot> shown;
   for (const auto& [key, holder] : first_to_expire) {
@@ -183,6 +191,7 @@ void AccessFolderWatcher::check_expiry() {
   certificates_ = std::move(shown);
 }
 
+// Logs a warning, unless the same text was logged within the last hour.
 void AccessFolderWatcher::warn_hourly(const std::string& text) {
   const Clock::time_point now = Clock::now();
   std::erase_if(warned_, [&](const auto& each) { return now - each.second >= std::chrono::hours(1); });

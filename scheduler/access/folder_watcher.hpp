@@ -70,10 +70,12 @@ class AccessFolderWatcher {
   Options options_;
   // It has the certificates of the files in the folder.
   std::vector<proto_access::Holder> in_folder_;
+  // The certificates are read when the folder's modification time differs from this one, or at `read_again_at_`.
   std::filesystem::file_time_type folder_changed_;
   Clock::time_point read_again_at_;
   // It is set while scheduler.json cannot be used, so that this file is read each second.
   bool awaits_own_file_ = false;
+  // It has the warnings of the last hour, with their times.
   std::map<std::string, Clock::time_point> warned_;
 
   mutable detail::Mutex mutex_;

@@ -1,3 +1,5 @@
+// Gives the dashboard https. It accepts connections on the public port, decrypts them, and relays their bytes to the
+// dashboard on loopback. Without TLS, it allows only health checks.
 #include "scheduler/access/https_proxy.hpp"
 
 #include <fcntl.h>
@@ -21,13 +23,16 @@ namespace {
 
 using asio::ip::tcp;
 
+// If the user has chosen no port, the proxy tries this many, from the default one upwards.
 constexpr unsigned kPortsToTry = 101;
 // Each connection with TLS begins with this byte.
 constexpr char kTlsHandshake = 0x16;
+// The answer to any other request without TLS.
 constexpr std::string_view kUseHttps =
     "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n"
     "{\"error\":\"This dashboard uses https and needs a login. `penstock dashboard --access FILE` prints a link.\"}\n";
 
+// This text replaces everything after the path of a health check without TLS.
 constexpr std::string_view kRestOfHealthCheck = "HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
 
 using Buffer = std::array<char, 16 << 10>;
@@ -46,6 +51,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
         options_(options),
         warnings_(warnings) {}
 
+  // Peeks at the first byte, which tells TLS from plain HTTP.
   void start() {
     extend();
     socket().async_receive(asio::buffer(up_, 1), tcp::socket::message_peek, then([this](std::size_t) {
@@ -54,6 +60,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
                            }));
   }
 
+  // Closes the connections, and logs the reason.
   void drop(std::string_view why) {
     std::error_code error;
     const tcp::endpoint from = socket().remote_endpoint(error);
@@ -107,6 +114,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
                          });
   }
 
+  // Sends the first `size` bytes of `up_` to the dashboard, and reads more. Without TLS, further bytes are discarded.
   void forward_request(std::size_t size) {
     asio::async_write(inner_, asio::buffer(up_, size), then([this](std::size_t) {
                         const auto next = then([this](std::size_t more) { forward_request(uses_tls_ ? more : 0); });
@@ -150,6 +158,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
   Buffer up_{};
   Buffer down_{};
   bool uses_tls_ = false;
+  // The relay has begun to connect to the dashboard. From then on, a timeout is normal and is not logged.
   bool is_relaying_ = false;
 };
 
@@ -204,6 +213,7 @@ class HttpsProxy::Server {
     return error;
   }
 
+  // After an error, such as a lack of file descriptors, it pauses, so that it does not spin.
   void accept() {
     acceptor_.async_accept([this](std::error_code error, tcp::socket socket) {
       if (!error) error = welcome(std::move(socket));
@@ -214,6 +224,7 @@ class HttpsProxy::Server {
     });
   }
 
+  // Starts a relay for a new connection. At the limit, it closes the oldest one first.
   std::error_code welcome(tcp::socket socket) {
     std::error_code ignored;
     socket.set_option(tcp::no_delay(true), ignored);
@@ -232,6 +243,7 @@ class HttpsProxy::Server {
     return {};
   }
 
+  // Returns the settings for TLS, and makes new ones if the certificate was renewed.
   std::shared_ptr<asio::ssl::context> current_tls() {
     std::shared_ptr<const proto_access::Access> access = options_.credentials.access();
     if (access == access_) return tls_;

@@ -1,3 +1,5 @@
+// Makes and checks the signed tickets with which a browser logs in to the dashboard.
+//
 // A ticket has the form NAME.GENERATION.CERTIFICATE_END.TICKET_END.RANDOM[.OTHER_NAME...].SIGNATURE. The names and the
 // signature are in base64, and the ends are seconds since 1970. The generation tells whether the certificate was
 // revoked since. The signature is an HMAC of the parts before it, called the claims, and of the ticket's kind.

@@ -1,3 +1,5 @@
+// Parses and runs the commands `penstock access`, with which an admin manages the certificates of a cluster.
+// AccessFolder changes the files, and this file words the results.
 #include "scheduler/cli/access.hpp"
 
 #include <fmt/format.h>
@@ -22,6 +24,7 @@ using proto_access::Holder;
 using proto_access::Role;
 using scheduler::AccessFolder;
 
+// The limit of --valid-for, which is about the lifetime of the authority.
 constexpr std::chrono::seconds kLongestLifetime = std::chrono::days(3650);
 
 void expect_ok(const absl::Status& status) {
@@ -47,6 +50,8 @@ std::string read_lifetime(const std::string& text, std::optional<std::chrono::se
   return "must be a time from 1s to 3650d, such as 90d or 12h, but is " + text;
 }
 
+// Returns the role that --role has given. Without that option, a name such as "worker" gets the role of that name, and
+// any other name is a client.
 Role role_for(const std::string& name, const std::string& given) {
   const auto role =
       given.empty() ? proto_access::role_named(name).value_or(Role::kClient) : proto_access::role_named(given);
@@ -63,7 +68,9 @@ std::string row_of(const Holder& holder, const char* remark = "") {
 
 std::string heading() { return fmt::format("{:<20} {:<10} EXPIRES\n", "NAME", "ROLE"); }
 
+// Returns the table of `penstock access list`: the access files, the revoked names that have no new file, and warnings.
 std::string list_of(const AccessFolder& folder) {
+  // This call only makes sure that the scheduler's file can be read. It throws otherwise.
   value_of(proto_access::read_access(folder.file_of("scheduler")));
   const proto_access::Revoked revoked = value_of(folder.revoked());
   std::set<std::string> only_revoked(revoked.begin(), revoked.end());
@@ -125,6 +132,7 @@ std::string AccessCommands::run(const std::string& access) const {
   if (create_.is_chosen()) {
     if (std::filesystem::exists(folder.file_of("scheduler")))
       throw std::runtime_error(access + " is an access folder already");
+    // "0.0.0.0" stands for a scheduler that listens everywhere, so the files get an address of this machine.
     value_of(folder.prepare(
         value_of(scheduler::address_for_files(advertise_, "0.0.0.0", proto_limits::kDefaultClusterPort)), {}));
   }
@@ -145,6 +153,7 @@ std::string AccessCommands::run(const std::string& access) const {
         "of the certificate, and that the scheduler refuses the certificate\n",
         name_);
   }
+  // Both `list` and `create` end with the list.
   if (!renew_.is_chosen()) return list_of(folder);
   std::string text = heading();
   for (const Holder& holder : value_of(folder.renew(name_, lifetime_))) text += row_of(holder);

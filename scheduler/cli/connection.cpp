@@ -1,3 +1,4 @@
+// A blocking TCP connection with optional TLS and a deadline, through which the program `penstock` reads a dashboard.
 #include "scheduler/cli/connection.hpp"
 
 #include <array>
@@ -14,8 +15,10 @@
 namespace penstock::cli {
 namespace {
 
+// All calls on one connection share this time.
 constexpr std::chrono::seconds kAnswerTimeout{10};
 
+// Returns whether the server has a valid certificate of a scheduler from this authority. Its host name does not matter.
 bool is_scheduler(SSL* session, const std::string& authority) {
   const STACK_OF(X509)* const chain = SSL_get_peer_cert_chain(session);
   const proto_access::BioPtr memory(BIO_new(BIO_s_mem()));
@@ -35,6 +38,7 @@ struct Connection::State {
   template <class Start>
   void run(Start start) {
     if (error) return;
+    // This error stays if the handler does not run before the deadline.
     error = asio::error::timed_out;
     start([this](std::error_code result, auto&&... /*more*/) { error = result; });
     context.restart();
@@ -68,6 +72,7 @@ bool Connection::start_tls(const std::string& authority) {
   SSL_CTX_set_default_verify_paths(settings.native_handle());
   auto& tls = state.tls.emplace(state.socket, settings);
   SSL* const session = tls.native_handle();
+  // The call fails if the host is no IP address. OpenSSL then checks it as a name, and sends that name to the server.
   if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), state.host.c_str()) != 1) {
     SSL_set1_host(session, state.host.c_str());
     SSL_ctrl(session, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, state.host.data());

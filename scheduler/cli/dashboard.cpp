@@ -1,3 +1,5 @@
+// Finds the dashboard of a cluster for the program `penstock`, and sends requests to it. With TLS, it first logs in at
+// the scheduler, which gives it a ticket for these requests.
 #include "scheduler/cli/dashboard.hpp"
 
 #include <grpcpp/grpcpp.h>
@@ -55,6 +57,8 @@ Dashboard::Dashboard(Options options)
   if (options_.address.empty()) log_in();
 }
 
+// Asks the scheduler for a ticket. It also sets the dashboard's address, unless the user has given one. The ticket is
+// empty if the dashboard needs no login.
 void Dashboard::log_in() {
   check(credentials_.refresh());
   const std::string given = credentials_.current_address(options_.scheduler);
@@ -68,6 +72,7 @@ void Dashboard::log_in() {
   if (!status.ok()) {
     throw std::runtime_error("cannot log in at the scheduler at " + *scheduler + ": " + credentials_.explain(status));
   }
+  // From here on, `scheduler` is the address at which the connection has succeeded.
   scheduler = credentials_.reached_address(*scheduler);
   if (login.dashboard().empty()) throw std::runtime_error("the scheduler at " + *scheduler + " has no dashboard");
   ticket_ = login.ticket();
@@ -83,6 +88,7 @@ void Dashboard::log_in() {
   if (options_.address.empty() && !options_.scheduler.empty()) {
     address_ = "https://" + scheduler->substr(0, scheduler->rfind(':')) + address_.substr(address_.rfind(':'));
   }
+  // page_of() adds "http://", but a ticket must never travel without TLS.
   if (!absl::StrContains(address_, "://")) address_ = page_of(address_).replace(0, 4, "https");
   if (!absl::StartsWithIgnoreCase(address_, "https://")) {
     throw std::runtime_error("--dashboard: this dashboard needs a login, so its address must begin with https://");
@@ -94,6 +100,7 @@ nlohmann::json Dashboard::ask(const std::string& path, const std::string& method
   const auto with_ticket = [&] {
     return cli::ask(address_, path, {credentials_.access()->authority, ticket_}, method);
   };
+  // The ticket is renewed after half of its lifetime, so that it does not expire during a request.
   if (!ticket_.empty() && std::chrono::steady_clock::now() - logged_in_ > scheduler::kLinkLifetime / 2) log_in();
   try {
     return with_ticket();

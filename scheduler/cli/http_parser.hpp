@@ -40,6 +40,7 @@ inline std::string reason_of(unsigned status) {
   if (status == (number)) name = #text;
   HTTP_STATUS_MAP(PENSTOCK_NAME_STATUS)
 #undef PENSTOCK_NAME_STATUS
+  // This turns BAD_GATEWAY into Bad Gateway.
   for (std::size_t i = 1; i < name.size(); ++i) {
     if (name[i] == '_') name[i] = ' ';
     if (name[i - 1] != ' ') name[i] = static_cast<char>(std::tolower(static_cast<unsigned char>(name[i])));

@@ -1,3 +1,5 @@
+// The command `penstock peek`. It finds a stream and a node by their names, gets the node's recent elements from the
+// dashboard, and formats them for a terminal.
 #include "scheduler/cli/peek.hpp"
 
 #include <fmt/format.h>
@@ -25,6 +27,7 @@ std::string id_of_peeked_stream(const json& overview, const std::string& name) {
   return choose_stream(overview, name).at("id");
 }
 
+// Returns the id of the one node with this name or id. Otherwise it throws an error that lists all nodes.
 std::string id_of_peeked_node(const json& stream, const std::string& name) {
   std::vector<std::string> found;
   std::string all;
@@ -82,6 +85,7 @@ std::string peek(Dashboard& dashboard, const std::string& stream, const std::str
   const std::string out = peeked_samples(has_dead_letters ? "Dead letters" : "Good elements", elements.at("good")) +
                           peeked_samples("Failed elements", elements.at("failed")) +
                           peeked_samples("Late elements", elements.at("late")) + peeked_keys(elements);
+  // Each section begins with an empty line, which the first one does not need.
   if (!out.empty()) return out.substr(1);
   return details.at("place") == "workers" ? "No element of this node has reached the program. Try the nodes after it.\n"
                                           : "The program has seen no result of this node yet.\n";

@@ -1,3 +1,5 @@
+// The command `penstock profile`. It lets the dashboard record where a stream spends its time, waits for the result,
+// and formats it for a flame graph.
 #include "scheduler/cli/profile.hpp"
 
 #include <chrono>
@@ -24,6 +26,7 @@ nlohmann::json record_profile(Dashboard& dashboard, const std::string& stream, u
     profile = dashboard.ask(path);
   }
   if (profile.at("state") != "done") throw std::runtime_error("the dashboard has dropped the profile. Try again");
+  // The profile is useful if at least one process has no problem, or has sent some samples despite its problem.
   bool has_part = false;
   for (const nlohmann::json& process : profile.at("processes")) {
     has_part = has_part || process.at("problem").is_null() || process.at("samples") != 0;

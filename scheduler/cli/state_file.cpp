@@ -1,3 +1,5 @@
+// Connects the commands `penstock state` to the library that reads, copies and reshards saved states. If that optional
+// library was not built, each function throws an error that says how to get it.
 #include "scheduler/cli/state_file.hpp"
 
 #include <chrono>

@@ -13,13 +13,15 @@
 namespace penstock::scheduler {
 namespace {
 
-// A worker has at most 1024 threads, and 1000 further ones whose tasks wait.
+// These limit a worker's list of abandoned tasks, and the bytes of a function's name in it. A worker has at most 1024
+// threads, and 1000 further ones whose tasks wait.
 constexpr std::size_t kMostAbandoned = 2048;
 constexpr std::size_t kLongestAbandonedName = 1024;
 
 }  // namespace
 
-// Forgets a task, and cancels it on its worker if it has one.
+// Forgets a task, and cancels it on its worker if it has one. `gone_client` is set if the reason is that a client has
+// left.
 void Core::State::call_back(Task& task, ClientId gone_client) {
   if (auto* const assigned = std::get_if<Assigned>(&task.state)) cancel_run(task.id(), *assigned, gone_client);
   forget(task);
@@ -52,6 +54,7 @@ void Core::State::cancel_tasks_caused_by(const Client& gone) {
   });
 }
 
+// A worker has sent its list of abandoned tasks. Threads or resources may have become free, so it may get new tasks.
 void Core::State::on(TasksAbandoned& event) {
   Worker* const worker = hear(event.worker);
   if (worker == nullptr) return;
@@ -76,6 +79,7 @@ void Core::State::take_abandoned(Worker& worker, TasksAbandoned&& report) {
   worker.confirmed_cancels = report.cancels;
   for (AbandonedTask& task : worker.abandoned_tasks) {
     task.function = shortened(task.function, kLongestAbandonedName);
+    // The list comes from another process, so it must not take more than the stock has.
     task.resources = stock.limited(task.resources);
     stock.take(task.resources);
   }

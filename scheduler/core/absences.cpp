@@ -32,11 +32,14 @@ void Core::State::on(ClientInterrupted& event) {
   if (client != nullptr && !client->absence) begin_absence(*client, /*was_silent=*/false);
 }
 
+// Marks the client as away, and sets the time at which it is presumed dead. A silent client has had its time already.
+// The client that a worker's tasks share (`is_of_tasks`) ends at once if that worker is gone.
 void Core::State::begin_absence(Client& client, bool was_silent) {
   client.absence = Absence{now, was_silent};
   if (client.is_of_tasks && !has_its_worker(client)) return give_up(client);
   const Duration patience = was_silent ? Duration{0} : std::min(options.exit_report_timeout, options.session_timeout);
   client.absence->deadline = deadlines.add(now + patience, ClientOverdue{&client});
+  // No task of the client can start now, so its queues (lanes) must not keep workers reserved.
   for (auto& [key, lane] : client.lanes) end_reservations(*lane);
 }
 
@@ -78,6 +81,8 @@ void Core::State::give_up(Client& client) {
 void Core::State::on(WorkerInterrupted& event) {
   Worker* const worker = workers.find(event.worker);
   if (worker == nullptr || worker->absence) return;
+  // A worker that was leaving and has no tasks will not return. Neither will one whose exit its supervisor has just
+  // reported (has_fresh_report()). Their sessions end at once.
   const bool is_done = worker->leaving && worker->assigned.empty();
   const bool took_work = worker->pool != nullptr;
   withdraw(*worker);
@@ -94,6 +99,7 @@ void Core::State::begin_absence(Worker& worker, bool was_silent) {
   needs_dispatch = true;  // Workers with other libraries may have to take over.
 }
 
+// The first deadline presumes the worker dead and requeues its tasks. The second one ends its session.
 void Core::State::on_due(WorkerOverdue due) {
   Worker& worker = *due.worker;
   Absence& absence = *worker.absence;
@@ -101,6 +107,7 @@ void Core::State::on_due(WorkerOverdue due) {
   absence.presumed_dead = now;
   absence.deadline = deadlines.add(absence.since + options.session_timeout, due);
   note_loss(worker, cause_of(absence));
+  // The dashboard lists the exit. Null says that no supervisor has reported its cause.
   if (!worker.leaving) note_exit(worker.name, now, nullptr);
   release_tasks(worker);
 }
@@ -115,6 +122,8 @@ void Core::State::end_absence(Worker& worker) {
   take_back_tasks(worker);
   needs_dispatch = true;
   if (worker.leaving) return;
+  // The worker takes tasks again. Its kit and modules describe its code and resources. If it is the only worker of its
+  // kind, admit() returns true, and tasks that had no suitable worker may have one now.
   threads += worker.threads;
   no_worker_logged = false;
   if (pools.admit(worker, std::exchange(worker.kit, {}), std::exchange(worker.modules, {}))) consider_all_waits();

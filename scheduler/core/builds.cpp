@@ -13,6 +13,7 @@
 namespace penstock::scheduler {
 namespace {
 
+// A client gets each kind of warning at most this often.
 constexpr std::chrono::minutes kBetweenLibraryWarnings{1};
 
 }  // namespace
@@ -21,6 +22,7 @@ constexpr std::chrono::minutes kBetweenLibraryWarnings{1};
 // conflicts with a task on that worker, the run becomes void, so the task runs again. But if no better worker can take
 // the task, and exact_build is not set, the client only gets a warning.
 void Core::State::on(BuildChanged& event) {
+  // hear() notes that the worker is alive, and returns null if it is unknown.
   Worker* const worker = hear(event.worker);
   if (worker == nullptr) return;
   worker->build = shortened(event.build.name, kLongestBuild);
@@ -28,6 +30,7 @@ void Core::State::on(BuildChanged& event) {
   Kit kit = worker->pool != nullptr ? worker->pool->kit : Kit();
   const Versions before = std::exchange(kit.libraries, std::move(event.build.libraries));
   if (before == kit.libraries) return;
+  // Stray runs, whose tasks were requeued while the worker was away (strays.cpp), may use the wrong library now.
   for (auto& [task, run] : worker->strays) run.is_usable = false;
   if (worker->pool != nullptr) {
     const std::vector<ModuleInfo> modules = worker->pool->infos;
@@ -35,11 +38,13 @@ void Core::State::on(BuildChanged& event) {
     pools.admit(*worker, kit, modules);
     refresh_credit(*worker);
   }
+  // Find the tasks whose libraries fitted this worker before the change, but no longer do.
   for (Task* task = worker->assigned.front(); task != nullptr; task = TaskList::next(*task)) {
     compare_pools(*task->lane);
     const Requirement& needed = *task->lane->requirement;
     if (conflict(before, needed.kit.libraries) != nullptr || conflict(kit.libraries, needed.kit.libraries) == nullptr)
       continue;
+    // `needed.pools` can run the task. `has_other_libraries` says that even these have the wrong versions.
     const bool has_better_worker = !task->is_pinned() && !needed.pools.empty() && !needed.has_other_libraries;
     if (has_better_worker || needed.kit.exact_build || kit.exact_build) {
       std::get<Assigned>(task->state).is_void = true;
@@ -47,6 +52,7 @@ void Core::State::on(BuildChanged& event) {
       warn_of_libraries(*task, *worker, kit);
     }
   }
+  // Some lanes may have gained or lost their only suitable worker.
   consider_all_waits();
   dispatch_all();
 }
@@ -54,10 +60,12 @@ void Core::State::on(BuildChanged& event) {
 // Warns if the workers of a lane differ in a library. If the client has not loaded that library, nothing says which
 // version is right.
 void Core::State::compare_pools(Lane& lane) {
+  // A lane is compared only once after each change of the pools.
   if (std::exchange(lane.compared_pools, pools.changes()) == pools.changes()) return;
   Client& client = *lane.client;
   const Requirement& needed = *lane.requirement;
   if (needed.kit.modules.empty() || needed.has_other_libraries) return;
+  // First log the workers that have the code, but that the tasks avoid because of their libraries.
   pools.for_each_pool([&](const Pool& pool) {
     if (!has_all(pool.kit.modules, needed.kit.modules) || conflict(pool.kit.libraries, needed.kit.libraries) == nullptr)
       return;
@@ -65,6 +73,7 @@ void Core::State::compare_pools(Lane& lane) {
                                " with " + other_libraries_text(pool.kit, needed.kit));
   });
   if (client.warned_of_mixture && now - *client.warned_of_mixture < kBetweenLibraryWarnings) return;
+  // Then compare the pools that do run the tasks with each other.
   Versions seen;
   for (const Pool* pool : needed.pools) {
     if (const Version* const library = conflict(seen, pool->own_libraries)) {
@@ -77,6 +86,7 @@ void Core::State::compare_pools(Lane& lane) {
   }
 }
 
+// Warns the client that its task runs with other libraries than its own. `had` is the kit of the worker.
 void Core::State::warn_of_libraries(const Task& task, const Worker& worker, const Kit& had) {
   Client& client = *task.lane->client;
   if (client.warned_of_libraries && now - *client.warned_of_libraries < kBetweenLibraryWarnings) return;

@@ -19,6 +19,7 @@ namespace penstock::scheduler {
 // This number of failures in a row causes a quarantine. If as many of these tasks then succeed elsewhere, the worker is
 // proven to be broken.
 inline constexpr std::uint32_t kSuspiciousFailures = 3;
+// The pause before a trial begins with this time, and doubles after each failed trial.
 inline constexpr Duration kFirstTrialPause = std::chrono::seconds(1);
 
 // A worker that is only suspected must not stay idle because its trial is late or takes long.
@@ -50,6 +51,7 @@ struct Quarantine {
   ClientId account;  // The tasks of this client have failed.
   TimePoint next_trial;
   bool is_proven = false;  // FailureStreak::is_proven() was true when the quarantine began.
+  // The worker may get a trial now.
   bool is_trial_due = false;
   // The function has succeeded on another worker since the quarantine began.
   bool succeeds_elsewhere = false;

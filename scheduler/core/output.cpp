@@ -17,6 +17,7 @@ constexpr std::size_t kOutputOverheadBytes = 64;
 
 }  // namespace
 
+// Forwards the lines of one worker. hear() notes that this worker is alive, and returns null if it is unknown.
 void Core::State::on(TasksPrinted& event) {
   const Worker* const worker = hear(event.worker);
   Client* const client = clients.find(event.account);

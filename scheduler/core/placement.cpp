@@ -2,7 +2,7 @@
 // the same needs, priority and Placement. The Placement lists the workers on which a task has failed, and says whether
 // it must run alone. A worker's stock is its resources, such as GPUs. quarantine.cpp explains quarantines and trials.
 //
-// Decides whether a worker may take the first task of a lane now.
+// These rules decide whether a worker may take the first task of a lane now:
 //
 // - The task avoids workers on which it has failed, and those in quarantine, if there are others.
 // - The worker must have the task's resources free. A task that runs alone needs a worker without any other task.
@@ -34,7 +34,10 @@ constexpr std::size_t kManyLanes = 1000;
 // long.
 constexpr std::size_t kMostFailing = 256;
 
-// Returns how much speaks against the worker for a task. From best to worst, it is sound, suspected, avoided or broken.
+// Returns how much speaks against the worker for a task. From worst to best, it is broken, avoided, suspected or sound.
+// A broken worker is in a proven quarantine. An avoided one has failed this task. A suspected one is in an unproven
+// quarantine. With `wanted.avoids_failing`, a worker is also suspected if it has just failed a task of the same
+// account, which is the client that has caused the task.
 Standing standing_of(const Worker& worker, const Preferences& wanted) {
   const WorkerHealth& health = *worker.health;
   const bool is_in_quarantine = health.quarantine && health.quarantine->applies_to(wanted.account);
@@ -51,6 +54,7 @@ bool is_without_tasks(const Worker& worker) {
 
 // A trial needs an idle thread, and a worker runs only one trial at a time.
 bool has_room_for_trial(const Worker& worker) {
+  // The credit says whether the worker has room. A trial that `waits` for other tasks does not count.
   if (worker.credit != Credit::kIdle) return false;
   for (const Task* task = worker.assigned.front(); task != nullptr; task = TaskList::next(*task)) {
     if (task->assigned()->is_trial && !task->assigned()->waits) return false;
@@ -66,6 +70,7 @@ bool has_what_it_needs(const Lane& lane, const Worker& worker) {
 bool competes(const Lane& lane, const Lane& other, const Stock& stock) {
   const Resources& needed = other.requirement->kit.resources;
   return std::ranges::any_of(lane.requirement->kit.resources, [&](const auto& taken) {
+    // Named units, such as GPU 0, always compete. A plain amount competes if too little of it would be left.
     const auto need = needed.find(taken.first);
     return need != needed.end() &&
            (stock.all_units.contains(need->first) || stock.free.at(need->first) - taken.second < need->second);
@@ -90,6 +95,7 @@ bool is_held_back(const Lane& lane, const Worker& worker) {
 // Returns the best standing of any worker that can run the tasks. It looks only at the few workers that have a bad
 // standing.
 Standing Core::State::best_standing(const Requirement& requirement, const Preferences& wanted) const {
+  // `others` counts the workers that were not looked at. If any is left at the end, it is sound.
   std::size_t others = requirement.workers();
   Standing best = Standing::kBroken;
   const auto consider = [&](const std::string& name) {
@@ -102,6 +108,7 @@ Standing Core::State::best_standing(const Requirement& requirement, const Prefer
   for (const std::string& name : wanted.placement.avoided) {
     if (!quarantined.contains(name)) consider(name);
   }
+  // `failing` has the workers whose last task has failed. If more workers than these are left, one is sound anyway.
   if (wanted.avoids_failing && others <= failing.size()) {
     for (const std::string& name : failing) {
       if (!quarantined.contains(name) && !wanted.placement.avoids(name)) consider(name);
@@ -110,6 +117,7 @@ Standing Core::State::best_standing(const Requirement& requirement, const Prefer
   return others > 0 ? Standing::kSound : best;
 }
 
+// Returns whether a sound worker other than this one can run the lane's tasks. It asks as for a task that avoids it.
 bool Core::State::has_other_sound_worker(const Lane& lane, const std::string& worker) const {
   return best_standing(*lane.requirement, {Placement{{worker}}, lane.account.client}) == Standing::kSound;
 }
@@ -123,6 +131,8 @@ Suitability Core::State::suitability(const Lane& lane, const Worker& worker) con
   const Standing standing = standing_of(worker, wanted);
   if (standing == Standing::kSound || standing == best_standing(*lane.requirement, wanted))
     return Suitability::kSuitable;
+  // A better worker exists, so this one can get only a trial. In a quarantine, that decides when a trial is due.
+  // Otherwise the lane does, once it has waited too long for the better worker: see review_lanes().
   const std::optional<Quarantine>& quarantine = worker.health->quarantine;
   const bool takes_trial = quarantine && quarantine->applies_to(wanted.account)
                                ? quarantine->wants_trial_of(wanted.account) && !lane.placement.avoids(worker.name) &&
@@ -131,7 +141,8 @@ Suitability Core::State::suitability(const Lane& lane, const Worker& worker) con
   return takes_trial ? Suitability::kTrial : Suitability::kUnsuitable;
 }
 
-// Moves a task that is in no list to the lane with this placement.
+// Moves a task that is in no list to the lane with this placement, and releases its old lane. The avoided workers are
+// cut to the latest ones and sorted, so that equal placements share a lane.
 void Core::State::place(Task& task, Placement placement) {
   Lane& old = *task.lane;
   std::vector<std::string>& avoided = placement.avoided;
@@ -145,6 +156,7 @@ void Core::State::place(Task& task, Placement placement) {
 
 // ---- room and reservations ----------------------------------------------------------------------
 
+// Returns whether the worker may take the lane's first task now, as usual or as a trial.
 bool Core::State::may_take(const Lane& lane, const Worker& worker) const {
   return !lane.client->is_paused() && has_what_it_needs(lane, worker) && !is_held_back(lane, worker) &&
          suitability(lane, worker) != Suitability::kUnsuitable;
@@ -181,6 +193,7 @@ void Core::State::end_reservations(Lane& lane) {
   lane.reserve_at.reset();
 }
 
+// Workers may share a stock, so the reservation ends only if it was made on this very worker.
 void Core::State::end_reservation(Worker& worker) {
   Lane* const lane = worker.stock->reserved_for;
   if (lane == nullptr || std::erase(lane->reserved, &worker) == 0) return;

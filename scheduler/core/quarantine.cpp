@@ -17,6 +17,7 @@
 namespace penstock::scheduler {
 namespace {
 
+// The pause between trials doubles up to this limit.
 constexpr Duration kLongestTrialPause = std::chrono::seconds(30);
 
 // A trial that hangs until its timeout holds up a stream. So the pause before a trial is at least this multiple of the
@@ -32,6 +33,8 @@ constexpr Duration kHealthMemory = std::chrono::minutes(10);
 constexpr std::size_t kMostStreaks = 100;  // The record of one worker has at most this many streaks.
 constexpr std::size_t kLongestStreakError = 200;
 
+// Returns the function's streak, and adds it if it is missing. A full record evicts the streak with the fewest
+// failures.
 FailureStreak& streak_of(WorkerHealth& health, const std::string& function) {
   if (health.streaks.size() >= kMostStreaks && !health.streaks.contains(function)) {
     health.streaks.erase(
@@ -47,6 +50,8 @@ FailureStreak& streak_of(WorkerHealth& health, const std::string& function) {
 void Core::State::note_failure_on(const std::string& worker, const Task& task, std::string_view error) {
   if (task.is_pinned() || (health.size() >= 2 * options.max_workers && !health.contains(worker))) return;
   const std::string& function = *task.plan->label;
+  // First update the streak. The account is the client that has caused the task. Setting `needs_dispatch` makes the
+  // core look again for tasks that can start.
   WorkerHealth& record = health[worker];
   record.seen = now;
   FailureStreak& streak = streak_of(record, function);
@@ -61,6 +66,8 @@ void Core::State::note_failure_on(const std::string& worker, const Task& task, s
   }
   ++streak.failures;
   streak.error = shortened(error, kLongestStreakError);
+  // Then decide. In a quarantine, a failed trial postpones the next one. Otherwise a streak that is long enough begins
+  // a quarantine, unless no sound worker is left. Then the function is the likelier cause.
   if (record.quarantine && record.quarantine->applies_to(account)) {
     if (account != record.quarantine->account) record.quarantine->fails_others = true;
     // If no trial was due, the task was sent before the quarantine began.
@@ -82,6 +89,8 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
   if (task.is_pinned()) return;
   const std::string& function = *task.plan->label;
   WorkerHealth& record = *worker.health;
+  // `fails_here_too` says that the function has failed on this worker at some time. `has_just_recovered` says that its
+  // last run here has failed.
   const auto own = record.streaks.find(function);
   const bool fails_here_too = own != record.streaks.end();
   const bool has_just_recovered = fails_here_too && own->second.failures > 0;
@@ -93,6 +102,8 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
     failing.erase(worker.name);
     needs_dispatch = true;
   }
+  // The success ends this worker's quarantine if it is one of the same function, or a trial of the same account. A
+  // trial of another account only opens the worker to other accounts.
   if (auto& own_quarantine = record.quarantine) {
     const bool is_trial = task.assigned()->is_trial;
     if (own_quarantine->function == function || (is_trial && own_quarantine->account == task.lane->account.client)) {
@@ -101,6 +112,7 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
       own_quarantine->spares_others = needs_dispatch = true;
     }
   }
+  // The other workers that are in quarantine for this function now know that it can succeed.
   for (const std::string& name : quarantined) {
     Quarantine& other = *health.at(name).quarantine;
     if (other.function != function || std::exchange(other.succeeds_elsewhere, true)) continue;
@@ -123,6 +135,7 @@ void Core::State::add_proof(const std::string& worker, const Task& task) {
   const auto found = record->second.streaks.find(function);
   if (found == record->second.streaks.end() || found->second.failures == 0) return;
   FailureStreak& streak = found->second;
+  // A failed trial suffices as proof by itself, because the worker was suspected already.
   streak.proofs += task.has_failed_trial ? kSuspiciousFailures : 1;
   if (!streak.is_proven()) return;
   if (!record->second.quarantine || !record->second.quarantine->is_proven) begin_quarantine(worker, function);
@@ -178,6 +191,7 @@ void Core::State::review_quarantines() {
     WorkerHealth& record = health.at(name);
     Quarantine& quarantine = *record.quarantine;
     if (now < quarantine.next_trial) continue;
+    // No task has come for the trial. The quarantine ends if that lasts too long.
     if (quarantine.is_trial_due) {
       if (now - quarantine.next_trial > (quarantine.is_proven ? kHealthMemory : kLongestSuspicion))
         end_quarantine(name);
@@ -192,6 +206,7 @@ void Core::State::review_quarantines() {
   }
   for (auto record = health.begin(); record != health.end();) {
     if (workers_by_name.contains(record->first)) record->second.seen = now;
+    // Only the records of connected workers were `seen` now.
     const bool is_useless = record->second.streaks.empty() && record->second.seen != now;
     if (is_useless || now - record->second.seen > kHealthMemory) {
       quarantined.erase(record->first);

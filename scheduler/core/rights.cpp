@@ -18,6 +18,7 @@ std::string Core::State::refusal_outside_task(Client& client) {
     const Worker& worker = *found->second;
     // A task that has just ended counts too. Its result travels on another connection, so it can overtake the tasks
     // that it has submitted.
+    // `options.silence` is the time for which a peer may send nothing. It serves as the limit of that delay.
     const bool has_task = !worker.assigned.empty() || !worker.strays.empty() ||
                           (worker.task_ended && now - *worker.task_ended <= options.silence);
     if (has_task && worker.task_key == rights.task_key) return "";

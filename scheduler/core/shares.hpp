@@ -69,6 +69,7 @@ class FairShares {
   struct Share {
     double time = 0;           // The unit is virtual seconds.
     std::uint64_t served = 0;  // This was the value of `starts_` when its last task started.
+    // The account's next task pays this time if its own run time is unknown.
     Duration last_run = kLargestAdvance;
   };
 

@@ -22,8 +22,8 @@ auto find_stray(Worker& worker, TaskId task, std::uint32_t attempt) {
   return found != end ? found : worker.strays.end();
 }
 
-// Returns whether the result of the run is valid for the task. After a batch was divided, the task has only one of the
-// inputs of the run.
+// Returns whether the result of the run is valid for the task. It is not if the worker has loaded a wrong library
+// meanwhile (`is_void`), or if only one of the two was divided. A divided batch keeps only one of its inputs.
 bool can_stand_for(const StrayRun& run, const Task& task) {
   return run.is_usable && !run.assigned.is_void && run.was_divisible == task.divisible;
 }
@@ -33,6 +33,7 @@ bool can_stand_for(const StrayRun& run, const Task& task) {
 // Requeues the tasks of a worker that is presumed dead. Tasks that are pinned to the worker stay there. So does a task
 // that this blame would make fail, because the death is not certain.
 void Core::State::release_tasks(Worker& worker) {
+  // No supervisor has said which tasks were running, so was_running() guesses that these are the oldest ones.
   PresumedRunning was_running(worker);
   const bool with_others = worker.runs_several();
   for (Task* next = worker.assigned.front(); next != nullptr;) {
@@ -40,10 +41,14 @@ void Core::State::release_tasks(Worker& worker) {
     StrayRun run{*task.assigned(), task.lane->placement, task.divisible};
     run.is_blamed = was_running(task) && !worker.leaving;
     if (task.is_pinned()) continue;
+    // blame() raises `task.blamed`, and returns where the task may run next. Its flags say: the task was running,
+    // others ran with it, it was a trial (quarantine.cpp), and the death is only presumed. Null stands for the missing
+    // report.
     const std::uint32_t blamed_before = task.blamed;
     Placement placement = run.is_blamed
                               ? blame(task, {true, with_others, run.assigned.is_trial, true}, worker.name, nullptr)
                               : run.placement;
+    // `task.presumed` is the part of the blame that a returning worker may still take back.
     run.blame = task.blamed - blamed_before;
     task.presumed += run.blame;
     if (run.is_blamed && task.blamed >= options.max_lost_workers) {
@@ -57,6 +62,7 @@ void Core::State::release_tasks(Worker& worker) {
   }
 }
 
+// Takes back the presumed death of a worker: its entry in the dashboard, and the blame of its tasks.
 void Core::State::excuse(Worker& worker) {
   if (worker.absence && worker.absence->presumed_dead)
     history.retract_exit(worker.name, *worker.absence->presumed_dead);
@@ -65,8 +71,10 @@ void Core::State::excuse(Worker& worker) {
   }
 }
 
+// Takes back the blame for one run, and removes this death from the task's list of deaths.
 void Core::State::excuse(Task& task, StrayRun& run, const Worker& worker) {
   if (!std::exchange(run.is_blamed, false)) return;
+  // A certain death may have replaced the presumed one meanwhile, and that blame stays.
   const std::uint32_t undone = std::min(task.presumed, run.blame);
   task.presumed -= undone;
   task.blamed -= undone;
@@ -78,6 +86,7 @@ void Core::State::excuse(Task& task, StrayRun& run, const Worker& worker) {
 // Gives a worker that has returned the tasks of its stray runs, if they still wait in their queues.
 void Core::State::take_back_tasks(Worker& worker) {
   cancel_needless_strays(worker);
+  // The runs are adopted in the order of their dispatch, which is the order in which the worker runs them.
   std::vector<Stray> waiting;
   for (auto stray = worker.strays.begin(); stray != worker.strays.end(); ++stray) waiting.push_back(stray);
   std::ranges::stable_sort(waiting, {}, [](Stray stray) { return stray->second.assigned.since; });
@@ -114,8 +123,9 @@ bool Core::State::stray_returned(Worker& worker, TaskId task) {
   return true;
 }
 
-// A failure of a stray run may be the worker's fault, and could send the task back into its queue. So only a success
-// ends the other run of the task.
+// Handles the outcome of a stray run. After a success, the run becomes the regular one, so that the caller accepts its
+// result. A failure may be the worker's fault, and could send the task back into its queue. So only a success ends the
+// other run of the task.
 void Core::State::stray_finished(Worker& worker, const TaskFinished& event) {
   const auto stray = find_stray(worker, event.task, event.attempt);
   if (stray == worker.strays.end()) return;
@@ -125,6 +135,7 @@ void Core::State::stray_finished(Worker& worker, const TaskFinished& event) {
     return;
   }
   Task* const task = tasks.find(event.task);
+  // A result can also hold failures: all inputs of a batch have failed, or each call has thrown (`hidden_failure`).
   const bool has_succeeded =
       !std::holds_alternative<Failure>(event.result) && !event.all_failed && !event.hidden_failure;
   if (task == nullptr || !has_succeeded || !can_stand_for(stray->second, *task)) {
@@ -136,6 +147,7 @@ void Core::State::stray_finished(Worker& worker, const TaskFinished& event) {
   needs_dispatch = true;
 }
 
+// Cancels the stray runs whose tasks have ended.
 void Core::State::cancel_needless_strays(Worker& worker) {
   for (auto stray = worker.strays.begin(); stray != worker.strays.end();) {
     if (tasks.find(stray->first) != nullptr) {
@@ -147,6 +159,7 @@ void Core::State::cancel_needless_strays(Worker& worker) {
   }
 }
 
+// Forgets a stray run, gives its resources and its thread back to the worker, and returns the next run.
 Core::State::Stray Core::State::drop_stray(Worker& worker, Stray stray) {
   if (const AllocationPtr& resources = stray->second.assigned.resources) worker.stock->put_back(*resources);
   const auto next = worker.strays.erase(stray);

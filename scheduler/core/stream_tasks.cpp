@@ -25,6 +25,7 @@ struct PlanWork {
 };
 using WorkOfPlans = std::map<PlanId, PlanWork>;
 
+// Returns an empty sum for each plan of the client that belongs to a stream, and not to a future.
 WorkOfPlans plans_of_streams(const Client& client) {
   WorkOfPlans work;
   for (const auto& [number, defined] : client.plans) {
@@ -54,12 +55,15 @@ void add_work_of(const Worker& worker, TimePoint now, WorkOfPlans& work) {
     const auto listed = std::find_if(worker.running.begin(), worker.running.end(), [&](const auto& each) {
       return each.task == task->id() && each.attempt == task->assigned()->attempt;
     });
+    // If the worker's last report lists the task, it gives the run time until then. Otherwise the task has begun after
+    // the latest of three times: its submission, the worker's last use (`needed`), and that report.
     one.unmeasured += listed != worker.running.end()
                           ? now - worker.reported + std::min<Duration>(listed->run, now - task->submitted)
                           : now - std::max({task->submitted, worker.needed, worker.reported});
   }
 }
 
+// Notes the tasks that may be stuck. A worker lists its longest tasks first, so the loop ends at the first short one.
 void add_long_tasks_of(const Worker& worker, const TaskTable& tasks, WorkOfPlans& work) {
   for (const WorkerReported::Task& running : worker.running) {
     if (running.run <= kStuckAfter) break;
@@ -81,12 +85,15 @@ double share_of_stage(const Plan& plan, std::size_t stage) {
 // Returns why tasks wait for some of the workers, although others have idle threads.
 Obstacle why_not_on_idle_threads(const PlanWork& work, std::size_t all_workers) {
   const Plan& plan = *work.plan;
+  // All tasks have a thread, so none waits.
   if (plan.waiting + plan.assigned <= work.running) return {};
   if (!work.pinned_to.empty()) {
     return {Obstacle::Kind::kFewWorkers, "its tasks are pinned to worker " + in_quotes(work.pinned_to) +
                                              ". Make the function faster, or do not set TaskOptions::worker"};
   }
   if (plan.requirement->has_idle_worker()) return {};
+  // If a suitable worker has an idle thread, the tasks lack resources. Otherwise the idle threads belong to workers
+  // that cannot run them. A pool lists its idle workers in `idle` and `temporary`.
   std::size_t fitting = 0;
   bool has_idle_thread = false;
   for (const Pool* pool : plan.requirement->pools) {
@@ -104,6 +111,8 @@ Obstacle why_not_on_idle_threads(const PlanWork& work, std::size_t all_workers) 
                                            " that its tasks need. Start more workers that can run them"};
 }
 
+// Converts the sums of plans into those of nodes, by the node's id. A running task counts only for its first node. Of
+// several obstacles, a node gets the one with the highest kind.
 std::unordered_map<std::uint64_t, NodeTasks> tasks_of_nodes(const WorkOfPlans& work, const auto& obstacle_of) {
   std::unordered_map<std::uint64_t, NodeTasks> nodes;
   for (const auto& [id, one] : work) {
@@ -128,9 +137,11 @@ std::unordered_map<std::uint64_t, NodeTasks> tasks_of_nodes(const WorkOfPlans& w
 
 }  // namespace
 
+// Adds the facts about tasks to a client's report, and passes it to the monitor.
 void Core::State::on(StreamsReported& event) {
   const Client* const client = hear(event.client);
   if (client == nullptr) return;
+  // First sum up the work of each plan, and count the idle threads of the cluster.
   WorkOfPlans work = plans_of_streams(*client);
   std::uint64_t idle_threads = 0;
   if (!event.streams.empty()) {
@@ -141,6 +152,7 @@ void Core::State::on(StreamsReported& event) {
       add_long_tasks_of(worker, tasks, work);
     });
   }
+  // Then find the obstacle of each plan. If some workers can run it, there is one only while threads are idle.
   const auto nodes = tasks_of_nodes(work, [&](const PlanWork& one) -> Obstacle {
     const Plan& plan = *one.plan;
     if (!plan.requirement->pools.empty()) {
@@ -149,11 +161,15 @@ void Core::State::on(StreamsReported& event) {
     // Tasks that no worker can run fail after a while, and those of the next elements will wait in vain too.
     if (plan.waiting == 0 && plan.failed == 0) return {};
     if (is_uploading(*one.lane)) return {Obstacle::Kind::kUpload, ""};
+    // A cluster without workers is no obstacle of this plan, unless hosts exist that may run the client's uploaded
+    // program.
     if (pools.workers() == 0 && !has_hosts(*one.lane)) return {};
+    // `true` asks what the present workers lack, and not why there are none.
     const WhyNobody why = why_waits(true, plan, upload_text(*one.lane));
     return {why.kind == FailureKind::kCodeNotAvailable ? Obstacle::Kind::kNoCode : Obstacle::Kind::kNoResources,
             shortened(why.text(), kLongestReason)};
   });
+  // The monitor calls the first function for the tasks of each node, and the second one to log a stream's diagnosis.
   streams.report(
       client->id, client->name, std::move(event.streams), now, threads,
       [&](std::uint64_t node) { return nodes.contains(node) ? nodes.at(node) : NodeTasks{}; },

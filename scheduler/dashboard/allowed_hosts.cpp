@@ -1,3 +1,5 @@
+// Decides which host names a request to the dashboard may use. That keeps a foreign web page from reading the dashboard
+// through a name that it has pointed at this machine (DNS rebinding).
 #include "scheduler/dashboard/allowed_hosts.hpp"
 
 #include <absl/strings/ascii.h>
@@ -13,6 +15,7 @@
 namespace penstock::scheduler {
 namespace {
 
+// The size of the buffer for the answer of gethostbyname_r().
 constexpr std::size_t kMaxAliasBytes = 16 << 10;
 
 // Returns the host in lower case, without the port and without a dot at its end.

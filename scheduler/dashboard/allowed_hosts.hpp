@@ -37,6 +37,7 @@ class AllowedHosts {
 
   std::set<std::string> names_{"*"};
   std::string option_;
+  // The aliases of this machine have been looked up.
   bool has_aliases_ = false;
 };
 

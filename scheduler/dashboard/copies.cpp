@@ -1,3 +1,5 @@
+// Combines the reports of the copies of one program into one view of the job for the dashboard. The view shows which
+// copy holds each shard, which shards have none, and which copies wait as standbys.
 #include "scheduler/dashboard/copies.hpp"
 
 #include <algorithm>
@@ -16,6 +18,7 @@ namespace {
 // Each copy reports all shards as it last saw them in the database. The most recent view counts, but a copy whose
 // snapshots fail is trusted last. A stream belongs to a shard only if both views name the same holder for it.
 CopyGroup group_of_copies(const std::vector<const StreamSnapshot*>& streams) {
+  // `copies->read` is the time at which the copy read the database. Without it, the start of its saving counts.
   const auto freshness = [](const StreamSnapshot* one) {
     return std::pair(one->saving->problem.empty(), one->copies->read.value_or(one->saving->began));
   };
@@ -31,6 +34,7 @@ CopyGroup group_of_copies(const std::vector<const StreamSnapshot*>& streams) {
 
 nlohmann::json text_or_null(const std::string& text) { return text.empty() ? nlohmann::json() : nlohmann::json(text); }
 
+// Returns the warning about shards without a holder, or an empty string.
 std::string vacancy_text(const CopyGroup& group) {
   const std::size_t vacant = group.vacant_shards();
   if (vacant == 0) return "";
@@ -41,6 +45,7 @@ std::string vacancy_text(const CopyGroup& group) {
          ". Start more copies.";
 }
 
+// Returns the first warning about keys that occur in two shards, or an empty string.
 std::string split_keys_text(const CopyGroup& group) {
   for (const StreamSnapshot* stream : group.streams) {
     if (stream == nullptr || stream->copies->split_keys.empty()) continue;

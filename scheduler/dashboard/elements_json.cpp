@@ -1,3 +1,5 @@
+// Makes the JSON with the recent elements and the most frequent keys of a node, for the dashboard and `penstock peek`.
+// The samples come from a client, so this file checks and limits them.
 #include "scheduler/dashboard/elements_json.hpp"
 
 #include <algorithm>
@@ -19,6 +21,7 @@ std::string shown_text(const json& entry, const char* name) {
   return shortened(entry.at(name).get<std::string>(), kLongestShownText);
 }
 
+// Parses the text of an element or key. Returns null if it is invalid, as after it was cut.
 json shown_value(const json& entry) {
   const json value = json::parse(shown_text(entry, "json"), nullptr, false);
   return value.is_discarded() ? json() : value;
@@ -84,6 +87,7 @@ std::vector<NodeError> gathered_errors(const StreamSnapshot& stream, const Strea
 // inner nodes for each node that writes to it, so one node of each chain counts.
 json elements_json(const StreamSnapshot& stream, const StreamNode& node) try {
   const NextGather gather = gather_after(stream, node);
+  // `set_aside` counts the rows that a sink of dead letters or late elements has written.
   const bool has_dead_letters = node.rows.set_aside != 0;
   std::string kind_with_good;
   json out;
@@ -92,10 +96,13 @@ json elements_json(const StreamSnapshot& stream, const StreamNode& node) try {
     if (!part.elements || (!is_own && &part != gather.node)) continue;
     const json sent = json::parse(*part.elements);
     for (const char* list : {"good", "failed", "late", "keys"}) out.emplace(list, json::array());
+    // The first good samples may come from the gather() only if no other function has changed the elements before it.
+    // Further ones count only for dead letters, from nodes of the same kind as the first.
     if (out["good"].empty() ? is_own || gather.is_adjacent : has_dead_letters && part.kind == kind_with_good) {
       add_samples(sent.at("good"), out["good"]);
       kind_with_good = part.kind;
     }
+    // The gather() has the failures of all functions before it, so they count only if this node has failed at all.
     if (is_own || node.figures.failed > 0) add_samples(sent.at("failed"), out["failed"]);
     add_samples(sent.at("late"), out["late"]);
     if (out["keys"].empty()) set_keys(sent, out);

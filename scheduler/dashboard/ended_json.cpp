@@ -1,3 +1,4 @@
+// Describes a stream that has ended as JSON, so that the dashboard can show how and why it ended.
 #include "scheduler/dashboard/ended_json.hpp"
 
 #include <algorithm>
@@ -28,6 +29,7 @@ nlohmann::json ended_json(const EndedStream& stream, const Snapshot& snapshot) {
     return std::chrono::duration_cast<std::chrono::milliseconds>(time).count();
   };
   const StreamSnapshot& last = *stream.last;
+  // If several copies of a program share the job, the text names the shard of this one.
   const std::string shard =
       last.copies && last.copies->shards.size() > 1 ? " (shard " + std::to_string(last.copies->own) + ")" : "";
   const std::string text = "The stream " + last.name + shard + " of " + last.client_name +

@@ -1,3 +1,5 @@
+// Collects the stack samples that a stream's client and workers send, and merges them into one profile for the
+// dashboard and `penstock profile`.
 #include "scheduler/dashboard/profiles.hpp"
 
 #include <algorithm>
@@ -11,8 +13,10 @@
 namespace penstock::scheduler {
 namespace {
 
+// These limit the bytes of a name, line or problem, and those of one stack.
 constexpr std::size_t kLongestProfileText = 500;
 constexpr std::size_t kLongestProfileStack = 65'536;
+// The approximate memory of a stack's entry, without its texts.
 constexpr std::size_t kStackEntryBytes = 100;
 
 std::string profile_text(std::string_view text, std::size_t limit = kLongestProfileText) {
@@ -31,6 +35,8 @@ bool Profiles::start(const StreamSnapshot& stream, std::chrono::seconds duration
   for (const StreamNode& node : stream.nodes) request.nodes.insert(node.id);
   {
     const detail::MutexLock lock(mutex_);
+    // The new profile replaces that of the same row, unless this very stream is still being profiled. If the row has
+    // none and the table is full, it replaces the oldest finished profile.
     auto old = std::ranges::find_if(profiles_, [&](const auto& each) { return each.second.row == stream.row(); });
     if (old != profiles_.end() && old->second.request.stream == stream.key() && !old->second.is_done(now)) return true;
     if (old == profiles_.end() && profiles_.size() == kMostProfiles) {
@@ -61,6 +67,7 @@ void Profiles::add(std::uint64_t number, std::uint64_t peer, const proto_profile
   for (const proto_profile::Part::Stack& stack : part.stacks) {
     std::pair key{root + stack.frames.substr(0, kLongestProfileStack), profile_text(stack.line)};
     const std::size_t bytes = key.first.size() + key.second.size() + kStackEntryBytes;
+    // A new stack adds to the size of the profile. Beyond the limit, its samples go to one entry for all other stacks.
     if (!profile.stacks.contains(key) && (profile.bytes += bytes) > kMostBytes)
       key = {root + proto_profile::kOtherStacks, ""};
     profile.stacks[key] += stack.samples;

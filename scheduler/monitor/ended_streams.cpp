@@ -1,3 +1,5 @@
+// Keeps the streams that have ended for the dashboard, and recognises a new stream as the restart or the reconnection
+// of one of them. The new stream then continues the same row and chart.
 #include "scheduler/monitor/ended_streams.hpp"
 
 #include <algorithm>
@@ -10,10 +12,14 @@ namespace {
 
 using How = EndedStream::How;
 
+// The chart of a restarted stream keeps this much of the time before the restart.
 constexpr std::chrono::minutes kContinuedHistory{5};
+// A stream that has ended within this time is preferred as the predecessor of a new one.
 constexpr std::chrono::minutes kLongestRestart{5};
+// A lost program that has not reconnected within this time counts as dead.
 constexpr std::chrono::minutes kLongestReconnect{1};
 
+// Returns whether both are one stream of one process. `program` is an id that a client keeps on all its connections.
 bool is_same_run(const StreamSnapshot& one, const StreamSnapshot& other) {
   return one.program == other.program && one.id == other.id;
 }
@@ -40,6 +46,8 @@ bool has_own_name(const StreamSnapshot& stream) {
 // stream has continued the ended one already.
 int fit_as_next_run(const StreamSnapshot& stream, const EndedStream& ended, TimePoint now) {
   const StreamSnapshot& last = *ended.last;
+  // `copies` is set while a stream runs a shard, and `saving` if it has persist(). A stream that has just taken a shard
+  // over prefers that shard's last run (15) to its own time without a shard (14).
   if (is_same_run(stream, last)) return stream.copies && !last.copies ? 14 : 16;
   // Only the same shard continues a shard. A stream without a state may be about to become a standby.
   if (last.copies && (stream.copies || !stream.saving)) return !ended.back && stream.has_shard_of(last) ? 15 : 0;
@@ -47,6 +55,7 @@ int fit_as_next_run(const StreamSnapshot& stream, const EndedStream& ended, Time
   if (ended.back || last.name != stream.name || (last.program == stream.program && !ended.has_gone_wrong())) return 0;
   const bool is_same_program = program_in(last.client_name) == program_in(stream.client_name);
   if (!is_same_program && !has_own_name(stream)) return 0;
+  // Among matches by name, a recent or unresolved end weighs most, then the same program, then the same client name.
   const bool is_awaited = ended.needs_attention(now) || now - ended.at < kLongestRestart;
   return 1 + (is_awaited ? 8 : 0) + (is_same_program ? 2 : 0) + (last.client_name == stream.client_name ? 1 : 0);
 }
@@ -74,9 +83,11 @@ void continue_history(StreamSnapshot& stream, const StreamSnapshot& last) {
 }  // namespace
 
 void EndedStreams::add(EndedStream stream) {
+  // A loss counts later, when it is certain or its entry is evicted.
   if (stream.how != How::kLost) count(stream.how);
   const TimePoint now = stream.at;
   entries_.push_front(std::move(stream));
+  // The newest entries come first, so each of the three kinds loses its oldest ones beyond its limit.
   std::size_t lost = 0, died = 0, others = 0;
   std::erase_if(entries_, [&](const EndedStream& each) {
     const bool is_evicted = each.how == How::kLost && each.needs_attention(now) ? ++lost > kMostLost
@@ -102,6 +113,7 @@ std::optional<TimePoint> EndedStreams::continue_row(StreamSnapshot& stream, Time
   stream.restarts = last.restarts + (has_reconnected ? 0 : 1);
   continue_history(stream, last);
   if (has_reconnected) {
+    // fill() may have shown this loss in the totals already, and a total must not fall.
     if (is_certain_loss(*best, now)) count(How::kLost);
     entries_.erase(best);
   } else {

@@ -1,3 +1,4 @@
+// Turns the total failures that clients report for each node into the recent errors that the dashboard lists.
 #include "scheduler/monitor/node_errors.hpp"
 
 #include <algorithm>
@@ -9,6 +10,7 @@ namespace penstock::scheduler {
 namespace {
 
 constexpr std::chrono::seconds kErrorStep{10};  // Errors within this time share one Step.
+// Names and errors are cut to this many bytes.
 constexpr std::size_t kLongestNodeErrorText = 500;
 
 std::string short_text(const std::string& text) { return shortened(text, kLongestNodeErrorText); }
@@ -21,6 +23,7 @@ void NodeErrors::report(const StreamSnapshot& stream, const std::string& reporte
     std::erase_if(entries_, [&](const auto& each) { return now - each.second.reported >= kRecentErrors; });
   }
   for (const StreamNode& node : stream.nodes) {
+    // The final errors of functions on workers arrive in gather(), and count there.
     if (node.on_workers || node.figures.failed == 0) continue;
     // Numbers of connections cannot be confused with reporters, which have only letters and digits.
     const std::pair key(
@@ -36,6 +39,7 @@ void NodeErrors::report(const StreamSnapshot& stream, const std::string& reporte
     shown.stream = stream.id;
     shown.stream_name = short_text(stream.name);
     shown.node = node.id;
+    // A helper node that the library has added (`part_of` is set) is shown under the name of the user's node.
     const auto whole =
         node.part_of != 0 ? std::ranges::find(stream.nodes, node.part_of, &StreamNode::id) : stream.nodes.end();
     shown.node_name = short_text(whole != stream.nodes.end() ? whole->name : node.name);
@@ -43,6 +47,7 @@ void NodeErrors::report(const StreamSnapshot& stream, const std::string& reporte
   }
 }
 
+// Drops the old steps, adds the failures since the last report to the newest step, and stores the last error.
 void NodeErrors::count(Entry& entry, const StreamNode& node, TimePoint now) {
   const auto is_recent = [&](const auto& each) { return now - each.at < kRecentErrors; };
   while (!entry.steps.empty() && !is_recent(entry.steps.front())) entry.steps.pop_front();

@@ -1,3 +1,5 @@
+// Keeps the history of each source's unread input (its lag), and decides whether it grows, shrinks or is steady. The
+// dashboard uses that trend to tell whether a stream keeps up.
 #include "scheduler/monitor/source_lags.hpp"
 
 #include <algorithm>
@@ -11,8 +13,10 @@
 namespace penstock::scheduler {
 namespace {
 
+// These limit the sources of one stream that have a history, and the samples in each history.
 constexpr std::size_t kMostLags = 64;
 constexpr std::size_t kMostLagSamples = 300;
+// A trend uses the samples of kTrendPeriod, and needs them to cover at least kShortestTrend.
 constexpr std::chrono::seconds kTrendPeriod{60};
 constexpr std::chrono::seconds kShortestTrend{30};
 // A smaller lag may be an unfinished line, or a batch that the source is about to read.
@@ -42,6 +46,7 @@ void find_trend(SourceLag& lag, TimePoint now) {
   lag.trend = grows                                ? SourceLag::Trend::kGrows
               : last.max.amount < first.min.amount ? SourceLag::Trend::kShrinks
                                                    : SourceLag::Trend::kSteady;
+  // The rate is the mean slope from each sample of the first third to its counterpart in the last third.
   double change = 0;
   std::chrono::duration<double> time{};
   for (std::size_t i = 0; i < third; ++i) {

@@ -1,3 +1,5 @@
+// Derives from the counters of single nodes how many elements have entered a stream and how many still wait in it. The
+// dashboard needs both to show whether the stream keeps up.
 #include "scheduler/monitor/stream_flow.hpp"
 
 #include <algorithm>
@@ -10,6 +12,7 @@
 namespace penstock::scheduler {
 namespace {
 
+// The edges of a graph in one direction, from the id of a node to the ids of its neighbours.
 using Links = std::unordered_multimap<std::uint64_t, std::uint64_t>;
 
 // Returns these nodes and all that the links lead to.
@@ -30,6 +33,7 @@ bool is_queue(const std::string& kind) {
   return kind == "buffer" || kind == "delay" || kind == "rate_limit" || kind == "map_async";
 }
 
+// Returns the ids of the nodes from each scatter() to its gather(), including both. It skips the edges of dead letters.
 std::set<std::uint64_t> between_scatter_and_gather(const GraphReport& report) {
   std::vector<std::uint64_t> scatters;
   std::set<std::uint64_t> gathers;
@@ -60,11 +64,13 @@ std::uint64_t unfinished_in(const GraphReport& report) {
   std::uint64_t waiting = 0;
   bool is_running = false;
   for (const NodeReport& node : report.nodes) {
+    // A scatter() counts all elements up to its gather() here, so queues between the two must not count them again.
     waiting += node.in_flight.used;
     is_running = is_running || node.figures.running_ns > 0;
     if (!is_queue(node.kind) || in_flight.contains(node.id)) continue;
     waiting += node.figures.taken - std::min(node.figures.taken, node.figures.emitted + node.figures.failed);
   }
+  // A function that is running has an element, even if no counter shows it.
   return std::max<std::uint64_t>(waiting, is_running ? 1 : 0);
 }
 
@@ -80,6 +86,7 @@ std::optional<StreamRows> sum_rows(GraphReport& report, const StreamSnapshot& be
     if (node.kind != "scatter" && node.role != "join" && in_flight.contains(node.id)) node.rows.waiting = 0;
     nodes.push_back(&node);
   }
+  // A node that is missing from this report was destroyed. Its last counts stay in the totals, but nothing waits in it.
   if (before.rows) rows.destroyed = before.rows->destroyed;
   for (const StreamNode& node : before.nodes) {
     if (!present.contains(node.id)) rows.destroyed += node.rows;

@@ -1,3 +1,5 @@
+// Finds out whether a stream loses a large share of its elements through failures or lateness, and at which node. The
+// dashboard warns of that, because such a stream otherwise looks healthy.
 #include "scheduler/monitor/stream_losses.hpp"
 
 #include <algorithm>
@@ -7,11 +9,13 @@
 namespace penstock::scheduler {
 namespace {
 
+// A loss of this share causes the warning.
 constexpr double kLargeShare = 0.2;
 constexpr std::uint64_t kLeastLost = 3;  // A node that has lost fewer elements has no share.
 // The recent elements are those of kLossPeriod, but at least kLeastRecent, so that a slow stream has a share too.
 constexpr std::chrono::seconds kLossPeriod{60};
 constexpr std::uint64_t kLeastRecent = 50;
+// The history of a node gets at most one entry in this time, and has at most kMostLossSteps entries.
 constexpr std::chrono::seconds kLossStep{10};
 constexpr std::size_t kMostLossSteps = 64;
 
@@ -21,10 +25,12 @@ struct LossPath {
   double share = 0;           // All nodes of the path together lose this share.
   StreamLoss worst = {};      // This is the loss of the node with the largest share.
 
+  // Extends the path by a node, which can lose only the elements that the earlier nodes have left.
   void add(const StreamLoss& loss) {
     share += (1 - share) * loss.share;
     if (loss.share > worst.share) worst = loss;
   }
+  // Joins a parallel path. The elements add up, and the worse loss counts.
   void merge(const LossPath& other) {
     emitted += other.emitted;
     if (other.share <= share) return;
@@ -35,6 +41,7 @@ struct LossPath {
 
 }  // namespace
 
+// Returns the elements and losses of a node between the earlier totals and these.
 StreamLoss LossDetector::Counts::since(const Counts& before) const {
   // The counts come from another process, so they may fall or be too large for a sum.
   const auto rise = [&](std::uint64_t Counts::*count) {
@@ -55,6 +62,7 @@ void LossDetector::advance(std::vector<Counts>& history, const Counts& last) {
     const Duration age = last.at - counts.at;
     return age >= kLongestAttention || (age >= kLossPeriod && last.since(counts).elements >= kLeastRecent);
   };
+  // The first entry is the baseline, so it is dropped only if the second one is old enough to replace it.
   while (history.size() > kMostLossSteps || (history.size() > 1 && is_old(history[1]))) history.erase(history.begin());
 }
 
@@ -74,6 +82,7 @@ std::optional<StreamLoss> LossDetector::judge(const GraphReport& report, TimePoi
     }
     // Workers count each attempt. The final errors of tasks are in gather(), which never sees filtered elements.
     if (!node.on_workers) {
+      // Only nodes in event time have `time`, which counts the late elements that they have dropped.
       const Counts counts{.at = now,
                           .in = node.kind == "gather" ? path.emitted : node.figures.taken,
                           // The output of a window does not count, because an element can be in many windows.

@@ -1,3 +1,5 @@
+// Adds up how many rows of a stream were read, filtered, written and so on (their fates), for the dashboard. A row that
+// takes two branches must count only once.
 #include "scheduler/monitor/stream_rows.hpp"
 
 #include <algorithm>
@@ -20,6 +22,7 @@ std::uint64_t total_of_fate(const detail::RowTotals& totals, std::int64_t RowCou
   // one row fails in two branches.
   if (fate == &RowCounts::read || fate == &RowCounts::failed || fate == &RowCounts::set_aside)
     return std::accumulate(counts.begin(), counts.end(), std::uint64_t{0});
+  // The other fates count the largest branch. The results of windows are rows too, but not as aggregated input.
   return fate == &RowCounts::aggregated ? totals.of_input(counts) : totals.with_results(counts);
 }
 
@@ -45,6 +48,8 @@ void add_up(const std::vector<const NodeReport*>& nodes, const std::vector<EdgeR
     std::ranges::transform(nodes, counts.begin(), [&](const NodeReport* node) { return count_of(node->rows, fate); });
     const std::uint64_t total =
         total_of_fate(totals, fate.count, counts) + count_of(rows.removed, fate) + count_of(rows.destroyed, fate);
+    // No fate may exceed the rows that were read, unless nodes make further rows or the counts are incomplete. Sinks
+    // may always write more.
     const std::uint64_t read = fate.count == &RowCounts::read ? total : static_cast<std::uint64_t>(rows.all.read);
     const bool may_exceed = may_add_rows || fate.count == &RowCounts::written;
     rows.all.*fate.count = static_cast<std::int64_t>(totals.limited(total, counts, read, may_exceed));

@@ -1,3 +1,5 @@
+// Sums up the watermarks and late elements of a stream for the dashboard. It also finds two causes of missing results:
+// an input that is far behind the others, and a watermark that is far in the future.
 #include "scheduler/monitor/stream_time.hpp"
 
 #include <algorithm>
@@ -48,6 +50,7 @@ class Ancestors {
     return found;
   }
 
+  // Returns the node's name. An unnamed node has its kind as its name, so the name of its only source is better then.
   std::string name_of_input(const StreamNode& node) const {
     const auto sources = nearest(node, [](const StreamNode& each) { return each.role == "source"; });
     return node.name == node.kind && sources.size() == 1 ? sources.front()->name : node.name;
@@ -94,6 +97,7 @@ std::optional<SlowInput> slow_input_of(const StreamSnapshot& stream) {
     if (makes_watermarks(node)) {
       const TimeReport& time = *node.time;
       const double ahead_seconds = static_cast<double>(time.ahead_ns) / 1e9;
+      // `partition` names the slowest partition. If there is no watermark yet, that partition has had no element.
       const bool lacks_partition = !time.partition.empty() && !time.has_begun();
       if (lacks_partition || (!time.partition.empty() && ahead_seconds >= kFarBehindSeconds))
         return SlowInput{&node, ancestors.name_of_input(node), lacks_partition ? 0 : ahead_seconds};

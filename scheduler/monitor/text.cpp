@@ -7,6 +7,7 @@ namespace {
 
 constexpr std::size_t kLongestLastLines = 4096;
 
+// Returns whether the byte is in the middle of a UTF-8 character.
 bool continues_character(char byte) { return (static_cast<unsigned char>(byte) & 0xc0) == 0x80; }
 
 }  // namespace

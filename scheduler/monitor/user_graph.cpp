@@ -1,3 +1,5 @@
+// Makes the graph that the dashboard draws. It hides the helper nodes that the library has added (inner nodes), and
+// gives their figures, errors and edges to the nodes that the user wrote.
 #include "scheduler/monitor/user_graph.hpp"
 
 #include <algorithm>
@@ -11,6 +13,7 @@
 namespace penstock::scheduler {
 namespace {
 
+// A visible node keeps this many of the newest errors.
 constexpr std::size_t kMostMergedErrors = 10;
 
 void add_errors(StreamNode& to, const std::vector<NodeError>& errors) {
@@ -32,6 +35,7 @@ void blame_functions(StreamSnapshot& stream, StreamNode& last, const StreamNode&
   std::uint64_t unexplained = gather.figures.failed;
   std::vector<NodeError> others = gather.figures.errors;
   std::set<std::uint64_t> seen;
+  // Walk upstream through the functions on workers. `seen` guards against a cycle.
   for (StreamNode* node = &last; node->on_workers && seen.insert(node->id).second;) {
     const auto own =
         std::ranges::stable_partition(others, [&](const NodeError& error) { return !was_raised_in(*node, error); });
@@ -54,6 +58,8 @@ void absorb(StreamSnapshot& stream, StreamNode& whole, const StreamNode& part) {
   whole.ready += part.ready;
   whole.tasks += part.tasks;
   if (part.role == "sink") whole.rate += part.rate;
+  // A node in the client shows the load on workers separately, in `worker_busy`. Its own `busy` is a share of one
+  // thread.
   if (part.on_workers) {
     (whole.on_workers ? whole.busy : whole.worker_busy) += part.busy;
   } else if (!whole.on_workers) {
@@ -75,6 +81,7 @@ std::uint64_t shown_id(const StreamSnapshot& stream, std::uint64_t node) {
 }
 
 StreamSnapshot user_graph_of(const StreamSnapshot& stream) {
+  // `shown` maps the id of each node to that of its visible node.
   std::map<std::uint64_t, std::uint64_t> shown;
   for (const StreamNode& node : stream.nodes)
     shown.emplace(node.id, node.part_of == 0 ? node.id : shown_id(stream, node.id));
@@ -87,6 +94,8 @@ StreamSnapshot user_graph_of(const StreamSnapshot& stream) {
     node.part_of = 0;
     if (!node.title.empty()) node.name = node.title;
   }
+  // Move each edge to the visible nodes. Edges within one visible node vanish, and two nodes keep only one edge for
+  // errors.
   merged.edges.clear();
   std::set<std::pair<std::uint64_t, std::uint64_t>> with_errors;
   for (EdgeReport edge : stream.edges) {

@@ -20,6 +20,8 @@ void Core::count_abandoned() {
   may_have_abandoned_ = abandoned_tasks_ > 0;
 }
 
+// Lists the abandoned tasks for the scheduler. A task of an earlier session names no client, because that id may belong
+// to another client now.
 Abandoned Core::abandoned(TimePoint now) const {
   Abandoned all{abandoned_counts(), {}};
   for (std::uint32_t thread = 0; thread < threads_.size(); ++thread) {

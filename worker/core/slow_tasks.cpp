@@ -16,6 +16,7 @@ namespace {
 // The patience of a plan is the run time after which its tasks count as slow: see learn_patience().
 constexpr Duration kLeastPatience = std::chrono::milliseconds(1);
 constexpr Duration kMostPatience = 2 * kLongTask;
+// A task is slow after this multiple of the usual run time.
 constexpr int kUsualRuns = 4;
 
 // The further wait for each task or input that would move, and for each byte.
@@ -98,12 +99,15 @@ void Core::on(BatchObserved&& event, Actions& /*out*/) {
   }
 }
 
+// Divides the batches that are due, returns the queue if all threads are slow, and sets the time of the next Tick.
 void Core::on(Tick&& /*event*/, Actions& out) {
   next_tick_ = TimePoint::max();
   for (std::uint32_t thread = 0; thread < threads_.size(); ++thread) {
     std::optional<Running>& running = threads_[thread];
+    // A task is awaited if the scheduler of the present session still waits for its result.
     if (!running || !is_awaited(*running) || running->cancelled) continue;
     if (running->divide_at <= now_) {
+      // The division may find no input running, so it is tried again later.
       if (running->begun > 0) out.emplace_back(Divide{thread});
       running->divide_at = now_ + running->patience;
     }

@@ -1,3 +1,5 @@
+// Handles the signals of a crash, such as SIGSEGV, in a worker process. It writes the stack into shared memory, so that
+// the supervisor can tell the user where the task has crashed.
 #include "worker/crash/crash_handler.hpp"
 
 #include <dlfcn.h>
@@ -23,7 +25,9 @@ extern "C" [[gnu::weak]] void __sanitizer_set_death_callback(void (*callback)())
 namespace penstock::worker {
 namespace {
 
+// The size of the separate stack on which the handler runs.
 constexpr std::size_t kCrashStackBytes = std::size_t{128} << 10;
+// An access below this address counts as the use of a null pointer.
 constexpr std::uintptr_t kNullPage = 4096;
 constexpr unsigned kMostWalkedFrames = 10'000;  // a stack that has overflowed may have millions
 constexpr unsigned kRecordingSeconds = 10;      // in case the crash has left a lock of the dynamic linker locked
@@ -33,6 +37,7 @@ CrashRecord* crash_record = nullptr;
 pid_t crash_owner = 0;
 std::optional<timer_t> recording_timer;  // sends SIGKILL, because the program may handle or block any other signal
 
+// The first thread that has crashed, or 0. Only that thread writes the record.
 std::atomic<pid_t> crashing_thread{0};
 // CrashStack sets these two: the value for CrashRecord::thread, and the lowest address of the thread's stack.
 constinit thread_local std::uint32_t thread_of_tasks = 0;
@@ -50,6 +55,7 @@ std::uint32_t note_module(CrashRecord& record, const detail::ModuleView& module,
   CrashRecord::Module& added = record.modules[record.module_count];
   added.build_id.assign(module.build_id);
   added.path.assign(module.path);
+  // The dynamic linker gives the program itself no path.
   if (module.path.empty()) {
     added.path.size = static_cast<std::uint32_t>(
         std::max<ssize_t>(readlink("/proc/self/exe", added.path.bytes.data(), added.path.bytes.size()), 0));
@@ -70,6 +76,7 @@ struct StackWalk {
     const std::uintptr_t next = _Unwind_GetIPInfo(context, &is_interrupted);
     if (walked == 0 && is_interrupted == 0) return _URC_NO_REASON;  // a frame of this handler
     if (next == 0 || ++walked > kMostWalkedFrames) return _URC_END_OF_STACK;
+    // A return address points after the call, which may be in the next line. The same address again is a recursion.
     const std::uintptr_t address = is_interrupted != 0 ? next : next - 1;
     if (std::exchange(last, address) == address) {
       ++record.frames[record.frame_count - 1].calls;
@@ -106,6 +113,7 @@ void walk_stack_of(CrashRecord& record, ucontext_t& context, std::uintptr_t bad_
   context.uc_mcontext = before;
 }
 
+// Guesses the cause from the address. An access just below the thread's stack is an overflow.
 CrashRecord::Cause cause_of(std::uintptr_t bad_address) {
   constexpr std::uintptr_t kLargeFrame = std::size_t{1} << 20;
   if (bad_address < kNullPage) return CrashRecord::Cause::kNullPointer;
@@ -132,6 +140,8 @@ void record_crash(CrashRecord& record, int signal, const siginfo_t& info, uconte
   limit_recording(0);
 }
 
+// Records the crash, and then lets the signal kill the process. A positive si_code means that the kernel has sent the
+// signal for a fault. SI_TKILL from this process means raise() or abort().
 void handle_crash(int signal, siginfo_t* info, void* context) {
   const bool is_own_fault = info->si_code > 0 || (info->si_code == SI_TKILL && info->si_pid == getpid());
   if (getpid() == crash_owner && is_own_fault) {  // not a child of a task, and not `kill -SEGV`

@@ -1,3 +1,4 @@
+// Turns the addresses that a crashed worker has recorded into a readable stack trace, for the error of its task.
 #include "worker/crash/crash_text.hpp"
 
 #include <algorithm>
@@ -21,7 +22,9 @@ using proto_profile::Symbols;
 
 // The limit leaves room within the 2,000 bytes of an error that the dashboard shows.
 constexpr std::size_t kLongestStack = 1600;
+// The name of a function is cut to this many bytes.
 constexpr std::size_t kLongestFunction = 120;
+// After this time, the remaining frames get only their addresses.
 constexpr std::chrono::seconds kLookupTime{5};
 
 struct StackLine {
@@ -53,9 +56,11 @@ class StackReader {
     std::vector<StackLine> stack;
     for (std::size_t i = 0; i < std::min<std::size_t>(record_.frame_count, CrashRecord::kMaxFrames); ++i) {
       for (StackLine& line : lines_of(record_.frames[i], std::chrono::steady_clock::now() < deadline)) {
+        // This function calls the stages of a task, so all further frames belong to the worker.
         if (line.function == "penstock::detail::BoundPlan::run") return stack;
         // The frames that raise the signal are dropped.
         if (line.function == "abort" || line.function == "__GI_abort") stack.clear();
+        // A throw that leads to abort() is an exception that nothing could catch.
         const bool throws = line.function == "__cxa_throw" || line.function == "_Unwind_Resume";
         if (throws && !stack.empty() && stack.front().function.ends_with("abort"))
           stack = {{"std::terminate", "libstdc++"}};  // instead of the search for a handler, which has no symbols
@@ -65,9 +70,12 @@ class StackReader {
     return stack;
   }
 
+  // Returns whether read() has found a line number for any frame.
   bool has_lines() const { return has_lines_; }
 
  private:
+  // Returns the lines of one frame, which are several if functions were inlined. Without symbols, it returns one line
+  // with the module and the offset.
   std::vector<StackLine> lines_of(const CrashRecord::Frame& frame, bool has_time) {
     if (frame.module >= CrashRecord::kMaxModules)
       return {{"?", absl::StrCat("0x", absl::Hex(frame.address)), frame.calls}};
@@ -87,6 +95,8 @@ class StackReader {
     return lines;
   }
 
+  // Returns the symbols of a module, or null. If the module's file was replaced, `program_` may still have the right
+  // build-id.
   Symbols* symbols_of(std::uint32_t number) {
     const auto [entry, is_new] = symbols_.try_emplace(number);
     const CrashRecord::Module& module = record_.modules[number];

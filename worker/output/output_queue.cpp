@@ -1,3 +1,5 @@
+// Holds the lines that tasks print until the next message to the scheduler. Each client has a limit, beyond which its
+// lines are only counted.
 #include "worker/output/output_queue.hpp"
 
 #include <utility>

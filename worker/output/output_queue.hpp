@@ -33,11 +33,13 @@ class OutputQueue {
   // Adds a line, without its newline. `session` is the value of session() when the task arrived. If that session is
   // over, the line is dropped, because the id `account` may belong to another client now.
   void add(std::uint64_t session, ClientId account, std::string_view line);
+  // Appends the waiting lines of each client to `to`.
   void take(std::vector<PrintedLines>& to);
   // Gives each client a new allowance of kMostBytes. Lines that still wait count against it.
   void renew_limits();
 
   std::uint64_t session() const { return session_; }
+  // Drops all lines, and begins the next session.
   void end_session();
 
  private:
@@ -47,6 +49,7 @@ class OutputQueue {
   };
 
   std::atomic<std::uint64_t> session_{0};
+  // It lets take() skip the lock if nothing was added.
   std::atomic<bool> has_news_{false};
   detail::Mutex mutex_;
   std::map<ClientId, Waiting> waiting_ PENSTOCK_GUARDED_BY(mutex_);

@@ -1,3 +1,5 @@
+// Hooks into std::cout, stdout and the other standard streams, so that the worker knows which task prints which text.
+// The text still reaches its usual destination.
 #include "worker/output/standard_streams.hpp"
 
 #include <stdio_ext.h>
@@ -17,6 +19,7 @@
 namespace penstock::worker {
 namespace {
 
+// Passes the text to the task of the calling thread. A child process that a task has forked passes nothing on.
 void note_printed(std::string_view bytes) {
   TaskOutput* const output = TaskOutput::current();
   if (output != nullptr && !detail::cluster_stayed_in_parent()) output->write(bytes);
@@ -75,6 +78,7 @@ void watch_file(std::FILE*& stream, WatchedFile& file) {
   stream = file.replacement;
 }
 
+// Gives the stream a buffer that is never freed. rdbuf() would clear the stream's state, so that is restored.
 void replace_buffer(std::ostream& stream, std::streambuf* buffer) {
   detail::never_free(buffer);
   const std::ios::iostate state = stream.rdstate();  // the program may have silenced the stream
@@ -104,6 +108,7 @@ void watch_standard_streams() {
 // After sync_with_stdio(false), the C++ streams are made to write to the watched C streams, because their new buffers
 // are not thread-safe.
 void keep_watching_standard_streams() {
+  // This acts only once, on the first thread that finds the synchronisation switched off.
   if (!watches_synchronised_streams || is_synchronised() || !watches_synchronised_streams.exchange(false)) return;
   for (std::ostream* const stream : {&std::cout, &std::cerr, &std::clog}) {
     stream->flush();

@@ -1,3 +1,5 @@
+// Splits the text that a task prints into lines for its client. It keeps the last lines for the task's error, also in
+// the shared memory (black box) that survives a crash.
 #include "worker/output/task_output.hpp"
 
 #include "worker/system/black_box.hpp"

@@ -49,8 +49,10 @@ class TaskOutput {
   Account account_;
   BlackBox* black_box_ = nullptr;
   std::uint32_t thread_ = 0;
+  // Something was printed since the last finish(). Without that, finish() needs no lock.
   bool has_text_ = false;
   mutable detail::Mutex mutex_;
+  // It splits the text into lines, passes each of them to the queue, and keeps the last ones.
   LineTail tail_ PENSTOCK_GUARDED_BY(mutex_);
 };
 

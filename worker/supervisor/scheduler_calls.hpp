@@ -28,6 +28,7 @@ class SchedulerStub {
   // `worker` must outlive the stub.
   explicit SchedulerStub(const SupervisorOptions& worker) : worker_(worker) {}
 
+  // Returns the stub, and connects first if necessary. It reads the access file at most once a second for that check.
   v1::Cluster::Stub* operator->() {
     const Clock::time_point now = Clock::now();
     if (stub_ && used_ && now - looked_ >= std::chrono::seconds(1)) {
@@ -51,6 +52,7 @@ class SchedulerStub {
   // Call note_success() after each call that has succeeded, and is_refusal() after each that has failed. The latter
   // returns true if trying again is useless. A distrusted certificate is no refusal, because somebody can renew it or
   // correct a clock.
+  // is_own_answer() tells an answer of the scheduler from one of a proxy before it.
   void note_success(const grpc::ClientContext& call) { refusals_.accepted(proto_link::is_own_answer(call)); }
   bool is_refusal(const grpc::ClientContext& call, const grpc::Status& status) const {
     return refusals_.is_final(status, proto_link::is_own_answer(call)) &&

@@ -1,3 +1,5 @@
+// Edits the ELF file of an uploaded program or library, so that its built-in search path comes after LD_LIBRARY_PATH.
+// The program then loads the libraries that were uploaded with it, and not other versions on this machine.
 #include "worker/supervisor/search_paths.hpp"
 
 #include <elf.h>
@@ -16,6 +18,7 @@ bool read_record(std::fstream& file, std::uint64_t offset, Record& record) {
   return file.seekg(static_cast<std::streamoff>(offset)).read(reinterpret_cast<char*>(&record), sizeof record).good();
 }
 
+// Returns the program headers, or none if this is no valid 64-bit ELF file.
 std::vector<Elf64_Phdr> segments_of(std::fstream& file) {
   Elf64_Ehdr header{};
   if (!read_record(file, 0, header) || std::memcmp(header.e_ident, ELFMAG, SELFMAG) != 0 ||
@@ -28,6 +31,8 @@ std::vector<Elf64_Phdr> segments_of(std::fstream& file) {
   return segments;
 }
 
+// Returns the string at a virtual address. For an address below a segment, the unsigned difference wraps, so one
+// comparison checks both bounds.
 std::string text_at(std::fstream& file, const std::vector<Elf64_Phdr>& segments, std::uint64_t address) {
   std::string text;
   for (const Elf64_Phdr& segment : segments) {
@@ -56,6 +61,7 @@ bool has_build_id(std::fstream& file, const std::vector<Elf64_Phdr>& segments) {
 std::string demote_rpath(const ProgramFile& file) {
   std::fstream elf(file.path(), std::ios::in | std::ios::out | std::ios::binary);
   const std::vector<Elf64_Phdr> segments = segments_of(elf);
+  // Find the position of the DT_RPATH entry in the file, the offset of its text, and the address of the string table.
   std::optional<std::uint64_t> rpath_at;
   std::uint64_t rpath = 0;
   std::uint64_t strings = 0;
@@ -72,6 +78,7 @@ std::string demote_rpath(const ProgramFile& file) {
     }
   }
   if (!rpath_at || !has_build_id(elf, segments)) return "";
+  // Both kinds of entry have the same layout, so only the tag is overwritten.
   constexpr Elf64_Sxword kTag = DT_RUNPATH;
   elf.seekp(static_cast<std::streamoff>(*rpath_at)).write(reinterpret_cast<const char*>(&kTag), sizeof kTag).flush();
   return text_at(elf, segments, strings + rpath);

@@ -1,3 +1,5 @@
+// Cuts the shared libraries off the end of an uploaded program, and sets up a search path through which only that
+// program finds them.
 #include "worker/supervisor/uploaded_libraries.hpp"
 
 #include <unistd.h>
@@ -35,6 +37,8 @@ UploadedLibraries::~UploadedLibraries() {
 }
 
 absl::Status UploadedLibraries::take_from(ProgramFile& program) {
+  // Each library is followed by a label with its name and size. So each round reads the last label, and moves the
+  // library before it into a file in memory.
   proto_upload::LibraryLabel label;
   while (program.read_end(std::as_writable_bytes(std::span(&label, 1))) &&
          label.mark == proto_upload::LibraryLabel::kMark) {
@@ -49,10 +53,12 @@ absl::Status UploadedLibraries::take_from(ProgramFile& program) {
     if (!file.ok()) return file.status();
     absl::Status status = program.cut_off(sizeof label);
     if (status.ok()) status = program.move_end(label.size, *file);
+    // If this machine has the same library, the program uses that file, and the uploaded copy is dropped.
     if (status.ok() && is_installed(folder + name, *file)) {
       used_folders_.push_back(folder);
       continue;
     }
+    // The library's own search path must not win over the uploaded libraries. Sealing then makes the file read-only.
     if (status.ok()) demote_rpath(*file);
     if (status.ok()) status = file->seal();
     if (status.ok()) status = add(name, *std::move(file));
@@ -66,6 +72,7 @@ absl::Status UploadedLibraries::take_from(ProgramFile& program) {
   return absl::OkStatus();
 }
 
+// Returns whether `path` is below one of the folders in `installed_`, and has the same bytes as the uploaded file.
 bool UploadedLibraries::is_installed(const std::string& path, const ProgramFile& file) const {
   if (std::ranges::none_of(installed_, [&](const std::string& folder) { return path.starts_with(folder); }))
     return false;
@@ -83,6 +90,7 @@ bool UploadedLibraries::is_installed(const std::string& path, const ProgramFile&
   return here.eof() && sent.eof();
 }
 
+// Keeps the file open, and puts a link to it where the dynamic linker searches.
 absl::Status UploadedLibraries::add(const std::string& name, ProgramFile file) {
   if (symlink(file.path_for_others().c_str(), absl::StrCat(links_, "/", name).c_str()) != 0) {
     return absl::FailedPreconditionError(
@@ -97,6 +105,7 @@ absl::Status UploadedLibraries::make_folder(const ProgramFile& program) {
   const std::string chosen(Surroundings().value_of("TMPDIR"));
   for (const char* parent : {chosen.c_str(), "/dev/shm", "/tmp"}) {
     std::string folder = absl::StrCat(parent, "/penstock-XXXXXX");
+    // In LD_LIBRARY_PATH, the characters : and ; separate folders, and $ begins a variable.
     const bool fits_search_path = *parent == '/' && folder.find_first_of(":;$") == std::string::npos;
     if (!fits_search_path || mkdtemp(folder.data()) == nullptr) continue;
     folder_ = std::move(folder);

@@ -1,3 +1,5 @@
+// Limits the threads of libraries such as OpenMP and BLAS to one task's share of the CPUs, so that parallel tasks do
+// not overload the machine.
 #include "worker/system/library_threads.hpp"
 
 #include <dlfcn.h>
@@ -14,6 +16,7 @@ namespace {
 
 constexpr const char* kOpenMp = "OMP_NUM_THREADS";
 
+// The environment variable that sets the number of threads of one library.
 struct ThreadVariable {
   const char* name;
   std::array<const char*, 2> fallbacks;  // the library reads these if `name` is not set
@@ -44,6 +47,7 @@ Variables library_thread_variables(const Surroundings& surroundings, unsigned cp
 
 void limit_openmp_on_this_thread(unsigned cpus) {
   if (const char* given = std::getenv(kOpenMp); given != nullptr && *given != '\0') return;
+  // Penstock does not link OpenMP, so the function exists only if the program has loaded that library.
   const auto set_threads = reinterpret_cast<void (*)(int)>(dlsym(RTLD_DEFAULT, "omp_set_num_threads"));
   if (set_threads != nullptr) set_threads(static_cast<int>(cpus));
 }

@@ -1,3 +1,5 @@
+// Offers a TCP port that accepts connections only once the workers are ready. A system such as Kubernetes connects to
+// it (a probe) to check that.
 #include "worker/system/ready_port.hpp"
 
 #include <netinet/in.h>
@@ -12,8 +14,10 @@
 namespace penstock::worker {
 namespace {
 
+// This many connections may wait, and one call of answer() accepts at most as many.
 constexpr int kMaxWaitingProbes = 64;
 
+// Binds the socket to the port on all addresses. An IPv6 socket accepts IPv4 too.
 int bind_everywhere(int fd, bool is_ipv6, std::uint16_t port) {
   const int yes = 1;
   setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);  // the probes of the previous process linger

@@ -73,6 +73,7 @@ class StreamTotals : public detail::FoldAggregates<StreamTotals<T, Key, Where>, 
 
   template <class Measure>
   auto make_node(Measure measure) const {
+    // A key function that does not fit gets one compiler error, and refused_stream() avoids further ones.
     if constexpr (detail::KeyCall<Key, T>::kFits) {
       using Fold = detail::Fold<T, Measure, false>;
       using Value = typename Fold::Result;

@@ -142,6 +142,7 @@ class OutboxRowsOf final : public OutboxRows {
     static_cast<TransactionalSink<T>&>(to).commit(transaction);
   }
   std::any take(std::size_t index) override {
+    // The error policy needs the failed element for a retry or a dead letter, but not every type allows that.
     if constexpr (kRetriable<T>) return std::move(values[index]);
     return {};
   }
@@ -168,6 +169,7 @@ class OutboxNode final : public Operator<OutboxNode<T>, T, Nothing>, public Outb
   template <class U>
   void receive(U&& value, Delivery& delivery) {
     OutboxRows* const rows = outbox_->open_rows(delivery);
+    // Null means that the element has failed.
     if (rows == nullptr) return;
     static_cast<OutboxRowsOf<T>*>(rows)->values.push_back(keep<T>(std::forward<U>(value)));
     outbox_->added(delivery);
@@ -176,6 +178,7 @@ class OutboxNode final : public Operator<OutboxNode<T>, T, Nothing>, public Outb
   Outbox& outbox() const override { return *outbox_; }
   void start() override { outbox_->start(); }
   void mark_now(Mark mark, Delivery& delivery) override {
+    // The outbox may keep a mark, and pass it on when the rows before it are committed.
     if (!outbox_->keeps(mark, delivery)) Upstreams::mark_now(mark, delivery);
   }
   void end_now(Delivery& delivery) override { outbox_->end(delivery); }

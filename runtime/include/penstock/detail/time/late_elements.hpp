@@ -74,6 +74,7 @@ class LateElements {
   }
 
  private:
+  // The data for the log messages.
   struct Account;
 
   // Offers a late element to the samples that the dashboard shows.
@@ -83,11 +84,14 @@ class LateElements {
   // Returns the LateNode if another node reads it, or else null. pin() returns it whenever it exists.
   NodePtr listener() const;
   NodePtr pin() const;
+  // Remembers the LateNode, without keeping it alive.
   void set(const NodeBase& node);
+  // Returns `account_`. It first creates it, or updates it if the graph has changed.
   Account& account();
 
   const NodeBase& owner_;
   const char* const accessor_;
+  // These count the elements of this run: all of them, and the late ones that went to the LateNode.
   std::uint64_t input_ = 0;
   std::atomic<std::uint64_t> passed_on_{0};
   std::atomic<std::uint64_t> dropped_{0};

@@ -77,6 +77,7 @@ class PendingParts {
   bool empty() const { return parts_.empty(); }
   bool is_full(const State& state) const { return entries_ * kCopiesPerEntry >= entries_of(state); }
 
+  // The entries of a part count half in the estimate, and each part counts at least 1.
   void add(State part) { entries_ += 1 + entries_of(parts_.emplace_back(std::move(part))) / 2; }
 
   // Merges all parts. The state is then the same as if each part had been merged on its arrival. So a part is missing
@@ -88,7 +89,9 @@ class PendingParts {
   }
 
  private:
+  // A smaller state is cheap to copy, so its parts do not wait.
   static constexpr std::size_t kLeastEntries = 128;
+  // The parts are merged when the state has at most this many entries for each waiting one.
   static constexpr std::size_t kCopiesPerEntry = 4;
 
   // Combines the parts as a balanced tree, so that each entry is copied only a logarithmic number of times.

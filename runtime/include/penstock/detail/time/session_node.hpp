@@ -38,6 +38,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
       return this->late_.template take<T>(std::forward<U>(value), watermark, delivery);
     Row& row =
         add(detail::key_of(this->key_, std::as_const(value)), this->fold_.input(value, time), time, time, delivery);
+    // A session that the watermark has passed already is within its allowed lateness, so it is emitted at once.
     if (row->end > watermark) return keep_open(row);
     file(row, emitted_);
     DueResults<typename Base::Out> due;
@@ -50,16 +51,19 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     this->late_.count_input(folded.elements);
     keep_open(add(folded.key, folded, folded.oldest, folded.newest, delivery));
   }
+  // Returns the table in which merge() looks for keys, so that the caller can prefetch from it.
   const auto* likely_table() const { return &keys_; }
 
   // Emits the sessions that end at or before the watermark, and drops those whose allowed lateness is over.
   void close_until(EventNanos watermark, Delivery& delivery) {
+    // First collect the sessions that are due. One that has grown since it was filed goes back into `open_`.
     std::vector<Session*> order;
     while (!open_.empty() && open_.front().time <= watermark) {
       Row& row = sessions_[open_.front().id];
       if (row->end <= watermark) order.push_back(&row.change());
       file(row, row->end <= watermark ? emitted_ : open_);
     }
+    // Then make their results, ordered by end and key. They are pushed last, when the state is consistent.
     std::sort(order.begin(), order.end(), [](const Session* a, const Session* b) {
       return a->end != b->end ? a->end < b->end : Base::comes_first(a->key(), a->window, b->key(), b->window);
     });
@@ -83,6 +87,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
       Session loaded{&owner, 0, 0, windows.read()};
       saved.numbers(loaded.start, loaded.end);
       saved.require(loaded.start < loaded.end);
+      // The sessions of a key must not overlap, so a loaded one that does is skipped.
       if (first_overlapping(owner, loaded.start, loaded.end) != nullptr) return;
       Row& row = store(std::move(loaded));
       file(row, row->end <= this->figures_.watermark() ? emitted_ : open_);
@@ -115,6 +120,8 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
   // A row holds a session for snapshots. change() marks it as changed, and leave() removes it from later snapshots.
   using Row = typename GroupedState<Session>::Row;
 
+  // Returns the key's first session that overlaps the span, or null. find() returns the first entry for which its
+  // function is false.
   Entry* first_overlapping(Owner& owner, EventNanos start, EventNanos end) const {
     Entry* const first = owner.second.find([&](const Entry& entry) { return sessions_[entry.id]->end <= start; });
     return first != nullptr && first->time < end ? first : nullptr;
@@ -131,11 +138,13 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     Row& row = sessions_[first->id];
     Session& session = row.change();
     this->add_to(session.window, piece, delivery.token());
+    // Extend the session to `end`. It absorbs each later session of its key that it reaches.
     List& own = session.owner->second;
     while (end > session.end) {
       const Entry* const next = own.find([&](const Entry& entry) { return entry.time <= session.start; });
       next != nullptr && next->time < end ? absorb(session, sessions_[next->id]) : static_cast<void>(session.end = end);
     }
+    // Extend the session backwards. Its entry in the key's list holds the start, so that changes too.
     if (time < session.start) {
       own.find([&](const Entry& entry) { return entry.time < session.start; })->time = time;
       session.start = time;
@@ -143,6 +152,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     return row;
   }
 
+  // Begins a session with one piece. Throws if the node has max_windows sessions already.
   template <class Piece>
   Row& begin(const K& key, const Piece& piece, EventNanos start, EventNanos end, const Delivery& delivery) {
     this->require_room(1);
@@ -150,6 +160,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     return store({&*keys_.try_emplace(key).first, start, end, std::move(window)});
   }
 
+  // Adds the session to the list of its key. The caller must then file() it in `open_` or `emitted_`.
   Row& store(Session&& session) {
     const SlabId id = sessions_.emplace(std::move(session));
     Row& row = sessions_[id];

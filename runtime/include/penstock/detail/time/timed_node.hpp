@@ -67,6 +67,7 @@ struct TimeFigures {
 
   std::atomic<EventNanos> watermark_{kUntimed};
   std::atomic<std::size_t> open_{0};
+  // This is the last watermark before the end of the stream, which snapshots save.
   EventNanos before_end_ = kUntimed;
   // This is set when a total or windows with any_order were flushed, in this run or an earlier one.
   bool has_emitted_all_ = false;
@@ -138,6 +139,7 @@ class EventResults : public Stream<Out> {
  private:
   template <class T>
   Stream<T> late_of(detail::LateElements* late) const {
+    // `late` is a member of the node, so the node must stay alive during the call.
     const auto owner = this->pin();
     return late->stream<T, Out>(*this);
   }

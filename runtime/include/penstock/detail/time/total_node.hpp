@@ -46,6 +46,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
  public:
   TotalNode(const NodeContext& context, const TotalOptions& options, Key key, F fold)
       : Base(context, "total", {}, options.max_keys, std::move(key), std::move(fold),
+             // `true` says that the node needs its whole input.
              window_facts<typename F::State, T>(true)) {}
 
   template <class U>
@@ -65,6 +66,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
   void close_until(EventNanos /*end*/, Delivery& delivery) {
     auto totals = totals_.take_all();
     this->figures_.set_open(0);
+    // Sort the entries by key. leave() removes each of them from later snapshots.
     std::vector<void*> order(totals.size());
     void** next = order.data();
     for (Entry& entry : totals) {
@@ -73,6 +75,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
     }
     Base::template sort<Entry>(order);
     for (std::size_t i = 0; i < order.size(); ++i) {
+      // The sorted entries are scattered in memory, so a later one is loaded in advance.
       detail::prefetch(*static_cast<Entry*>(order[std::min(i + 8, order.size() - 1)]));
       Entry& entry = *static_cast<Entry*>(order[i]);
       emit(entry.first, entry.second.change(), delivery);
@@ -86,6 +89,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
 
   void saves(SavedState& saved) override {
     const auto windows = this->begin_saving(saved);
+    // If another shard computes the total, this one must not emit a zero.
     has_emitted_ = saved.flag(has_emitted_) || works_in_another_shard(saved);
     const auto write = [&](const Window& window) { windows.write(window); };
     totals_.saves(saved, windows.keys, write, [&](const K& key) { open(key, windows.read()); });
@@ -128,6 +132,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
   }
 
   KeyedState<K, Window> totals_;
+  // The node has had an element, and has checked then whether its input can end.
   bool has_begun_ = false;
   bool has_emitted_ = false;  // It also covers earlier runs.
 };

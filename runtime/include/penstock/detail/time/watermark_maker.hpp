@@ -44,6 +44,7 @@ class WatermarkMaker : public NodeBase {
   bool is_behind(EventNanos other) const { return watermark() < other; }
   // Returns whether the node has had no element for idle_after, in a run that began at `start`.
   bool is_silent(TimePoint start) const;
+  // Moves the watermark forward to `other`.
   void catch_up(EventNanos other, Delivery& delivery);
 
  protected:
@@ -64,6 +65,7 @@ class WatermarkMaker : public NodeBase {
   // `oldest` is the smallest time of some elements that have not moved the watermark yet. `among_them` is the largest
   // distance in ns by which one of them was behind an earlier one.
   void note_disorder(EventNanos oldest, std::int64_t among_them);
+  // Call it at the end of the stream. It stops the timer of idle_after.
   void ended();
 
  private:
@@ -102,14 +104,18 @@ class WatermarkMaker : public NodeBase {
   Owned<BacklogWait> inherited_wait_;
   EventNanos followed_ = kUntimed;     // The watermark follows this time.
   std::atomic<bool> sees_all_{false};  // If it is set, advance() also needs the elements that are not the newest.
+  // This is the newest time of any element. `followed_` is behind it if a partition is slow, and ahead of it if the
+  // watermark follows the clock.
   EventNanos newest_ = kUntimed;
   // check() accepts times up to this one without a look at the clock.
   EventNanos checked_until_ = kUntimed;
   std::atomic<EventNanos> watermark_{kUntimed};
   // This is the last watermark before the end of the stream. The next run continues from it.
   EventNanos before_end_ = kUntimed;
+  // It owns the object that `partitions_` points to. Both are null if no source has partitions.
   Owned<PartitionTimes> own_partitions_;
   std::atomic<PartitionTimes*> partitions_{nullptr};  // Elements may pass while another thread sets it.
+  // Each warning is logged once: of a time in the future, of an unknown partition, and of data too old for idle_after.
   bool has_warned_ = false;
   bool has_warned_of_partitions_ = false;
   bool has_warned_of_age_ = false;
@@ -117,19 +123,26 @@ class WatermarkMaker : public NodeBase {
   // The following members serve idle_after. The first comment of silence.cpp explains their words.
   bool is_live_ = false;     // The newest element was recent when it arrived.
   bool is_backlog_ = false;  // The newest element was old, but only because a live stream was held up.
+  // A probe is in flight.
   bool is_probing_ = false;
   bool is_held_up_ = false;  // A probe is in flight, or the last one has found a source behind.
+  // The node looks for silence, with its timer or with a probe.
   bool is_watching_ = false;
+  // The last check has found all partitions idle, and nothing has changed since.
   bool are_partitions_idle_ = false;
   std::optional<std::weak_ptr<void>> waiting_;  // It watches the last emit(), if that had to wait.
   std::optional<TimePoint> behind_since_;       // A source has had something to give at each look since then.
   // Before its first element, the node follows these other event_time() nodes of its joins.
   std::vector<Shared<NodeLife>> leaders_;
+  // It detects changes of the graph, after which the node offers itself as a leader again.
   ShapeWatch led_shape_;
   Duration held_up_for_{};  // It counts from the last recent element.
+  // `held_up_for_` covers the time up to this one.
   TimePoint counted_until_;
+  // The silence begins with the last arrival of an element, but a stall restarts `silent_since_`.
   TimePoint last_arrival_;
   TimePoint silent_since_;
+  // The timer is due at the first time. The partitions are checked for idle ones at the second.
   TimePoint next_look_;
   TimePoint next_partition_check_;
   Loop::Timer timer_;

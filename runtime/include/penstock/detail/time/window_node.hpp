@@ -84,6 +84,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     if (lateness_ > 0) note_revisions(timing);
   }
   void report(NodeReport& report) const override { figures_.report(report, {&late_}); }
+  // Counts the element's key for the dashboard's list of frequent keys.
   void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     if constexpr (!std::is_same_v<Key, Unkeyed>) detail::count_key_of<K, T>(samples, key_, element);
   }
@@ -131,12 +132,14 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     SavedValues<K> keys;
     SavedValues<typename F::State> states;
   };
+  // Saves or loads the data that all windows share. Derived calls it first in saves(), and end_saving() last.
   [[gnu::cold]] SavedWindows begin_saving(SavedState& saved) {
     saved.added_setting("aggregate", fold_.name());
     saved.added_setting("allowed_lateness in ns", lateness_);
     figures_.saves(saved);
     saved.counter(created_);
     const auto keys = saved.keys<K>();
+    // Without keys, nothing says how to divide the state among shards.
     if constexpr (std::is_same_v<Key, Unkeyed>) saved.divides_by(nullptr);
     return {*this, saved, keys, saved.type<typename F::State>()};
   }
@@ -204,6 +207,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   template <class Due>
   void add_result(Due& due, EventNanos start, EventNanos end, const K& key, Window& window, Delivery& delivery,
                   bool may_be_last = true) {
+    // A result has the last instant of its window as its event time, because `end` belongs to the next window.
     Stamp stamp(window.token, end - 1);
     try {
       const std::size_t revision = window.results;
@@ -222,6 +226,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     }
   }
 
+  // Returns the final result of a window. It may be moved out of the state.
   typename F::Result last_value_of(Window& window) const { return fold_.result(state_of(window), true); }
 
   const Key key_;
@@ -236,6 +241,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   // unless the state may point into that memory.
   static bool needs(const Token& token) { return token && (MayRefer<State> || !ViewedInput::only_owns(token)); }
 
+  // Merges the pending parts into the state, and returns the state. Errors of the merges go to `errors_of_parts_`.
   State& state_of(const Content& content) const {
     if constexpr (DefersParts<F>) {
       if (!content.pending.empty()) content.pending.merge_into(content.state, fold_, errors_of_parts_);
@@ -257,6 +263,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   bool defer(Content& content, const MakePart& make_part) const {
     if constexpr (DefersParts<F>) {
       const bool may_wait = PendingParts<F>::is_large(content.state) && !has_thrown_ && !this->is_careful();
+      // state_of() is called only to merge the earlier parts, which must come before this piece.
       if (!may_wait || content.pending.is_full(content.state)) state_of(content);
       if (may_wait) content.pending.add(make_part());
       return may_wait;
@@ -267,7 +274,9 @@ class EventWindowNode : public Operator<Derived, T, Result> {
 
   // The errors from merges of waiting parts. The next watermark or barrier reports them.
   mutable std::conditional_t<DefersParts<F>, std::vector<std::exception_ptr>, Nothing> errors_of_parts_;
+  // The merge of a waiting part has thrown, so no further part waits.
   mutable bool has_thrown_ = false;
+  // This is the `number` of the newest window.
   std::uint64_t created_ = 0;
 };
 
