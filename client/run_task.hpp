@@ -4,10 +4,12 @@
 //
 // The core treats the run like any other task, so it survives lost workers and connections. An element that fails in it
 // becomes a task of its own, and the core decides whether it runs again. If the whole run fails, for example because it
-// kills its workers, that happens to all of its elements.
+// kills its workers, each of its elements becomes a task of its own. These tasks run alone, so that only the cause
+// fails. But if no element can be the cause, as when no worker has the code, each task gets the failure of the run.
 //
-// If a worker divides the run, the task continues with the slow element, the *straggler*, and the later ones become a
-// new run.
+// A worker *divides* a run when one element takes several times as long as usual, so that this *straggler* does not
+// delay the others (worker/core/slow_tasks.cpp). The worker returns the results of the earlier elements at once, and
+// the task continues with the straggler alone. The client submits the later elements again, for any worker to run.
 #pragma once
 
 #include <cstddef>
@@ -28,6 +30,9 @@ struct FailedRun final : detail::FailedTask {
 };
 
 // The interface through which runs use the client's core. The driver and the simulation implement it. Thread-safe.
+//
+// `want` says where a large result must be when its cell gets the outcome. Want::kHere fetches it into this process,
+// and Want::kAnywhere lets it stay on its worker.
 class RunPort {
  public:
   struct Submitted {
@@ -47,6 +52,8 @@ class RunPort {
   virtual detail::CellPtr submit_one(const PlanPtr& plan, std::string input, detail::Want want, InRun before) = 0;
   // Reports the total run time and result size of so many elements, from which the length of later runs follows.
   virtual void measured(const PlanPtr& plan, Duration run, std::size_t elements, std::size_t bytes) = 0;
+  // Cancels the task of this cell, which is one *part* of the work for a run: its straggler, or elements that were
+  // submitted again. A run calls it when it no longer needs that result, for example because it was cancelled itself.
   virtual void cancel_part(const detail::CellPtr& cell) = 0;
   // Reads the failure of an item of a TaskBatchResult.
   virtual FailurePtr failure_of(std::string_view serialised) = 0;

@@ -103,7 +103,7 @@ class KeyBatching {
  private:
   // A shorter task would not be worth its messages.
   static constexpr Duration kShortestRoundTask = std::chrono::microseconds(500);
-  // With more than one task for each thread, a thread that finishes early can take another one.
+  // calls_per_task() aims at this many tasks for each thread in a round.
   static constexpr std::size_t kRoundTasksPerThread = 2;
 
   Duration expected(Duration pace) const {

@@ -121,7 +121,8 @@ class KeyedRounds::Queue {
       step.element.error = std::current_exception();
     }
     step.bytes = next_.elements.size() - first_byte;
-    // A late element may set timers that are due at once. So a step without an element follows, which fires them.
+    // A late element may set timers that are due at once. So a step without an element follows, which fires them. It
+    // has an empty stamp, and `head.until` is its RoundElement::until.
     if (timers_ != nullptr && head.time < head.until) add({{{}, head.until}});
   }
 
@@ -158,20 +159,26 @@ class KeyedRounds::Queue {
   }
 
   // Adds a step for each element that has waited in the node for this watermark, and then one for the watermark itself.
-  // Returns false if the watermark must wait. A later call continues where this one has stopped.
+  // Returns false if the watermark must wait. A later call continues where this one has stopped. The watermark
+  // kEndOfTime *flushes* the node: it releases all waiting elements, and fires all remaining timers.
   bool admit_watermark(Input& input) {
     const EventNanos time = input.mark.time;
     if (!input.advances.has_value()) {
-      if (time == kEndOfTime && has_steps()) return false;  // An error in those steps may forbid the flush.
+      // advance() refuses the flush if the input is incomplete (TimeFigures::may_flush()). An earlier step can still
+      // make it incomplete, for example by losing its element in an outage. So all earlier steps must be done first.
+      if (time == kEndOfTime && has_steps()) return false;
       input.advances = typed_.advance(time);
     }
     const bool advances = input.advances.value_or(false);
     while (advances && typed_.release(time)) {
       if (is_full()) return false;
     }
-    // A worker sees only some keys, so it could not tell which timers come after the last element.
+    // The step of the flush must not share a batch with earlier elements. context.has_ended() is true only for timers
+    // that fire after the last element of all keys. A worker sees only some keys, so in a shared batch it would also
+    // set that flag for timers that precede the element of another key.
     if (time == kEndOfTime && !next_.steps.empty()) return false;
-    // This step has two times: the watermark to pass on, and the time up to which timers fire. kUntimed means none.
+    // The braces are Step{RoundElement{Stamp{token, time}, until}}. The token is empty, `time` is the watermark to pass
+    // on, and the timers up to `until` fire. kUntimed means that no watermark is passed on, or that no timer fires.
     add({{{{}, input.kind == Input::Kind::kFlush ? kUntimed : time}, advances ? time : kUntimed}});
     return true;
   }

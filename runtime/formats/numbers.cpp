@@ -2,7 +2,8 @@
 //
 // read_number() first tries the usual spelling. For other texts, it removes a unit or a currency sign, finds the
 // decimal mark, and checks the *groups*, which are the digits between thousands separators. The result is a Decimal,
-// which is then stored with a check of its range.
+// which is then stored with a check of its range. The header explains `shown` and `assumed`, the two parts of the
+// evidence.
 #include "runtime/formats/numbers.hpp"
 
 #include <fast_float/fast_float.h>
@@ -80,8 +81,9 @@ char shown_mark(std::string_view number) {
   return !is_repeated ? number[last] : number[last] == '.' ? ',' : '.';
 }
 
-// Parses a number with any marks. `option` is the decimal mark of the options, or '\0'. Without that option, the
-// evidence decides about a text such as 1,234. `is_fraction` says that the member is a float or a double.
+// Parses a number with any marks. `option` is the decimal mark of the options, or '\0'. Without that option,
+// `evidence.assumed` must say what the comma in a text such as 1,234 means, or the result is kAmbiguousNumber.
+// `is_fraction` says that the member is a float or a double.
 Refusal parse_decimal(std::string_view given, char option, bool is_fraction, DialectEvidence& evidence, Decimal& out) {
   // First, the Unicode minus becomes -, and all kinds of spaces and apostrophes become kGroupMark.
   if (given.find(kGroupMark) != std::string_view::npos) return kNoNumber;
@@ -92,8 +94,9 @@ Refusal parse_decimal(std::string_view given, char option, bool is_fraction, Dia
   const bool is_ambiguous = is_ambiguous_number(text);
   if (!take_exponent(text, out.exponent)) return kNoNumber;
   char mark = option != '\0' ? option : shown_mark(text);
-  // In a text such as 1,234, the mark is decimal only if the evidence says so. If the evidence says that it separates
-  // thousands, the other character is the decimal mark. Otherwise the text stays ambiguous.
+  // In 1,234, the comma is the decimal mark if `assumed` has kComma. Otherwise it separates thousands if `assumed` has
+  // kCommaGroups, and the point becomes the decimal mark. With neither bit, the text is refused. The same rules apply
+  // to the point in 1.234.
   if (option == '\0' && is_ambiguous &&
       (evidence.assumed & (mark == '.' ? DialectEvidence::kPoint : DialectEvidence::kComma)) == 0) {
     const unsigned groups = mark == '.' ? DialectEvidence::kPointGroups : DialectEvidence::kCommaGroups;
@@ -139,8 +142,8 @@ Refusal store_decimal(Decimal number, const Shape& shape, void* to) {
   return store_integer(number.is_negative ? -value : value, shape, to);
 }
 
-// Reads the usual case, in which the text has no doubtful mark. Returns false for other texts. A text such as 7.5 adds
-// the decimal point to the evidence.
+// Reads the usual case: a text without a mark, or with a point that the option or `evidence.assumed` names as the
+// decimal mark. Returns false for other texts. Without the option, a text such as 7.5 adds kPoint to `evidence.shown`.
 template <class Real>
 bool read_plain_real(std::string_view text, void* to, char decimal, DialectEvidence& evidence) {
   Real value = 0;
@@ -183,12 +186,16 @@ bool take_unit(std::string& text, std::string_view unit) {
 
 // Removes a unit or a currency sign. Returns false for a second currency in the column, because a sum of both would
 // mean nothing.
+//
+// The bit kFirstCurrency has two meanings. In `assumed`, it allows currency signs. In `shown`, it says that the column
+// has had a $, and the next four bits say the same for the other signs below. All lower bits are about other things.
 bool drop_unit(std::string& text, const Spelling& spelling, DialectEvidence& evidence) {
   if (std::ranges::any_of(spelling.units, [&](const std::string& unit) { return take_unit(text, unit); })) return true;
   if ((evidence.assumed & DialectEvidence::kFirstCurrency) == 0) return true;  // currency signs are not allowed
   unsigned bit = DialectEvidence::kFirstCurrency;
   for (const std::string_view sign : {"$", "€", "£", "¥", "₹"}) {
-    // This notes the sign's bit, and tests that it is the only one. The division drops the bits that are no currencies.
+    // This adds the sign's bit to `shown`, and tests that no other currency has its bit there. A division by
+    // kFirstCurrency shifts the lower bits out, so that only those of the currencies are compared.
     if (take_unit(text, sign))
       return (evidence.shown |= bit) / DialectEvidence::kFirstCurrency == bit / DialectEvidence::kFirstCurrency;
     bit *= 2;

@@ -19,7 +19,11 @@ inline constexpr char kNotWhole[] = "is not a whole number";
 inline constexpr char kOutOfRange[] = "is out of the range of its member";
 
 // These two functions take shapes of the kinds kSigned, kUnsigned and kFloat. `spelling` has the user's options.
-// `evidence` has the facts from other cells that decide what 1,234 means, and gets the facts that this text shows.
+//
+// A text such as 1,234 is *ambiguous*: its comma may be the decimal mark, or may separate thousands. Other cells can
+// settle that, as 7,5 does. `evidence` has such facts about the column, in two sets of bits. read_number() adds what
+// the text reveals to `evidence.shown`. It reads an ambiguous text according to `evidence.assumed`, which it never
+// changes. The caller sets `assumed`. For CSV, it derives that from `shown` of all columns (csv/file_evidence.cpp).
 Refusal read_number(std::string_view text, const Shape& shape, void* to, const Spelling& spelling,
                     DialectEvidence& evidence);
 void write_number(const Shape& shape, const void* from, std::string& out);

@@ -15,10 +15,13 @@
 
 namespace penstock::detail {
 
-// The watermarks of one inlet. It keeps one for each *feeder*, which is a node with an edge to the inlet, and passes on
-// the smallest. The inlet's watermark never decreases. watermarks.cpp has the functions.
+// The watermarks of one inlet. It keeps one for each *feeder*, which is a node with an edge to the inlet. The smallest
+// of them is the inlet's watermark, which never decreases. The *inputs* are the inlets of the node, and the smallest of
+// their watermarks is that of the node. So feeders are compared within one inlet, and inputs within one node.
+// watermarks.cpp has the functions.
 struct InputTimes {
   struct Feeder {
+    // This is the id of the node's NodeLife.
     std::uint64_t node;
     EventNanos watermark;
   };
@@ -34,9 +37,10 @@ struct InputTimes {
   // Calls on_watermark() of the node with the smallest watermark of its inlets, and sends the watermark that this call
   // returns downstream.
   void tell(NodeBase& node, Delivery& delivery) const;
-  // Calls `pass` to pass a *detached* watermark, which is one that no emit() waits for. It may close windows, whose
-  // results may have to wait downstream. Until they have been delivered, further watermarks of the node make their
-  // emit() wait, which restores back-pressure.
+  // Calls `pass` with a new delivery, to pass a *detached* watermark on. Such a watermark has waited behind the node's
+  // queued elements, without holding the emit() that brought it. It may close windows, whose results may have to wait
+  // downstream, and that emit() cannot be slowed down any more. So until these results have been delivered, each later
+  // emit() that advances the watermark of one of the node's inlets waits instead. That restores back-pressure.
   static void pass_detached(NodeBase& node, absl::FunctionRef<void(Delivery&)> pass);
 
   // A watermark first *enters* the inlet, and *arrives* at the node when the retries of earlier elements are over.
@@ -44,15 +48,15 @@ struct InputTimes {
   EventNanos entered = kUntimed;
   EventNanos arrived = kUntimed;
   std::size_t detached = 0;       // the detached watermarks whose results have not been delivered yet
-  std::vector<Delivery> waiting;  // the emits that wait for the detached watermarks
+  std::vector<Delivery> waiting;  // the later emits, which wait until `detached` is 0
 
  private:
   // Finds the feeders and the inputs again, after an edge has changed.
   void refresh(Upstreams& inlet);
 
   ShapeWatch shape_;
-  std::vector<Feeder> feeders_;     // only the feeders that have times
-  std::vector<Upstreams*> inputs_;  // the inlets of the node that have times
+  std::vector<Feeder> feeders_;     // the feeders of this inlet whose watermarks count
+  std::vector<Upstreams*> inputs_;  // this inlet, and the node's other inlets whose elements can have times
   OutletBase* outlet_ = nullptr;
 };
 

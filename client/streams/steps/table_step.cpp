@@ -54,7 +54,8 @@ std::unique_ptr<BlockStep> SentTable::make_step(PlanContext& context) {
     });
     return context.refuse("the table of " + shown_name(node) + " can still change. Read it from a source that ends");
   }
-  // A needed sequencer orders single elements across the node's inputs, which a worker cannot do.
+  // The node supplies no step while a sequencer (runtime/graph/sequence/sequencer.hpp) puts its elements and rows into
+  // the order of a local graph. The planner then reports that the node needs each element in the client.
   if (const Sequencer* const sequencer = sequencer_of(node); sequencer != nullptr && sequencer->is_needed())
     return nullptr;
   std::string function;

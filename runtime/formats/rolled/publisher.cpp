@@ -1,5 +1,11 @@
-// Does the slow work on the disk for a sink that writes many files: it writes complete files in the hidden folder,
-// renames them to their final paths, and makes both durable. It runs on the sink's thread.
+// Does the slow work on the disk for a sink that writes many files: it builds complete files in the hidden folder,
+// renames them to their final paths, and makes both durable.
+//
+// A file needs two rounds, each of which is a DiskWork. One round builds it, and a later round renames it, so a round
+// never renames its own builds. With persist(), a snapshot that lists the file must become durable in between.
+//
+// The sink (output.cpp) calls run() on the thread of its CommitDriver, while its loop continues to take rows. Only when
+// a sink without persist() is destroyed do its last rounds run on the thread that destroys it.
 #include "runtime/formats/rolled/publisher.hpp"
 
 #include <unistd.h>

@@ -15,15 +15,17 @@
 
 namespace penstock::detail::rolling {
 
-// One round of that slow work, with its results. A Dataset plans it on the loop, a thread runs it, and the Dataset then
-// reads the results. It refers to no data of the Dataset, so the loop can take rows in the meantime.
+// One round of that slow work, with its results. A Dataset plans it on the loop, the thread of the sink's CommitDriver
+// runs it, and the Dataset then reads the results. It refers to no data of the Dataset, so the loop can take rows in
+// the meantime.
 struct DiskWork {
   // Writes `file` in the hidden folder, from the chain of chunks in the spool that ends at `last`.
   struct Build {
     Chunk last;
     WorkFile file;
   };
-  // Publishes `file` as `to`. It overwrites an existing file only if `replaces` is set.
+  // Publishes `file`, which an earlier round has built, as `to`. It overwrites an existing file only if `replaces` is
+  // set.
   struct Move {
     WorkFile file;
     std::filesystem::path to;

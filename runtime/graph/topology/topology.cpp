@@ -65,16 +65,21 @@ InputFacts facts_of_input(const std::vector<NodeBase*>& nodes) PENSTOCK_REQUIRES
   return input;
 }
 
-// Whether elements may leave the node after the call that has brought them. Without `counts_workers`, a queue with a
-// tracker does not count, because its elements keep the order of a local graph.
+// Whether elements may leave the node after the call that has brought them. If `counts_workers` is false, the answer is
+// for the same graph without scatter(), in which no element waits for a worker.
 bool passes_later(NodeBase& node, bool counts_workers) {
-  // can_be_destroyed() is false for the nodes of distributed streams into which other threads push.
+  // A node that asks for a loop has the flag passes_later(). The nodes of distributed streams may lack that flag,
+  // although their elements wait for workers. can_be_destroyed() only serves to recognize them: it is false for no
+  // other nodes.
   if (counts_workers) return node.life()->passes_later() || !node.can_be_destroyed();
+  // A queue of a distributed stream has a *tracker* if it keeps the order of its elements. The tracker numbers them, so
+  // that a join gets them as if they had never waited (sequence_tracker.hpp). So such a queue does not count as a
+  // delay. A queue whose elements may overtake each other always counts.
   const bool is_unordered = node.sequence() != nullptr && node.sequence()->has_unordered_queue;
   return is_unordered || (node.life()->passes_later() && tracker_of(node) == nullptr);
 }
 
-// Whether the node begins a stream of dead letters or late elements.
+// Whether the node begins a stream of elements that were *set aside*, which are dead letters or late elements.
 bool sets_aside(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
   for (const Upstreams* const inlet : node.inlets()) {
     if (!inlet->dead_letters_of().empty()) return true;
@@ -216,10 +221,13 @@ std::unordered_set<const NodeBase*> nodes_aside(const std::vector<NodeBase*>& al
   if (first.empty()) return {};
   const std::vector<NodeBase*> after = walk(first, Direction::kDown);
   std::unordered_set<const NodeBase*> aside(after.begin(), after.end());
-  // Then take out the nodes that ordinary elements reach too, because repaired elements may join those again. If they
-  // join them at the source, all nodes are in `aside`, so the search for ordinary elements begins at the sources.
+  // Then take out the nodes that ordinary elements reach too, because a program may repair the elements that were set
+  // aside and merge them into the ordinary stream. The search for ordinary elements begins at the nodes outside of
+  // `aside`. If the merge is at the source, there are no such nodes, so it begins at the sources.
   std::vector<NodeBase*> others;
   std::ranges::copy_if(all, std::back_inserter(others), [&](NodeBase* node) { return !aside.contains(node); });
+  // Despite its name, this only means that sets_aside() is false. So the search below follows no elements that are set
+  // aside.
   const auto has_results = [](NodeBase& node) {
     shape_mutex().assume_held();
     return !sets_aside(node);

@@ -1,8 +1,8 @@
 // Answers questions about the shape of a graph: the inputs of a node, and the paths of its elements.
 //
 // Other layers ask here, and never search a graph themselves, so each question has one answer. Where callers need
-// different answers, they say which kinds of edges do not count. Each call searches the graph as it is now, because
-// graphs may change while they run. Code that asks for each element keeps the answer in a ShapeCache.
+// different answers, they say in `skipped` which kinds of edges do not count. Each call searches the graph as it is
+// now, because graphs may change while they run. Code that asks for each element keeps the answer in a ShapeCache.
 //
 // All functions are thread-safe. They lock shape_mutex(), unless they require it.
 #pragma once
@@ -79,7 +79,7 @@ std::string nearest_name_before(Upstreams& inlet);
 
 // Whether a single source feeds the whole join, through nodes that pass elements on immediately. If so, an emit() that
 // waits in the join for a partner blocks the only source of that partner. If `counts_workers` is false, the question is
-// about the local graph, in which no element waits for a task.
+// about the same graph without scatter(), in which no element waits for a task.
 bool is_fed_by_one_source(NodeBase& join, bool counts_workers) PENSTOCK_REQUIRES(shape_mutex());
 
 // Returns those of the nodes that get only dead letters or late elements.

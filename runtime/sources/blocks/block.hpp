@@ -10,11 +10,12 @@
 //   sources/blocks/read_ahead.hpp).
 // - The worker divides the block into parts that it has done, and parts with anything unusual
 //   (client/blocks/block_run.cpp, client/blocks/step_runner.hpp).
-// - The worker folds the records between two moments at which results are due (client/blocks/watermark_intervals.hpp).
-// - The source uses a part only if its parser has reached that byte in the assumed state. It reads all other parts
-//   itself (sources/blocks/text_blocks.cpp).
-// - The results take slots in the gate, in order with other elements, and skip the nodes that the worker has applied
-//   (client/blocks/block_output.hpp).
+// - For a window, the worker combines records into partial results, such as a sum for each key. It begins new ones
+//   whenever its watermark makes results due, for example by closing a window (client/blocks/watermark_intervals.hpp).
+// - The source uses a part only if its own parser has reached the part's first byte, in the state that the worker has
+//   assumed. It reads all other parts itself (sources/blocks/text_blocks.cpp).
+// - The results take slots in the in-flight limit of scatter(), in order with other elements. They skip the nodes that
+//   the worker has applied (client/blocks/block_output.hpp).
 #pragma once
 
 #include <cstddef>
@@ -81,16 +82,22 @@ struct BlockReport {
     std::uint64_t lines = 0;
     std::uint64_t records = 0;
     std::uint64_t result_bytes = 0;
-    // The records begin in this line or row, or up to `lines` later. The number follows the worker's own count.
+    // Each record of the part begins in a line or row from `first_line` to `first_line + lines`. In a text, these are
+    // not the line numbers of the file, because the worker has not read the lines before its block. So the client finds
+    // a record's origin from the distance between its line and `first_line`.
     std::uint64_t first_line = 0;
   };
 
   // The parts begin at the start of the block. The source reads the rest, or everything if the task has failed.
   std::vector<Part> parts;
+  // The time that the block has cost the worker. The source chooses the size of later blocks from it.
   std::int64_t nanoseconds = 0;
-  std::int64_t wanted_nanoseconds = 0;  // The results of a shorter block are too much work for the client.
-  std::uint64_t unpacked_bytes = 0;     // The results count as so many bytes for kMostResultBytesOfBlock.
-  bool is_unseen = false;               // The worker does not see the file.
+  // The time that the worker recommends for a block, so that its results are little work for the client in comparison.
+  // It grows with the number of partial results to merge, and is longest if a step asks for large blocks.
+  std::int64_t wanted_nanoseconds = 0;
+  // The size of the results before sinks compress them. kMostResultBytesOfBlock applies to this size.
+  std::uint64_t unpacked_bytes = 0;
+  bool is_unseen = false;  // The worker does not see the file.
 
   struct SplitEnd {
     // The parts before this index belong to this split or to earlier ones.

@@ -87,8 +87,8 @@ bool Handover::is_promised(StateSession& session, std::uint64_t id) {
 }
 
 // The standby continues from a snapshot, so a handover could lose the later elements of a source that cannot read them
-// again. The holder therefore calls for help only if each such source has lost its server too. It gives up only after a
-// whole snapshot has followed the last elements of these sources.
+// again. The holder therefore calls for help only if each such source has lost its server too. Before it gives up, it
+// also waits for further snapshots, which are to save the last elements of these sources.
 std::string Handover::call_for_help(StateSession& session, std::uint64_t id, std::uint64_t saved) {
   // A null entry stands for a source without a server.
   const auto works = [](const std::shared_ptr<detail::HealthProbe>& server) {
@@ -110,7 +110,8 @@ std::string Handover::call_for_help(StateSession& session, std::uint64_t id, std
     return "";
   }
   if (!offered_at_) offered_at_ = Clock::now();
-  // The next two snapshots may have begun before the last elements came, so only the third one counts.
+  // With such sources, three snapshots must have been saved since this function last returned at its first check. One
+  // would not be enough, because it may have begun before the last elements of these sources came.
   const bool is_saved = claim_.servers_without_replay.empty() || saved > saved_before_outage_ + 2;
   if (!is_saved || probed_at_ < *offered_at_ + claim_.takeover_after) return "";
   return "it hands over to a standby, which reaches a server that this copy does not: " + *failure;

@@ -24,8 +24,10 @@ class TableSweep;
 
 // Follows the sources of the table of a look_up(). The table is loaded when these have caught up, and their rows have
 // arrived. Until then, the class pauses the sources of the elements. Rows may still be in a queue when their source
-// catches up or completes a reading. So such an event counts only after a probe has followed the rows to the node. Use
-// the class on the node's thread.
+// catches up or completes a reading. So such an event counts only after a probe has followed the rows to the node.
+//
+// The node calls look() to learn the State of the table. Despite its name, look() finds no row: it looks at the
+// sources. Use the class on the node's thread.
 class TableLoad final : public JoinPause {
  public:
   enum class State : std::uint8_t {
@@ -36,7 +38,8 @@ class TableLoad final : public JoinPause {
 
   // The functions of the node that this class calls.
   struct Calls {
-    void (*changed)(NodeBase& node, Delivery& delivery);  // look() may have another answer.
+    // Tells the node to call look() again, because the state may have changed.
+    void (*changed)(NodeBase& node, Delivery& delivery);
     void (*sweep)(NodeBase& node, const TableSweep& sweep);
   };
 
@@ -46,11 +49,13 @@ class TableLoad final : public JoinPause {
   bool is_loaded() const { return state_ == State::kLoaded; }
   // Checks the sources again, applies a sweep if one is due, and returns the new state.
   State look();
-  // Returns the last answer of look(). Any thread may call it.
+  // Returns the last answer of look(), or an estimate from the table's sources until that answer is kLoaded or kBroken.
+  // Any thread may call it.
   State state_for_reader();
   // Returns the error with which elements fail while the state is kBroken.
   std::exception_ptr error() const;
-  // Call it for each element that need not wait. It warns if the table may be stale because a source was stopped.
+  // Call it before the node searches the row of an element that need not wait. It warns if the table may be stale
+  // because a source was stopped.
   void before_look_up() {
     if (stopped_since_) [[unlikely]]
       log_stopped_source();
@@ -96,7 +101,9 @@ class TableLoad final : public JoinPause {
   bool was_loaded_ = false;       // The state has been kLoaded, and has not been kBroken since.
   bool may_be_restoring_ = true;  // Arriving rows may still be those of a snapshot.
   std::string broken_source_;
-  // kSending lasts during send_probe(), within which a probe that need not wait already ends.
+  // The state of the probe that follows the rows: none is in flight, send_probe() is running, or it has returned and
+  // the probe is still in flight. If no row is queued, the probe may end inside send_probe(), and so inside look().
+  // Only a probe that ends later, in kSent, must make the node call look() again.
   enum class Probing : std::uint8_t { kIdle, kSending, kSent } probe_ = Probing::kIdle;
   std::optional<Loop::Timer> log_timer_;
   std::optional<TimePoint> stopped_since_;  // Since then, stopped_source() has found a source.
@@ -112,7 +119,9 @@ class TableNode : public Operator<TableNode<Row>, Row, Row> {
 
   template <class U>
   void receive(U&& row, Delivery& delivery) noexcept {
-    const WithTime none(delivery, kUntimed, delivery.origin());  // The origin may be that of the row.
+    // WithTime replaces both the time and the origin, so the present origin is passed again. It may contain the
+    // RowOrigin (row_origin.hpp), which look_up() needs to delete the row in a sweep.
+    const WithTime none(delivery, kUntimed, delivery.origin());
     this->push_down(std::forward<U>(row), delivery);
   }
   EventNanos on_watermark(EventNanos /*watermark*/, Delivery& /*delivery*/) override { return kUntimed; }
