@@ -1,3 +1,5 @@
+// Has the default behaviour of a BlockStep, which is the work that a worker does for one node on a block of a file. A
+// node overrides only the functions that its step needs. The planner in client/blocks collects the steps of a task.
 #include "runtime/nodes/block_step.hpp"
 
 #include "penstock/codec.hpp"
