@@ -118,6 +118,14 @@ struct LastDigit {
   bool operator<(const LastDigit& other) const { return number % 10 < other.number % 10; }
 };
 
+// An exchange keeps its senders in step only for a node that waits for watermarks.
+TEST_F(ExchangeMail, AWindowWaitsForWatermarksButATotalDoesNot) {
+  const Parcels in;
+  const auto timed = timed_parcels(in);
+  EXPECT_TRUE(timed.tumbling(100ms).by(&Parcel::key).sum(&Parcel::value).pin()->facts().uses_event_time);
+  EXPECT_FALSE(timed.by(&Parcel::key).sum(&Parcel::value).pin()->facts().uses_event_time);
+}
+
 TEST_F(ExchangeMail, WarnsOfEqualKeysWithDifferentMembers) {
   input.is_finite = false;
   use([](const Parcels& in) -> Parcels {

@@ -87,7 +87,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
       Session loaded{&owner, 0, 0, windows.read()};
       saved.numbers(loaded.start, loaded.end);
       saved.require(loaded.start < loaded.end);
-      // The sessions of a key must not overlap, so a loaded one that does is skipped.
+      // The sessions of a key must not overlap, so one that does gets no row. The table then refuses the state.
       if (first_overlapping(owner, loaded.start, loaded.end) != nullptr) return;
       Row& row = store(std::move(loaded));
       file(row, row->end <= this->figures_.watermark() ? emitted_ : open_);

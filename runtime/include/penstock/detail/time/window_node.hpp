@@ -56,8 +56,8 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   using Fold = F;
 
   EventWindowNode(const NodeContext& context, const char* kind, Duration lateness, std::size_t max_windows, Key key,
-                  F fold, NodeFacts facts = window_facts<typename F::State, T>())
-      : Operator<Derived, T, Out>(context, kind, in_event_time(merging_partials(facts))),
+                  F fold, NodeFacts facts = in_event_time(window_facts<typename F::State, T>()))
+      : Operator<Derived, T, Out>(context, kind, merging_partials(facts)),
         key_(std::move(key)),
         fold_(std::move(fold)),
         lateness_(lateness.count()),
