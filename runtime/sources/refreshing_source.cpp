@@ -7,6 +7,7 @@
 
 #include "penstock/detail/sources/coroutine_source.hpp"
 #include "runtime/graph/topology/table_paths.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/sources/table_refresh.hpp"
 
 namespace penstock::detail {
