@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "penstock/detail/fork.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
 #include "runtime/graph/errors/origins.hpp"
 #include "runtime/monitor/watch.hpp"
 
