@@ -166,6 +166,7 @@ penstock_public_library(penstock_runtime
   sources/text/file_parser.cpp
   sources/text/line_reader.cpp
   sources/text/text_decoder.cpp
+  state/evicted_rows.cpp
   state/key_samples.cpp
   state/lease.cpp
   state/node_changes.cpp
@@ -179,7 +180,9 @@ penstock_public_library(penstock_runtime
   state/shard.cpp
   state/snapshot_access.cpp
   state/stable_hash.cpp
+  state/state_pages.cpp
   state/state_store.cpp
+  state/stored_rows.cpp
   stream/async_call.cpp
   stream/picture.cpp
   stream/stream.cpp
@@ -201,6 +204,7 @@ penstock_public_library(penstock_runtime
   time/backlog_wait.cpp
   time/calendar.cpp
   time/clock_facts.cpp
+  time/exact_folds.cpp
   time/folds.cpp
   time/grid.cpp
   time/join_node.cpp
@@ -208,6 +212,7 @@ penstock_public_library(penstock_runtime
   time/key_timers.cpp
   time/late_elements.cpp
   time/nanos.cpp
+  time/pane_eviction.cpp
   time/partial_aggregator.cpp
   time/partition_times.cpp
   time/silence.cpp

@@ -18,6 +18,7 @@ penstock_public_library(penstock_persist
   copies/forked_call.cpp
   database.cpp
   file_consumers.cpp
+  file_pages.cpp
   file_roles.cpp
   fresh_start.cpp
   journals.cpp

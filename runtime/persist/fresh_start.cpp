@@ -26,7 +26,7 @@ void remove_output_of(NodePlan& plan, const StoredState& old) {
   SavesCall call{.mode = SavesCall::Mode::kLoad,
                  .state = plan.state,
                  .in = &in,
-                 .rows = stored->rows,
+                 .rows = &stored->rows,
                  .position = stored->position};
   SavedState saved(call);
   plan.state.spec.remove_output(&saved);

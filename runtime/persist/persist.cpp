@@ -81,7 +81,7 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
     } else {
       store = std::make_unique<StateFile>(file);
     }
-    StoredState stored = store->read();
+    StoredState stored = store->read_lazily();
     const Shard shard = fixed.value_or(stored.shard);
     check_same_shard(subject, shard, stored);
     for (NodePlan& plan : graph_plan.nodes) {

@@ -312,6 +312,8 @@ void Restoration::load(bool (*is_wanted)(const NodePlan&)) {
     } catch (const std::bad_alloc&) {
       // The advice to forget the state would be wrong here.
       throw;
+    } catch (const UnreadablePage& error) {
+      throw Unavailable(subject_ + ": " + error.what());
     } catch (...) {
       throw Error(subject_ + ": cannot continue with " + plans_[i].title() + ": " +
                   Failure{std::current_exception(), ""}.message() + ", or " +
@@ -345,7 +347,7 @@ void Restoration::load_state(NodePlan& plan, const StoredNode& stored, ReshardIn
   SavesCall call{.mode = SavesCall::Mode::kLoad,
                  .state = plan.state,
                  .in = &in,
-                 .rows = stored.rows,
+                 .rows = &stored.rows,
                  .rewrites_rows = std::ranges::any_of(plan.state.slots, &StateSlot::conversion),
                  .shared = &shared_,
                  .reshard_input = reshard_input};

@@ -117,6 +117,7 @@ std::shared_ptr<SnapshotCoordinatorImpl> SnapshotCoordinatorImpl::start(
             "' has no loop. Call save() between emits, or give the stream a loop");
   }
   // 4. Begin the run.
+  self->connect_tables();
   self->watch_lease();
   self->explain_crashes(*crash_detector, first);
   self->replay_and_begin(std::move(replay));
@@ -368,6 +369,29 @@ bool SnapshotCoordinatorImpl::step_down() {
     }
   }
   return stop_sources();
+}
+
+// The functions hold no strong reference, because the coordinator owns the links.
+void SnapshotCoordinatorImpl::connect_tables() {
+  for (std::size_t i = 0; i < plans_.size(); ++i) {
+    StoreLink& link = *plans_[i].state.link;
+    link.hurry = [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->hurry();
+    };
+    link.read_page = [this, i](std::uint64_t page) { return writer_->read_page(i, page); };
+    link.state = &plans_[i].state;
+  }
+}
+
+void SnapshotCoordinatorImpl::hurry() {
+  if (writer_->oldest_open() != 0) return;
+  // Without a timer, the source asks take_if_due() between its elements.
+  if (clock_ == nullptr) return due_.store(std::chrono::steady_clock::now());
+  if (is_hurried_.exchange(true)) return;
+  on_thread_of(*clock_, [this] {
+    is_hurried_ = false;
+    if (!has_given_up_ && writer_->oldest_open() == 0) take(Reason::kPeriod);
+  });
 }
 
 void SnapshotCoordinatorImpl::tick_later() {

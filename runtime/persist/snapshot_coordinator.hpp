@@ -26,8 +26,8 @@ namespace penstock::detail {
 
 class NodeSnapshotterImpl;
 
-// Starts the barriers of one graph: on a timer, on request, and when the input ends. It stops the sources for good when
-// no further snapshot may be written, which is after a lost element or a lost lease.
+// Starts the barriers of one graph: on a timer, after many changes, on request, and when the input ends. It stops the
+// sources for good when no further snapshot may be written, which is after a lost element or a lost lease.
 //
 // The nodes own it through their snapshotters, so it lasts as long as the graph. The class is thread-safe.
 class SnapshotCoordinatorImpl final : public SnapshotCoordinator,
@@ -99,6 +99,10 @@ class SnapshotCoordinatorImpl final : public SnapshotCoordinator,
   void drain_further();
   // Stops all sources. Returns whether all roots are sources, and none is a stream that the program emits to.
   bool stop_sources();
+  // Gives each node the functions of its StoreLink.
+  void connect_tables();
+  // Begins a periodic snapshot soon, because a node has many unsaved rows. Any node may call it within an element.
+  void hurry();
   void tick_later();
   void tick();
   // These two functions explain, for a message, why a barrier is stuck and why there is no recent snapshot.
@@ -127,6 +131,8 @@ class SnapshotCoordinatorImpl final : public SnapshotCoordinator,
   std::atomic<bool> has_given_up_{false};
   std::atomic<bool> is_cut_short_{false};
   std::atomic<bool> is_draining_{false};
+  // hurry() has posted a callback, which has not run yet.
+  std::atomic<bool> is_hurried_{false};
   // A graph without a timer takes its next snapshot at this time.
   std::atomic<std::chrono::steady_clock::time_point> due_;
   // These members detect a stuck snapshot. They count the ticks of the timer since the number of commits has changed,

@@ -1,9 +1,7 @@
 // Writes the snapshots of persist() to a SQLite file, each in one transaction, and checks them when it reads them back.
 //
 // The table `snapshot` has one row with the number of the last snapshot, and `node` has a row for each stored node.
-// `entry` has the rows of the nodes with keys, so that a snapshot writes only the keys that have changed. The high bits
-// of an entry's `key` are the id of its node. Its `turn` is the order in which it is loaded, and a change with the turn
-// 0 erases it.
+// `piece` has the rows of the nodes with keys, in pages, so that a snapshot writes only the keys that have changed.
 #include "runtime/persist/state_file.hpp"
 
 #include <fcntl.h>
@@ -18,6 +16,7 @@
 
 #include "penstock/log.hpp"
 #include "runtime/files/checksum.hpp"
+#include "runtime/persist/file_pages.hpp"
 #include "runtime/state/output_position.hpp"
 
 namespace penstock::detail {
@@ -25,14 +24,17 @@ namespace {
 
 // These are the bytes of "Pens".
 constexpr std::uint64_t kApplicationId = 0x50656E73;
-// The loaded values are copied into blocks of this size, which saves an allocation for each.
-constexpr std::size_t kBlockBytes = std::size_t{1} << 20;
 
 constexpr const char* kTables =
-    "CREATE TABLE snapshot(number INTEGER, taken_at INTEGER, nodes INTEGER, checksum INTEGER);"
+    "CREATE TABLE snapshot(number INTEGER, taken_at INTEGER, nodes INTEGER, checksum INTEGER, pieces INTEGER);"
     "CREATE TABLE node(id INTEGER PRIMARY KEY, name TEXT, kind TEXT, signature TEXT, recorded_signature TEXT,"
-    " flags INTEGER, position TEXT, keys INTEGER, checksum INTEGER, watermarks BLOB, recorded BLOB, state BLOB);"
-    "CREATE TABLE entry(key INTEGER PRIMARY KEY, turn INTEGER, checksum INTEGER, value BLOB);";
+    " flags INTEGER, position TEXT, keys INTEGER, checksum INTEGER, watermarks BLOB, recorded BLOB, state BLOB);";
+
+// Snapshots write most bytes once and do not read them again, so a small cache suffices. Debian's SQLite would also
+// overwrite each deleted piece with zeros. The size of the pages applies only to a new file.
+constexpr const char* kSettingsForWriting =
+    "PRAGMA page_size = 4096; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -4096;"
+    " PRAGMA secure_delete = FAST; PRAGMA journal_size_limit = 67108864";
 
 std::uint32_t checksum_of_node(const FileNodeHeader& header, std::string_view position, std::uint64_t keys,
                                std::string_view watermarks, std::string_view recorded, std::string_view state) {
@@ -109,6 +111,7 @@ void StateFile::open() {
   database.roll_back();
   if (!is_new_ && application != kApplicationId) throw DatabaseError(DatabaseError::Kind::kForeign, "");
   require_sound(is_new_ || format > 0, "it has no format");
+  if (!is_new_) format_ = format;
   if (format <= kStateFormat) return;
   throw Error("the state file '" + shown_ + "' has format " + std::to_string(format) +
               ", but this program reads only formats up to " + std::to_string(kStateFormat) +
@@ -136,38 +139,63 @@ void StateFile::refuse(const DatabaseError& error) const {
   }
 }
 
-StoredState StateFile::read() {
-  StoredState state;
-  if (is_new_) return state;
+void StateFile::explain_errors_of(absl::FunctionRef<void()> read) const {
   try {
-    require_sound(
-        database_->number("SELECT count(*) FROM sqlite_master WHERE name IN ('snapshot', 'node', 'entry')") == 3,
-        "a table is missing");
-    Statement check = database_->prepare("PRAGMA quick_check(1)");
-    const std::string_view verdict = check.next() ? check.bytes(0) : "";
-    if (verdict != "ok") {
-      // The check reports a page that it cannot read as damage. An ordinary query fails with the true cause.
-      read_nodes(state);
-      read_rows(state);
-    }
-    require_sound(verdict == "ok", "its pages do not fit together");
-    read_nodes(state);
-    read_rows(state);
-    read_shard(state);
+    read();
+  } catch (const DamagedPages& damage) {
+    refuse(DatabaseError(DatabaseError::Kind::kDamaged, damage.what()));
   } catch (const DatabaseError& error) {
     refuse(error.kind() == DatabaseError::Kind::kOther ? DatabaseError(DatabaseError::Kind::kDamaged, error.what())
                                                        : error);
   }
+}
+
+StoredState StateFile::read_state(bool needs_all_rows) {
+  StoredState state;
+  if (is_new_) return state;
+  explain_errors_of([&] {
+    const std::string rows = format_ == 1 ? "'entry'" : "'piece'";
+    const std::string count = "SELECT count(*) FROM sqlite_master WHERE name IN ('snapshot', 'node', " + rows + ")";
+    require_sound(database_->number(count.c_str()) == 3, "a table is missing");
+    Statement check = database_->prepare("PRAGMA quick_check(1)");
+    const bool is_sound = check.next() && check.bytes(0) == "ok";
+    // The check reports a page that it cannot read as damage. An ordinary query fails with the true cause.
+    read_nodes_and_rows(state, needs_all_rows ? SIZE_MAX : 0);
+    require_sound(is_sound, "its pages do not fit together");
+    read_shard(state);
+  });
   number_ = state.number;
   return state;
 }
 
-void StateFile::read_nodes(StoredState& state) {
-  Statement snapshot = database_->prepare("SELECT number, taken_at, nodes, checksum FROM snapshot");
-  require_sound(
-      snapshot.next() && snapshot.number(3) ==
-                             Checksum().add(snapshot.number(0)).add(snapshot.number(1)).add(snapshot.number(2)).value(),
-      "its snapshot has a wrong checksum");
+std::string StateFile::fetch_page(std::uint64_t number) {
+  std::string content;
+  explain_errors_of([&] {
+    FilePieces table(*database_);
+    content = StatePages::read_page(table, number);
+  });
+  return content;
+}
+
+void StateFile::read_nodes_and_rows(StoredState& state, std::size_t kept_bytes) {
+  knows_pages_ = false;
+  const std::uint64_t pieces = read_nodes(state);
+  if (format_ == 1) return read_entry_table(*database_, state);
+  FilePieces table(*database_);
+  pages_.read(table, state, kept_bytes,
+              [](std::string_view /*page_zero*/) { throw DamagedPages("a node is missing"); });
+  require_sound(pages_.pieces() == pieces, "a page is missing");
+  knows_pages_ = true;
+}
+
+std::uint64_t StateFile::read_nodes(StoredState& state) {
+  Statement snapshot =
+      database_->prepare(format_ == 1 ? "SELECT number, taken_at, nodes, checksum, 0 FROM snapshot"
+                                      : "SELECT number, taken_at, nodes, checksum, pieces FROM snapshot");
+  require_sound(snapshot.next(), "its snapshot has a wrong checksum");
+  Checksum sum = Checksum().add(snapshot.number(0)).add(snapshot.number(1)).add(snapshot.number(2));
+  if (format_ > 1) sum.add(snapshot.number(4));
+  require_sound(snapshot.number(3) == sum.value(), "its snapshot has a wrong checksum");
   state.number = snapshot.number(0);
   state.taken_at =
       std::chrono::system_clock::time_point(std::chrono::nanoseconds(static_cast<std::int64_t>(snapshot.number(1))));
@@ -188,25 +216,7 @@ void StateFile::read_nodes(StoredState& state) {
                   "a node has a wrong checksum");
   }
   require_sound(state.nodes.size() == snapshot.number(2), "a node is missing");
-}
-
-void StateFile::read_rows(StoredState& state) {
-  auto node = state.nodes.begin();
-  for (Statement row = database_->prepare("SELECT key, turn, checksum, value FROM entry ORDER BY key"); row.next();) {
-    const std::uint64_t key = row.number(0);
-    const std::uint64_t turn = row.number(1);
-    const std::string_view value = row.bytes(3);
-    // Both the nodes and the entries are sorted by the id of the node, so the search only moves forwards.
-    while (node != state.nodes.end() && node->header.id < key >> kKeyBits) ++node;
-    require_sound(node != state.nodes.end() && node->header.id == key >> kKeyBits &&
-                      row.number(2) == Checksum().add(key).add(turn).add(value).value(),
-                  "an entry has a wrong checksum");
-    if (state.blocks.empty() || state.blocks.back().size() + value.size() > state.blocks.back().capacity())
-      state.blocks.emplace_back().reserve(std::max(kBlockBytes, value.size()));
-    const std::string_view block = state.blocks.back().append(value);
-    node->rows.push_back({key - (node->header.id << kKeyBits), turn, block.substr(block.size() - value.size())});
-  }
-  for (const StoredNode& each : state.nodes) require_sound(each.rows.size() == each.keys, "entries are missing");
+  return snapshot.number(4);
 }
 
 // Only the state of one of several shards has the table `shard`.
@@ -226,9 +236,7 @@ void StateFile::commit(const FileHeader& header, const SnapshotContent& snapshot
                        const std::vector<std::size_t>& stored) {
   try {
     if (!is_adopted_) {
-      database_->run(
-          "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -65536; PRAGMA journal_size_limit "
-          "= 67108864");
+      database_->run(kSettingsForWriting);
       database_->adopt();
     }
     write_all(header, snapshot, stored);
@@ -237,6 +245,9 @@ void StateFile::commit(const FileHeader& header, const SnapshotContent& snapshot
   } catch (const DatabaseError& error) {
     database_->roll_back();
     throw Unavailable("cannot write a snapshot to '" + shown_ + "': " + error.what());
+  } catch (const DamagedPages& damage) {
+    database_->roll_back();
+    refuse(DatabaseError(DatabaseError::Kind::kDamaged, damage.what()));
   } catch (...) {
     database_->roll_back();
     throw;
@@ -266,10 +277,21 @@ void StateFile::write_all(const FileHeader& header, const SnapshotContent& snaps
                           const std::vector<std::size_t>& stored) {
   Database& database = *database_;
   database.run("BEGIN");
+  const std::string set_format = "PRAGMA user_version = " + std::to_string(kStateFormat) + ";";
   if (is_new_) {
-    database.run("PRAGMA application_id = " + std::to_string(kApplicationId) +
-                 "; PRAGMA user_version = " + std::to_string(kStateFormat) + ";" + kTables);
+    pages_ = {};
+    database.run("PRAGMA application_id = " + std::to_string(kApplicationId) + ";" + set_format + kTables +
+                 FilePieces::kCreateTable);
+  } else if (format_ == 1) {
+    // The conversion is part of this transaction, so a kill leaves the whole file in one of the two formats.
+    pages_ = {};
+    convert_entry_table(database, pages_);
+    database.run(set_format + "ALTER TABLE snapshot ADD COLUMN pieces INTEGER");
+  } else if (!knows_pages_) {
+    StoredState unused;
+    read_nodes_and_rows(unused, 0);
   }
+  knows_pages_ = false;
   if (const std::size_t index = header.shard.index, count = header.shard.count; is_new_ && count > 1) {
     database.run("CREATE TABLE shard(shard INTEGER, shards INTEGER, checksum INTEGER)");
     database.prepare("INSERT INTO shard VALUES(?, ?, ?)")
@@ -279,38 +301,26 @@ void StateFile::write_all(const FileHeader& header, const SnapshotContent& snaps
         .run();
   }
   // Only the first commit of a run deletes the nodes that the program has dropped.
-  for (const std::uint64_t id : is_adopted_ ? std::vector<std::uint64_t>() : header.dropped) {
+  for (const std::uint64_t id : is_adopted_ ? std::vector<std::uint64_t>() : header.dropped)
     database.prepare("DELETE FROM node WHERE id = ?").add(id).run();
-    database.prepare("DELETE FROM entry WHERE key >= ? AND key < ?")
-        .add(id << kKeyBits)
-        .add((id + 1) << kKeyBits)
-        .run();
-  }
 
   Statement put_node = database.prepare("REPLACE INTO node VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
-  Statement put = database.prepare("REPLACE INTO entry VALUES(?, ?, ?, ?)");
-  Statement erase = database.prepare("DELETE FROM entry WHERE key = ?");
-  for (const std::size_t i : stored) {
-    const NodeChanges& node = snapshot.nodes[i];
-    const std::uint64_t id = header.nodes[i].id;
-    write_node(put_node, header.nodes[i], node);
-    for (const RowChange& row : node.rows) {
-      const std::uint64_t key = (id << kKeyBits) + row.key;
-      const std::string_view value = node.value_of(row);
-      row.turn == 0
-          ? erase.add(key).run()
-          : put.add(key).add(row.turn).add(Checksum().add(key).add(row.turn).add(value).value()).add_bytes(value).run();
-    }
-  }
+  for (const std::size_t i : stored) write_node(put_node, header.nodes[i], snapshot.nodes[i]);
+  FilePieces table(database);
+  pages_.write(table, header, snapshot, stored);
 
   const auto time = static_cast<std::uint64_t>(std::chrono::nanoseconds(snapshot.taken_at.time_since_epoch()).count());
-  database.prepare("REPLACE INTO snapshot(rowid, number, taken_at, nodes, checksum) VALUES(1, ?, ?, ?, ?)")
+  const std::uint64_t pieces = pages_.pieces();
+  database.prepare("REPLACE INTO snapshot(rowid, number, taken_at, nodes, pieces, checksum) VALUES(1, ?, ?, ?, ?, ?)")
       .add(number_ + 1)
       .add(time)
       .add(stored.size())
-      .add(Checksum().add(number_ + 1).add(time).add(stored.size()).value())
+      .add(pieces)
+      .add(Checksum().add(number_ + 1).add(time).add(stored.size()).add(pieces).value())
       .run();
   database.run("COMMIT");
+  format_ = kStateFormat;
+  knows_pages_ = true;
 }
 
 void StateFile::copy_to(const std::string& path) {

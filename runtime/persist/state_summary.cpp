@@ -58,8 +58,15 @@ bool copy_with_log(const std::string& path, const std::string& copy) {
   return header == header_of_log(path);
 }
 
-// Reads a copy of the file, and returns its state and its size.
-std::pair<StoredState, std::uint64_t> peek_at_file(const std::string& path) {
+// What peek_at_file() has found.
+struct PeekedFile {
+  StoredState state;
+  std::uint64_t size;
+  std::uint64_t format;
+};
+
+// Reads a copy of the file. Without `needs_rows`, only the number and the size of the rows are available.
+PeekedFile peek_at_file(const std::string& path, bool needs_rows) {
   if (std::error_code unknown; std::filesystem::is_directory(path, unknown))
     throw Error("'" + path + "' is a folder. Name the file that the program passes to persist()");
   constexpr int kMostCopies = 20;
@@ -72,17 +79,16 @@ std::pair<StoredState, std::uint64_t> peek_at_file(const std::string& path) {
     if (copies == kMostCopies) throw Error("'" + path + "' changes too often to be read. Look at a savepoint instead");
   }
   StateFile file(copy, path);
-  StoredState stored = file.read();
+  StoredState stored = needs_rows ? file.read() : file.read_lazily();
   if (stored.number == 0) throw Error("'" + path + "' has no snapshot");
-  return {std::move(stored), file.size()};
+  return {std::move(stored), file.size(), file.format()};
 }
 
-StateSummary summary_of_stored(const StoredState& stored, std::uint64_t size) {
-  StateSummary summary{kStateFormat, stored.number, stored.taken_at, size, {}, stored.shard.index, stored.shard.count};
+StateSummary summary_of_stored(const StoredState& stored, std::uint64_t size, std::uint64_t format) {
+  StateSummary summary{format, stored.number, stored.taken_at, size, {}, stored.shard.index, stored.shard.count};
   for (const StoredNode& node : stored.nodes) {
     if (node.header.has_row_counts()) continue;
-    std::uint64_t bytes = node.state.size() + node.recorded.size();
-    for (const LoadedRow& row : node.rows) bytes += row.value.size();
+    const std::uint64_t bytes = node.state.size() + node.recorded.size() + node.rows.value_bytes();
     summary.nodes.push_back(
         {node.header.name, node.header.kind, node.keys, bytes, node.position, node.header.signature});
   }
@@ -120,7 +126,7 @@ StoredState state_to_copy(const std::string& from, StateChoice& choice) {
   if (has_journal_messages(from))
     throw Error("the journal of '" + from +
                 "' has messages that a copy would lack. Let the program emit them, and stop it");
-  StoredState state = peek_at_file(from).first;
+  StoredState state = peek_at_file(from, true).state;
   if (choice.shard && state.shard.index != *choice.shard)
     throw Error("'" + from + "' is not the state of shard " + std::to_string(*choice.shard) + ". Omit --shard");
   return state;
@@ -148,19 +154,18 @@ void copy_to_server(const StoredState& state, const std::string& address, const 
 }  // namespace
 
 StateSummary summary_of_state_file(const std::string& path) {
-  const auto [stored, size] = peek_at_file(path);
-  return summary_of_stored(stored, size);
+  const auto [stored, size, format] = peek_at_file(path, false);
+  return summary_of_stored(stored, size, format);
 }
 
 std::vector<StateSummary> summaries_of_states(const std::string& location, const StateChoice& choice) {
   if (!is_server_address(location)) return {summary_of_state_file(location)};
   std::vector<StateSummary> all;
   for (const StateServer::Entry& entry : chosen_states(location, choice)) {
-    StateSummary& summary =
-        all.emplace_back(summary_of_stored(state_server().peek(location, entry, [] { return false; }), entry.bytes));
+    StateSummary& summary = all.emplace_back(
+        summary_of_stored(state_server().peek(location, entry, [] { return false; }), entry.bytes, entry.format));
     summary.name = entry.name;
     summary.holder = entry.holder;
-    summary.format = entry.format;
     summary.mail_bytes = entry.mail_bytes;
     summary.next_shards = entry.next_shards;
     summary.is_former = entry.is_former;

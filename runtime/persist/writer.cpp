@@ -100,6 +100,11 @@ void Writer::copy_to(const std::string& path) {
   });
 }
 
+std::string Writer::read_page(std::size_t node, std::uint64_t page) {
+  const MutexLock lock(store_mutex_);
+  return store_->read_page(page_number(header_.nodes[node].id, page));
+}
+
 SnapshotReport Writer::report() const {
   const MutexLock lock(mutex_);
   return figures_;
@@ -190,6 +195,11 @@ void Writer::commit(Snapshot& snapshot) {
       if (std::ranges::any_of(snapshot.nodes, [](const NodeChanges& node) { return node.amend != nullptr; }))
         amendable_.swap(snapshot.nodes);
       snapshot.nodes.clear();
+      // An amendment changes no row, so their memory can be freed.
+      for (NodeChanges& node : amendable_) {
+        node.rows = std::vector<RowChange>();
+        std::string().swap(node.values.bytes);
+      }
     } catch (...) {
       snapshot.fail(std::current_exception());
     }
@@ -204,7 +214,6 @@ void Writer::write_amendments() try {
   again.nodes.swap(amendable_);
   bool has_changed = false;
   for (NodeChanges& node : again.nodes) {
-    node.rows.clear();
     node.before_commit = nullptr;
     has_changed = (node.amend && node.amend(node.state.bytes)) || has_changed;
   }

@@ -23,7 +23,9 @@
 namespace penstock::detail {
 
 // Owns the store, and the snapshots that are not over. It commits them on its own thread, so that no node waits for the
-// disk. A snapshot has only the rows that have changed, so the rows of one that is not committed join the next.
+// disk unless it calls read_page().
+//
+// A snapshot has only the rows that have changed, so the rows of one that is not committed join the next.
 //
 // The class is thread-safe. A thread that needs both mutexes takes store_mutex_ first.
 class Writer : public std::enable_shared_from_this<Writer> {
@@ -53,6 +55,8 @@ class Writer : public std::enable_shared_from_this<Writer> {
   void refuse_all(std::exception_ptr error);
   // Writes the last committed snapshot to a new state file.
   void copy_to(const std::string& path);
+  // Returns a page of the last committed snapshot, for the node with this index in the SnapshotPlan.
+  std::string read_page(std::size_t node, std::uint64_t page);
 
   // The problem in the report is the error of the last snapshot.
   SnapshotReport report() const;

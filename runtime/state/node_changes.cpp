@@ -3,7 +3,7 @@
 #include "runtime/state/node_changes.hpp"
 
 #include <algorithm>
-#include <tuple>
+#include <numeric>
 #include <utility>
 
 #include "penstock/detail/codec/encoding.hpp"
@@ -41,24 +41,47 @@ void fill_gaps(StateBytes& all, std::vector<RowChange>& rows) {
   all = {std::move(filled), {}};
 }
 
-// Keeps the first of the rows with the same key.
-void keep_first_of_each(std::vector<RowChange>& rows) {
+// Sorts the rows by key, and keeps the order of those with the same key. The keys are dense, so a radix sort needs only
+// two or three passes, while comparisons would take longer than writing the rows.
+void sort_by_key(std::vector<RowChange>& rows) {
+  constexpr unsigned kDigitBits = 11;
+  constexpr std::size_t kDigits = std::size_t{1} << kDigitBits;
+  if (std::ranges::is_sorted(rows, {}, &RowChange::key)) return;
+  if (rows.size() < kDigits) return static_cast<void>(std::ranges::stable_sort(rows, {}, &RowChange::key));
+  std::uint64_t differences = 0;
+  for (const RowChange& row : rows) differences |= row.key ^ rows.front().key;
+  std::vector<RowChange> sorted(rows.size());
+  for (unsigned shift = 0; shift < 64; shift += kDigitBits) {
+    if ((differences >> shift) % kDigits == 0) continue;
+    std::vector<std::size_t> next(kDigits);
+    for (const RowChange& row : rows) ++next[(row.key >> shift) % kDigits];
+    std::exclusive_scan(next.begin(), next.end(), next.begin(), std::size_t{0});
+    for (const RowChange& row : rows) sorted[next[(row.key >> shift) % kDigits]++] = row;
+    rows.swap(sorted);
+  }
+}
+
+// Keeps the last of the rows with the same key. They must be sorted.
+void keep_last_of_each(std::vector<RowChange>& rows) {
   const auto same_key = [](const RowChange& a, const RowChange& b) { return a.key == b.key; };
-  rows.erase(std::unique(rows.begin(), rows.end(), same_key), rows.end());
+  rows.erase(rows.begin(), std::unique(rows.rbegin(), rows.rend(), same_key).base());
 }
 
 }  // namespace
 
-// An id that was erased and used again has two rows. The sort puts the higher turn first, so the new row stays, and the
-// erasure with its turn 0 is dropped.
+// An id that was erased and used again has two rows. The new row comes after the erasure, and is the one that stays.
 void NodeChanges::finish() {
   std::vector<RowChange> none;
   fill_gaps(state, none);
   fill_gaps(recorded, none);
   fill_gaps(values, rows);
-  std::ranges::sort(
-      rows, [](const RowChange& a, const RowChange& b) { return std::tie(a.key, b.turn) < std::tie(b.key, a.turn); });
-  keep_first_of_each(rows);
+  sort_by_key(rows);
+  keep_last_of_each(rows);
+}
+
+void NodeChanges::add_row(const LoadedRow& row) {
+  rows.push_back({row.key, row.turn, values.bytes.size(), row.value.size()});
+  values.bytes += row.value;
 }
 
 void NodeChanges::add_earlier(const NodeChanges& earlier) {
@@ -66,8 +89,7 @@ void NodeChanges::add_earlier(const NodeChanges& earlier) {
   const auto own = static_cast<std::ptrdiff_t>(rows.size());
   for (const RowChange& row : earlier.rows) {
     if (std::ranges::binary_search(rows.begin(), rows.begin() + own, row.key, {}, &RowChange::key)) continue;
-    rows.push_back({row.key, row.turn, values.bytes.size(), row.size});
-    values.bytes += earlier.value_of(row);
+    add_row({row.key, row.turn, earlier.value_of(row)});
   }
   std::ranges::inplace_merge(rows, rows.begin() + own, {}, &RowChange::key);
 }

@@ -17,6 +17,7 @@
 #include "runtime/state/key_samples.hpp"
 #include "runtime/state/mail.hpp"
 #include "runtime/state/snapshot_access.hpp"
+#include "runtime/state/stored_rows.hpp"
 
 namespace penstock::detail {
 
@@ -48,14 +49,6 @@ struct StateBytes {
   };
   std::string bytes;
   std::vector<Gap> gaps;
-};
-
-// A row of a snapshot that a store has read. RowChange explains its key and its turn. Its value points into
-// StoredState::blocks.
-struct LoadedRow {
-  std::uint64_t key;
-  std::uint64_t turn;
-  std::string_view value;
 };
 
 // A row that has changed or was erased since the last snapshot. Its value is a range of NodeChanges::values.
@@ -90,6 +83,8 @@ struct NodeChanges {
   void finish();
   // Takes the rows of an earlier snapshot that was not committed. Both must be finished.
   void add_earlier(const NodeChanges& earlier);
+  // Appends a copy of a row.
+  void add_row(const LoadedRow& row);
   std::string_view value_of(const RowChange& row) const {
     return std::string_view(values.bytes).substr(row.offset, row.size);
   }

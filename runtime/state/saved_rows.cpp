@@ -5,14 +5,17 @@
 // of the node's tables has the row. The id is given out at the row's first snapshot.
 //
 // Each saved row also gets a *turn* from a counter of its table. Rows are loaded in the order of their turns, so that a
-// queue keeps its order although ids are used again. The turn 0 tells the store to erase the row.
+// queue keeps its order although ids are used again, unless the table needs no order. The turn 0 tells the store to
+// erase the row.
 #include "penstock/detail/state/saved_rows.hpp"
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/tables/prefetch.hpp"
 #include "penstock/error.hpp"
+#include "runtime/state/evicted_rows.hpp"
 #include "runtime/state/saves_call.hpp"
 
 namespace penstock {
@@ -22,9 +25,23 @@ namespace {
 // The keys of a group begin at a multiple of this number. A parameter named `group` is that first key.
 constexpr std::uint64_t kRowsInGroup = std::uint64_t{1} << RowChange::kIdBits;
 
-std::span<const LoadedRow> rows_of_group(std::span<const LoadedRow> all, std::uint64_t group) {
-  return {std::ranges::lower_bound(all, group, {}, &LoadedRow::key),
-          std::ranges::lower_bound(all, group + kRowsInGroup, {}, &LoadedRow::key)};
+// A table that has too many changed rows asks for a snapshot again after each so many further ones.
+constexpr std::size_t kRowsBetweenRequests = 4096;
+constexpr std::size_t kRowsOfEstimate = 1024;
+
+// Loads a row into the cache. Its key is usually just before it, and its value after it.
+void prefetch_row(const SavedRow* row) {
+  const auto address = reinterpret_cast<std::uintptr_t>(row);
+  for (const std::uintptr_t line : {address - 32, address + 32, address + 96})
+    prefetch_line(reinterpret_cast<const void*>(line));
+}
+
+// Reserves room for so many rows, of which the first kRowsOfEstimate follow the offset. The first rows may be unusually
+// large, so the estimate has a limit.
+void reserve_like_first_rows(std::string& bytes, std::size_t offset, std::size_t rows) {
+  constexpr std::size_t kMostRowBytes = 256;
+  const std::size_t row_bytes = std::min((bytes.size() - offset) / kRowsOfEstimate, kMostRowBytes);
+  bytes.reserve(std::max(bytes.capacity(), offset + rows * (row_bytes + row_bytes / 8 + 1)));
 }
 
 }  // namespace
@@ -33,8 +50,8 @@ std::span<const LoadedRow> rows_of_group(std::span<const LoadedRow> all, std::ui
 // once, at the position that it stores. Ids are used again, so all lists are at most about as long as the most rows
 // that the node has had.
 struct RowChanges {
-  // A range of free ids between two loaded rows. There can be billions of them.
-  struct Gap {
+  // A range of ids that includes both ends.
+  struct Ids {
     std::uint32_t first;
     std::uint32_t last;
   };
@@ -87,8 +104,13 @@ struct RowChanges {
     // An erased row has the turn 0 and no value.
     for (const std::uint32_t id : erased) to.rows.push_back({group | id, 0, 0, 0});
     erased.clear();
-    for (SavedRow*& row : changed) {
+    const std::size_t first_offset = to.values.bytes.size();
+    for (std::size_t i = 0; i < changed.size(); ++i) {
+      prefetch_row(changed[std::min(i + 12, changed.size() - 1)]);
+      SavedRow*& row = changed[i];
       if (row == nullptr) continue;
+      // The first rows show how much room the others need, so that the bytes are not copied while they grow.
+      if (i == kRowsOfEstimate) reserve_like_first_rows(to.values.bytes, first_offset, changed.size());
       const std::size_t offset = to.values.bytes.size();
       write(*row);
       // write() sets row_hash if the row has a key that must be checked.
@@ -104,56 +126,69 @@ struct RowChanges {
     to.keys += ids_in_use;
   }
 
-  // Loads the rows in the order in which they were saved. `rows` must be sorted by id.
-  void load(std::span<const LoadedRow> rows, SavesCall& call, absl::FunctionRef<void()> read, EqualKeys equal) {
-    std::vector<std::pair<std::uint64_t, const LoadedRow*>> in_turn;
-    in_turn.reserve(rows.size());
-    erased.reserve(rows.size());
-    // First note which ids are free, and sort the rows by their turns. Then let the node read each row.
-    for (const LoadedRow& row : rows) {
-      const auto id = static_cast<std::uint32_t>(row.key);
-      if (id <= last_id) throw Error("the saved state has an invalid key");
-      if (id > last_id + 1) gaps.push_back({last_id + 1, id - 1});
-      last_id = id;
-      in_turn.emplace_back(row.turn, &row);
-    }
-    std::ranges::sort(in_turn);
-    for (const auto& [turn, row] : in_turn) {
-      Decoder in(row->value);
-      call.in = &in;
-      const std::size_t before = changed.size();
-      read();
-      // A row that read() has created is at the end of `changed`. Otherwise read() has met a key that it knew already.
-      const bool is_new = changed.size() > before && changed.back()->id_ == 0;
-      if (!is_new && equal == EqualKeys::kRefuse)
-        throw Error("an upgrade or another key function gives two of its states the same key. Keep the keys distinct");
-      call.check_input(true);
-      last_turn = turn;
-      const auto id = static_cast<std::uint32_t>(row->key);
-      // The node has merged this row into another one, so the next snapshot erases it from the store.
-      if (!is_new) {
-        erased.push_back(id);
-        continue;
+  // Loads the rows whose keys are in this range. With `has_order`, they come in the order in which they were saved.
+  void load(std::uint64_t from, std::uint64_t to, bool has_order, SavesCall& call, absl::FunctionRef<void()> read,
+            EqualKeys equal) {
+    erased.reserve(call.rows->size());
+    std::vector<Ids> used;
+    const auto note_ids = [&](std::span<const LoadedRow> page) {
+      for (const LoadedRow& row : page) {
+        const auto id = static_cast<std::uint32_t>(row.key);
+        if (id == 0) throw Error("the saved state has an invalid key");
+        !used.empty() && used.back().last == id - 1 ? static_cast<void>(used.back().last = id)
+                                                    : used.push_back({id, id});
       }
-      ++ids_in_use;
-      changed.back()->id_ = id;
-      // The store has this row already, so it does not count as changed, unless an upgrade has converted it.
-      if (call.rewrites_rows) continue;
-      changed.back()->change_ = 0;
-      changed.pop_back();
+    };
+    const auto visit = [&](const LoadedRow& row) { load_row(row, call, read, equal); };
+    if (has_order) {
+      call.rows->visit_in_turn(from, to, note_ids, visit);
+    } else {
+      call.rows->visit_pages(from, to, [&](std::span<const LoadedRow> page) {
+        note_ids(page);
+        std::ranges::for_each(page, visit);
+      });
     }
+    std::ranges::sort(used, {}, &Ids::first);
+    for (const Ids& ids : used) {
+      if (ids.first > last_id + 1) gaps.push_back({last_id + 1, ids.first - 1});
+      last_id = ids.last;
+    }
+  }
+
+  void load_row(const LoadedRow& row, SavesCall& call, absl::FunctionRef<void()> read, EqualKeys equal) {
+    Decoder in(row.value);
+    call.in = &in;
+    const std::size_t before = changed.size();
+    read();
+    // A row that read() has created is at the end of `changed`. Otherwise read() has met a key that it knew already.
+    const bool is_new = changed.size() > before && changed.back()->id_ == 0;
+    if (!is_new && equal == EqualKeys::kRefuse)
+      throw Error("an upgrade or another key function gives two of its states the same key. Keep the keys distinct");
+    if (!in.has_read_all()) call.check_input(true);
+    last_turn = std::max(last_turn, row.turn);
+    const auto id = static_cast<std::uint32_t>(row.key);
+    // The node has merged this row into another one, so the next snapshot erases it from the store.
+    if (!is_new) return erased.push_back(id);
+    ++ids_in_use;
+    changed.back()->id_ = id;
+    // The store has this row already, so it does not count as changed, unless an upgrade has converted it.
+    if (call.rewrites_rows) return;
+    changed.back()->change_ = 0;
+    changed.pop_back();
   }
 
   // Loads the rows of all former shards. They stay changed, because the new shard has saved none of them. The rows of
   // one former shard keep their order.
-  void inherit(std::uint64_t group, SavesCall& call, absl::FunctionRef<void()> read, EqualKeys equal) {
-    std::vector<std::pair<std::uint64_t, const LoadedRow*>> in_turn;
-    for (const std::vector<LoadedRow>* const of_shard : call.reshard_input->rows) {
-      for (const LoadedRow& row : rows_of_group(*of_shard, group)) in_turn.emplace_back(row.turn, &row);
+  void inherit(std::uint64_t from, std::uint64_t to, SavesCall& call, absl::FunctionRef<void()> read, EqualKeys equal) {
+    // The former shards have all their pages in memory, so the values stay valid.
+    std::vector<LoadedRow> in_turn;
+    for (const StoredRows* const of_shard : call.reshard_input->rows) {
+      of_shard->visit_pages(
+          from, to, [&](std::span<const LoadedRow> page) { in_turn.insert(in_turn.end(), page.begin(), page.end()); });
     }
-    std::ranges::stable_sort(in_turn, {}, [](const auto& each) { return each.first; });
-    for (const auto& [turn, row] : in_turn) {
-      Decoder in(row->value);
+    std::ranges::stable_sort(in_turn, {}, &LoadedRow::turn);
+    for (const LoadedRow& row : in_turn) {
+      Decoder in(row.value);
       call.in = &in;
       const std::size_t before = changed.size() - holes;
       read();
@@ -169,13 +204,14 @@ struct RowChanges {
     }
   }
 
+  std::shared_ptr<const StoreLink> link;
   std::shared_ptr<KeyPlacement> placement;
   std::vector<Routed> routed;
   std::vector<SavedRow*> changed;       // An erased row leaves a null pointer.
   std::size_t holes = 0;                // This is the number of null pointers in `changed`.
   std::vector<std::uint32_t> erased;    // The next snapshot erases these ids from the store.
   std::vector<std::uint32_t> free_ids;  // New rows may take these ids.
-  std::vector<Gap> gaps;
+  std::vector<Ids> gaps;                // These ids between loaded rows are free. There can be billions of them.
   std::uint32_t last_id = 0;
   std::uint64_t ids_in_use = 0;
   std::uint64_t last_turn = 0;
@@ -188,6 +224,8 @@ SavedRows::~SavedRows() = default;
 void SavedRow::note() {
   changes_->changed.push_back(this);
   change_ = static_cast<std::uint32_t>(changes_->changed.size());
+  if (change_ % kRowsBetweenRequests == 0 && change_ - changes_->holes >= kMostUnsavedRows && changes_->link->hurry)
+    changes_->link->hurry();
   // For the first few changed rows, remember by which hash the exchange has routed the present element.
   if (!changes_->placement || changes_->routed.size() == RowChanges::kMostRouted) return;
   if (const auto hash = changes_->placement->route()) changes_->routed.push_back({this, *hash});
@@ -237,11 +275,13 @@ void SavedState::rows(detail::SavedRows& rows, std::size_t size, absl::FunctionR
   }
   if (!rows.changes_) rows.changes_.reset(new detail::RowChanges);
   rows.changes_->placement = call_.state.placement;
+  rows.changes_->link = call_.state.link;
   if (is_loading()) {
     Decoder* const state = call_.in;
+    const std::uint64_t end = group + (rows.has_all_ids_ ? detail::kRowsInGroup : detail::kFirstIdOfParts);
     // After the number of shards has changed, the rows come from the former shards.
-    call_.reshard_input != nullptr ? rows.changes_->inherit(group, call_, read, equal)
-                                   : rows.changes_->load(detail::rows_of_group(call_.rows, group), call_, read, equal);
+    call_.reshard_input != nullptr ? rows.changes_->inherit(group, end, call_, read, equal)
+                                   : rows.changes_->load(group, end, rows.has_order_, call_, read, equal);
     call_.in = state;
   } else {
     detail::StateBytes* const state = std::exchange(call_.out, &call_.changes->values);

@@ -13,7 +13,6 @@
 #include <memory>
 #include <optional>
 #include <set>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +22,7 @@
 #include "runtime/state/node_changes.hpp"
 #include "runtime/state/state_context.hpp"
 #include "runtime/state/state_spec.hpp"
+#include "runtime/state/store_link.hpp"
 
 namespace penstock::detail {
 
@@ -54,6 +54,8 @@ struct NodeState {
 
   StateSpec spec;
   StateContext context;
+  // The tables of the node share the link, because they outlive this object if persist() fails.
+  std::shared_ptr<StoreLink> link = std::make_shared<StoreLink>();
 
   // Each call of saves() must use the slots that the first call has declared, in the same order.
   std::vector<StateSlot> slots;
@@ -84,7 +86,7 @@ struct ReshardInput {
   // The node combines several states, instead of taking that of one shard.
   bool is_merging = false;
   bool is_last = false;
-  std::vector<const std::vector<LoadedRow>*> rows = {};
+  std::vector<const StoredRows*> rows = {};
   // Each call of SavedState::watermark() has an entry, with the smallest value that it has loaded so far.
   std::vector<EventNanos> watermarks = {};
   std::size_t next_watermark = 0;
@@ -124,8 +126,8 @@ struct SavesCall {
   std::int64_t barrier = 0;
 
   Decoder* in = nullptr;
-  // The stored rows are sorted by key.
-  std::span<const LoadedRow> rows = {};
+  // This is null if the loaded bytes are not the state of a node.
+  const StoredRows* rows = nullptr;
   std::string_view position = {};
   // An upgrade converts the loaded rows, so the next snapshot must write all of them.
   bool rewrites_rows = false;

@@ -66,6 +66,21 @@ void check_state_sizes(const FileHeader& header, const SnapshotContent& snapshot
 
 }  // namespace
 
+StoredState StateStore::read_lazily() {
+  StoredState state = read_state(false);
+  for (StoredNode& node : state.nodes)
+    node.rows.fetch_with([this, id = node.header.id](std::uint64_t page) { return read_page(page_number(id, page)); });
+  return state;
+}
+
+std::string StateStore::read_page(std::uint64_t number) {
+  try {
+    return fetch_page(number);
+  } catch (const Error& error) {
+    throw UnreadablePage(error.what());
+  }
+}
+
 bool StateStore::write(const FileHeader& header, const SnapshotContent& snapshot) {
   check_owned();
   for (const NodeChanges& node : snapshot.nodes) {
@@ -95,10 +110,7 @@ void StateStore::fill(const StoredState& state) {
     to.watermarks = from.watermarks;
     to.keys = from.keys;
     to.position = from.position;
-    for (const LoadedRow& row : from.rows) {
-      to.rows.push_back({row.key, row.turn, to.values.bytes.size(), row.value.size()});
-      to.values.bytes += row.value;
-    }
+    for (const LoadedRow& row : from.rows.all()) to.add_row(row);
   }
   // write() adds 1, so the snapshot keeps its number.
   number_ = state.number - 1;

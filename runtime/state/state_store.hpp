@@ -8,7 +8,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -28,7 +27,12 @@ class Lease;
 
 // The key of a row within its node has this many bits.
 inline constexpr unsigned kKeyBits = 40;
+// The number of a page within its node has this many bits.
+inline constexpr unsigned kPageBits = kKeyBits - kSlotBits;
 inline constexpr std::size_t kMostShards = 1024;
+
+// Returns the number under which a store has a page of the node with this id.
+inline std::uint64_t page_number(std::uint64_t id, std::uint64_t page) { return (id << kPageBits) + page; }
 
 // The facts about a stored node that stay the same during a run. The first four constants are bits of `flags`, and the
 // bits from kReshardModeShift on have the ReshardMode.
@@ -81,18 +85,15 @@ struct StoredNode {
   std::string state;
   std::string watermarks;
   std::string recorded;
-  // The rows are sorted by key.
-  std::vector<LoadedRow> rows;
+  StoredRows rows;
 };
 
-// The last snapshot of one shard, as a store has read it. The rows point into `blocks`, so move the object instead of
-// copying it.
+// The last snapshot of one shard, as a store has read it.
 struct StoredState {
   // This is the number of the snapshot, or 0 in a new store.
   std::uint64_t number = 0;
   std::chrono::system_clock::time_point taken_at;
   std::vector<StoredNode> nodes;
-  std::deque<std::string> blocks;
   Shard shard = {};
   // persist() passes this time on to the StateContext of each node.
   std::optional<std::chrono::system_clock::time_point> start_of_shards = {};
@@ -123,7 +124,12 @@ class StateStore {
  public:
   virtual ~StateStore() = default;
 
-  virtual StoredState read() = 0;
+  // Checks the last snapshot, and returns it with all its rows in memory.
+  StoredState read() { return read_state(true); }
+  // Does the same, but the rows may stay in the store until they are visited. That must happen before the next write().
+  StoredState read_lazily();
+  // Returns the content of a page of the last snapshot: see page_number(). Throws UnreadablePage.
+  std::string read_page(std::uint64_t number);
   // Synchronises the output files, and commits all changes or none. NodeChanges::finish() must have run for all nodes.
   // Returns false if a periodic snapshot has no changes, so that nothing was written.
   bool write(const FileHeader& header, const SnapshotContent& snapshot);
@@ -141,6 +147,8 @@ class StateStore {
   virtual std::unique_ptr<Mailbox> open_mailbox() { return nullptr; }
 
  protected:
+  virtual StoredState read_state(bool needs_all_rows) = 0;
+  virtual std::string fetch_page(std::uint64_t number) = 0;
   // Throws if the state is gone, or belongs to another copy.
   virtual void check_owned() = 0;
   // Writes snapshot number() + 1. `stored` has the indices of the nodes to write.

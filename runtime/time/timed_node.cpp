@@ -116,7 +116,7 @@ bool TimeFigures::may_flush(NodeBase& node) {
   // The flush happens. If a snapshot saves the state after it, a later run cannot continue these windows.
   // `has_emitted_all_` remembers such a flush, so that the next one can warn.
   const bool may_become_final = needs_whole_input || has_emitted_all_ || ends_before_another_source(node);
-  if (may_become_final && open() > 0 && std::exchange(has_emitted_all_, true)) {
+  if (may_become_final && (open() > 0 || node.unflushed_elements() > 0) && std::exchange(has_emitted_all_, true)) {
     log(LogLevel::kWarning, "persist",
         "an earlier run has made the results of '" + node.name() +
             "' final, so the new results cover only the new input. A dataset, a sink that appends in transactions, or "

@@ -109,7 +109,7 @@ std::string columns_of(const detail::StoredNode& node) {
   for (Field column : Fields{{kState, node.state}, {kWatermarks, node.watermarks}, {kRecorded, node.recorded}}) {
     if (!column.bytes.empty()) columns.push_back(std::move(column));
   }
-  for (const detail::LoadedRow& row : node.rows)
+  for (const detail::LoadedRow& row : node.rows.all())
     columns.emplace_back(kEntry, bytes_of({{kKey, row.key}, {kTurn, row.turn}, {kValue, std::string(row.value)}}));
   return bytes_of(columns);
 }
@@ -151,6 +151,7 @@ void write_state_file(const detail::StoredState& saved, const Fields& parts) {
     const bool is_saved = is_fixed(node) || part == parts.end();
     fill(is_saved ? columns_of(node) : (part++)->bytes, header.nodes.emplace_back(node.header), snapshot.nodes[i]);
   }
+  for (detail::NodeChanges& node : snapshot.nodes) node.finish();
   detail::StateFile("state.db").write(header, snapshot);
 }
 

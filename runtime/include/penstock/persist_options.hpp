@@ -26,7 +26,7 @@ struct Upgrade {
 
 // The options of persist().
 struct PersistOptions {
-  // The time between the starts of two snapshots. Default: 10 s.
+  // The time between the starts of two snapshots. One begins earlier if very many keys have changed. Default: 10 s.
   Interval every = std::chrono::seconds{10};
   // The conversions for states that an earlier version of the program has saved.
   std::vector<Upgrade> upgrades = {};

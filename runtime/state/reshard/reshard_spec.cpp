@@ -39,7 +39,7 @@ void KeyPlacement::note_changed(std::uint64_t hash) {
 // If one exchange feeds another, both may be delivering at once. The hash is then ambiguous, so none is returned.
 std::optional<std::uint64_t> KeyPlacement::route() const {
   const auto delivers = [](const auto& each) { return each->hash.has_value(); };
-  if (!is_direct || std::ranges::count_if(routes, delivers) != 1) return std::nullopt;
+  if (!is_direct || changes_other_keys || std::ranges::count_if(routes, delivers) != 1) return std::nullopt;
   return (*std::ranges::find_if(routes, delivers))->hash;
 }
 

@@ -67,6 +67,8 @@ struct KeyPlacement {
   std::vector<std::shared_ptr<RoutedKeys>> routes;
   // No node between the exchanges and this one stores elements.
   bool is_direct = false;
+  // The node is changing rows that have nothing to do with the present element, so route() returns no hash.
+  bool changes_other_keys = false;
   // The number of rows whose keys have passed an exchange, minus the number of the other rows.
   std::int64_t seen_minus_unseen = 0;
   bool has_stray_key = false;

@@ -1,4 +1,5 @@
 // The job of any_order_test.py: any_order FORMAT QUESTION [workers] [persist] [watch] [ordered=SECONDS] [strict]
+// [windows=N]
 // It reads the folder `in`, and writes out.parquet and, unless the question is `copy`, out.csv.
 #include <chrono>
 #include <csignal>
@@ -72,7 +73,9 @@ penstock::Stream<Answer> ask(const Sales& sales, const std::string& question, co
   const auto timed = sales.event_time(&Sale::time, time);
   if (question == "timed_totals") return answers_of(timed.by(&Sale::shop));
   if (question == "sessions") return answers_of(timed.session(2min).by(&Sale::shop));
-  return answers_of(timed.hopping(question == "hopping" ? 2h : 1h, 1h).by(&Sale::shop));
+  penstock::EventWindowOptions windows;
+  if (options.contains("windows")) windows.max_windows = std::stoul(options.at("windows"));
+  return answers_of(timed.hopping(question == "hopping" ? 2h : 1h, 1h, windows).by(&Sale::shop));
 }
 
 // A negative price stands for Ctrl-C at that row.

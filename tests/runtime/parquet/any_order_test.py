@@ -37,10 +37,10 @@ QUESTIONS = {
 }
 
 
-def make_sales(rng, count):
+def make_sales(rng, count, shops=("Graz", "Linz", "St. Pölten", "Wien, Mitte")):
     """The times differ, and the sums are exact."""
     start = 1_735_689_600
-    return [(second, rng.choice(["Graz", "Linz", "St. Pölten", "Wien, Mitte"]), rng.randrange(4000) / 4)
+    return [(second, rng.choice(shops), rng.randrange(4000) / 4)
             for second in sorted(rng.sample(range(start, start + 10 * count), count))]
 
 
@@ -139,6 +139,27 @@ class AnyOrder(unittest.TestCase):
                     self.assertNotIn("late", self.run_job(*arguments))
                 self.assertEqual(written(len(answers[question][0])), answers[question])
                 self.assertEqual(sorted(tuple(row.values()) for row in pq.read_table("out.parquet").to_pylist()), written())
+
+    def test_further_runs_with_many_keys_keep_few_windows_in_memory(self):
+        """The hours have about 16,000 windows. Each run gets random slices of time, and a few rows of all other times."""
+        sales = make_sales(self.rng, 18_000, [f"shop {number}" for number in range(6000)])
+        cases = [("hours", []), ("hopping", ["workers"]), ("hours", ["workers"]), ("timed_totals", [])]
+        for seed, (question, where) in enumerate(cases):
+            rng = random.Random(seed)
+            form = rng.choice(["csv", "jsonl", "parquet"])
+            arguments = [form, question, "persist", "windows=4000", *where]
+            with self.subTest(arguments), empty_folder():
+                parts = [[] for _ in range(24)]
+                for index, sale in enumerate(sales):
+                    parts[rng.randrange(24) if rng.random() < 0.003 else index * 24 // len(sales)].append(sale)
+                rng.shuffle(parts)
+                for first in range(0, 24, 8):
+                    for number in range(first, first + 8):
+                        write(rng, form, number, rng.sample(parts[number], len(parts[number])))
+                    with started(*arguments):
+                        time.sleep(rng.uniform(0, 0.2))
+                    self.run_job(*arguments)
+                    self.assertEqual(written(), right_answer(question, list(itertools.chain(*parts[:first + 8]))))
 
     def test_a_watched_folder_counts_each_listing_and_reports_late_rows_at_a_signal(self):
         sales = make_sales(self.rng, 7200)

@@ -201,8 +201,8 @@ TEST_F(Changes, ForeignAndNewerFilesAreRefused) {
   EXPECT_THAT(refusal_without_change([] { add(1L); }), HasSubstr("is not a state file of Penstock"));
   folder.remove("state.db");
   add(1L);
-  run_sql("PRAGMA user_version = 2");
-  EXPECT_THAT(refusal_without_change([] { add(1L); }), HasSubstr("has format 2"));
+  run_sql("PRAGMA user_version = 3");
+  EXPECT_THAT(refusal_without_change([] { add(1L); }), HasSubstr("has format 3"));
   EXPECT_THAT(refusal_of([] { add(1L, "total", {}, "missing/state.db"); }),
               HasSubstr("cannot open the state file 'missing/state.db': No such file"));
 }
@@ -230,7 +230,7 @@ TEST_F(Changes, ADamagedFileIsRefusedOrHasItsWholeState) {
   for (const std::size_t size : {std::size_t{50}, sound.size() / 2, sound.size() - 1})
     expect_refused_or_whole(sound.substr(0, size));
   EXPECT_GT(refused, 100);
-  for (const char* const sql : {"DELETE FROM entry", "DELETE FROM node WHERE name = 'out'", "DROP TABLE snapshot"}) {
+  for (const char* const sql : {"DROP TABLE piece", "DELETE FROM node WHERE name = 'out'", "DROP TABLE snapshot"}) {
     folder.write("state.db", sound);
     folder.remove("state.db-wal");
     run_sql(sql);

@@ -22,6 +22,7 @@ using Destinations = std::map<std::string, Committed>;
 
 struct CommitBench : Workbench {
   Destinations& destinations;
+  bool is_persisted = false;
   bool has_live_source = false;
 };
 
@@ -83,6 +84,12 @@ inline Events in_any_order(const Events& in, Workbench& bench) {
   return in.event_time(time_of, {.max_delay = is_live ? 2000s : 0s, .any_order = true});
 }
 
+// With persist(), the limit lets only the windows of a few times stay in memory.
+inline EventWindowOptions evicting(Workbench& bench, int max_windows) {
+  return static_cast<CommitBench&>(bench).is_persisted ? EventWindowOptions{.max_windows = max_windows}
+                                                       : EventWindowOptions();
+}
+
 // Totals refuse revisions, but new times make ordinary elements of them.
 inline Events unrevised(const Events& in) try {
   in.total();
@@ -114,6 +121,8 @@ inline const std::vector<Step> kCommitSteps = {
   STEP("total", Step::kAnyOrder) { return unrevised(in).total().sum(&Event::value).named(b.name()).map([](std::int64_t sum) { return Event{0, sum}; }); }},
   STEP("first and last", 0) { return first_and_last(in, b); }},
   STEP("first and last by time", 0) { return first_and_last(in_any_order(in, b), b); }},
+  STEP("evicted windows", Step::kAnyOrder) { return summed(in_any_order(in, b).tumbling(20ms, evicting(b, 6)), b); }},
+  STEP("evicted hopping windows", Step::kAnyOrder) { return summed(in_any_order(in, b).hopping(30ms, 10ms, evicting(b, 33)), b); }},
 };
 #undef STEP
 // clang-format on

@@ -177,7 +177,7 @@ Outcome simulate(Family family, std::uint64_t seed, int crashes) {
     if (left % 2 == 0) consume_datasets(destinations, prefix);
     VirtualLoop loop;
     loop.set_wall_time(std::chrono::system_clock::time_point(wall));
-    CommitBench bench{{loop, prefix, sent}, destinations};
+    CommitBench bench{{loop, prefix, sent}, destinations, crashes > 0};
     const RandomGraph graph(family, seed, bench, std::min(kEvents, kEvents + 8 - std::int64_t{8} * left),
                             &last_barrier);
     outputs = bench.outputs;
@@ -233,7 +233,7 @@ void compare_with_undisturbed_runs(Family family, std::uint64_t usual_seeds) {
 TEST(CrashSimulation, OutputsAreThoseOfAnUndisturbedRun) { compare_with_undisturbed_runs(Family::kNodes, 500); }
 
 TEST(CrashSimulation, CommittedRowsAndTotalsAreThoseOfAnUndisturbedRun) {
-  compare_with_undisturbed_runs(Family::kCommits, 80);
+  compare_with_undisturbed_runs(Family::kCommits, 86);
 }
 
 // In virtual time, no timer fires between two rounds of a cycle. So this snapshot is begun there on purpose.

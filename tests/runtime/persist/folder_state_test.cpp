@@ -1,11 +1,10 @@
 // The source of a folder across restarts.
-#include <sqlite3.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <random>
 
 #include "penstock/formats.hpp"
+#include "runtime/persist/state_summary.hpp"
 #include "tests/runtime/persist/support.hpp"
 
 namespace penstock::persist_tests {
@@ -46,14 +45,8 @@ struct FolderState : PersistCase {
   }
 
   static int saved_rows() {
-    sqlite3* database = nullptr;
-    sqlite3_open("state.db", &database);
     int rows = 0;
-    const auto count = [](void* sum, int /*columns*/, char** /*values*/, char** /*names*/) {
-      return ++*static_cast<int*>(sum), 0;
-    };
-    EXPECT_EQ(sqlite3_exec(database, "select * from entry", count, &rows, nullptr), SQLITE_OK);
-    sqlite3_close(database);
+    for (const auto& node : detail::summary_of_state_file("state.db").nodes) rows += static_cast<int>(node.keys);
     return rows;
   }
 

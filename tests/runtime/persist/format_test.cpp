@@ -3,6 +3,8 @@
 #include <set>
 
 #include "penstock/formats.hpp"
+#include "runtime/persist/state_file.hpp"
+#include "runtime/persist/state_summary.hpp"
 #include "tests/runtime/persist/steps.hpp"
 
 namespace penstock::persist_tests {
@@ -80,16 +82,17 @@ std::vector<std::string> finish(std::unique_ptr<SampleGraph> graph) {
   return all;
 }
 
-struct Format : ::testing::TestWithParam<bool> {
+// The parameters are the format, and whether the graph has queues.
+struct Format : ::testing::TestWithParam<std::tuple<std::uint64_t, bool>> {
   InFolder folder;
 };
 
 // The undisturbed run also writes the output files that the snapshot expects, and more.
-TEST_P(Format, ContinuesFromTheSampleOfFormat1) {
-  const bool has_queues = GetParam();
-  const std::string name = has_queues ? "format_1_queues.db" : "format_1_states.db";
+TEST_P(Format, ContinuesFromItsSample) {
+  const auto [format, has_queues] = GetParam();
+  const std::string name = "format_" + std::to_string(format) + (has_queues ? "_queues.db" : "_states.db");
   write_sample_inputs(folder);
-  if (const char* const to = std::getenv("PENSTOCK_WRITE_SAMPLE")) {
+  if (const char* const to = std::getenv("PENSTOCK_WRITE_SAMPLE"); to != nullptr && format == detail::kStateFormat) {
     SampleGraph graph({}, has_queues);
     const Persistence state = graph.sources.front().persist("new.db", {.every = 1h});
     for (const NodeHandle& source : graph.sources) source.start();
@@ -107,7 +110,17 @@ TEST_P(Format, ContinuesFromTheSampleOfFormat1) {
               ::testing::AllOf(::testing::Gt(0), ::testing::Lt(whole)));
   EXPECT_EQ(finish(std::move(graph)), expected);
 }
-INSTANTIATE_TEST_SUITE_P(WithAndWithoutQueues, Format, ::testing::Bool());
+INSTANTIATE_TEST_SUITE_P(WithAndWithoutQueues, Format, ::testing::Combine(::testing::Values(1, 2), ::testing::Bool()));
+
+TEST(FormatOfSamples, IsTheOneInTheirNames) {
+  int samples = 0;
+  for (const auto& entry : std::filesystem::directory_iterator(PERSIST_SAMPLES)) {
+    const std::string start = "format_" + std::to_string(detail::summary_of_state_file(entry.path()).format) + "_";
+    EXPECT_THAT(entry.path().filename().string(), ::testing::StartsWith(start));
+    ++samples;
+  }
+  EXPECT_GE(samples, 17);
+}
 
 // It has the settings and appended parts that the first files of format 1 lack.
 TEST(FormatWithAdditions, ContinuesFromItsSampleAndComparesThem) {

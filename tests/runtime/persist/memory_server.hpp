@@ -100,6 +100,7 @@ class MemoryServer final : public detail::StateServer {
   std::size_t next_shard = 0;  // for take()
   // A call fails if it returns true. A commit asks twice, and the second time only its answer is lost.
   std::function<bool()> is_down = [] { return false; };
+  bool refuses_pages = false;  // of evicted windows
   std::map<std::size_t, State> states;
   std::map<Channel, std::map<std::uint64_t, std::string>> mail;
   std::size_t mailed_bytes = 0;
@@ -148,7 +149,7 @@ class MemoryServer final : public detail::StateServer {
    public:
     Store(MemoryServer& server, Shard shard) : server_(server), shard_(shard), state_(server.states[shard.index]) {}
 
-    detail::StoredState read() override {
+    detail::StoredState read_state(bool /*needs_all_rows*/) override {
       const std::scoped_lock lock(server_.mutex_);
       detail::StoredState all;
       all.number = number_ = state_.number;
@@ -157,10 +158,20 @@ class MemoryServer final : public detail::StateServer {
       if (all.number == 0) all.former = server_.former_;
       for (const auto& [id, node] : state_.nodes) {
         detail::StoredNode& stored = all.nodes.emplace_back(node.stored);
-        for (const auto& [key, row] : node.rows)
-          stored.rows.push_back({key, row.first, all.blocks.emplace_back(row.second)});
+        for (const auto& [key, row] : node.rows) stored.rows.add({key, row.first, row.second});
       }
       return all;
+    }
+    std::string fetch_page(std::uint64_t number) override {
+      const std::scoped_lock lock(server_.mutex_);
+      if (server_.refuses_pages) throw Unavailable("the server is down");
+      const std::uint64_t id = number >> detail::kPageBits;
+      const auto& rows = state_.nodes.at(id).rows;
+      const std::uint64_t first = (number - detail::page_number(id, 0)) * detail::kPageSlots;
+      std::string content;
+      for (auto row = rows.lower_bound(first); row != rows.lower_bound(first + detail::kPageSlots); ++row)
+        detail::add_page_entry(content, {row->first, row->second.first, row->second.second});
+      return content;
     }
     std::shared_ptr<detail::DrainOrder> drain_order() const override {
       const std::scoped_lock lock(server_.mutex_);

@@ -46,6 +46,11 @@ constexpr std::array kShardPrograms = {
   PROGRAM("sessions") { return sums_by_key(exchanged_parcels(timed_parcels(in)).session(30ms)); }},
   PROGRAM("any order") {
     return sums_by_key(exchanged_parcels(in.event_time(&Parcel::time, {.any_order = true})).tumbling(40ms)); }},
+  PROGRAM("evicted windows") {
+    return sums_by_key(exchanged_parcels(in.event_time(&Parcel::time, {.any_order = true})).tumbling(40ms, {.max_windows = 9})); }},
+  PROGRAM("evicted hopping windows") {
+    const Parcels timed = in.event_time([](const Parcel& parcel) { return EventTime(1ms * parcel.value); }, {.any_order = true});
+    return sums_by_key(exchanged_parcels(timed).hopping(200ms, 100ms, {.max_windows = 30})); }},
   PROGRAM("totals") { return exchanged_parcels(in).by(&Parcel::key).sum(&Parcel::value).named("totals").map(parcel_of_total); }},
   PROGRAM("views and missing values") {
     const auto key = [](const Parcel& parcel) { return std::tuple<const std::int64_t&, std::string_view>(parcel.key, "all"); };

@@ -159,7 +159,8 @@ TEST_F(AnyOrder, EachListingOfFilenamesCounts) {
 TEST_F(AnyOrder, IsNamedAtTheLimitAndNoWindowIsEmittedUntilThatIsRaised) {
   put("in/a", "5\n15\n25\n6\n");
   EXPECT_EQ(run(count(timed(read(), kAnyOrder), {.max_windows = 2})), 1);
-  EXPECT_EQ(finish(count(timed(read(), kAnyOrder), {.max_windows = 2}), 1), "");
+  // Early results keep the windows from being evicted.
+  EXPECT_EQ(finish(count(timed(read(), kAnyOrder), {.max_windows = 2, .early_every = 1h}), 1), "");
   EXPECT_THAT(problems.text, HasSubstr("2 open windows, because any_order of event_time() holds the watermark back"));
   EXPECT_EQ(job(kAnyOrder), "0:2 10:1 20:1 ");
 }

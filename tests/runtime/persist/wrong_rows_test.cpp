@@ -34,10 +34,7 @@ struct WrongRows : PersistCase {
       node.state.bytes = old.state;
       node.watermarks = old.watermarks;
       node.keys = old.keys;
-      for (const detail::LoadedRow& row : old.rows) {
-        node.rows.push_back({row.key, row.turn, node.values.bytes.size(), row.value.size()});
-        node.values.bytes += row.value;
-      }
+      for (const detail::LoadedRow& row : old.rows.all()) node.add_row(row);
       if (old.header.kind == kind) change(node);
     }
     std::filesystem::remove("state.db");

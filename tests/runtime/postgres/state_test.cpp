@@ -79,7 +79,7 @@ TEST_F(StateInPostgres, HasWhatWasWrittenAndStaysSmall) {
     const detail::StoredState stored = store->read();
     Entries found;
     for (const detail::StoredNode& node : stored.nodes) {
-      for (const detail::LoadedRow& row : node.rows) found[row.key] = {row.turn, std::string(row.value)};
+      for (const detail::LoadedRow& row : node.rows.all()) found[row.key] = {row.turn, std::string(row.value)};
     }
     ASSERT_TRUE(found == expected) << run;
     for (int step = 0; step < 40; ++step) {

@@ -23,6 +23,7 @@
 namespace penstock {
 class Decoder;
 }
+#include "penstock/detail/time/exact_folds.hpp"
 
 namespace penstock::detail {
 
@@ -134,10 +135,5 @@ class WindowOffload : public Offload {
  protected:
   ~WindowOffload() = default;
 };
-
-// Returns whether values with this signature may contain floating-point numbers.
-bool may_be_rounded(std::string_view signature);
-// Returns the opposite, for the signature that this function returns.
-bool is_never_rounded(std::string (*signature)());
 
 }  // namespace penstock::detail

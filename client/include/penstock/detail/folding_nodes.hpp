@@ -155,15 +155,6 @@ inline bool read_span(Decoder& in, PartialSpan& span) {
   return true;
 }
 
-// Returns whether a worker may combine the elements for the aggregate F. The last digits of a variance, or of a custom
-// aggregate with floating-point numbers, depend on how the elements are grouped. For these, the worker only lists the
-// inputs of each key, and the client combines them.
-template <class F>
-bool folds_exactly() {
-  static const bool is_exact = is_never_rounded(&signature_of<typename F::Calculated>);
-  return is_exact;
-}
-
 // The BlockAggregator for elements of type T. M is the aggregate together with the function that selects its input,
 // such as the sum of &Sale::price. F is the Fold of M, which makes and updates the state of a partial result.
 template <class T, class Key, class M, class F>

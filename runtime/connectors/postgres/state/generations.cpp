@@ -272,7 +272,7 @@ std::vector<std::shared_ptr<const detail::StoredState>> read_former_shards(State
   for (int row = 0; row < PQntuples(rows.get()); ++row) {
     if (std::cmp_not_equal(number_in_cell(rows, row, 1), PQntuples(rows.get())))
       throw Error(session.message("the state of a former shard of '" + name + "' was deleted. Restore a backup"));
-    states.push_back(std::make_shared<detail::StoredState>(StatePages(number_in_cell(rows, row, 0)).read(session)));
+    states.push_back(std::make_shared<detail::StoredState>(ShardPages(number_in_cell(rows, row, 0)).read(session)));
   }
   return states;
 }

@@ -23,11 +23,21 @@ class PostgresStore final : public detail::StateStore {
  public:
   explicit PostgresStore(detail::StateClaim claim) : lock_(std::move(claim)), pages_(lock_.id()) {}
 
-  detail::StoredState read() override {
+  std::shared_ptr<detail::DrainOrder> drain_order() const override { return lock_.drain_order(); }
+  std::uint64_t size() const override { return pages_.bytes(); }
+  std::shared_ptr<detail::Lease> lease() const override { return lock_.lease(); }
+  std::unique_ptr<detail::Mailbox> open_mailbox() override {
+    return postgres::open_mailbox(lock_.claim(), lock_.id(), lease(), read_letters_);
+  }
+
+ private:
+  detail::StoredState read_state(bool needs_all_rows) override {
+    // Pages beyond this size are read twice, so that a restart does not hold a large state twice.
+    constexpr std::size_t kKeptBytes = std::size_t{64} << 20;
     detail::StoredState state;
     knows_pages_ = false;
     lock_.transact([&](StateSession& session) {
-      state = pages_.read(session);
+      state = pages_.read(session, needs_all_rows ? SIZE_MAX : kKeptBytes);
       state.readiness = readiness_of_state(session, lock_.id());
       // A shard without a snapshot may be new after a reshard. It then starts from the states of the former shards.
       if (state.number == 0) state.former = read_former_shards(session, lock_.claim().name);
@@ -38,14 +48,13 @@ class PostgresStore final : public detail::StateStore {
     number_ = state.number;
     return state;
   }
-  std::shared_ptr<detail::DrainOrder> drain_order() const override { return lock_.drain_order(); }
-  std::uint64_t size() const override { return pages_.bytes(); }
-  std::shared_ptr<detail::Lease> lease() const override { return lock_.lease(); }
-  std::unique_ptr<detail::Mailbox> open_mailbox() override {
-    return postgres::open_mailbox(lock_.claim(), lock_.id(), lease(), read_letters_);
+
+  std::string fetch_page(std::uint64_t number) override {
+    std::string content;
+    lock_.transact([&](StateSession& session) { content = pages_.read_page(session, number); });
+    return content;
   }
 
- private:
   // The lease is this copy's right to run the shard. The function waits while an outage leaves that right in doubt, and
   // throws if it is lost.
   void check_owned() override {
@@ -59,7 +68,7 @@ class PostgresStore final : public detail::StateStore {
       read_letters_->check(session);
       // The flag stays false until the commit has succeeded, so another attempt first reads the pages from the table
       // again.
-      if (!std::exchange(knows_pages_, false)) pages_.read(session);
+      if (!std::exchange(knows_pages_, false)) pages_.read(session, 0);
       pages_.write(session, number_ + 1, header, snapshot, stored);
       for (const detail::NodeChanges& node : snapshot.nodes) {
         if (node.mail) write_mail(session, lock_.id(), *node.mail);
@@ -69,7 +78,7 @@ class PostgresStore final : public detail::StateStore {
   }
 
   StateLock lock_;
-  StatePages pages_;
+  ShardPages pages_;
   const std::shared_ptr<ReadLetters> read_letters_ = std::make_shared<ReadLetters>(lock_.id(), lock_.lease());
   bool knows_pages_ = false;
 };
@@ -138,7 +147,7 @@ class PostgresStates final : public detail::StateServer {
     const Result id = session.ask("SELECT id FROM penstock_states WHERE name = $1 AND shard = $2 AND snapshot > 0",
                                   {entry.name, std::to_string(entry.is_former ? -1 - index : index)});
     if (PQntuples(id.get()) == 0) throw Error(session.message("the state '" + entry.name + "' was deleted"));
-    detail::StoredState state = StatePages(number_in_cell(id, 0, 0)).read(session);
+    detail::StoredState state = ShardPages(number_in_cell(id, 0, 0)).read(session);
     state.shard = entry.shard;
     return state;
   }

@@ -68,7 +68,8 @@ struct EventWindowOptions {
   // Moves the starts of all windows on the clock of the zone. Default: 0, so that a window starts on Thursday,
   // 1970-01-01 at midnight.
   Interval offset = {};
-  // The number of windows that can be open, for all keys together. Default: 10 million.
+  // The number of windows that can be open, for all keys together. With any_order and persist(), only those in memory
+  // count. Default: 10 million.
   Size max_windows = 10'000'000;
   // The time zone whose hours, days and months the windows follow, such as "Europe/Berlin". Default: UTC.
   ZoneName zone = {};

@@ -106,6 +106,7 @@ class KeyedState : SavedTable<V>, public KeyedRows<K, OwnRow, Map> {  // the tab
   using Row = OwnRow;
   using Rows = KeyedRows<K, Row, Map>;
 
+  using Table::load_in_any_order;
   using Table::put_before;
   using Table::reorder;
 

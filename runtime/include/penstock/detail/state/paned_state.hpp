@@ -21,9 +21,14 @@ struct PaneRow : KeyedRow<K, V> {
   std::int64_t pane = 0;
 };
 
+// The part of a pane that does not depend on its types.
+struct PaneBase : NumberedValue {
+  std::uint64_t last_use = 0;  // PaneEviction evicts the panes with the smallest values first.
+};
+
 // The rows of all keys for one span of time. A node derives its own class of panes from this one.
 template <class K, class V>
-struct KeyedPane : NumberedValue {
+struct KeyedPane : PaneBase {
   using Rows = KeyedRows<K, PaneRow<K, V>>;
 
   Rows rows;
@@ -43,6 +48,10 @@ class PanedState : SavedTable<V>, public NumberedList<Pane> {  // the table come
   using Rows = KeyedRows<K, Row>;
   using Entry = std::pair<const K, Row>;
 
+  PanedState() { Table::load_in_any_order(); }
+
+  using Table::leave_upper_ids;
+
   // Returns the entry of the key in a pane of this list. A new key gets the value V{parts...}.
   template <class... Parts>
   Entry& emplace(Pane& pane, const K& key, Parts&&... parts) {
@@ -58,8 +67,7 @@ class PanedState : SavedTable<V>, public NumberedList<Pane> {  // the table come
   void saves(SavedState& saved, const SavedValues<K>& keys, const Write& write, const PaneOf& pane_of,
              const Read& read) {
     const auto write_row = [&](const Row& row, V& value) {
-      saved.number(static_cast<std::uint64_t>(row.pane));
-      keys.write(row.key());
+      write_place(saved, keys, row);
       write(value);
     };
     const auto read_row = [&]() __attribute__((cold)) {
@@ -70,6 +78,27 @@ class PanedState : SavedTable<V>, public NumberedList<Pane> {  // the table come
       if (detail::find_out_of_line(pane.rows, key) == pane.rows.end()) read(pane, key);
     };
     Table::template saves_rows<Row>(saved, has_rows() ? 1 : 0, write_row, read_row, EqualKeys::kRefuse);
+  }
+
+  // Writes the start of a row.
+  static void write_place(SavedState& saved, const SavedValues<K>& keys, const Row& row) {
+    saved.number(static_cast<std::uint64_t>(row.pane));
+    keys.write(row.key());
+  }
+
+  // Loads one row of a segment of EvictedRows, where rows follow each other. So read() returns the value even of a row
+  // that is skipped. add(pane, key, value) must emplace() it. Returns whether the row was added.
+  template <class Read, class PaneOf, class Add>
+  bool read_evicted(SavedState& saved, const SavedValues<K>& keys, const Read& read, const PaneOf& pane_of,
+                    const Add& add) {
+    const auto number = static_cast<std::int64_t>(saved.number(0));
+    const K key = keys.read();
+    V value = read();
+    if (saved.is_foreign_row()) return false;
+    Pane& pane = pane_of(number);
+    if (detail::find_out_of_line(pane.rows, key) != pane.rows.end()) return false;
+    add(pane, key, std::move(value));
+    return true;
   }
 
  private:

@@ -38,6 +38,11 @@ class SavedRows {
   // put_before() for all changed rows, from the last to the first.
   void reorder();
   void put_before(SavedRow& row);
+  // Says that the node needs no order of its rows. They are then loaded page by page, which is faster and needs less
+  // memory.
+  void load_in_any_order() { has_order_ = false; }
+  // Leaves the upper half of the ids to the table's EvictedRows.
+  void leave_upper_ids() { has_all_ids_ = false; }
 
  protected:
   // The functions that write and read a row. This struct compiles faster than two FunctionRefs.
@@ -55,6 +60,8 @@ class SavedRows {
   friend class SavedRow;
 
   Owned<RowChanges> changes_;  // It is null in a graph without persist().
+  bool has_order_ = true;
+  bool has_all_ids_ = true;
 };
 
 // The base class of a row. The table has its address while it is changed, so a row cannot be copied or moved. Without

@@ -15,23 +15,26 @@
 #include <cstdint>
 #include <exception>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "penstock/detail/state/paned_state.hpp"
+#include "penstock/detail/time/exact_folds.hpp"
 #include "penstock/detail/time/grid.hpp"
 #include "penstock/detail/time/grid_slices.hpp"
+#include "penstock/detail/time/pane_eviction.hpp"
 #include "penstock/detail/time/window_node.hpp"
 
 namespace penstock::detail {
 
 // Stores the windows in panes. Panes are emitted in the order of their numbers, and an emitted pane stays for the
 // allowed lateness. If windows overlap and the order of the elements does not matter to the fold, most elements go into
-// GridSlices first.
+// GridSlices first. With any_order and persist(), PaneEviction moves old panes out of memory.
 //
 // Any function of the user may emit into the node again, so the node finishes its changes before it pushes a result.
 template <class T, class Key, class F>
-class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
+class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private EvictablePanes {
   using Base = EventWindowNode<GridNode, T, Key, F>;
   using K = typename Base::K;
   using Window = typename Base::Window;
@@ -43,7 +46,9 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   GridNode(const NodeContext& context, const Grid& grid, Key key, F fold)
       : Base(context, grid.kind, grid.options.allowed_lateness, grid.options.max_windows, std::move(key),
              std::move(fold)),
-        grid_(grid) {}
+        grid_(grid) {
+    panes_.leave_upper_ids();
+  }
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {
@@ -72,6 +77,12 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     return aim_.pane != nullptr && this->figures_.watermark() < aim_.until ? &aim_.pane->rows : nullptr;
   }
 
+  // Holds the watermark back if results are missing that it would promise.
+  EventNanos on_watermark(EventNanos watermark, Delivery& delivery) override {
+    Base::on_watermark(watermark, delivery);
+    return eviction_.is_stuck() ? kUntimed : watermark;
+  }
+
   // Emits the results that are due at this watermark. Queues merge watermarks, so a large step must give the same
   // results as several small ones.
   void close_until(EventNanos watermark, Delivery& delivery) {
@@ -79,7 +90,8 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
       emit_until(std::exchange(next_early_, grid_.next_early(watermark)), delivery);
       emit_early(delivery);
     }
-    if (panes_.first() != nullptr && panes_.first()->end <= watermark) emit_until(watermark, delivery);
+    if ((panes_.first() != nullptr && panes_.first()->end <= watermark) || eviction_.windows() > 0)
+      emit_until(watermark, delivery);
   }
 
   // Tells the nodes downstream that, with early results, a window may be emitted more than once.
@@ -92,13 +104,11 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     grid_.saves(saved);
     const auto windows = this->begin_saving(saved);
     const auto write = [&](const Window& window) { windows.write(window); };
-    const auto loaded_pane = [&](std::int64_t number) -> Pane& {
-      Pane& pane = pane_of(number);
-      saved.require(pane.end > kUntimed && pane.number < INT64_MAX);
-      return pane;
-    };
-    panes_.saves(saved, windows.keys, write, loaded_pane,
-                 [&](Pane& pane, const K& key) { open(pane, key, windows.read()); });
+    panes_.saves(
+        saved, windows.keys, write, [&](std::int64_t number) -> Pane& { return loaded_pane(saved, number); },
+        [&](Pane& pane, const K& key) { open(pane, key, windows.read()); });
+    // An eviction merges the slices early, which must not change how a result is rounded.
+    eviction_.saves(saved, !F::kCommutes || !grid_.overlaps() || folds_exactly<F>());
     slices_.saves(saved, grid_, windows);
     this->end_saving(saved);
     if (saved.is_loading() && this->figures_.watermark() != kUntimed)
@@ -106,7 +116,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   }
 
   std::size_t unflushed_elements() const override {
-    std::size_t count = 0;
+    std::size_t count = eviction_.windows();
     for (const Pane* pane = panes_.first(); pane != nullptr; pane = panes_.after(pane))
       count += pane->is_emitted ? 0 : pane->rows.size();
     return count;
@@ -160,11 +170,13 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     if (!aim_at(time)) [[unlikely]]
       return this->late_.drop(1, time, this->figures_.watermark());
     // Try the two shortcuts first: the only pane of tumbling windows, and the slice that overlapping windows share.
-    if (aim_.pane != nullptr) [[likely]]
+    if (aim_.pane != nullptr && eviction_.has_room(this->figures_.open())) [[likely]]
       return static_cast<void>(add_to_pane(*aim_.pane, key, piece, delivery));
     if constexpr (F::kCommutes) {
       if (aim_.shared != nullptr && add_to_slice(*aim_.shared, key, piece, delivery)) return;
     }
+    if (eviction_.concerns(aim_.slice.windows, this->figures_.open()) && !make_room(time, delivery)) [[unlikely]]
+      return this->late_.drop(1, time, this->figures_.watermark());
     add_to_all(checked_key(key), piece, delivery);
   }
 
@@ -213,6 +225,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     for (std::int64_t number = slice.windows.first; number <= slice.windows.last; ++number) {
       Pane& pane =
           next != nullptr && next->number == number ? *std::exchange(next, panes_.after(next)) : pane_of(number);
+      eviction_.note_use(pane);
       Window& window = add_to_pane(pane, key, piece, delivery);
       if (!revises && !grid_.overlaps()) aim_.pane = &pane;
       if (!pane.is_emitted) continue;
@@ -265,8 +278,14 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     entry.second.change().is_reported = 0;
   }
 
+  // Finds, brings back or adds a pane.
+  Pane& pane_of(std::int64_t number) {
+    eviction_.load({number, number});
+    return pane_in_memory(number);
+  }
+
   // Finds or adds a pane. A new pane that the watermark has passed counts as emitted, so its elements cause revisions.
-  [[gnu::noinline]] Pane& pane_of(std::int64_t number) {
+  [[gnu::noinline]] Pane& pane_in_memory(std::int64_t number) {
     if (Pane* const next = panes_.from(number); next != nullptr && next->number == number) return *next;
     const EventNanos end = grid_.end(number);
     Pane& pane = panes_[number];
@@ -275,6 +294,61 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     pane.is_emitted = end <= this->figures_.watermark();
     return pane;
   }
+
+  Pane& loaded_pane(const SavedState& saved, std::int64_t number) {
+    Pane& pane = pane_in_memory(number);
+    saved.require(pane.end > kUntimed && pane.number < INT64_MAX);
+    return pane;
+  }
+
+  // ---- eviction
+
+  // Brings the panes of aim_ into memory, and evicts others if that is due. Returns false if the time is late then,
+  // because an error policy has emitted into the node.
+  [[gnu::noinline, gnu::cold]] bool make_room(EventNanos time, Delivery& delivery) {
+    const Grid::Numbers needed = aim_.slice.windows;
+    eviction_.load(needed);
+    if (!eviction_.is_due(needed, this->figures_.open())) return true;
+    FailedWindows failures;
+    eviction_.evict(needed, this->figures_.open(), failures);
+    failures.give_up(*this, delivery);
+    if (!aim_at(time)) return false;
+    eviction_.load(aim_.slice.windows);
+    return true;
+  }
+
+  PaneBase* pane_from(std::int64_t number) const override { return panes_.from(number); }
+  // A saved window has no token, and would lose the mark that it was emitted.
+  [[gnu::cold]] std::optional<std::size_t> evictable_windows(const PaneBase& base) const override {
+    const auto& pane = static_cast<const Pane&>(base);
+    if (pane.is_emitted) return std::nullopt;
+    for (const Entry& window : pane.rows) {
+      if (window.second->token) return std::nullopt;
+    }
+    return pane.rows.size();
+  }
+  [[gnu::cold]] void write_panes(Grid::Numbers numbers, SavedState& saved) override {
+    const auto windows = this->saved_windows(saved);
+    for (Pane* pane = panes_.from(numbers.first); pane != nullptr && pane->number <= numbers.last;
+         pane = panes_.after(pane)) {
+      for (const Entry& window : pane->rows) {
+        panes_.write_place(saved, windows.keys, window.second);
+        windows.write(*window.second);
+      }
+    }
+  }
+  [[gnu::cold]] bool read_window(SavedState& saved) override {
+    const auto windows = this->saved_windows(saved);
+    return panes_.read_evicted(
+        saved, windows.keys, [&] { return windows.read(); },
+        [&](std::int64_t number) -> Pane& { return loaded_pane(saved, number); },
+        [&](Pane& pane, const K& key, Window&& window) {
+          // The watermark may have passed the pane just now, but its results are still to come.
+          pane.is_emitted = false;
+          open(pane, key, std::move(window));
+        });
+  }
+  void erase_pane(PaneBase& pane) override { drop(static_cast<Pane&>(pane)); }
 
   // ---- results
 
@@ -296,12 +370,22 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
 
   // Emits the panes that end at this watermark or before, and drops those whose allowed lateness is over.
   [[gnu::noinline]] void emit_until(EventNanos watermark, Delivery& delivery) {
-    for (Pane* pane = panes_.from(next_); pane != nullptr && pane->end <= watermark; pane = panes_.from(next_)) {
+    for (Pane* pane = nullptr; (pane = next_pane(watermark, delivery)) != nullptr && pane->end <= watermark;) {
       next_ = pane->number + 1;
       if (!pane->is_emitted) emit(*pane, delivery);
     }
     while (panes_.first() != nullptr && panes_.first()->is_emitted && this->is_dropped(panes_.first()->end))
       drop(*panes_.first());
+  }
+
+  // Returns the first pane from next_ on. If an evicted pane comes before it and is due, that one returns to memory.
+  // Returns null if that fails.
+  Pane* next_pane(EventNanos watermark, Delivery& delivery) {
+    Pane* const pane = panes_.from(next_);
+    if (eviction_.windows() == 0 || (pane != nullptr && pane->number < eviction_.first_pane()) ||
+        grid_.end(eviction_.first_pane()) > watermark)
+      return pane;
+    return eviction_.load_first(delivery) ? panes_.from(next_) : nullptr;
   }
 
   // Emits the results of all windows of a pane, after it has merged their slices into them.
@@ -327,15 +411,10 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     failures.give_up(*this, delivery);
   }
 
-  // Emits an early result for each open window that has changed since its last one. It first merges and removes all
-  // slices, which invalidates the cached aims.
+  // Emits an early result for each open window that has changed since its last one.
   void emit_early(Delivery& delivery) {
     FailedWindows failures;
-    for (Pane* pane = panes_.from(next_); pane != nullptr; pane = panes_.after(pane)) {
-      if (!pane->is_emitted) take_slices(*pane, failures);
-    }
-    slices_.clear();
-    aim_ = earlier_aim_ = {};
+    take_all_slices(failures);
     DueResults<Out> due;
     for (Pane* pane = panes_.from(next_); pane != nullptr; pane = panes_.after(pane)) {
       WindowList order = take_windows(pane->unreported);
@@ -344,6 +423,15 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     }
     push_all(due, delivery);
     failures.give_up(*this, delivery);
+  }
+
+  // Merges all slices into their windows, and removes them. That invalidates the cached aims.
+  [[gnu::noinline]] void take_all_slices(FailedWindows& failures) override {
+    for (Pane* pane = panes_.from(next_); pane != nullptr; pane = panes_.after(pane)) {
+      if (!pane->is_emitted) take_slices(*pane, failures);
+    }
+    slices_.clear();
+    aim_ = earlier_aim_ = {};
   }
 
   // Merges the slices of a pane into its windows. If a merge throws, its window is erased and added to `failures`.
@@ -388,6 +476,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   const Grid grid_;
   PanedState<K, Window, Pane> panes_;
   Slices slices_;
+  PaneEviction eviction_{*this, *this, grid_};
   std::int64_t next_ = INT64_MIN;  // All panes before this one are emitted.
   // The next early results are due at this watermark.
   EventNanos next_early_ = grid_.options.early_every ? kUntimed : kEndOfTime;

@@ -16,8 +16,8 @@
 namespace penstock::detail {
 
 // Stores the partial aggregate (Content) of each key in each slice. A slice stays until its last window is emitted, or
-// until the node has merged all slices into their windows for early results. If a key is in a slice, the node has that
-// key in all open windows of the slice, except those whose aggregate has failed.
+// until the node has merged all slices into their windows for early results or an eviction. If a key is in a slice, the
+// node has that key in all open windows of the slice, except those whose aggregate has failed.
 template <class K, class Content>
 class GridSlices {
  public:

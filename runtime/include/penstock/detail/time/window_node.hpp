@@ -138,6 +138,10 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     saved.added_setting("allowed_lateness in ns", lateness_);
     figures_.saves(saved);
     saved.counter(created_);
+    return saved_windows(saved);
+  }
+  // Declares the types of the windows, or finds them again.
+  SavedWindows saved_windows(SavedState& saved) {
     const auto keys = saved.keys<K>();
     // Without keys, nothing says how to divide the state among shards.
     if constexpr (std::is_same_v<Key, Unkeyed>) saved.divides_by(nullptr);
