@@ -49,6 +49,8 @@ endif()
 if(TARGET penstock::formats AND TARGET penstock::persist)
   penstock_program(rolled_bench rolled_bench.cpp)
   target_link_libraries(rolled_bench PRIVATE penstock::formats penstock::persist)
+  penstock_program(many_keys_bench many_keys/main.cpp)
+  target_link_libraries(many_keys_bench PRIVATE penstock::formats penstock::persist)
 endif()
 
 if(TARGET penstock::net AND TARGET penstock::persist)

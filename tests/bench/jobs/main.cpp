@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "jobs.hpp"
+#include "peak_memory.hpp"
 #include "penstock/penstock.hpp"
 
 namespace {
@@ -41,16 +42,6 @@ double cpu_seconds(int who) {
   const rusage usage = usage_of(who);
   return static_cast<double>(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
          static_cast<double>(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6;
-}
-
-// getrusage() would include the memory of the parent before exec().
-long own_peak_kib() {
-  std::ifstream status("/proc/self/status");
-  long peak = 0;
-  for (std::string word; status >> word;) {
-    if (word == "VmHWM:") status >> peak;
-  }
-  return peak;
 }
 
 using ThreadSeconds = std::map<std::string, double>;
