@@ -280,6 +280,10 @@ Refusal store_real(double value, const Shape& shape, void* to) {
 }
 
 WideInteger load_integer(const Shape& shape, const void* from) {
+  if (std::int64_t usual = 0; shape.size == sizeof usual && shape.kind != Shape::Kind::kUnsigned) {
+    std::memcpy(&usual, from, sizeof usual);
+    return usual;
+  }
   WideInteger value = 0;
   std::memcpy(&value, from, shape.size);
   const WideInteger all = WideInteger{1} << (8 * shape.size);

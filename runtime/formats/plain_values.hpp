@@ -125,12 +125,19 @@ inline bool read_plain_count(std::int64_t count, const Shape& shape, const Spell
   return true;
 }
 
+inline bool read_two_digits(const char* text, std::int64_t& value) {
+  const auto tens = static_cast<unsigned char>(text[0] - '0');
+  const auto ones = static_cast<unsigned char>(text[1] - '0');
+  value = tens * 10 + ones;
+  return tens <= 9 && ones <= 9;
+}
+
 // Reads "10:20:30" and an optional fraction.
 inline bool read_plain_clock(std::string_view text, std::int64_t& nanoseconds) {
   if (text.size() < 8 || text.size() > 18 || text[2] != ':' || text[5] != ':') return false;
   std::int64_t hour = 0, minute = 0, second = 0, fraction = 0;
-  if (!read_plain_digits({&text[0], 2}, hour) || !read_plain_digits({&text[3], 2}, minute) ||
-      !read_plain_digits({&text[6], 2}, second) || hour > 23 || minute > 59 || second > 59)
+  if (!read_two_digits(&text[0], hour) || !read_two_digits(&text[3], minute) || !read_two_digits(&text[6], second) ||
+      hour > 23 || minute > 59 || second > 59)
     return false;
   if (text.size() > 8) {
     if (text[8] != '.' || !read_plain_digits(text.substr(9), fraction)) return false;
@@ -149,15 +156,20 @@ inline bool read_plain_time(std::string_view text, const Shape& shape, const Spe
   if (names_utc) text.remove_suffix(1);
   static const absl::TimeZone utc = absl::UTCTimeZone();
   if (spelling.time_format || (!names_utc && spelling.time_zone != utc)) return false;
-  std::int64_t year = 0, month = 0, day = 0, clock = 0;
-  if (text[7] != '-' || !read_plain_digits({&text[0], 4}, year) || !read_plain_digits({&text[5], 2}, month) ||
-      !read_plain_digits({&text[8], 2}, day))
+  std::int64_t century = 0, year = 0, month = 0, day = 0, clock = 0;
+  if (text[7] != '-' || !read_two_digits(&text[0], century) || !read_two_digits(&text[2], year) ||
+      !read_two_digits(&text[5], month) || !read_two_digits(&text[8], day))
     return false;
   if (text.size() > 10 && ((text[10] != 'T' && text[10] != ' ') || !read_plain_clock(text.substr(11), clock)))
     return false;
+  year += 100 * century;
   const auto date = chrono::year(static_cast<int>(year)) / static_cast<int>(month) / static_cast<int>(day);
   if (year < 1970 || year > 2261 || !date.ok()) return false;  // the nanoseconds must be positive, and fit
-  ticks = (chrono::nanoseconds(chrono::sys_days(date).time_since_epoch()).count() + clock) / shape.count;
+  const std::int64_t nanoseconds = chrono::nanoseconds(chrono::sys_days(date).time_since_epoch()).count() + clock;
+  // A division by a constant is much faster, so the usual ticks have their own cases.
+  ticks = shape.count == std::nano::den ? nanoseconds / std::nano::den
+          : shape.count == 1'000'000    ? nanoseconds / 1'000'000
+                                        : nanoseconds / shape.count;
   return true;
 }
 

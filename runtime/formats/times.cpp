@@ -382,10 +382,15 @@ char* print_time(const Shape& shape, const void* from, char* to) {
     char* const first = std::exchange(to, to + std::max(digits, width));
     for (char* digit = to; digit != first; number /= 10) *--digit = static_cast<char>('0' + number % 10);
   };
+  const auto append_two = [&to](char before, std::int64_t number) {
+    *to++ = before;
+    *to++ = static_cast<char>('0' + static_cast<unsigned>(number) / 10);
+    *to++ = static_cast<char>('0' + static_cast<unsigned>(number) % 10);
+  };
   const auto append_date = [&](std::int64_t year, int month, int day) {
     append(year < 0 ? "-" : "", std::abs(year), 4);
-    append("-", month, 2);
-    append("-", day, 2);
+    // An invalid std::chrono::year_month_day may have larger numbers.
+    for (const int part : {month, day}) part < 100 ? append_two('-', part) : append("-", part, 2);
     return to;
   };
   if (shape.kind == Shape::Kind::kDate) {
@@ -395,7 +400,8 @@ char* print_time(const Shape& shape, const void* from, char* to) {
   }
   using Limits = std::numeric_limits<std::int64_t>;
   const WideInteger time = load_integer(shape, from) * shape.count;
-  const WideInteger seconds = floor_divide(time, kSecond);
+  const auto narrow = static_cast<std::int64_t>(time);  // dividing 64 bits is much faster
+  const WideInteger seconds = narrow == time && narrow >= 0 ? narrow / kSecond : floor_divide(time, kSecond);
   const auto limited = static_cast<std::int64_t>(std::clamp<WideInteger>(seconds, Limits::min(), Limits::max()));
   const std::int64_t of_day = (limited % 86'400 + 86'400) % 86'400;
   // Consecutive times are mostly on one day.
@@ -404,9 +410,9 @@ char* print_time(const Shape& shape, const void* from, char* to) {
     last = {day, absl::CivilDay(kEpoch) + day};
   append_date(last.second.year(), last.second.month(), last.second.day());
   if (has_only_days(shape)) return to;
-  append("T", of_day / 3600, 2);
-  append(":", of_day / 60 % 60, 2);
-  append(":", of_day % 60, 2);
+  append_two('T', of_day / 3600);
+  append_two(':', of_day / 60 % 60);
+  append_two(':', of_day % 60);
   // The fraction gets 0, 3, 6 or 9 digits.
   auto fraction = static_cast<int>(time - seconds * kSecond);
   std::size_t digits = 9;

@@ -26,15 +26,17 @@ constexpr std::size_t kLongestInFormula = 255;  // the longest text that Excel t
 constexpr std::string_view kSignsOfNumbers = "0123456789.,eE+-%$() ";  // all characters that a number may have
 constexpr std::string_view kQuotedSigns = "\",;|\t\r\n";               // a text with one of them needs quotes
 
-bool has_digit(std::string_view text) { return text.find_first_of("0123456789") != std::string_view::npos; }
+bool has_digit(std::string_view text) {
+  return std::ranges::any_of(text, [](char c) { return c >= '0' && c <= '9'; });
+}
 
-// Whether a reader could take the text for a number. A minus must begin the text or its exponent, so 2026-03-04 is no
-// number.
-bool looks_like_number(std::string_view text) {
-  return has_digit(text) && text.find_first_not_of(kSignsOfNumbers) == std::string_view::npos &&
-         text.find_first_of("eE") != 0 &&
-         (text.find('-') == std::string_view::npos || text.find_first_of("eE") == text.rfind('-') - 1 ||
-          text.rfind('-') == 0);
+// Whether a reader could take a text of kSignsOfNumbers for a number. A minus must begin the text or its exponent, so
+// 2026-03-04 is no number.
+bool has_order_of_number(std::string_view text) {
+  const auto exponent = std::ranges::find_if(text, [](char c) { return c == 'e' || c == 'E'; });
+  if (exponent == text.begin() || !has_digit(text)) return false;
+  const std::size_t minus = text.rfind('-');
+  return minus == std::string_view::npos || minus == 0 || exponent == text.begin() + (minus - 1);
 }
 
 // Whether a spreadsheet shows this number unchanged: it has no leading zero, and not too many digits. Records that are
@@ -133,18 +135,23 @@ class CsvWriter {
     line.append(R"("="")").append(text).append(R"(""")");
   }
 
+  // Whether a text of kSignsOfNumbers needs quotes, so that no reader takes it for a number.
+  bool is_quoted_as_number(std::string_view text) const {
+    return has_order_of_number(text) && !(members_.empty() && is_plain_number(text));
+  }
+
   // Writes most texts after one pass over their bytes. Returns false if the text needs the rules of write_string().
   bool write_usual_string(std::string_view text, std::string& line) const {
     unsigned all = 0;
     for (const char c : text) all |= classes_[static_cast<unsigned char>(c)];
-    // The text must have a byte that no number has, and no rare byte. An empty text fails this first test.
-    if ((all & (kNotInNumber | kRare)) != kNotInNumber || text.back() == ' ' ||
+    if (text.empty() || (all & kRare) != 0 || text.back() == ' ' ||
         (classes_[static_cast<unsigned char>(text.front())] & kRareAtStart) != 0 ||
         ((all & kNotAscii) != 0 && !is_utf8(text)))
       return false;
-    if ((all & kQuoted) != 0) line += '"';
+    const bool has_quotes = (all & kQuoted) != 0 || ((all & kNotInNumber) == 0 && is_quoted_as_number(text));
+    if (has_quotes) line += '"';
     line += text;
-    if ((all & kQuoted) != 0) line += '"';
+    if (has_quotes) line += '"';
     return true;
   }
 
@@ -154,11 +161,11 @@ class CsvWriter {
     if (write_usual_string(text, line)) return;
     if (!is_utf8(text)) return write_string(valid_utf8(text), quotes_empty, line);
     if (options_.keep_text && may_be_converted(text)) return write_formula(text, line);
-    const bool needs_quotes = text.empty()
-                                  ? quotes_empty
-                                  : (looks_like_number(text) && !(members_.empty() && is_plain_number(text))) ||
-                                        (line.size() == begin_ && text.front() == '#') ||
-                                        text.find(kCtrlZ) != std::string_view::npos;
+    const bool needs_quotes =
+        text.empty()
+            ? quotes_empty
+            : (text.find_first_not_of(kSignsOfNumbers) == std::string_view::npos && is_quoted_as_number(text)) ||
+                  (line.size() == begin_ && text.front() == '#') || text.find(kCtrlZ) != std::string_view::npos;
     write_text(text, needs_quotes, line);
   }
 
