@@ -184,6 +184,7 @@ penstock_public_library(penstock_runtime
   stream/picture.cpp
   stream/stream.cpp
   tables/flat_index.cpp
+  tables/huge_pages.cpp
   tables/key_order.cpp
   tables/linked_list.cpp
   tables/numbered_list.cpp

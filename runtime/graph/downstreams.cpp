@@ -375,6 +375,12 @@ void OutletBase::count_more(std::size_t elements) {
   });
 }
 
+void OutletBase::prefetch_down(const Upcoming& next) {
+  downstreams_.each([&](Upstreams& inlet, bool, bool closes_cycle) {
+    if (!closes_cycle) inlet.prefetch_for(next);
+  });
+}
+
 // ---- upstreams ----------------------------------------------------------------------------------
 
 struct Upstreams::More {

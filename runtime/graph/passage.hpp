@@ -57,7 +57,7 @@ struct InputTimes {
   ShapeWatch shape_;
   std::vector<Feeder> feeders_;     // the feeders of this inlet whose watermarks count
   std::vector<Upstreams*> inputs_;  // this inlet, and the node's other inlets whose elements can have times
-  OutletBase* outlet_ = nullptr;
+  OutletBase* outlet_ = nullptr;    // It is null if no node after this one has a use for watermarks.
 };
 
 // The rarely needed state of an inlet, which Upstreams::passage() creates on demand.
@@ -74,5 +74,17 @@ struct Upstreams::Passage {
   std::uint64_t returns = 0;  // the elements and barriers that have come through an edge that closes a cycle
   Cycle cycle = Cycle::kOpen;
 };
+
+inline InputTimes* InputTimes::existing(const Upstreams& inlet) {
+  Upstreams::Passage* const passage = inlet.passage_if_any();
+  return passage != nullptr && passage->times ? &*passage->times : nullptr;
+}
+
+inline InputTimes& InputTimes::of(Upstreams& inlet) {
+  InputTimes* const known = existing(inlet);
+  InputTimes& times = known != nullptr ? *known : inlet.passage().times.emplace();
+  if (times.shape_.has_changed()) times.refresh(inlet);
+  return times;
+}
 
 }  // namespace penstock::detail

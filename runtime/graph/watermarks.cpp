@@ -32,24 +32,26 @@ bool ends_failed_run(NodeBase& node) {
   return input_end_of(node) == InputEnd::kFailed && !any_source_runs(*node.graph());
 }
 
+// Whether this stream only leads through a few nodes that ignore watermarks. A watermark may follow each element, so
+// passing it to them would cost as much as the element does.
+bool needs_no_watermarks(const OutletBase* outlet) PENSTOCK_REQUIRES(shape_mutex()) {
+  constexpr int kMostSteps = 8;
+  for (int step = 0; outlet != nullptr; ++step) {
+    if (step == kMostSteps || outlet->downstreams().count() != 1) return false;
+    const NodeBase& next = outlet->downstreams().inlets().front()->node();
+    if (!next.facts().ignores_watermarks || next.dead_letter() != nullptr) return false;
+    outlet = next.as_outlet();
+  }
+  return true;
+}
+
 }  // namespace
-
-InputTimes* InputTimes::existing(const Upstreams& inlet) {
-  Upstreams::Passage* const passage = inlet.passage_if_any();
-  return passage != nullptr && passage->times ? &*passage->times : nullptr;
-}
-
-InputTimes& InputTimes::of(Upstreams& inlet) {
-  InputTimes* const known = existing(inlet);
-  InputTimes& times = known != nullptr ? *known : inlet.passage().times.emplace();
-  if (times.shape_.has_changed()) times.refresh(inlet);
-  return times;
-}
 
 void InputTimes::refresh(Upstreams& inlet) {
   const MutexLock lock(shape_mutex());
   shape_.take_change();
   outlet_ = inlet.node().as_outlet();
+  if (needs_no_watermarks(outlet_)) outlet_ = nullptr;
   TimingWalk walk;
   // Another inlet of the node counts only if its elements can have times.
   inputs_ = inlet.node().inlets();

@@ -5,6 +5,7 @@
 // the source does it only if a node holds the element, the element has failed, or the loop needs time for other work.
 #include "penstock/detail/sources/file_source.hpp"
 
+#include <algorithm>
 #include <any>
 #include <mutex>
 #include <optional>
@@ -43,15 +44,15 @@ std::exception_ptr explained(const FileSetup& setup, const FileError& error) {
 
 }  // namespace
 
-// The time for which the source emits before it lets the loop run other work. Yielding costs a system call, which takes
-// as long as several short elements.
+// The time for which the source emits before it lets the loop run other work. Yielding costs a system call, and each
+// file sink needs a few more for its waiting lines. Together they take as long as dozens of short elements.
 class FileSource::Turn {
  public:
   explicit Turn(const Loop& loop) : loop_(&loop), end_(loop.now() + kLength) {}
   bool is_over() const { return loop_->has_virtual_time() || loop_->now() >= end_; }
 
  private:
-  static constexpr Duration kLength = std::chrono::microseconds{100};
+  static constexpr Duration kLength = std::chrono::microseconds{500};
 
   const Loop* loop_;
   TimePoint end_;
@@ -261,6 +262,8 @@ inline bool FileSource::must_settle(const Turn& turn, Delivery& delivery) {
 bool FileSource::push_batch(const Turn& turn, Delivery& delivery) {
   const RecordBatch& records = batch();
   for (;;) {
+    if (pushed_ % Upcoming::kMost == 0 && filled_ - pushed_ > 1)
+      outlet().prefetch_down({records[pushed_], std::min(Upcoming::kMost, filled_ - pushed_)});
     delivery.set_origin(origin_ + pushed_);
     try {
       push_element(records[pushed_++], delivery);

@@ -67,6 +67,17 @@ Grid& Grid::operator=(const Grid& other) = default;
 Grid::~Grid() = default;
 
 Grid::Slice Grid::slice_at(EventNanos time) const {
+  // Unsorted elements each need this function, so the usual tumbling windows avoid the division of wide integers. Within
+  // these limits nothing overflows, and the quotient of doubles is wrong by at most one.
+  constexpr std::int64_t kFar = std::int64_t{1} << 62;
+  const std::int64_t length = step.count();
+  const std::int64_t offset = options.offset.count();
+  if (is_regular() && length >= 1'000'000 && length < kFar / 8 && time > -kFar && time < kFar && offset > -kFar / 8 &&
+      offset < kFar / 8) {
+    auto window = static_cast<std::int64_t>(static_cast<double>(time - offset) / static_cast<double>(length)) + 1;
+    while (window * length + offset > time) --window;
+    return {{window, window}, window * length + offset, (window + 1) * length + offset};
+  }
   const Numbers windows = windows_at(time);
   // The set of windows changes wherever one starts or ends. So the slice lies between the nearest such bounds around
   // `time`.

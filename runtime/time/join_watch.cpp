@@ -54,9 +54,9 @@ TimePoint JoinWatch::now() const {
 // Finds the present stall, notes when it began, and warns once it has lasted long enough. Until then, a timer calls
 // this function again, because a stalled join may get no further element.
 void JoinWatch::look(std::array<std::size_t, 2> stored, std::optional<std::size_t> side_of_element) {
-  const bool had_elements = side_of_element && stored_[*side_of_element] > 0;
+  const bool is_alike = side_of_element && (stored_[*side_of_element] > 0) == (stored[*side_of_element] > 0);
   stored_ = stored;
-  if (had_elements && !stall_) return;  // An element moves no watermark.
+  if (is_alike && (!stall_ || timer_)) return;  // An element moves no watermark.
   const std::optional<Stall> found = find_stall();
   if (!found) {
     stall_.reset();

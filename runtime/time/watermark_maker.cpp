@@ -42,8 +42,11 @@ const EventTimeOptions& checked_options(const EventTimeOptions& options) {
 EventNanos watermark_after(EventNanos newest, const EventTimeOptions& options) {
   const std::int64_t resolution = options.resolution.count();
   const EventNanos exact = time_plus(newest, -options.max_delay.count());
+  // A division by a constant is much faster, so the default has its own case.
+  constexpr std::int64_t kMillisecond = 1'000'000;
+  const std::int64_t remainder = resolution == kMillisecond ? exact % kMillisecond : exact % resolution;
   // This rounds down also before 1970, where the remainder is negative.
-  return time_plus(exact, -(exact % resolution + (exact % resolution < 0 ? resolution : 0)));
+  return time_plus(exact, -(remainder + (remainder < 0 ? resolution : 0)));
 }
 
 WatermarkMaker::WatermarkMaker(const NodeContext& context, const EventTimeOptions& options)

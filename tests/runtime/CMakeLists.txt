@@ -38,7 +38,7 @@ penstock_test(event_time_test LABEL unit
           event_time/totals_test.cpp
   LIBRARIES penstock_runtime)
 
-penstock_test(keys_test LABEL unit SOURCES keys/join_keys_test.cpp keys/key_types_test.cpp keys/missing_values_test.cpp
+penstock_test(keys_test LABEL unit SOURCES keys/hints_test.cpp keys/join_keys_test.cpp keys/key_types_test.cpp keys/missing_values_test.cpp
               LIBRARIES penstock_runtime)
 
 penstock_test_program(exact_sums exact_sums.cpp)

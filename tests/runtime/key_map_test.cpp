@@ -134,7 +134,7 @@ void expect_sorted_by_rank(K (*make)(std::uint64_t)) {
   order.reserve(keys.size());
   for (K& key : keys) order.push_back(&(key = make(random())));
   const auto is_less = [](void* a, void* b) { return *static_cast<K*>(a) < *static_cast<K*>(b); };
-  const auto rank_of = [](void* key) { return rank_of_key(*static_cast<K*>(key)); };
+  const auto rank_of = [](void* key, std::size_t index) { return rank_of_key(*static_cast<K*>(key), index); };
   sort_by_rank(order, rank_of, is_less);
   EXPECT_TRUE(std::ranges::is_sorted(order, is_less));
   EXPECT_EQ(std::set(order.begin(), order.end()).size(), keys.size());
@@ -145,6 +145,55 @@ TEST(KeyMap, RanksSortKeysAsTheirComparisonDoes) {
   expect_sorted_by_rank(+[](std::uint64_t n) { return std::pair(static_cast<int>(n) >> n % 32, n); });
   expect_sorted_by_rank(
       +[](std::uint64_t n) { return std::string(n % 19, "\0a\xe4"[n % 3]) + std::to_string(n % 997); });
+  expect_sorted_by_rank(+[](std::uint64_t n) { return std::string(n % 3 * 33, 'a') + std::to_string(n % 99'991); });
+  expect_sorted_by_rank(+[](std::uint64_t n) {
+    return std::tuple(std::string(n % 17, '\0'), std::pair(static_cast<int>(n % 5) - 2, n % 2 == 0),
+                      std::to_string(n % 997));
+  });
+}
+
+// With 1 KiB for each entry, the table has huge pages from about 8,000 entries on.
+TEST(KeyMap, KeepsItsValuesWhileHugePagesComeAndGo) {
+  struct alignas(128) Large {
+    int number;
+    std::array<char, 800> padding = {};
+  };
+  constexpr int kKeys = 15'000;
+  KeyMap<int, Large> table;
+  std::set<int> expected;
+  const auto change = [&](int first, int end, int step, bool adds) {
+    for (int n = first; n < end; n += step) {
+      if (adds && expected.insert(n).second) table.try_emplace(n, Large{n});
+      if (!adds && expected.erase(n) > 0) table.erase(table.find(n));
+    }
+    ASSERT_EQ(table.size(), expected.size());
+    for (const int n : expected) {
+      const Large& value = table.find(n)->second;
+      ASSERT_TRUE(value.number == n && reinterpret_cast<std::uintptr_t>(&value) % alignof(Large) == 0) << n;
+    }
+  };
+  change(0, kKeys, 1, true);
+  change(7000, 13'000, 1, false);
+  change(0, kKeys, 3, true);
+  change(1, kKeys, 1, false);
+  change(0, kKeys, 1, true);
+  change(0, kKeys, 1, false);
+  change(0, 500, 1, true);
+}
+
+TEST(KeyMap, ALargeIndexGrowsAndShrinks) {
+  FlatIndex index;
+  constexpr SlabId kIds = 210'000;
+  const auto any = [](SlabId /*id*/) { return true; };
+  const auto hash_of = [](SlabId id) { return id * 0x9E3779B9U; };
+  for (SlabId id = 0; id < kIds; ++id) index.insert(hash_of(id), id);
+  const std::array hashes{hash_of(5), hash_of(kIds), hash_of(kIds - 1)};
+  std::array<SlabId, 3> ids{};
+  ASSERT_EQ(index.first_ids(hashes.data(), hashes.size(), ids.data()), 2U);
+  EXPECT_TRUE(ids[0] == 5 && ids[1] == kIds - 1);
+  for (SlabId id = 1; id < kIds; ++id) index.erase(hash_of(id), id);
+  EXPECT_EQ(index.find(hash_of(0), any), 0U);
+  EXPECT_EQ(index.find(hash_of(1), any), kNoSlabId);
 }
 
 TEST(KeyMap, SpreadsMultiplesOfPowersOfTwo) {

@@ -77,6 +77,15 @@ class EventTimeNode : public WatermarkMaker, public Receiver<EventTimeNode<T, F>
     }
     passed(time, delivery);
   }
+  void prefetch_for(const Upcoming& next) override {
+    Upcoming timed{next.elements, next.count, std::addressof(time_of_)};
+    if constexpr (kOnlyReads<F, T>) {
+      timed.time_of = [](const void* clock, const void* element) {
+        return nanos_if_valid(detail::invoke(*static_cast<const F*>(clock), *static_cast<const T*>(element)));
+      };
+    }
+    this->prefetch_down(timed);
+  }
 
   void end_now(Delivery& delivery) override {
     ended();

@@ -28,6 +28,23 @@ TEST_F(IntervalJoin, ForgetsElementsThatNothingCanMatch) {
   EXPECT_THAT(error_of([&] { left.interval_join(other, 0s, 1s); }), HasSubstr("have no event time"));
 }
 
+TEST_F(IntervalJoin, PairsButDoesNotStoreAnElementThatNoLaterOneCanMatch) {
+  const auto pairs = with_time(source).interval_join(with_time(other), 0s, 3s).by(&Event::key, &Event::key);
+  pairs.sink([this](const std::pair<Event, Event>& pair) {
+    lines.push_back(std::to_string(pair.first.second) + " " + std::to_string(pair.second.second));
+  });
+  const auto after_right = [this](int second) {
+    other.emit({second}, Token([this, second] { lines.push_back("released " + std::to_string(second)); }));
+    return after({});
+  };
+  after({{1}, {5}});
+  EXPECT_THAT(after_right(4), ElementsAre("1 4", "released 4"));
+  EXPECT_THAT(after_right(5), ElementsAre("5 5"));
+  EXPECT_THAT(after({{5}}), ElementsAre("5 5"));
+  after_end();
+  EXPECT_THAT(after_right(7), ElementsAre("5 7", "5 7", "released 5", "released 7"));
+}
+
 TEST_F(IntervalJoin, LogsTheInputThatHoldsItBack) {
   with_time(source.named("orders")).interval_join(with_time(other), 0s, 3s).by(&Event::key, &Event::key);
   after({{1}});

@@ -14,6 +14,14 @@ TEST_F(Watermarks, PassAFilterThatDropsEverything) {
   EXPECT_THAT(after({{1}, {10, "a", 0}}), ElementsAre("0..10 a 1"));
 }
 
+TEST_F(Watermarks, ReachAWindowThatIsAddedAfterNodesWithoutUseForThem) {
+  const auto copies = with_time(source).map(std::identity()).filter([](const Event& /*event*/) { return true; });
+  copies.sink([](const Event& /*event*/) {});
+  after({{1}, {2}});
+  note_sums(copies.tumbling(10s), lines);
+  EXPECT_THAT(after({{3}, {10}}), ElementsAre("0..10 a 1"));
+}
+
 struct PassOn : Operator<PassOn, Event, Event> {
   explicit PassOn(const NodeContext& context) : Operator(context, "pass_on") {}
   void receive(const Event& event, Delivery& delivery) { push_down(event, delivery); }

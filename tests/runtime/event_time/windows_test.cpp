@@ -102,6 +102,22 @@ TEST_F(EventWindow, SaturatesAtTheEndsOfTime) {
             std::pair(EventTime::min(), EventTime::max()));
 }
 
+TEST_F(EventWindow, IsFoundOnBothSidesOfEachBound) {
+  for (const std::int64_t length : {1'000'000L, 3'600'000'000'000L, 86'400'000'000'007L}) {
+    const detail::Grid grid("tumbling", Duration(length), Duration(length), {.offset = 5ms});
+    for (const std::int64_t near :
+         {0L, 1'767'225'600'000'000'000L, -4'600'000'000'000'000'000L, 9'000'000'000'000'000'000L}) {
+      for (std::int64_t window = near / length - 20; window < near / length + 20; ++window) {
+        for (const detail::EventNanos time : {grid.start(window), grid.end(window) - 1}) {
+          const detail::Grid::Slice slice = grid.slice_at(time);
+          ASSERT_TRUE(slice.windows.first == window && slice.windows.last == window) << time;
+          ASSERT_TRUE(slice.from == grid.start(window) && slice.to == grid.end(window)) << time;
+        }
+      }
+    }
+  }
+}
+
 TEST_F(EventWindow, SaysWhatIsMissingWhenItIsBuilt) {
   const auto timed = with_time(source);
   const auto revised = timed.tumbling(1s, {.allowed_lateness = 1s}).count();

@@ -119,11 +119,13 @@ TEST_F(DroppedRows, AnIntervalJoinCountsTheElementsThatExpireWithoutAPartner) {
   const CountedNode join(paired_in_interval);
   join.emit_left({10, 11});
   join.emit_right({12, 30});
-  join.emit_left({20});
-  EXPECT_EQ(join.rows(), (RowCounts{.filtered = 1, .waiting = 2}));
+  join.emit_left({20});  // The right input has passed all its partners, so it does not wait.
+  EXPECT_EQ(join.rows(), (RowCounts{.filtered = 2, .waiting = 1}));
+  join.emit_left({27});
+  EXPECT_EQ(join.rows(), (RowCounts{.filtered = 2, .waiting = 2}));
   join.left.close();
   join.right.close();
-  EXPECT_EQ(join.rows(), RowCounts{.filtered = 3});
+  EXPECT_EQ(join.rows(), RowCounts{.filtered = 4});
 }
 
 TEST_F(DroppedRows, BatchesCountTheirDuplicatesAsFiltered) {

@@ -11,7 +11,24 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/own_node.hpp"
 #include "tests/runtime/persist/sharded_job.hpp"
+
+// A key that counts how often it is encoded.
+struct TalliedKey {
+  static inline int encoded = 0;
+  auto operator<=>(const TalliedKey&) const = default;
+  int number = 0;
+};
+template <>
+struct penstock::Codec<TalliedKey> {
+  static void encode(const TalliedKey& key, std::string& out) {
+    ++TalliedKey::encoded;
+    penstock::encode(key.number, out);
+  }
+  static bool decode(Decoder& in, TalliedKey& key) { return in.read(key.number); }
+  static std::string signature() { return "TalliedKey"; }
+};
 
 namespace penstock::persist_tests {
 namespace {
@@ -118,6 +135,24 @@ TEST_F(KeyedStates, HaveRowsThatAListCanOrder) {
   for (const Row* row = list.first(); row != nullptr; row = detail::LinkedList<Row>::after(row))
     keys.push_back(row->key());
   EXPECT_EQ(keys, (std::vector{4, 0, 1, 3}));
+}
+
+TEST_F(KeyedStates, OfUniqueWithoutALimitSaveARepeatedKeyOnlyOnce) {
+  std::vector<int> passed;
+  for (const int run : {0, 1}) {
+    const Stream<int> numbers;
+    numbers.unique([](int number) { return TalliedKey{number}; }).named("seen").sink([&](int n) {
+      passed.push_back(n);
+    });
+    const Persistence state = numbers.persist("state.db", {.every = 1h});
+    for (const int number : {1, 2 + run}) numbers.emit(number);
+    state.save();
+    TalliedKey::encoded = 0;
+    for (const int number : {2, 1}) numbers.emit(number);
+    state.save();
+    EXPECT_EQ(TalliedKey::encoded, 0);
+  }
+  EXPECT_EQ(passed, (std::vector{1, 2, 3}));
 }
 
 TEST_F(KeyedStates, SaveOnlyChangedRowsAndForgetErasedOnes) {

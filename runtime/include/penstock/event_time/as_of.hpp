@@ -60,6 +60,11 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
     return std::get<kSide>(waiting_).size() + (kSide == 1 ? latest_.size() : 0);
   }
 
+  template <std::size_t kSide, class T, class Key>
+  void prefetch(const Key& key, const Upcoming& next) const {
+    detail::prefetch_keys<K, T>(latest_.by_key(), key, next);
+  }
+
   template <std::size_t kSide, class T>
   void take(K key, T&& value, Delivery& delivery) {
     std::get<kSide>(waiting_).add(delivery.event_time(), {std::move(key), std::forward<T>(value), delivery.token()});

@@ -41,8 +41,9 @@
 namespace penstock::detail {
 
 // The node of interval_join(). Side 0 is the left input, and side 1 the right one. The base calls take() for each
-// element that is not late. take() pairs the element with the stored elements of the other side, and stores it too.
-// When the watermark advances, close_until() drops the elements that can get no more partners.
+// element that is not late. take() pairs the element with the stored elements of the other side, and stores it too
+// if it can get further partners. When the watermark advances, close_until() drops the elements that can get no
+// more partners.
 template <class A, class B, class KeyA, class KeyB>
 class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>, std::pair<A, B>, A, B, KeyA, KeyB> {
   using Base = EventJoinNode<IntervalJoinNode, std::pair<A, B>, A, B, KeyA, KeyB>;
@@ -58,6 +59,12 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
     return std::get<kSide>(buffers_).size();
   }
 
+  template <std::size_t kSide, class T, class Key>
+  void prefetch(const Key& key, const Upcoming& next) const {
+    detail::prefetch_keys<K, T>(by_key_, key, next,
+                                [this](const auto& owner) { std::get<1 - kSide>(buffers_).prefetch_first(owner); });
+  }
+
   // The node finishes its changes before it pushes the pairs, because a function downstream may emit into it again.
   template <std::size_t kSide, class T>
   void take(K key, T&& value, Delivery& delivery) {
@@ -68,8 +75,11 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
     // Collect the pairs. `matches` may have old pairs from spare_, so only the first `count` of them are valid.
     std::vector<Match> matches;
     std::size_t count = 0;
+    const bool is_stored = may_get_partner<kSide>(last);
+    const auto found = is_stored ? by_key_.try_emplace(std::move(key)).first : by_key_.find(key);
+    if (found == by_key_.end()) return note_dropped(*this);
     // `owner` is the entry of this key, which the buffers of both sides share.
-    auto& owner = *by_key_.try_emplace(std::move(key)).first;
+    auto& owner = *found;
     std::get<1 - kSide>(buffers_).each(owner, first, last, [&](const auto& other, Stamp stamp) {
       if (count == 0) matches.swap(spare_);
       stamp.add({delivery.token(), time});
@@ -80,7 +90,8 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
       }
     });
     // The last argument says that the element has no partner so far.
-    std::get<kSide>(buffers_).add(owner, std::forward<T>(value), time, delivery.token(), count == 0);
+    if (is_stored) std::get<kSide>(buffers_).add(owner, std::forward<T>(value), time, delivery.token(), count == 0);
+    if (count == 0 && !is_stored) note_dropped(*this);
     if (count == 0) return;
     for (std::size_t i = 0; i < count; ++i) {
       const WithStamp own(delivery, std::move(matches[i].stamp));
@@ -91,11 +102,18 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
   }
 
   void close_until(EventNanos watermark, Delivery& /*delivery*/) {
-    const bool is_end = watermark == kEndOfTime;
+    auto& [left, right] = buffers_;
     // `alone` counts the elements that leave without ever having had a partner.
-    std::size_t alone =
-        std::get<0>(buffers_).drop_before(is_end ? watermark : time_plus(watermark, -this->setup_.upper));
-    alone += std::get<1>(buffers_).drop_before(is_end ? watermark : time_plus(watermark, this->setup_.lower));
+    std::size_t alone = 0;
+    if (watermark == kEndOfTime) {
+      // All further elements are late, so nothing uses the keys while the buffers drop their elements.
+      alone += left.drop_all();
+      alone += right.drop_all();
+      by_key_.clear();
+    } else {
+      alone += left.drop_before(time_plus(watermark, -this->setup_.upper));
+      alone += right.drop_before(time_plus(watermark, this->setup_.lower));
+    }
     if (alone > 0) note_dropped(*this, alone);
   }
 
@@ -120,6 +138,14 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
   // alive, so take() keeps a few in spare_, and reuses the memory of their strings for the next pairs.
   static constexpr bool kArePlain = insight_into<std::pair<A, B>>() != Insight::kNone;
   static constexpr std::size_t kMostSpare = 16;
+
+  // Returns whether the other input can still bring an element with a time up to `last` that is not late. With persist(),
+  // a later run may continue that input, so the answer is always true.
+  template <std::size_t kSide>
+  bool may_get_partner(EventNanos last) const {
+    const Upstreams& other = this->template port<1 - kSide>();
+    return this->snapshotter() != nullptr || (!other.is_exhausted() && other.input_watermark() <= last);
+  }
 
   // Puts a pair at this index. It overwrites an old pair if there is one, which reuses its memory.
   static Match& set_match(std::vector<Match>& matches, std::size_t index, const A& left, const B& right) {

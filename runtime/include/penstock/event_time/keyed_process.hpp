@@ -162,6 +162,7 @@ class KeyedProcessNode
   void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     detail::count_key_of<K, T>(samples, key_, element);
   }
+  void prefetch_for(const Upcoming& next) override { detail::prefetch_keys<K, T>(slots_, key_, next); }
   const char* why_no_retry() const override { return "changes its state in place, so it cannot retry an element"; }
   void report(NodeReport& report) const override { figures_.report(report, {&late_}); }
   LateElements& late() { return late_; }

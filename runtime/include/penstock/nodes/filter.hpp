@@ -31,7 +31,8 @@ template <class F, class T>
 class FilterNode : public Operator<FilterNode<F, T>, T, T> {
  public:
   FilterNode(NodeContext context, F predicate)
-      : Operator<FilterNode, T, T>(std::move(context), Stateless{"filter"}, {.filters = true}),
+      : Operator<FilterNode, T, T>(std::move(context), Stateless{"filter"},
+                                   {.filters = true, .ignores_watermarks = true}),
         predicate_(std::move(predicate)) {}
 
   template <class U>
@@ -39,12 +40,20 @@ class FilterNode : public Operator<FilterNode<F, T>, T, T> {
     call_user(
         *this, delivery, [&]() -> bool { return detail::invoke(predicate_, std::as_const(value)); },
         [&](bool passes) {
-          if (passes) this->push_down(std::forward<U>(value), delivery);
+          if (!passes) return;
+          ++passed_;
+          this->push_down(std::forward<U>(value), delivery);
         });
+  }
+
+  // If few elements pass, prefetching the states of all would cost more than it saves.
+  void prefetch_for(const Upcoming& next) override {
+    if (std::exchange(passed_, 0) >= next.count / 4) this->prefetch_down(next);
   }
 
  private:
   const F predicate_;
+  std::size_t passed_ = 0;  // the elements that have passed since the last prefetch_for()
 };
 
 }  // namespace detail

@@ -17,6 +17,7 @@
 //   lines.map(split_words).flatten().sink(print_word);
 #pragma once
 
+#include <algorithm>
 #include <ranges>
 #include <string>
 #include <vector>
@@ -38,8 +39,13 @@ class FlattenNode : public Operator<FlattenNode<T, Item>, T, Item> {
       receive(T(value), delivery);  // some views change while they are iterated
     } else if constexpr (std::is_same_v<U, std::vector<std::string>>) {
       if (value.empty()) note_dropped(*this);
-      for (std::string& item : value) this->push_down(std::move(item), delivery);  // moving a short string copies it
+      for (std::size_t i = 0; i < value.size(); ++i) {
+        if (i % Upcoming::kMost == 0) hint(&value[i], value.size() - i);
+        this->push_down(std::move(value[i]), delivery);  // moving a short string copies it
+      }
     } else {
+      if constexpr (std::is_same_v<T, std::vector<Item>> && !std::is_same_v<Item, bool>)
+        hint(value.data(), value.size());
       bool is_empty = true;  // some ranges can be read only once
       for (auto&& item : value) {
         is_empty = false;
@@ -50,6 +56,11 @@ class FlattenNode : public Operator<FlattenNode<T, Item>, T, Item> {
   }
 
  private:
+  // Shows the next items to the nodes downstream. For very few items, that would cost more than it saves.
+  void hint(const Item* next, std::size_t count) {
+    if (count > 4) this->prefetch_down({next, std::min(count, Upcoming::kMost)});
+  }
+
   // A view, such as std::span, does not own its items, so they are copied.
   template <class U, class Reference>
   static Item own(Reference&& item) {

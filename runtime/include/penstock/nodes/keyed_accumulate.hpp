@@ -88,6 +88,7 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
   void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     detail::count_key_of<Key, T>(samples, key_, element);
   }
+  void prefetch_for(const Upcoming& next) override { detail::prefetch_keys<Key, T>(items_.by_key(), key_, next); }
 
   void saves(SavedState& saved) override {
     const Change change(*this);
@@ -145,6 +146,9 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
 
   void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     detail::count_key_of<KeyOf<K, T>, T>(samples, key_, element);
+  }
+  void prefetch_for(const Upcoming& next) override {
+    detail::prefetch_keys<KeyOf<K, T>, T>(states_.by_key(), key_, next);
   }
 
   void saves(SavedState& saved) override {

@@ -96,6 +96,7 @@ class KeyedStepNode
   void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     detail::count_key_of<K, T>(samples, key_, element);
   }
+  void prefetch_for(const Upcoming& next) override { detail::prefetch_keys<K, T>(slots_.by_key(), key_, next); }
   const char* why_no_retry() const override { return "changes its state in place, so it cannot retry an element"; }
 
   void saves(SavedState& saved) override {

@@ -37,8 +37,9 @@ template <class F, class T, class R>
 class MapNode : public Operator<MapNode<F, T, R>, T, R> {
  public:
   MapNode(NodeContext context, F function)
-      : Operator<MapNode, T, R>(std::move(context), Stateless{"map"},
-                                {.elements = ElementUse::kConsumes, .keeps_no_views = !MayRefer<R>}),
+      : Operator<MapNode, T, R>(
+            std::move(context), Stateless{"map"},
+            {.elements = ElementUse::kConsumes, .keeps_no_views = !MayRefer<R>, .ignores_watermarks = true}),
         function_(std::move(function)) {}
 
   template <class U>

@@ -31,7 +31,8 @@ template <class F, class T>
 class SinkNode : public Operator<SinkNode<F, T>, T, Nothing> {
  public:
   SinkNode(NodeContext context, F function)
-      : Operator<SinkNode, T, Nothing>(std::move(context), Stateless{"sink"}), function_(std::move(function)) {}
+      : Operator<SinkNode, T, Nothing>(std::move(context), Stateless{"sink"}, {.ignores_watermarks = true}),
+        function_(std::move(function)) {}
 
   template <class U>
   void receive(U&& value, Delivery& delivery) noexcept {

@@ -35,6 +35,7 @@ class UnionNode : public Operator<UnionNode<T>, T, T> {
   void receive(U&& value, Delivery& delivery) {
     this->push_down(std::forward<U>(value), delivery);
   }
+  void prefetch_for(const Upcoming& next) override { this->prefetch_down(next); }
 };
 
 }  // namespace detail

@@ -50,6 +50,11 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
     });
   }
 
+  void prefetch_for(const Upcoming& next) override {
+    detail::prefetch_keys<KeyOf<Key, T>, T>(known_.by_key(), key_, next);
+    this->prefetch_down(next);
+  }
+
   void saves(SavedState& saved) override {
     if constexpr (kIsEncodedElement<T>) saved.elements<T>(*this);  // for the type of the keys
     known_.saves(
@@ -59,6 +64,8 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
 
  private:
   bool is_new(const KeyOf<Key, T>& key) {
+    // Without a limit no key is forgotten, so the order of their use does not matter.
+    if (maxsize_ == std::numeric_limits<std::size_t>::max()) return known_.add_if_new(key, [] { return Nothing{}; });
     bool is_new = false;
     known_.use(key, [&is_new] {
       is_new = true;

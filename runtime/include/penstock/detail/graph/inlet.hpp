@@ -14,6 +14,7 @@
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/mark.hpp"
 #include "penstock/detail/graph/passing.hpp"
+#include "penstock/detail/graph/upcoming.hpp"
 #include "penstock/detail/owned.hpp"
 
 namespace penstock::detail {
@@ -51,6 +52,8 @@ class Upstreams {
   // The last watermark that has arrived. Call it on the node's thread.
   EventNanos input_watermark() const;
   bool is_over() const { return end_has_arrived_ && !open(); }
+  // The same, except that it is false after an early end, while elements may still come round a cycle.
+  bool is_exhausted() const { return end_has_arrived_ && ended_ >= upstreams_; }
   // See runtime/graph/passage.hpp.
   struct Passage;
   Passage& passage();
@@ -76,6 +79,9 @@ class Upstreams {
   // default, the end goes to end_now() and a watermark to NodeBase::on_watermark(), and the mark is passed on.
   virtual void mark_now(Mark mark, Delivery& delivery);
   virtual void end_now(Delivery& delivery);
+  // Takes a hint: see upcoming.hpp. A node with keys calls prefetch_keys(), and one that passes its elements on unchanged
+  // calls prefetch_down().
+  virtual void prefetch_for(const Upcoming& /*next*/) {}
 
   // If the upstream ended before, `counted` is false. Removing an upstream never ends the inlet, because another
   // one may replace it.

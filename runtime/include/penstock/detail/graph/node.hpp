@@ -326,6 +326,9 @@ class OutletBase {
   // Passes the end of the stream on.
   void end_down(Delivery& delivery) { downstreams_.pass(kEndMark, delivery, *this); }
 
+  // Gives a hint to the downstreams: see upcoming.hpp.
+  void prefetch_down(const Upcoming& next);
+
   // Ends a source: it emits no more elements. Call end_down() afterwards. The first call only.
   void close();
 

@@ -24,25 +24,26 @@ enum class ElementUse : std::uint8_t {
 struct NodeFacts {
   Role role = Role::kMap;  // with kMap, the node's inputs and outputs tell whether it is a source, a sink or a join
   ElementUse elements = ElementUse::kUnknown;
-  bool takes_emits : 1 = false;        // it has an input, but elements may also enter the graph here
-  bool may_end_early : 1 = false;      // it can end its stream before its input has ended
-  bool emits_late : 1 = false;         // it emits the late elements of the node before it
-  bool has_table : 1 = false;          // its second input gives no results itself, and each shard needs all of it
-  bool replaces_rows : 1 = false;      // each element replaces the row with its key, so the whole input may come again
-  bool can_be_durable : 1 = false;     // it is a source with the option `durable`
-  bool needs_whole_input : 1 = false;  // it holds all results back until a finite input has ended
-  bool sends_table : 1 = false;        // once its table has ended, workers may do its work
-  bool filters : 1 = false;            // the elements that it neither emits nor fails count as filtered
-  bool queues : 1 = false;             // the elements that it neither emits nor fails count as waiting
-  bool borrows_origin : 1 = false;     // it combines elements, but its results have the origin of the newest one
-  bool is_transparent : 1 = false;     // it is a scatter() or a gather(), which the local graph does not have
-  bool keeps_no_views : 1 = false;     // neither its state nor its results can refer to its elements
-  bool uses_event_time : 1 = false;    // it makes watermarks, or waits for them
-  bool merges_partials : 1 = false;    // it is a window in event time or a total, which can take partial results
-  bool assigns_times : 1 = false;      // it is an event_time(), and derives from WatermarkMaker
-  bool is_scatter : 1 = false;         // it derives from Scatter
-  bool keeps_runs : 1 = false;         // it passes the runs of a distributed stream on whole, in their order
-  bool is_serial : 1 = false;          // each of its tasks needs the state that an earlier task returns
+  bool takes_emits : 1 = false;         // it has an input, but elements may also enter the graph here
+  bool may_end_early : 1 = false;       // it can end its stream before its input has ended
+  bool emits_late : 1 = false;          // it emits the late elements of the node before it
+  bool has_table : 1 = false;           // its second input gives no results itself, and each shard needs all of it
+  bool replaces_rows : 1 = false;       // each element replaces the row with its key, so the whole input may come again
+  bool can_be_durable : 1 = false;      // it is a source with the option `durable`
+  bool needs_whole_input : 1 = false;   // it holds all results back until a finite input has ended
+  bool sends_table : 1 = false;         // once its table has ended, workers may do its work
+  bool filters : 1 = false;             // the elements that it neither emits nor fails count as filtered
+  bool queues : 1 = false;              // the elements that it neither emits nor fails count as waiting
+  bool borrows_origin : 1 = false;      // it combines elements, but its results have the origin of the newest one
+  bool is_transparent : 1 = false;      // it is a scatter() or a gather(), which the local graph does not have
+  bool keeps_no_views : 1 = false;      // neither its state nor its results can refer to its elements
+  bool uses_event_time : 1 = false;     // it makes watermarks, or waits for them
+  bool merges_partials : 1 = false;     // it is a window in event time or a total, which can take partial results
+  bool assigns_times : 1 = false;       // it is an event_time(), and derives from WatermarkMaker
+  bool is_scatter : 1 = false;          // it derives from Scatter
+  bool keeps_runs : 1 = false;          // it passes the runs of a distributed stream on whole, in their order
+  bool is_serial : 1 = false;           // each of its tasks needs the state that an earlier task returns
+  bool ignores_watermarks : 1 = false;  // it has no use for watermarks, except to pass them on
 };
 static_assert(sizeof(NodeFacts) <= 8, "each node stores its facts, and its constructor gets them in one register");
 

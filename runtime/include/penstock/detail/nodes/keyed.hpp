@@ -55,6 +55,32 @@ template <class Key, class T>
   }
 }
 
+// Whether F returns a data member of the element, or the element itself. Calling it then runs no code of the user.
+template <class F, class T>
+inline constexpr bool kOnlyReads = std::is_same_v<F, std::identity> || std::is_same_v<F, ElementItselfOrALambda>;
+template <class Field, class Owner, class T>
+inline constexpr bool kOnlyReads<Field Owner::*, T> = !std::is_function_v<Field> && std::is_base_of_v<Owner, T>;
+
+// A node with keys of type K may read and hash such a key for an element that is only a hint (upcoming.hpp).
+template <class Key, class T, class K>
+concept PrefetchedKey = kOnlyReads<Key, T> && std::is_same_v<InvokeResult<const Key&, const T&>, const K&> &&
+                        (insight_into<K>() == Insight::kFull);
+
+// A table with fewer keys is mostly in the processor's cache, so prefetching would only cost time.
+inline constexpr std::size_t kFewestKeysToPrefetch = 8192;
+
+// Loads the entries of a table that the elements of a hint will need. `then` is the optional argument of
+// FlatTable::prefetch_all().
+template <class K, class T, class Table, class Key, class... Then>
+void prefetch_keys([[maybe_unused]] const Table& table, [[maybe_unused]] const Key& key,
+                   [[maybe_unused]] const Upcoming& next, [[maybe_unused]] const Then&... then) {
+  if constexpr (PrefetchedKey<Key, T, K>) {
+    if (table.size() < kFewestKeysToPrefetch) return;
+    const K& first = detail::invoke(key, next.at<T>(0));
+    table.template prefetch_all<Upcoming::kMost>(std::addressof(first), sizeof(T), next.count, then...);
+  }
+}
+
 // For the dashboard. K is the type of the node's keys.
 template <class K, class T, class Key>
 void count_key_of(ElementObserver& samples, const Key& key, const void* element) {

@@ -46,6 +46,15 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
     if (&inlet == &this->template port<0>()) detail::count_key_of<K, T>(samples, key_, element);
   }
 
+  template <std::size_t kSide>
+  void prefetch_input(const Upcoming& next) const {
+    if constexpr (kSide == 0) {
+      detail::prefetch_keys<K, T>(rows_.by_key(), key_, next);
+    } else {
+      detail::prefetch_keys<K, Row>(rows_.by_key(), row_key_, next);
+    }
+  }
+
   // Side 0 brings the elements, and side 1 the rows of the table.
   template <std::size_t kSide, class U>
   void receive(U&& value, Delivery& delivery) {

@@ -30,6 +30,16 @@ class RecentKeys {
     return value;
   }
 
+  // Adds a new key like use(), and returns true. A known key does not count as used, so no snapshot saves it again.
+  template <class Make>
+  bool add_if_new(const Key& key, Make make) {
+    const std::size_t before = size();
+    Row& row = table_.emplace(checked_key(key), make);
+    if (size() == before) return false;
+    by_use_.push_back(row);
+    return true;
+  }
+
   // Returns null for an unknown key. It does not count as a use.
   const Value* find(const Key& key) const {
     const auto found = table_.find(key);

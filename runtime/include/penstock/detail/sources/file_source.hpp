@@ -109,6 +109,7 @@ class FileSource : public CoroutineNode {
   class Turn;
   struct Unread;
 
+  OutletBase& outlet() override = 0;
   virtual RecordBatch& batch() = 0;
   virtual void push_element(void* element, Delivery& delivery) = 0;
 

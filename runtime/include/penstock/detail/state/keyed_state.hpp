@@ -77,6 +77,11 @@ class KeyedRows : Map {
   void prefetch_entry([[maybe_unused]] const K& key) const {
     if constexpr (requires(const Map& map) { map.prefetch_entry(key); }) Map::prefetch_entry(key);
   }
+  // Does both for many keys. It requires a FlatMap.
+  template <std::size_t kMost>
+  void prefetch_all(const K* first, std::size_t stride, std::size_t count) const {
+    Map::template prefetch_all<kMost>(first, stride, count);
+  }
 
  private:
   template <class, class, class, class>

@@ -22,12 +22,17 @@ class FlatIndex {
   FlatIndex() = default;
   FlatIndex(FlatIndex&& other) noexcept { *this = std::move(other); }
   FlatIndex& operator=(FlatIndex&& other) noexcept {
-    delete[] std::exchange(slots_, std::exchange(other.slots_, nullptr));
-    capacity_ = std::exchange(other.capacity_, 0);
+    Slot* const slots = std::exchange(other.slots_, nullptr);
+    const std::uint32_t capacity = std::exchange(other.capacity_, 0);
+    if (slots_ != nullptr) free_slots(slots_, capacity_);
+    slots_ = slots;
+    capacity_ = capacity;
     size_ = std::exchange(other.size_, 0);
     return *this;
   }
-  ~FlatIndex() { delete[] slots_; }
+  ~FlatIndex() {
+    if (slots_ != nullptr) free_slots(slots_, capacity_);
+  }
 
   std::size_t size() const { return size_; }
 
@@ -42,6 +47,9 @@ class FlatIndex {
   }
 
   void prefetch(std::uint32_t hash) const { prefetch_line(slots_ + home(hash)); }
+  // Stores the first id of each hash that the index has, and returns the number of these ids. It loads all slots into
+  // the cache together, which is much faster than one search after the other.
+  std::size_t first_ids(const std::uint32_t* hashes, std::size_t count, SlabId* ids) const;
 
   void insert(std::uint32_t hash, SlabId id) {
     if (size_ >= capacity_ - capacity_ / 4) [[unlikely]]
@@ -90,6 +98,8 @@ class FlatIndex {
     slots_[at] = slot;
   }
 
+  static Slot* new_slots(std::uint32_t capacity);
+  static void free_slots(Slot* slots, std::uint32_t capacity) noexcept;
   void grow();
   void shrink();
   void resize(std::uint32_t capacity);

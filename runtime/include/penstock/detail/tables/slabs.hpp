@@ -54,7 +54,8 @@ class SlabPool {
   static SlabId capacity(SlabId number) { return number < kSmallSlabs ? 2U << number : kWidth; }
   // The places that a small slab lacks count as taken.
   static std::uint64_t none_taken(SlabId number) { return number < kSmallSlabs ? kAll << capacity(number) : 0; }
-  bool is_over_aligned() const { return alignment_ > __STDCPP_DEFAULT_NEW_ALIGNMENT__; }
+  std::size_t alignment() const { return std::size_t{1} << alignment_bits_; }
+  bool is_over_aligned() const { return alignment() > __STDCPP_DEFAULT_NEW_ALIGNMENT__; }
 
   // Reserves a free position, and returns its id. give_back() frees it again.
   SlabId take(std::size_t size, std::uint32_t alignment) {
@@ -83,12 +84,17 @@ class SlabPool {
   // Runs when a slab has no live value left, and frees memory that is no longer needed.
   void retire(SlabId number);
   void free_memory(SlabId number);
+  // The later slabs of a large pool share huge pages. The number of a slab decides its page and its position there.
+  bool is_in_huge_page(SlabId number) const;
+  // Returns the page of such a slab, or null if none of the slabs of that page has memory.
+  char* huge_page_of(SlabId number) const;
 
   std::vector<Slab> slabs_;
   SlabId open_ = kNoSlabId;   // This is the first of the slabs that have room.
   SlabId spare_ = kNoSlabId;  // This slab became empty last, and keeps its memory.
   SlabId taken_ = 0;
-  std::uint32_t alignment_ = 0;
+  std::uint16_t slabs_in_page_ = 0;  // It is 0 if the slabs are too large to share huge pages.
+  std::uint8_t alignment_bits_ = 0;
 };
 
 // Owns values, and gives each an id that stays valid until the value is erased. Ids are used again, and empty slabs are

@@ -135,7 +135,9 @@ class SortedRuns {
     }
     Run* run = run_for(entry);
     if (run->size() >= longest_run()) [[unlikely]] {
-      split(run);
+      // If entries come in order, a run gets no more of them after the split. So it stays nearly full.
+      const bool is_last = run + 1 == end_of_runs() && !(entry < run->items.back());
+      split(run, is_last ? run->size() - 1 : run->size() / 2);
       run = run_for(entry);
     }
     if (run->first > 0 && run->items.size() == run->items.capacity()) run->compact();
@@ -159,8 +161,8 @@ class SortedRuns {
     return run;
   }
 
-  // Moves the second half of a run into a new run after it. The first split also moves run_ into many_.
-  [[gnu::noinline]] void split(Run* run) {
+  // Moves all but the first `staying` entries of a run into a new run after it. The first split also moves run_ into many_.
+  [[gnu::noinline]] void split(Run* run, std::size_t staying) {
     if (!many_) {
       Owned<Runs> runs(new Runs());
       runs->items.reserve(4);
@@ -169,7 +171,7 @@ class SortedRuns {
     }
     Run later;
     later.items.reserve(longest_run());
-    later.items.assign(run->begin() + run->size() / 2, run->end());
+    later.items.assign(run->begin() + staying, run->end());
     const std::size_t kept = run->items.size() - later.size();
     // The insertion invalidates `run`, so the old run is reached as the one before the new run, and is then shortened.
     std::prev(many_->items.insert(many_->position_of(run + 1), std::move(later)))->items.resize(kept);

@@ -52,6 +52,8 @@ class Grid {
   EventNanos start(std::int64_t window) const;
   EventNanos end(std::int64_t window) const;
   bool overlaps() const { return size > step; }
+  // Whether the windows are tumbling, and all have the same length.
+  bool is_regular() const { return !calendar_ && size.count() == step.count(); }
   void saves(SavedState& saved) const;
 
   const char* kind;  // This is "tumbling" or "hopping", for messages.

@@ -21,6 +21,7 @@
 #include "penstock/detail/state/paned_state.hpp"
 #include "penstock/detail/time/grid.hpp"
 #include "penstock/detail/time/grid_slices.hpp"
+#include "penstock/detail/time/pane_prefetch.hpp"
 #include "penstock/detail/time/window_node.hpp"
 
 namespace penstock::detail {
@@ -70,6 +71,15 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   // Returns the table in which the next keys will probably be searched, so that the caller can prefetch them, or null.
   const auto* likely_table() const {
     return aim_.pane != nullptr && this->figures_.watermark() < aim_.until ? &aim_.pane->rows : nullptr;
+  }
+
+  void prefetch_for([[maybe_unused]] const Upcoming& next) override {
+    if constexpr (PrefetchedKey<Key, T, K>) {
+      if (this->figures_.open() < kFewestKeysToPrefetch) return;
+      if (is_scattered(next, sizeof(T), grid_)) return detail::prefetch_from_panes<T>(panes_, grid_, this->key_, next);
+      if (aim_.shared == nullptr) return Base::prefetch_for(next);
+      if (this->figures_.watermark() < aim_.until) detail::prefetch_keys<K, T>(aim_.shared->rows, this->key_, next);
+    }
   }
 
   // Emits the results that are due at this watermark. Queues merge watermarks, so a large step must give the same
@@ -368,8 +378,10 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   // moved out of the states.
   [[gnu::noinline]] void add_results(Due due, const Pane& pane, WindowList& order, Delivery& delivery) {
     Base::template sort<Entry>(order);
-    for (void* const window : order) {
-      auto& [key, row] = entry_at(window);
+    for (std::size_t i = 0; i < order.size(); ++i) {
+      // The sorted entries are scattered in memory, so a later one is loaded in advance.
+      detail::prefetch(entry_at(order[std::min(i + 8, order.size() - 1)]));
+      auto& [key, row] = entry_at(order[i]);
       this->add_result(due, pane.start, pane.end, key, row.change(), delivery, due.later == nullptr);
     }
   }

@@ -81,12 +81,32 @@ class JoinBuffer {
                           [&](const TimedId& entry) { return goes_on(items_[entry.id]); });
   }
 
+  // Loads the first element of a key into the cache.
+  void prefetch_first(const Owner& owner) const {
+    if (const SlabId id = owner.second[side_].first; id != kNoSlabId) prefetch(items_[id]);
+  }
+
   // Drops the elements before this time, and returns how many of them have had no partner.
   std::size_t drop_before(EventNanos time) {
     std::size_t alone = 0;
     while (!by_time_.empty() && by_time_.front().time < time) {
       alone += items_[by_time_.front().id]->is_alone ? 1 : 0;
       drop_oldest();
+    }
+    return alone;
+  }
+
+  // Does the same for all elements. It is faster, because it leaves their chains as they are. So the caller must clear the
+  // shared table afterwards.
+  std::size_t drop_all() {
+    std::size_t alone = 0;
+    while (!by_time_.empty()) {
+      const SlabId id = by_time_.front().id;
+      prefetch(items_[by_time_.near_front(16).id]);
+      by_time_.pop_front();
+      alone += items_[id]->is_alone ? 1 : 0;
+      items_[id].leave();
+      items_.erase(id);
     }
     return alone;
   }

@@ -36,8 +36,8 @@ struct JoinSetup {
 // max_elements, and pauses the input that is ahead. An element is late by the watermark of its own input, so results do
 // not depend on which input is read faster.
 //
-// Derived stores the elements. It has take<kSide>(key, rvalue, delivery), stored<kSide>() and close_until(watermark,
-// delivery). Side 0 is the left input.
+// Derived stores the elements. It has take<kSide>(key, rvalue, delivery), stored<kSide>(),
+// prefetch<kSide, T>(key function, next) and close_until(watermark, delivery). Side 0 is the left input.
 template <class Derived, class Result, class A, class B, class KeyA, class KeyB>
 class EventJoinNode : public Join<Derived, Result, A, B> {
  public:
@@ -79,6 +79,12 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
     // Tell pause_ of the element, so that it can pause this input if that is too far ahead of the other one.
     pause_.count(kSide);
     look_for_stall(kSide);
+  }
+
+  template <std::size_t kSide>
+  void prefetch_input(const Upcoming& next) const {
+    using T = std::conditional_t<kSide == 0, A, B>;
+    static_cast<const Derived&>(*this).template prefetch<kSide, T>(std::get<kSide>(keys_), next);
   }
 
   template <std::size_t kSide>

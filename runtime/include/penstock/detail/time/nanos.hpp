@@ -26,14 +26,22 @@ std::string text_of_time(EventNanos time);
 // Throws the Error for a time that is out of range.
 [[noreturn]] void refuse_time(double seconds);
 
-// Converts a time, and rounds it down. Throws Error if it is outside of the years 1678 to 2261.
+// Converts a time, and rounds it down. Returns kUntimed if it is outside of the years 1678 to 2261.
 template <class Unit>
-EventNanos nanos_of(std::chrono::sys_time<Unit> time) {
+EventNanos nanos_if_valid(std::chrono::sys_time<Unit> time) {
   constexpr double kMostSeconds = 9.2233e9;
   const double seconds = std::chrono::duration<double>(time.time_since_epoch()).count();
-  if (!(seconds > -kMostSeconds && seconds < kMostSeconds)) [[unlikely]]
-    refuse_time(seconds);
+  if (!(seconds > -kMostSeconds && seconds < kMostSeconds)) return kUntimed;
   return std::chrono::floor<Duration>(time.time_since_epoch()).count();
+}
+
+// Does the same, but throws Error for such a time.
+template <class Unit>
+EventNanos nanos_of(std::chrono::sys_time<Unit> time) {
+  const EventNanos nanos = nanos_if_valid(time);
+  if (nanos == kUntimed) [[unlikely]]
+    refuse_time(std::chrono::duration<double>(time.time_since_epoch()).count());
+  return nanos;
 }
 
 }  // namespace penstock::detail

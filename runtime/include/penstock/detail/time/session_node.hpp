@@ -57,19 +57,19 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
   // Emits the sessions that end at or before the watermark, and drops those whose allowed lateness is over.
   void close_until(EventNanos watermark, Delivery& delivery) {
     // First collect the sessions that are due. One that has grown since it was filed goes back into `open_`.
-    std::vector<Session*> order;
+    WindowList order;
     while (!open_.empty() && open_.front().time <= watermark) {
       Row& row = sessions_[open_.front().id];
-      if (row->end <= watermark) order.push_back(&row.change());
+      if (row->end <= watermark) append_window(order, &row.change());
       file(row, row->end <= watermark ? emitted_ : open_);
     }
     // Then make their results, ordered by end and key. They are pushed last, when the state is consistent.
-    std::sort(order.begin(), order.end(), [](const Session* a, const Session* b) {
-      return a->end != b->end ? a->end < b->end : Base::comes_first(a->key(), a->window, b->key(), b->window);
-    });
+    sort_sessions(order);
     DueResults<typename Base::Out> due;
-    for (Session* const session : order)
-      this->add_result(due, session->start, session->end, session->key(), session->window, delivery);
+    for (void* const address : order) {
+      Session& session = *static_cast<Session*>(address);
+      this->add_result(due, session.start, session.end, session.key(), session.window, delivery);
+    }
     while (!emitted_.empty() && this->is_dropped(emitted_.front().time)) drop(sessions_[emitted_.front().id]);
     due.push(*this, delivery);
   }
@@ -119,6 +119,22 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
   };
   // A row holds a session for snapshots. change() marks it as changed, and leave() removes it from later snapshots.
   using Row = typename GroupedState<Session>::Row;
+
+  // Sorts the addresses of sessions by their ends, and then by their keys.
+  static void sort_sessions(WindowList& order) {
+    const auto rank_of = [](void* address, std::size_t index) -> std::uint64_t {
+      const Session& session = *static_cast<Session*>(address);
+      if constexpr (kIsPlainKey<K>) {
+        if (index > 0) return detail::rank_of_key(session.key(), index - 1);
+      }
+      return detail::rank_of_key(session.end, index);
+    };
+    sort_by_rank(order, rank_of, [](void* first, void* second) {
+      const Session& a = *static_cast<Session*>(first);
+      const Session& b = *static_cast<Session*>(second);
+      return Base::comes_first(a.key(), a.window, b.key(), b.window);
+    });
+  }
 
   // Returns the key's first session that overlaps the span, or null. find() returns the first entry for which its
   // function is false.

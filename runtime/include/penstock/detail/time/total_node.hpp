@@ -69,9 +69,10 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
     // Sort the entries by key. leave() removes each of them from later snapshots.
     std::vector<void*> order(totals.size());
     void** next = order.data();
+    const bool is_saved = this->snapshotter() != nullptr;
     for (Entry& entry : totals) {
       *next++ = &entry;
-      entry.second.leave();
+      if (is_saved) entry.second.leave();
     }
     Base::template sort<Entry>(order);
     for (std::size_t i = 0; i < order.size(); ++i) {

@@ -48,7 +48,7 @@ struct Partial {
 // elements until it is dropped.
 //
 // Derived stores the windows. It has receive(), merge(partial, delivery) and close_until(watermark, delivery). For
-// prefetching, its likely_table() returns the table in which merge() will probably look for the next key, or null.
+// prefetching, its likely_table() returns the table in which the node will probably look for the next key, or null.
 template <class Derived, class T, class Key, class F, class Result = WindowResultOf<T, Key, F>>
 class EventWindowNode : public Operator<Derived, T, Result> {
  public:
@@ -87,6 +87,10 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   // Counts the element's key for the dashboard's list of frequent keys.
   void show_key(const Upstreams&, const void* element, ElementObserver& samples) const override {
     if constexpr (!std::is_same_v<Key, Unkeyed>) detail::count_key_of<K, T>(samples, key_, element);
+  }
+  void prefetch_for(const Upcoming& next) override {
+    if (const auto* const table = static_cast<Derived&>(*this).likely_table())
+      detail::prefetch_keys<K, T>(*table, key_, next);
   }
   LateElements& late() { return late_; }
 
@@ -194,7 +198,9 @@ class EventWindowNode : public Operator<Derived, T, Result> {
       return comes_first(a.first, *a.second, b.first, *b.second);
     };
     if constexpr (kIsPlainKey<K>) {
-      const auto rank_of = [](void* entry) { return detail::rank_of_key(static_cast<Entry*>(entry)->first); };
+      const auto rank_of = [](void* entry, std::size_t index) {
+        return detail::rank_of_key(static_cast<Entry*>(entry)->first, index);
+      };
       sort_by_rank(entries, rank_of, is_before);
     } else {
       std::sort(entries.data(), entries.data() + entries.size(), is_before);

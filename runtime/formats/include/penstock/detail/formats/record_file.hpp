@@ -66,7 +66,8 @@ template <class T>
 class RecordSink : public Operator<RecordSink<T>, T, Nothing>, public EncodingSink {
  public:
   RecordSink(NodeContext context, const RecordFile::Setup& setup, NodeBase& upstream)
-      : Operator<RecordSink, T, Nothing>(std::move(context), setup.kind, kConsumingNode),
+      : Operator<RecordSink, T, Nothing>(std::move(context), setup.kind,
+                                         {.elements = ElementUse::kConsumes, .ignores_watermarks = true}),
         file_(setup, has_finite_input(upstream)) {
     declare_output(*this, file_.path());
     file_.set_sink(*this);

@@ -13,6 +13,7 @@ namespace penstock::detail {
 //   template <std::size_t kIndex, class U> void receive(U&& value, Delivery& delivery);
 //   template <std::size_t kIndex> void input_ended(Delivery& delivery);   // all its upstreams have ended
 //   template <std::size_t kIndex> void input_left(Delivery& delivery);    // optional: all were disconnected
+//   template <std::size_t kIndex> void prefetch_input(const Upcoming& next);   // optional
 template <class Owner, std::size_t kIndex, class T>
 class Port final : public Receiver<Port<Owner, kIndex, T>, T> {
  public:
@@ -31,6 +32,11 @@ class Port final : public Receiver<Port<Owner, kIndex, T>, T> {
 
   bool is_careful() const { return owner().is_careful(); }
   void end_now(Delivery& delivery) override { owner().template input_ended<kIndex>(delivery); }
+
+  void prefetch_for([[maybe_unused]] const Upcoming& next) override {
+    if constexpr (requires { owner().template prefetch_input<kIndex>(next); })
+      owner().template prefetch_input<kIndex>(next);
+  }
 
   void tell_deserted() override {
     if constexpr (requires(Delivery& delivery) { owner().template input_left<kIndex>(delivery); }) {
