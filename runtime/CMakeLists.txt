@@ -61,6 +61,7 @@ penstock_public_library(penstock_runtime
   graph/node_files.cpp
   graph/node_life.cpp
   graph/node_meter.cpp
+  graph/outlet_meter.cpp
   graph/partitions.cpp
   graph/probe.cpp
   graph/sequence/branch_order.cpp
@@ -79,7 +80,9 @@ penstock_public_library(penstock_runtime
   graph/topology/viewed_input.cpp
   graph/topology/walk.cpp
   graph/unflushed.cpp
+  graph/upstreams.cpp
   graph/waiter.cpp
+  graph/watched_edges.cpp
   graph/watermarks.cpp
   graph/write_burst.cpp
   loop/blocking_threads.cpp

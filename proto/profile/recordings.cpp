@@ -20,6 +20,7 @@
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
 #include "proto/profile/sampler.hpp"
 #include "proto/profile/stack_names.hpp"
 
@@ -235,7 +236,7 @@ Subject Subject::of(detail::Graph& graph) {
   Subject subject;
   const detail::MutexLock lock(detail::shape_mutex());
   for (const detail::NodeBase* node : graph.borrowed_nodes()) {
-    if (node->meter() != nullptr) subject.meters.insert(node->meter());
+    if (node->meter() != nullptr) subject.meters.insert(&node->meter()->outlet());
   }
   return subject;
 }

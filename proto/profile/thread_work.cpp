@@ -6,26 +6,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <array>
-
-#include "penstock/detail/graph/node_meter.hpp"
-
-namespace penstock::detail {
-
-// Gives the profiler access to the private members of NodeRun, which says which node a thread runs.
-struct SampledNodeRun {
-  static const void* variable() { return static_cast<const void*>(&NodeRun::current); }
-
-  // Reads the meter from a copy of the NodeRun, because the original may end at any moment.
-  static const void* meter_of(const proto_profile::OwnMemory& memory, std::uintptr_t run) {
-    alignas(NodeRun) std::array<std::byte, sizeof(NodeRun)> copy{};
-    if (run == 0 || memory.read(run, copy.data(), copy.size()) != copy.size()) return nullptr;
-    // `meter_` is a reference, so this gives the address of the node's meter, and not an address within the copy.
-    return &reinterpret_cast<const NodeRun*>(copy.data())->meter_;
-  }
-};
-
-}  // namespace penstock::detail
+#include "penstock/detail/graph/outlet_meter.hpp"
 
 namespace penstock::proto_profile {
 
@@ -54,17 +35,15 @@ std::uintptr_t anchor_of(pid_t thread) {
 WorkOffsets WorkOffsets::of_this_thread() {
   const std::uintptr_t anchor = anchor_of(gettid());
   return {reinterpret_cast<std::uintptr_t>(&task_work()) - anchor,
-          reinterpret_cast<std::uintptr_t>(detail::SampledNodeRun::variable()) - anchor};
+          reinterpret_cast<std::uintptr_t>(&detail::InWatchedGraph::current) - anchor};
 }
 
 ThreadWork WorkOffsets::read(const OwnMemory& memory, std::uintptr_t anchor) const {
   ThreadWork work;
   memory.read(anchor + task, &work.task, sizeof(work.task));
-  // A worker's thread is identified by its task. For any other thread, follow its pointer to the node that it runs.
+  // A worker's thread is identified by its task. For any other thread, read which graph it runs.
   if (work.task.worker != nullptr) return work;
-  std::uintptr_t run = 0;
-  memory.read(anchor + node_run, &run, sizeof(run));
-  work.meter = detail::SampledNodeRun::meter_of(memory, run);
+  memory.read(anchor + meter, static_cast<void*>(&work.meter), sizeof(work.meter));
   return work;
 }
 

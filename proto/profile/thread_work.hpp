@@ -25,7 +25,7 @@ TaskWork& task_work();
 // The task or the node that a thread runs.
 struct ThreadWork {
   TaskWork task;
-  const void* meter = nullptr;  // identifies the node by its NodeMeter, which counts its elements; null for none
+  const void* meter = nullptr;  // the OutletMeter of the node or of its sender; null outside of nodes
 };
 
 // Reads the memory of this process through the kernel, so a bad address is an error and not a crash. The thread that
@@ -52,8 +52,8 @@ std::uintptr_t anchor_of(pid_t thread);
 // The distances from a thread's anchor to its thread_local variables. They are the same for all threads, unless
 // dlopen() has loaded Penstock.
 struct WorkOffsets {
-  std::uintptr_t task = 0;      // to task_work()
-  std::uintptr_t node_run = 0;  // to the pointer to the current NodeRun, which says which node the thread runs
+  std::uintptr_t task = 0;   // to task_work()
+  std::uintptr_t meter = 0;  // to InWatchedGraph::current, which says whose nodes the thread runs
 
   static WorkOffsets of_this_thread();
   // Reads the work of the thread with this anchor. A signal handler may call it.

@@ -11,7 +11,6 @@
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
-#include "penstock/detail/graph/observers.hpp"
 #include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "runtime/graph/cycle_end.hpp"
@@ -24,8 +23,6 @@
 #include "runtime/graph/unflushed.hpp"
 
 namespace penstock::detail {
-
-// ---- downstreams --------------------------------------------------------------------------------
 
 struct Downstreams::Edges {
   Peers<Upstreams> inlets;
@@ -66,7 +63,6 @@ struct Downstreams::Several {
   std::atomic<bool> any_replaced{false};
   std::unique_ptr<List> replaced PENSTOCK_GUARDED_BY(shape_mutex());
   const std::unique_ptr<Edges> edges PENSTOCK_PT_GUARDED_BY(shape_mutex());
-  bool watched PENSTOCK_GUARDED_BY(shape_mutex()) = false;
 };
 
 // Reads the current list, and keeps it alive while it is replaced.
@@ -147,7 +143,7 @@ void Downstreams::add(Upstreams* inlet, bool counted, bool closes_cycle) {
   if (closes_cycle) several->edges->closing_cycles.insert(inlet);
   if (closes_cycle) note_cycle();
   several->changed();
-  only_.store(several->only());
+  choose_path();
 }
 
 Downstreams::Several& Downstreams::need_several() {
@@ -159,11 +155,20 @@ Downstreams::Several& Downstreams::need_several() {
   return *several;
 }
 
-void Downstreams::watch() {
-  if (watched_) return;
-  need_several().watched = true;
-  watched_ = true;
-  only_.store(nullptr);
+void Downstreams::choose_path() {
+  const Several* const several = several_.load();
+  if (several == nullptr) return;  // add() and remove() set only_ themselves
+  Upstreams* const only = is_inspected() ? nullptr : several->only();
+  NodeMeter* const next = only != nullptr && watched() ? only->node().meter() : nullptr;
+  direct_.store(next != nullptr && next->accept_direct_edge(*meter(), *only) ? meter() : nullptr);
+  only_.store(watched() ? nullptr : only);
+}
+
+void Downstreams::watch(OutletMeter& meter) {
+  if (watched()) return;
+  need_several();
+  meter_ = &meter;
+  choose_path();
 }
 
 void Downstreams::show_to_snapshots() {
@@ -172,9 +177,9 @@ void Downstreams::show_to_snapshots() {
 }
 
 void Downstreams::show_to_sequencer() {
-  need_several().watched = true;
+  need_several();
   is_inspected_ = true;
-  only_.store(nullptr);
+  choose_path();
 }
 
 bool Downstreams::disconnect(Upstreams* inlet, OutletBase& outlet) {
@@ -198,7 +203,7 @@ bool Downstreams::remove(Upstreams* inlet, OutletBase& outlet) {
     if (!inlet->listens()) --edges.deaf;
     if (!edges.inlets.contains(inlet)) edges.closing_cycles.erase(inlet);
     several->changed();
-    only_.store(several->only());
+    choose_path();
   } else {
     if (only_.load() != inlet) return false;
     only_.store(nullptr);
@@ -301,7 +306,7 @@ void Downstreams::Several::changed() {
 }
 
 Upstreams* Downstreams::Several::only() const {
-  Upstreams* const inlet = count == 1 && !watched ? edges->inlets.first() : nullptr;
+  Upstreams* const inlet = count == 1 ? edges->inlets.first() : nullptr;
   return edges->closing_cycles.contains(inlet) ? nullptr : inlet;
 }
 
@@ -333,38 +338,43 @@ void Downstreams::Several::drop_all_replaced() {
   any_replaced = false;
 }
 
-void OutletBase::push_to_all(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) {
-  const bool watched = downstreams_.watched();
-  if (watched) [[unlikely]]
-    node().meter()->emitted();
-  if (downstreams_.is_inspected()) [[unlikely]]
-    return push_inspected(value, may_move, calls, delivery);
+void OutletBase::push_to_all(void* value, Delivery& delivery, bool may_move, const ElementCalls& calls) {
+  if (downstreams_.watched()) return push_watched(value, delivery, may_move, calls);
+  if (!downstreams_.is_inspected()) return push_to_branches(value, delivery, may_move, calls, false);
+  push_inspected(value, may_move, calls, delivery, {});
+}
+
+void OutletBase::push_to_branches(void* value, Delivery& delivery, bool may_move, const ElementCalls& calls,
+                                  bool counts) {
   downstreams_.each([&](Upstreams& inlet, bool last, bool closes_cycle) {
     if (closes_cycle) [[unlikely]]
       return push_in_next_round(inlet, node(), value, last && may_move, calls, delivery);
-    NodeMeter* const meter = watched ? inlet.node().meter() : nullptr;
-    if (meter == nullptr) return calls.push(inlet, value, last && may_move, delivery);
-    const NodeRun run(*meter);
+    if (NodeMeter* const meter = counts ? inlet.node().meter() : nullptr) meter->taken(1);
     calls.push(inlet, value, last && may_move, delivery);
   });
 }
 
-void OutletBase::push_inspected(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) {
+bool OutletBase::push_inspected(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery,
+                                EdgeUse use) {
   NodeBase& from = node();
-  const bool watched = downstreams_.watched();
-  ElementObserver* const samples = watched ? from.meter()->samples.load() : nullptr;
-  if (samples != nullptr) samples->emitted(*calls.type, value, delivery);
+  use.is_recorded = downstreams_.is_recorded();
+  bool has_run_long = false;
   BranchVisit visit(from, true);
   visit.hold_if_paused(delivery);
   downstreams_.each([&](Upstreams& inlet, bool last, bool closes_cycle) {
     visit.next_branch();
-    if (closes_cycle) return push_in_next_round(inlet, from, value, last && may_move, calls, delivery);
-    const EdgeUse use{downstreams_.is_recorded(), watched, samples != nullptr};
+    const NodeBase& to = inlet.node();
     const ElementOnEdge element{value, last && may_move, calls, use};
-    Sequencer* const sequencer = sequencer_of(inlet.node());
-    sequencer != nullptr ? sequencer->take_element(from, inlet, element, delivery)
-                         : enter_element(from, inlet, element, delivery);
+    if (closes_cycle) {
+      push_in_next_round(inlet, from, value, element.may_move, calls, delivery, use.turn);
+    } else if (Sequencer* const sequencer = downstreams_.is_inspected() ? sequencer_of(to) : nullptr) {
+      sequencer->take_element(from, inlet, element, delivery);
+    } else {
+      enter_element(from, inlet, element, delivery);
+    }
+    if (use.turn.weight != 0 && to.meter() != nullptr && to.meter()->has_run_long()) has_run_long = true;
   });
+  return has_run_long;
 }
 
 void OutletBase::count_more(std::size_t elements) {
@@ -372,120 +382,6 @@ void OutletBase::count_more(std::size_t elements) {
   node().meter()->emitted(elements);
   downstreams_.each([&](Upstreams& inlet, bool, bool) {
     if (NodeMeter* const meter = inlet.node().meter()) meter->taken(elements);
-  });
-}
-
-// ---- upstreams ----------------------------------------------------------------------------------
-
-struct Upstreams::More {
-  Peers<OutletBase> from;  // all but the first
-  std::unordered_set<NodeBase*> dead_letters_of;
-  std::uint64_t deserted_by = 0;
-  RecordedType recorded_type = nullptr;
-};
-
-Upstreams::Upstreams() = default;
-Upstreams::~Upstreams() = default;
-
-Upstreams::More& Upstreams::more() {
-  if (!more_) more_.reset(new More());
-  return *more_;
-}
-
-Upstreams::RecordedType Upstreams::recorded_type() const { return more_ ? more_->recorded_type : nullptr; }
-
-void Upstreams::set_recorded_type(RecordedType type) {
-  const MutexLock lock(shape_mutex());
-  more().recorded_type = type;
-}
-
-std::vector<OutletBase*> Upstreams::from() const {
-  std::vector<OutletBase*> all;
-  if (first_from_ != nullptr) all.push_back(first_from_);
-  if (more_) more_->from.each([&](OutletBase* outlet) { all.push_back(outlet); });
-  return all;
-}
-
-std::size_t Upstreams::feeders() const {
-  const std::size_t first = first_from_ != nullptr ? 1 : 0;
-  return more_ ? first + more_->from.size() + more_->dead_letters_of.size() : first;
-}
-
-void Upstreams::add_upstream(OutletBase& from, bool counted) {
-  if (first_from_ == nullptr) {
-    first_from_ = &from;
-  } else {
-    more().from.add(&from);
-  }
-  deserted_ = false;
-  if (counted) ++upstreams_;
-}
-
-void Upstreams::remove_upstream(OutletBase& from, bool counted, bool had_ended) {
-  if (!more_ || more_->from.remove(&from) == 0) {
-    first_from_ = nullptr;
-    if (more_ && more_->from.size() > 0) {
-      first_from_ = more_->from.first();
-      more_->from.remove_first();
-    }
-  }
-  if (first_from_ == nullptr) {
-    more().deserted_by = from.node().life()->id();
-    deserted_ = true;
-  }
-  if (!counted) return;
-  --upstreams_;
-  if (had_ended) --ended_;
-}
-
-bool Upstreams::deserted_by(std::uint64_t id) const {
-  const MutexLock lock(shape_mutex());
-  return deserted_ && more_->deserted_by == id;
-}
-
-std::vector<NodeBase*> Upstreams::dead_letters_of() const {
-  if (!more_) return {};
-  return {more_->dead_letters_of.begin(), more_->dead_letters_of.end()};
-}
-
-void Upstreams::add_dead_letter_of(NodeBase& node) { more().dead_letters_of.insert(&node); }
-
-void Upstreams::remove_dead_letter_of(NodeBase& node) { more_->dead_letters_of.erase(&node); }
-
-void Upstreams::end_now(Delivery& delivery) { node().pass_down(kEndMark, delivery); }
-
-void Upstreams::take_carefully(const AnyElement& element, Delivery& delivery) noexcept {
-  try {
-    std::any value = element.to_any(element.value, element.may_move);
-    if (passage_ && passage_->retries()) return passage_->attempts->take(std::move(value), delivery);
-    auto error = attempt(element.push, value, delivery);
-    if (!error) return;
-    if (!passage().attempts) passage_->attempts.emplace(*this, element.push);
-    passage_->attempts->failed(std::move(error), std::move(value), delivery);
-  } catch (...) {
-    node().handle_error(std::current_exception(), delivery);
-  }
-}
-
-std::exception_ptr Upstreams::attempt(decltype(AnyElement::push) push, const std::any& element, Delivery& delivery) {
-  attempting_ = true;
-  return node().caught([&] { push(*this, element, delivery); });
-}
-
-void Upstreams::end_if_all_had_ended() {
-  if (upstreams_ > 0) return;
-  run_on_behalf_of_nobody(node(), [this](Delivery& delivery) {
-    if (upstreams_ == 0) pass_after_retries(kEndMark, delivery);  // otherwise a stream has been connected since
-  });
-}
-
-void Upstreams::while_deserted(void (*action)(Upstreams& inlet, Delivery& delivery)) {
-  const auto if_deserted = [this, action](Delivery& delivery) {
-    if (deserted()) action(*this, delivery);
-  };
-  run_on_behalf_of_nobody(node(), [this, if_deserted](Delivery& delivery) {
-    Sequencer* const sequencer = sequencer_of(node());
-    sequencer != nullptr ? sequencer->after_waiting(if_deserted, delivery) : if_deserted(delivery);
   });
 }
 

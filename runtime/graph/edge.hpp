@@ -6,6 +6,7 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/graph/observers.hpp"
+#include "penstock/detail/graph/outlet_meter.hpp"
 #include "penstock/detail/graph/snapshotter.hpp"
 #include "runtime/graph/cycle_end.hpp"
 
@@ -15,7 +16,8 @@ namespace penstock::detail {
 struct EdgeUse {
   bool is_recorded = false;  // the node's snapshotter sees them
   bool is_measured = false;  // the node's meter measures their passage
-  bool is_sampled = false;   // the option show_elements takes samples of them
+  bool is_shown = false;     // the option show_elements may show them
+  MeterTurn turn = {};       // says whether this element is timed and sampled
 };
 
 // An element without its type, and the functions that push, keep or free it.
@@ -26,16 +28,15 @@ struct ElementOnEdge {
   EdgeUse use;
 };
 
+// Pushes the element into the inlet, and shows it to the node's meter if there is one.
+void enter_measured(Upstreams& inlet, const ElementOnEdge& element, Delivery& delivery);
+
 // Pushes the element into the inlet. The snapshotter refuses it if another copy of the program has taken over.
 inline void enter_element(const NodeBase& from, Upstreams& inlet, const ElementOnEdge& element, Delivery& delivery) {
-  NodeBase& to = inlet.node();
-  if (element.use.is_recorded && !to.snapshotter()->element_enters(inlet, from, element.value, delivery)) return;
-  NodeMeter* const meter = element.use.is_measured ? to.meter() : nullptr;
-  if (meter == nullptr) return element.calls.push(inlet, element.value, element.may_move, delivery);
-  const NodeRun run(*meter);  // measures the node until this function returns
-  ElementObserver* const samples = element.use.is_sampled ? meter->samples.load(std::memory_order_acquire) : nullptr;
-  samples != nullptr ? samples->push(inlet, element.value, element.may_move, element.calls, delivery)
-                     : element.calls.push(inlet, element.value, element.may_move, delivery);
+  if (element.use.is_recorded && !inlet.node().snapshotter()->element_enters(inlet, from, element.value, delivery))
+    return;
+  element.use.is_measured ? enter_measured(inlet, element, delivery)
+                          : element.calls.push(inlet, element.value, element.may_move, delivery);
 }
 
 // Passes the mark into the inlet. An end on an edge of dead letters does not enter, because a dead-letter stream does

@@ -153,19 +153,17 @@ void in_next_round(NodeBase& node, Enter enter, Delivery& delivery) {
 }  // namespace
 
 void push_in_next_round(Upstreams& inlet, NodeBase& from, void* value, bool last, const ElementCalls& calls,
-                        Delivery& delivery) {
+                        Delivery& delivery, MeterTurn turn) {
   NodeBase& node = inlet.node();
   try {
-    auto enter = [&inlet, &from, push = calls.push,
+    auto enter = [&inlet, &from, &calls, turn,
                   element =
                       std::unique_ptr<void, void (*)(void*)>(calls.keep(value, last), calls.free)](Delivery& later) {
       if (inlet.destroyed()) return;
       ++inlet.passage().returns;
       NodeSnapshotter* const snapshotter = inlet.node().snapshotter();
       if (snapshotter != nullptr && !snapshotter->element_enters(inlet, from, element.get(), later)) return;
-      std::optional<NodeRun> run;
-      if (NodeMeter* const meter = inlet.node().meter()) run.emplace(*meter);
-      push(inlet, element.get(), true, later);
+      enter_measured(inlet, {element.get(), true, calls, {.turn = turn}}, later);
     };
     in_next_round(node, std::move(enter), delivery);
   } catch (...) {

@@ -17,39 +17,88 @@ std::int64_t clock_ns(NodeMeter::Clock::time_point time) {
   return std::chrono::nanoseconds(time.time_since_epoch()).count();
 }
 
+// Returns the time between two readings of the clock with nothing in between. Each measured time includes that once.
+std::int64_t cost_of_clock_ns() {
+  // A static with a guard could stay locked in a forked child. Threads that measure at the same time do no harm.
+  static constinit std::atomic<std::int64_t> known{-1};
+  if (const std::int64_t cost = known.load(std::memory_order_relaxed); cost >= 0) return cost;
+  std::int64_t least = INT64_MAX;
+  for (int i = 0; i < 16; ++i) {
+    const std::int64_t before = clock_ns(NodeMeter::Clock::now());
+    least = std::min(least, clock_ns(NodeMeter::Clock::now()) - before);
+  }
+  known.store(least, std::memory_order_relaxed);
+  return least;
+}
+
 }  // namespace
 
 constinit thread_local NodeRun* NodeRun::current = nullptr;
 
-void NodeRun::begin_timing() {
-  begin_ = NodeMeter::Clock::now();
-  if (outer_ != nullptr) {
-    outer_->meter_.running_.store(outer_->own_begin() - clock_ns(begin_), std::memory_order_relaxed);
-  }
-  meter_.running_.store(own_begin(), std::memory_order_relaxed);
+NodeRun::Pause::Pause() : run_(current) {
+  if (run_ != nullptr) run_->stop_clock();
 }
 
-std::int64_t NodeRun::own_begin() const { return clock_ns(begin_) + static_cast<std::int64_t>(behind_ns_); }
+NodeRun::Pause::~Pause() {
+  if (run_ != nullptr) run_->start_clock();
+}
 
-void NodeRun::end_timing() {
-  const auto ns = static_cast<std::uint64_t>(std::chrono::nanoseconds(NodeMeter::Clock::now() - begin_).count());
+void NodeRun::begin() {
+  of_outer_run_.emplace();
+  meter_.outlet_->set_sender_timed(true);
+  start_clock();
+}
+
+void NodeRun::end() {
+  stop_clock();
   meter_.running_.store(0, std::memory_order_relaxed);
-  if (outer_ != nullptr) {
-    outer_->behind_ns_ += ns;
-    outer_->meter_.running_.store(outer_->own_begin(), std::memory_order_relaxed);
-  } else {
-    meter_.plan_next(ns);
-  }
-  meter_.ran(ns - std::min(behind_ns_, ns), weight_);
+  meter_.outlet_->set_sender_timed(false);
+  meter_.ran(static_cast<std::uint64_t>(own_ns_), turn_);
+}
+
+void NodeRun::start_clock() {
+  current = this;
+  started_ns_ = clock_ns(NodeMeter::Clock::now());
+  meter_.running_.store(started_ns_ - own_ns_, std::memory_order_relaxed);
+}
+
+void NodeRun::stop_clock() {
+  const std::int64_t ns = clock_ns(NodeMeter::Clock::now()) - started_ns_;
+  own_ns_ += std::max<std::int64_t>(ns - cost_of_clock_ns(), 1);
+  meter_.running_.store(-own_ns_, std::memory_order_relaxed);
+  current = nullptr;
 }
 
 NodeMeter::~NodeMeter() { delete samples.load(); }
 
-void NodeMeter::ran(std::uint64_t ns, std::uint32_t weight) {
+bool NodeMeter::accept_direct_edge(OutletMeter& from, Upstreams& inlet) {
+  if (feeder_ == nullptr && from.direct_inlet() == nullptr) {
+    from.set_direct_inlet(inlet);
+    owner_of_feeder_ = from.shared_from_this();
+    feeder_ = &from;
+  }
+  return feeder_ == &from && from.direct_inlet() == &inlet;
+}
+
+// The limit is higher on machines whose clock is slow to read.
+bool NodeMeter::has_run_long() const {
+  const std::int64_t long_ns = std::max<std::int64_t>(20'000, 200 * cost_of_clock_ns());
+  return last_ns_.load(std::memory_order_relaxed) >= static_cast<std::uint64_t>(long_ns);
+}
+
+void NodeMeter::ran(std::uint64_t ns, MeterTurn turn) {
   if (ns < shortest_ns_.load(std::memory_order_relaxed)) shortest_ns_.store(ns, std::memory_order_relaxed);
   if (ns > longest_ns_.load(std::memory_order_relaxed)) longest_ns_.store(ns, std::memory_order_relaxed);
-  add(busy_ns_, ns * weight);
-  add(run_times_[std::min<std::size_t>(static_cast<std::size_t>(std::bit_width(ns)), kBuckets - 1)], weight);
+  // The untimed elements before a requested turn resemble the previous timed one more than this one.
+  const std::uint32_t like_last = turn.is_requested ? turn.weight - 1 : 0;
+  add_runs(last_ns_.load(std::memory_order_relaxed), like_last);
+  add_runs(ns, turn.weight - like_last);
+  last_ns_.store(ns, std::memory_order_relaxed);
+}
+
+void NodeMeter::add_runs(std::uint64_t ns, std::uint32_t runs) {
+  add(busy_ns_, ns * runs);
+  add(run_times_[std::min<std::size_t>(static_cast<std::size_t>(std::bit_width(ns)), kBuckets - 1)], runs);
 }
 
 void NodeMeter::failed(const std::exception_ptr& error, std::string origin) {
@@ -68,7 +117,9 @@ void NodeMeter::failed(const std::exception_ptr& error, std::string origin) {
 }
 
 NodeFigures NodeMeter::figures() const {
-  NodeFigures figures{taken_, emitted_, failed_, busy_ns_};
+  const OutletMeter* const feeder = feeder_;
+  NodeFigures figures{taken_ + (feeder != nullptr ? feeder->direct_elements() : 0), emitted_so_far(), failed_,
+                      busy_ns_};
   figures.run_times.assign(run_times_.begin(), run_times_.end());
   figures.in_blocks = in_blocks_;
   figures.unwritten = unwritten_;
@@ -103,8 +154,13 @@ void note_rowless_error(const NodeBase& node) {
 
 // Workers measure the functions after a scatter().
 const NodeMeter& start_meter(NodeBase& node) {
-  const NodeMeter& meter = node.need_meter();
-  if (OutletBase* const outlet = node.facts().is_scatter ? nullptr : node.as_outlet()) outlet->downstreams().watch();
+  const bool is_new = node.meter() == nullptr;
+  NodeMeter& meter = node.need_meter();
+  for (const Upstreams* const inlet : is_new ? node.inlets() : std::vector<Upstreams*>()) {
+    for (OutletBase* const from : inlet->from()) from->downstreams().choose_path();
+  }
+  if (OutletBase* const outlet = node.facts().is_scatter ? nullptr : node.as_outlet())
+    outlet->downstreams().watch(meter.outlet());
   return meter;
 }
 

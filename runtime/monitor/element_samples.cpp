@@ -9,38 +9,20 @@
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
 #include "runtime/graph/errors/origins.hpp"
+#include "runtime/graph/handled_element.hpp"
 #include "runtime/monitor/watch.hpp"
 
 namespace penstock::detail {
 namespace {
 
-// The element that a node is handling on this thread. failed() needs it, because only some error policies keep the
-// element themselves. It is valid only during ElementSamples::push().
-struct HandledElement {
-  // Whether an error of this node and delivery is about this element. One delivery may carry several elements in turn,
-  // so the origin and the time must match too.
-  bool belongs_to(const NodeBase& other, const Delivery& now) const {
-    return node == &other && delivery == &now && origin == now.origin() && time == now.event_time();
-  }
-
-  const NodeBase* node;
-  ElementView element;
-  const Delivery* delivery;
-  OriginId origin = delivery->origin();
-  EventNanos time = delivery->event_time();
-  bool has_failed = false;
-};
-constinit thread_local HandledElement* handled_element = nullptr;
+// The turn of the element whose key this thread is counting in count_key_of(). Keys that nodes count by themselves
+// stand for no other elements.
+constexpr MeterTurn kTurnOfOneKey{.weight = 1};
+constinit thread_local MeterTurn turn_of_key = kTurnOfOneKey;
 
 // Between scatter() and gather(), elements are handles of the library, or containers of those, which have no data to
 // show. The text is the mangled name of the namespace penstock::detail.
 bool is_handle_type(const std::type_info& type) { return std::strstr(type.name(), "N8penstock6detail") != nullptr; }
-
-// Returns false for sinks and scatter(), which show their input instead.
-bool shows_its_output(NodeBase& node) {
-  const auto* const outlet = node.as_outlet();
-  return outlet != nullptr && outlet->downstreams().watched();
-}
 
 // Ignores an exception of the key function, because the node calls that function again and reports the error itself.
 void count_key_of(Upstreams& inlet, const void* element, ElementSamples& samples) try {
@@ -54,8 +36,8 @@ void count_key_of(Upstreams& inlet, const void* element, ElementSamples& samples
 class SampleInstaller final : public GraphObserver {
   void observe(NodeBase& node) const override PENSTOCK_REQUIRES(shape_mutex()) {
     if (samples_of(node) != nullptr) return;
-    node.need_meter().samples = new ElementSamples;
-    if (shows_its_output(node)) node.as_outlet()->downstreams().show_to_samples();
+    node.need_meter().samples = new ElementSamples(node);
+    node.meter()->outlet().request_turns(ElementSamples::kFirstExamined);
   }
 };
 constexpr SampleInstaller kSampleInstaller;
@@ -72,15 +54,16 @@ bool ElementSamples::is_stuck() {
 
 void ElementSamples::add(Category category, const ElementView& element, OriginId origin,
                          const std::exception_ptr& error) noexcept {
-  keep(category, write(category, element, origin, error));
+  keep(category, write(category, element, origin, 1, error));
 }
 
 std::optional<ElementSamples::Sample> ElementSamples::write(Category category, const ElementView& element,
-                                                            OriginId origin, const std::exception_ptr& error) noexcept
-    try {
+                                                            OriginId origin, std::uint64_t weight,
+                                                            const std::exception_ptr& error) noexcept try {
   const auto index = static_cast<std::size_t>(category);
-  const std::uint64_t earlier = since_report_[index].fetch_add(1, std::memory_order_relaxed);
-  if ((earlier >= kMostWritten && earlier % kSampled != 0) || is_handle_type(*element.type)) return std::nullopt;
+  const std::uint64_t earlier = since_report_[index].fetch_add(weight, std::memory_order_relaxed);
+  if ((earlier >= kMostWritten && (earlier + weight) % kSampled >= weight) || is_handle_type(*element.type))
+    return std::nullopt;
   return Sample{std::chrono::system_clock::now(), json_of_element(element), origin,
                 error ? Failure{error, ""}.message().substr(0, kLongestShownJson) : ""};
 } catch (...) {
@@ -102,17 +85,22 @@ void ElementSamples::count_encoded_key(std::string_view key, std::string (*signa
   if (is_stuck()) return;
   const MutexLock lock(mutex_);
   if (signature != nullptr && signature_.empty()) signature_ = signature();
-  keys_.add(key, elements);
+  if (turn_of_key.weight > 1) keys_.note_estimate();
+  keys_.add(key, turn_of_key.is_requested ? elements : elements * turn_of_key.weight);
 } catch (...) {
   return;
 }
 
 std::string ElementSamples::report(NodeBase& node) {
   if (is_stuck()) return "";
+  OutletMeter& outlet = node.meter()->outlet();
+  const std::uint64_t emitted = outlet.elements();
+  const bool is_fast = emitted > std::exchange(emitted_at_report_, emitted) + kMostIfSlow;
+  outlet.request_turns(is_fast ? kExaminedIfFast : kMostWritten);
   // A sample shows its origin, such as a file and a line, only if that can be trusted. Failed and late samples are
   // inputs of the node. Good ones are usually outputs, so the node must also keep the origins.
   const bool of_input = gets_true_origins(node);
-  const bool of_good = of_input && (keeps_origins(node) || !shows_its_output(node));
+  const bool of_good = of_input && (keeps_origins(node) || !shows_output());
   const MutexLock lock(mutex_);
   return R"({"good":)" + report_of(Category::kGood, of_good) + R"(,"failed":)" +
          report_of(Category::kFailed, of_input) + R"(,"late":)" + report_of(Category::kLate, of_input) +
@@ -151,8 +139,11 @@ std::string ElementSamples::report_of_keys() {
          (both.is_exact() ? "true" : "false");
 }
 
-void ElementSamples::emitted(const std::type_info& type, const void* element, const Delivery& delivery) {
-  add(Category::kGood, {&type, element}, delivery.origin());
+bool ElementSamples::emitted(const std::type_info& type, const void* element, MeterTurn turn,
+                             const Delivery& delivery) {
+  if (is_handle_type(type)) return false;
+  keep(Category::kGood, write(Category::kGood, {&type, element}, delivery.origin(), turn.weight));
+  return true;
 }
 
 void ElementSamples::is_late(const std::type_info& type, const void* element, const Delivery& delivery) {
@@ -176,24 +167,29 @@ void ElementSamples::count_key(const void* key, const StoredType& type, std::uin
 
 // Passes an element to the node, counts its key, and samples it if the node shows its input. The node may not move from
 // the element, so that failed() can still show it. A type that can only be moved has no description anyway.
-void ElementSamples::push(Upstreams& inlet, void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) {
-  if (is_handle_type(*calls.type)) return calls.push(inlet, value, may_move, delivery);
+void ElementSamples::push(Upstreams& inlet, void* value, const ElementCalls& calls, MeterTurn turn,
+                          Delivery& delivery) {
   NodeBase& node = inlet.node();
+  const MeterTurn outer = std::exchange(turn_of_key, turn);
   count_key_of(inlet, value, *this);
+  turn_of_key = outer;
   std::optional<Sample> input;
-  if (!shows_its_output(node)) input = write(Category::kGood, {calls.type, value}, delivery.origin());
-  HandledElement handled{&node, {.type = calls.type, .address = value, .hides_views = true}, &delivery};
-  HandledElement* const outer = std::exchange(handled_element, &handled);
-  calls.push(inlet, value, false, delivery);
-  handled_element = outer;
-  if (!handled.has_failed) keep(Category::kGood, std::move(input));
+  if (!shows_output()) input = write(Category::kGood, {calls.type, value}, delivery.origin(), turn.weight);
+  bool has_failed = false;
+  {
+    const NodeRun run(*node.meter(), turn);  // the work for the samples must not count, as other elements have none
+    has_failed = HandledElement::push(inlet, value, calls, delivery);
+  }
+  if (!has_failed) keep(Category::kGood, std::move(input));
 }
 
 void ElementSamples::failed(NodeBase& node, const std::exception_ptr& error, const std::any& element,
                             const Delivery& delivery) {
-  const bool is_handled = handled_element != nullptr && handled_element->belongs_to(node, delivery);
-  if (is_handled) handled_element->has_failed = true;
-  const ElementView view = is_handled && !element.has_value() ? handled_element->element : ElementView::of(element);
+  const HandledElement* const handled = HandledElement::find(node, delivery);
+  const ElementView view =
+      handled != nullptr && !element.has_value()
+          ? ElementView{.type = handled->type(), .address = handled->address(), .hides_views = true}
+          : ElementView::of(element);
   add(Category::kFailed, view, delivery.origin(), error);
 }
 

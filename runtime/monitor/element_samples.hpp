@@ -32,7 +32,13 @@ class ElementSamples final : public ElementObserver {
   // Writing JSON is slow. So between two reports, only the first kMostWritten elements of each category are converted,
   // and after these one in every kSampled.
   static constexpr std::uint64_t kMostWritten = 2000;
-  static constexpr std::uint64_t kSampled = 251;
+  static constexpr std::uint64_t kSampled = 1009;
+  // Counting a key is slow too, so only elements with a turn (outlet_meter.hpp) are examined. The first
+  // kFirstExamined elements that a node emits all have one. So do the next kMostWritten after each report, or only
+  // kExaminedIfFast if the node has emitted more than kMostIfSlow since the report before.
+  static constexpr std::uint64_t kFirstExamined = 10'000;
+  static constexpr std::uint64_t kExaminedIfFast = 16;
+  static constexpr std::uint64_t kMostIfSlow = 500;
   // Keys are counted in this period and the one before it, so a key that has become frequent soon shows.
   static constexpr std::chrono::minutes kKeyPeriod{5};
 
@@ -43,8 +49,10 @@ class ElementSamples final : public ElementObserver {
     std::string error;
   };
 
-  void push(Upstreams& inlet, void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) override;
-  void emitted(const std::type_info& type, const void* element, const Delivery& delivery) override;
+  explicit ElementSamples(const NodeBase& node) : outlet_(node.as_outlet()) {}
+
+  void push(Upstreams& inlet, void* value, const ElementCalls& calls, MeterTurn turn, Delivery& delivery) override;
+  bool emitted(const std::type_info& type, const void* element, MeterTurn turn, const Delivery& delivery) override;
   void is_late(const std::type_info& type, const void* element, const Delivery& delivery) override;
   void failed(NodeBase& node, const std::exception_ptr& error, const std::any& element,
               const Delivery& delivery) override;
@@ -55,10 +63,13 @@ class ElementSamples final : public ElementObserver {
   std::string report(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
 
  private:
+  // Returns false for sinks and scatter(), which show their input instead.
+  bool shows_output() const { return outlet_ != nullptr && outlet_->downstreams().watched(); }
   void add(Category category, const ElementView& element, OriginId origin,
            const std::exception_ptr& error = nullptr) noexcept;
-  // add() calls write() and then keep(). write() returns nothing if the element is left out.
-  std::optional<Sample> write(Category category, const ElementView& element, OriginId origin,
+  // add() calls write() and then keep(). write() returns nothing if the element is left out. The element stands for
+  // `weight` elements.
+  std::optional<Sample> write(Category category, const ElementView& element, OriginId origin, std::uint64_t weight,
                               const std::exception_ptr& error = nullptr) noexcept;
   void keep(Category category, std::optional<Sample> sample) noexcept;
   // Whether `mutex_` may never become free, because this process is a fork that was made while a thread had it.
@@ -66,8 +77,10 @@ class ElementSamples final : public ElementObserver {
   std::string report_of(Category category, bool has_origins) PENSTOCK_REQUIRES(shape_mutex(), mutex_);
   std::string report_of_keys() PENSTOCK_REQUIRES(mutex_);
 
+  const OutletBase* const outlet_;  // null for a sink
   // Counts the elements of each category since the last report.
   std::array<std::atomic<std::uint64_t>, 3> since_report_{};
+  std::uint64_t emitted_at_report_ PENSTOCK_GUARDED_BY(shape_mutex()) = 0;
   Mutex mutex_;
   // Each category has its newest sample first.
   std::array<std::deque<Sample>, 3> samples_ PENSTOCK_GUARDED_BY(mutex_);

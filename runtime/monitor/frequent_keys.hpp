@@ -29,6 +29,8 @@ class FrequentKeys {
 
   void add(std::string_view key, std::uint64_t elements);
   void add(const FrequentKeys& other);
+  // Notes that a count comes from a sample of the elements.
+  void note_estimate() { is_exact_ = false; }
 
   // Returns up to `most` keys, the most frequent first.
   std::vector<Key> top(std::size_t most) const;

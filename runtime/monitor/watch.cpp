@@ -71,7 +71,10 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
     nodes[i]->report(node);
     if (const char* const location = nodes[i]->life()->location()) node.location = valid_utf8(location);
     if (!node.on_workers) node.figures = start_meter(*nodes[i]).figures();
-    if (const NodeMeter* const meter = nodes[i]->meter()) node.slow_path = meter->slow_path;
+    if (NodeMeter* const meter = nodes[i]->meter()) {
+      node.slow_path = meter->slow_path;
+      meter->outlet().request_turns(1);
+    }
     if (std::string elements = report_elements(*nodes[i]); !elements.empty())
       node.elements = std::make_shared<const std::string>(std::move(elements));
     if (node.time)

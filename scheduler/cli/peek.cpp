@@ -61,7 +61,7 @@ std::string peeked_samples(const std::string& title, const json& samples) {
 std::string peeked_keys(const json& elements) {
   if (elements.at("keys").empty()) return "";
   std::string out = fmt::format("\nMost frequent keys of the last {} elements{}:\n", elements.at("keyed").dump(),
-                                elements.at("is_exact") ? "" : " (the counts may be a little too low)");
+                                elements.at("is_exact") ? "" : " (the counts are estimates)");
   for (const json& key : elements.at("keys")) {
     out += fmt::format("  {:5.1f} %  {:>10}  {}\n", 100 * key.at("share").get<double>(), key.at("count").dump(),
                        peeked_text(key, "json"));

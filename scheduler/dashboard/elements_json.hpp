@@ -4,7 +4,7 @@
 //
 //   {"good": [SAMPLE, ..], "failed": [..], "late": [..],                  newest first
 //    "keys": [{"json": "\"a\"", "key": "a", "count": 7, "share": 0.7}],   most frequent first
-//    "keyed": 10, "is_exact": true}                                       otherwise the counts may be a little too low
+//    "keyed": 10, "is_exact": true}                                       otherwise the counts are estimates
 //
 // A SAMPLE is {"unix_ms": .., "json": "{\"id\":1}", "element": {"id": 1}, "origin": "a.csv, line 7", "error": ".."}.
 // Unknown texts are empty. "element" and "key" are null if the text in "json" was cut. Pages show that text, because

@@ -1,14 +1,18 @@
 // The figures of nodes for the dashboard.
 #include "runtime/monitor/watch.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <numeric>
 #include <stdexcept>
+#include <string>
+#include <thread>
 #include <vector>
 
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/own_node.hpp"
+#include "runtime/monitor/element_samples.hpp"
 #include "tests/runtime/join_support.hpp"
 
 namespace penstock {
@@ -26,6 +30,11 @@ class Watched : public NodeHandle {
       if (node.name == name) return node;
     }
     throw std::out_of_range(name);
+  }
+  // Reads the meter directly, because a report would ask for a turn.
+  std::uint64_t elements_with_run_time() const {
+    const auto times = pin()->meter()->figures().run_times;
+    return std::accumulate(times.begin(), times.end(), std::uint64_t{0});
   }
 };
 
@@ -100,6 +109,136 @@ TEST(GraphReport, SamplesShortRuns) {
   for (int x = 0; x < 16'001; ++x) source.emit(x);
   const auto times = watched.report("map").figures.run_times;
   EXPECT_NEAR(static_cast<double>(std::accumulate(times.begin(), times.end(), std::uint64_t{0})), 16'000, 200);
+}
+
+TEST(GraphReport, TimesEachOfTheFirstElementsAndTheNextOneAfterAReport) {
+  const Stream<int> source;
+  const auto sink = source.map([](int x) { return x; }).sink([](int) {});
+  const Watched watched(source);
+  watched.report();
+  for (std::uint64_t count = 1; count <= 16; ++count) {
+    source.emit(0);
+    EXPECT_EQ(Watched(sink).elements_with_run_time(), count);
+  }
+  for (std::uint64_t round = 1; round <= 3; ++round) {
+    for (int x = 1; x < 5000; ++x) source.emit(x);
+    watched.report();
+    source.emit(0);
+    EXPECT_EQ(Watched(sink).elements_with_run_time(), 16 + 5000 * round);
+  }
+}
+
+TEST(GraphReport, TimesEachRunOfASlowNodeAfterFastOnes) {
+  const Stream<int> source;
+  const auto sink = source.filter([](int x) { return x % 100 == 0; }).sink([](int) {
+    const auto end = std::chrono::steady_clock::now() + 1ms;
+    while (std::chrono::steady_clock::now() < end) continue;
+  });
+  Watched(source).report();
+  for (std::uint64_t count = 1; count <= 40; ++count) {
+    for (int x = 0; x < 100; ++x) source.emit(x);
+    EXPECT_EQ(Watched(sink).elements_with_run_time(), count);
+  }
+}
+
+TEST(GraphReport, CountsExactlyWhileEdgesChangeAndAnotherThreadReports) {
+  const Stream<int> source, other;
+  const auto odd = source.filter([](int x) { return x % 2 != 0; });
+  odd.sink([](int) {}).named("first");
+  const Watched watched(source);
+  watched.report();
+  std::atomic<bool> is_done = false;
+  std::thread reporter([&] {
+    while (!is_done) watched.report();
+  });
+  const auto emit_many = [&] {
+    for (int x = 0; x < 10'000; ++x) source.emit(x);
+  };
+  emit_many();
+  odd.connect(other);
+  const auto second = other.sink([](int) {}).named("second");
+  emit_many();
+  const std::uint64_t taken_by_second = watched.report("second").figures.taken;
+  odd.disconnect(other);
+  emit_many();
+  is_done = true;
+  reporter.join();
+  EXPECT_EQ(watched.report("filter").figures.taken, 30'000u);
+  EXPECT_EQ(watched.report("filter").figures.emitted, 15'000u);
+  EXPECT_EQ(watched.report("first").figures.taken, 15'000u);
+  EXPECT_EQ(taken_by_second, 5000u);
+  EXPECT_EQ(watched.report("second").figures.taken, 5000u);
+}
+
+TEST(GraphReport, KeepsTheCountsOfEdgesThatWereReplaced) {
+  const Stream<int> source, middle;
+  const auto first = source.map([](int x) { return x; }).named("first");
+  first.connect(middle.named("middle"));
+  const auto old_sink = middle.sink([](int) {});
+  const Watched watched(source);
+  watched.report();
+  for (int x = 0; x < 5000; ++x) source.emit(x);
+  first.destroy();
+  old_sink.destroy();
+  source.connect(middle);
+  middle.sink([](int) {}).named("new");
+  for (int x = 0; x < 3000; ++x) source.emit(x);
+  EXPECT_EQ(watched.report("stream").figures.emitted, 8000u);
+  EXPECT_EQ(watched.report("middle").figures.taken, 8000u);
+  EXPECT_EQ(watched.report("new").figures.taken, 3000u);
+}
+
+TEST(GraphReport, LetsAProfileFindEachCall) {
+  const Stream<int> source;
+  int unknown = 0;
+  const auto look = [&](int) { unknown += detail::InWatchedGraph::current == nullptr ? 1 : 0; };
+  source.sink(look);
+  Watched(source).report();
+  for (int x = 0; x < 10'000; ++x) {
+    if (x == 5000) source.sink(look);
+    source.emit(x);
+  }
+  EXPECT_EQ(unknown, 0);
+  EXPECT_EQ(detail::InWatchedGraph::current, nullptr);
+}
+
+TEST(GraphReport, ShowsEachFailureOfAFastStreamAndTheElementsAfterIt) {
+  for (const bool has_branch : {false, true}) {
+    const Stream<std::string> words;
+    if (has_branch) words.sink([](const std::string&) {});
+    const auto take = [](std::string word) {
+      if (const std::string taken = std::move(word); taken.starts_with("bad")) throw Error("no");
+    };
+    words.sink(take).named("out").on_error(ErrorPolicy::skip());
+    detail::show_elements(*words.pin()->graph());
+    for (int i = 0; i < 15'000; ++i) words.emit(i < 14'997 ? "good" : "bad" + std::to_string(i));
+    const std::string first = *Watched(words).report("out").elements;
+    for (const char* word : {"bad14997", "bad14998", "bad14999"}) EXPECT_THAT(first, ::testing::HasSubstr(word));
+    for (const char* word : {"one", "two", "three"}) words.emit(word);
+    const detail::NodeReport out = Watched(words).report("out");
+    for (const char* word : {"one", "two", "three"}) EXPECT_THAT(*out.elements, ::testing::HasSubstr(word));
+    EXPECT_EQ(out.figures.taken, 15'003u);
+  }
+}
+
+TEST(GraphReport, CountsKeysExactlyUntilTheStreamIsFastAndThenEstimatesThem) {
+  const Stream<int> source;
+  source.unique();
+  detail::show_elements(*source.pin()->graph());
+  const auto shown_after = [&](int elements) {
+    for (int i = 0; i < elements; ++i) source.emit(i % 10 < 7 ? 77 : i % 10);
+    return *Watched(source).report("unique").elements;
+  };
+  shown_after(9500);
+  shown_after(500);
+  const std::string exact = shown_after(2000);
+  EXPECT_THAT(exact, ::testing::HasSubstr(R"("keys":[{"json":"77","count":8400})"));
+  EXPECT_THAT(exact, ::testing::EndsWith(R"("keyed":12000,"is_exact":true})"));
+  const std::string estimate = shown_after(108'000);
+  const std::string hot = R"("keys":[{"json":"77","count":)";
+  ASSERT_THAT(estimate, ::testing::HasSubstr(hot));
+  EXPECT_NEAR(std::stod(estimate.substr(estimate.find(hot) + hot.size())), 84'000, 12'000);
+  EXPECT_THAT(estimate, ::testing::EndsWith(R"("is_exact":false})"));
 }
 
 TEST(GraphReport, KeepsTheLastErrors) {

@@ -83,7 +83,7 @@ export class ElementCards {
     this.node = id;
     if (this.pause.checked) return;
     const {good, failed, late, keys, keyed, is_exact} = elements ?? kNoElements;
-    this.keys.update(keys, `of the last ${counted(keyed, "element")}` + (is_exact ? "" : "; the counts may be a little too low"));
+    this.keys.update(keys, `of the last ${counted(keyed, "element")}` + (is_exact ? "" : "; the counts are estimates"));
     this.failed.update(failed);
     this.late.update(late, "inputs");
     this.good.update(rows?.set_aside ? [] : good);

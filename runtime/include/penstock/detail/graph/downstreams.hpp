@@ -7,6 +7,7 @@
 
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/inlet.hpp"
+#include "penstock/detail/graph/outlet_meter.hpp"
 
 namespace penstock::detail {
 
@@ -33,8 +34,13 @@ class Downstreams {
   // path.
   Upstreams* only() const { return only_.load(std::memory_order_acquire); }
 
-  // Whether push_to_all() measures what the downstreams do. Thread-safe.
-  bool watched() const { return watched_.load(std::memory_order_acquire); }
+  // Returns meter() if the only edge is its direct one, and the stream is not inspected. This is the fast path of a
+  // watched stream.
+  [[gnu::always_inline]] OutletMeter* direct() const { return direct_.load(std::memory_order_acquire); }
+
+  // Counts the elements. Null unless the stream is watched. Thread-safe.
+  OutletMeter* meter() const { return meter_.load(std::memory_order_acquire); }
+  bool watched() const { return meter() != nullptr; }
 
   // False if this stream has ended, or if no downstream needs elements any more. Thread-safe.
   bool anybody_listens() const { return anybody_listens_; }
@@ -47,15 +53,15 @@ class Downstreams {
   // Returns true if anybody_listens() has changed.
   bool update_listening() PENSTOCK_REQUIRES(shape_mutex());
 
-  // From now on, all elements take the way through push_to_all(). The owner and those downstreams that are to be measured
-  // must have meters. It cannot be undone.
-  void watch() PENSTOCK_REQUIRES(shape_mutex());
+  // From now on, this meter of the owner counts all elements. Those downstreams that are to be measured must have
+  // meters too. It cannot be undone.
+  void watch(OutletMeter& meter) PENSTOCK_REQUIRES(shape_mutex());
+  // Updates only() and direct(). Call it when a downstream node has got its meter.
+  void choose_path() PENSTOCK_REQUIRES(shape_mutex());
 
-  // The same for a stream whose elements a snapshot may have to record.
+  // From now on, all elements take the way through push_to_all(), because a snapshot may have to record them.
   void show_to_snapshots() PENSTOCK_REQUIRES(shape_mutex());
   bool is_recorded() const { return is_recorded_.load(std::memory_order_acquire); }
-  // The same for show_elements, after watch().
-  void show_to_samples() { is_inspected_ = true; }
   // The same for a stream whose elements may have to wait in a Sequencer.
   void show_to_sequencer() PENSTOCK_REQUIRES(shape_mutex());
   // Whether one of these needs the elements.
@@ -82,10 +88,11 @@ class Downstreams {
   Several& need_several() PENSTOCK_REQUIRES(shape_mutex());
 
   std::atomic<Upstreams*> only_{nullptr};
+  std::atomic<OutletMeter*> direct_{nullptr};
+  std::atomic<OutletMeter*> meter_{nullptr};
   std::atomic<Several*> several_{nullptr};  // owned; null while there is at most one downstream and no cycle
   std::atomic<bool> ended_{false};
   std::atomic<bool> anybody_listens_{true};
-  std::atomic<bool> watched_{false};
   std::atomic<bool> is_recorded_{false};
   std::atomic<bool> is_inspected_{false};
   bool only_counted_ PENSTOCK_GUARDED_BY(shape_mutex()) = false;  // used while several_ is null

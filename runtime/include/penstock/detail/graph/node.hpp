@@ -17,6 +17,7 @@
 #include "penstock/detail/graph/cycles.hpp"
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/graph/downstreams.hpp"
+#include "penstock/detail/graph/element_calls.hpp"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/inlet.hpp"
 #include "penstock/detail/graph/node_life.hpp"
@@ -35,6 +36,7 @@ class NodeMeter;
 class OutletBase;
 class NodeSnapshotter;
 class SourceControl;
+struct EdgeUse;
 struct NodeFiles;
 struct NodeReport;
 struct NodeSequence;
@@ -269,41 +271,10 @@ bool takes_failures(Upstreams& inlet);
 std::vector<NodePtr> upstreams_of(NodeBase& node);
 std::vector<NodePtr> downstreams_of(NodeBase& node);
 
-// Operations on elements of type T, for code that does not depend on the element type.
-struct ElementCalls {
-  // Passes it to an inlet. `last` allows moving from it.
-  void (*push)(Upstreams& inlet, void* value, bool last, Delivery& delivery);
-  // Moves or copies it into memory of its own.
-  void* (*keep)(void* value, bool last);
-  void (*free)(void* kept);
-  const std::type_info* type;
-};
-template <class T>
-inline constexpr ElementCalls kElementCalls = {
-    .push =
-        [](Upstreams& inlet, void* value, bool last, Delivery& delivery) {
-          auto& to = static_cast<Inlet<T>&>(inlet);
-          T& element = *static_cast<T*>(value);
-          if constexpr (kPassing<T> == Passing::kReference) {
-            if (!last) return to.push(std::as_const(element), delivery);
-          }
-          to.push(std::move(element), delivery);
-        },
-    .keep = [](void* value, bool last) -> void* {
-      T& element = *static_cast<T*>(value);
-      if constexpr (kPassing<T> != Passing::kMove) {
-        if (!last) return new T(std::as_const(element));
-      }
-      return new T(std::move(element));
-    },
-    .free = [](void* kept) { delete static_cast<T*>(kept); },
-    .type = &typeid(T),
-};
-
 // For an element that passes an edge which closes a cycle. It enters the inlet after the current round of deliveries.
 // This keeps the stack of a cyclic graph short.
 void push_in_next_round(Upstreams& inlet, NodeBase& from, void* value, bool last, const ElementCalls& calls,
-                        Delivery& delivery);
+                        Delivery& delivery, MeterTurn turn = {});
 // The same for a barrier, which must not overtake such elements.
 void pass_in_next_round(Upstreams& inlet, NodeBase& from, Mark barrier, Delivery& delivery);
 
@@ -335,14 +306,20 @@ class OutletBase {
   // For the dashboard: the next element that is pushed stands for so many more.
   void count_more(std::size_t elements);
 
-  // `value` is const unless it may be moved.
-  [[gnu::noinline]] void push_to_all(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery);
+  // `value` is const unless it may be moved. The arguments of push_down() come first, to stay in their registers.
+  [[gnu::noinline]] void push_to_all(void* value, Delivery& delivery, bool may_move, const ElementCalls& calls);
 
   Downstreams downstreams_;
 
  private:
-  // For push_to_all(), if snapshots, samples or a sequencer need the element.
-  [[gnu::noinline]] void push_inspected(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery);
+  // push_to_all() chooses among these paths. The first is for a stream that no snapshot or sequencer needs.
+  [[gnu::noinline]] void push_to_branches(void* value, Delivery& delivery, bool may_move, const ElementCalls& calls,
+                                          bool counts);
+  [[gnu::noinline]] void push_watched(void* value, Delivery& delivery, bool may_move, const ElementCalls& calls);
+  [[gnu::noinline]] void push_with_clock(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery);
+  // Serves all cases. Returns whether the element had a turn in which a downstream node has run long.
+  [[gnu::noinline]] bool push_inspected(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery,
+                                        EdgeUse use);
 
   virtual bool can_copy() const = 0;  // whether the elements can be copied
   virtual void on_close() {}          // called on the thread where elements pass
@@ -366,7 +343,7 @@ class Outlet : public OutletBase {
   {
     if (Upstreams* only = downstreams_.only()) [[likely]]
       return to(only)->push(value, delivery);
-    push_value_to_all(value, delivery);
+    push_otherwise<T>(value, delivery);
   }
 
   [[gnu::always_inline]] void push_down(const T& value, Delivery& delivery)
@@ -374,7 +351,7 @@ class Outlet : public OutletBase {
   {
     if (Upstreams* only = downstreams_.only()) [[likely]]
       return to(only)->push(value, delivery);
-    push_to_all(const_cast<T*>(std::addressof(value)), false, kElementCalls<T>, delivery);
+    push_otherwise<const T&>(value, delivery);
   }
 
   // Moves the value into the last downstream.
@@ -384,7 +361,7 @@ class Outlet : public OutletBase {
     if (Upstreams* only = downstreams_.only()) [[likely]] {
       return to(only)->push(std::move(value), delivery);
     }
-    push_to_all(std::addressof(value), true, kElementCalls<T>, delivery);
+    push_otherwise<T&&>(std::move(value), delivery);
   }
 
  protected:
@@ -394,9 +371,16 @@ class Outlet : public OutletBase {
   bool can_copy() const final { return kPassing<T> != Passing::kMove; }
   static Inlet<T>* to(Upstreams* inlet) { return static_cast<Inlet<T>*>(inlet); }
 
-  // Takes the value by value, because its address would keep it out of registers in push_down() too.
-  [[gnu::noinline]] void push_value_to_all(T value, Delivery& delivery) {
-    push_to_all(std::addressof(value), true, kElementCalls<T>, delivery);
+  // Most elements of a watched stream are only counted here. U is a reference, or T for a small value, whose address
+  // would keep it out of registers in push_down() too.
+  template <class U>
+  [[gnu::noinline]] void push_otherwise(U value, Delivery& delivery) {
+    if (OutletMeter* const meter = downstreams_.direct(); meter != nullptr && meter->count_direct()) {
+      const InWatchedGraph in_graph(*meter);
+      return to(meter->direct_inlet())->push(static_cast<U&&>(value), delivery);
+    }
+    U stored = static_cast<U&&>(value);
+    push_to_all(const_cast<T*>(std::addressof(stored)), delivery, !std::is_lvalue_reference_v<U>, kElementCalls<T>);
   }
 };
 

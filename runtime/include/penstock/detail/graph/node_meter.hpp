@@ -1,7 +1,7 @@
 // Measures a node of a watched graph: the number of its elements, its run time, and its last errors.
 //
-// Reading the clock takes longer than a short function. So only some of the short runs are timed, and each timed run
-// also counts for those that are not. The numbers of elements and errors are exact.
+// Reading the clock takes longer than a short function. So only the elements with a turn (outlet_meter.hpp) are
+// timed, and each also counts for those that are not. The numbers of elements and errors are exact.
 #pragma once
 
 #include <array>
@@ -12,17 +12,19 @@
 #include <deque>
 #include <exception>
 #include <memory>
+#include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/graph/outlet_meter.hpp"
 #include "penstock/detail/mutex.hpp"
 
 namespace penstock::detail {
 
 class ElementObserver;
+class Upstreams;
 struct LastReports;
 
 // Thread-safe. Counts may miss an element if several threads push into one node at the same time.
@@ -37,8 +39,14 @@ class NodeMeter {
   ~NodeMeter();
 
   NodeFigures figures() const;
-  void emitted(std::uint64_t elements = 1) { add(emitted_, elements); }
-  std::uint64_t emitted_so_far() const { return emitted_.load(std::memory_order_relaxed); }
+  // Counts the elements that the node pushes down.
+  OutletMeter& outlet() { return *outlet_; }
+  // Counts elements that have left the node in another way.
+  void emitted(std::uint64_t elements) { add(emitted_, elements); }
+  std::uint64_t emitted_so_far() const { return emitted_.load(std::memory_order_relaxed) + outlet_->elements(); }
+  // Returns whether the edge from that outlet to this inlet of the node is the direct edge of both. It becomes that if
+  // neither has had one.
+  bool accept_direct_edge(OutletMeter& from, Upstreams& inlet) PENSTOCK_REQUIRES(shape_mutex());
   void taken(std::uint64_t elements) { add(taken_, elements); }
   void did_in_block(std::uint64_t elements) { add(in_blocks_, elements); }
   void set_unwritten(std::uint64_t elements) { unwritten_.store(elements, std::memory_order_relaxed); }
@@ -48,6 +56,8 @@ class NodeMeter {
   bool has_failed() const { return failed_ > 0; }
   void add_rowless() { add(rowless_, 1); }
   void add_dropped(std::uint64_t elements) { dropped_.fetch_add(elements, std::memory_order_relaxed); }
+  // Whether the last timed run took so long that timing each element costs next to nothing.
+  bool has_run_long() const;
   // Whether its node is a source that had emitted elements before it was watched.
   bool began_late() const { return began_late_; }
 
@@ -61,29 +71,16 @@ class NodeMeter {
  private:
   friend class NodeRun;
 
-  static constexpr std::uint64_t kShortNs = 20'000;  // shorter runs are sampled
-  static constexpr std::uint32_t kSampled = 16;      // one of so many
-  static constexpr std::uint64_t kTinyNs = 4000;     // the same for runs of which the clock would take a large part
-  static constexpr std::uint32_t kTinySampled = 61;
-
   static void add(std::atomic<std::uint64_t>& to, std::uint64_t value) {
     to.store(to.load(std::memory_order_relaxed) + value, std::memory_order_relaxed);
   }
-  // Returns how many runs the next one stands for, or 0 if it is not timed.
-  std::uint32_t next_weight() {
-    const std::uint32_t left = left_.load(std::memory_order_relaxed);
-    if (left <= 1) return stands_for_.load(std::memory_order_relaxed);
-    left_.store(left - 1, std::memory_order_relaxed);
-    return 0;
-  }
-  // After a timed run that began outside of other nodes.
-  void plan_next(std::uint64_t ns) {
-    const std::uint32_t next = ns < kTinyNs ? kTinySampled : ns < kShortNs ? kSampled : 1;
-    stands_for_.store(next, std::memory_order_relaxed);
-    left_.store(next, std::memory_order_relaxed);
-  }
-  void ran(std::uint64_t ns, std::uint32_t weight);
+  void ran(std::uint64_t ns, MeterTurn turn);
+  void add_runs(std::uint64_t ns, std::uint32_t runs);
 
+  const std::shared_ptr<OutletMeter> outlet_ = std::make_shared<OutletMeter>();
+  // The meter at the start of the node's direct edge, or null. It is never replaced, and may outlive its own node.
+  std::atomic<const OutletMeter*> feeder_{nullptr};
+  std::shared_ptr<const OutletMeter> owner_of_feeder_ PENSTOCK_GUARDED_BY(shape_mutex());
   std::atomic<std::uint64_t> taken_{0};
   std::atomic<std::uint64_t> emitted_{0};
   std::atomic<std::uint64_t> failed_{0};
@@ -95,48 +92,54 @@ class NodeMeter {
   std::array<std::atomic<std::uint64_t>, kBuckets> run_times_{};
   std::atomic<std::uint64_t> shortest_ns_{UINT64_MAX};
   std::atomic<std::uint64_t> longest_ns_{0};
+  std::atomic<std::uint64_t> last_ns_{0};
   // During a timed run: the time of the clock minus the node's run time. While a downstream node runs: the node's run
   // time, negated. Otherwise 0.
   std::atomic<std::int64_t> running_{0};
-  std::atomic<std::uint32_t> left_{1};
-  std::atomic<std::uint32_t> stands_for_{1};
   const bool began_late_;
   mutable Mutex mutex_;
   std::deque<NodeError> errors_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
-// One element in a node, while this object exists. The time in nodes behind it does not count.
+// Times one element in a node while this object exists, if the element has a turn. The time in downstream nodes does
+// not count.
 class NodeRun {
  public:
-  explicit NodeRun(NodeMeter& meter)
-      : meter_(meter),
-        outer_(std::exchange(current, this)),
-        weight_(outer_ != nullptr ? outer_->weight_ : meter.next_weight()) {
-    NodeMeter::add(meter.taken_, 1);
-    if (weight_ != 0) begin_timing();
+  // Stops the clock of the node that the thread is timing, if there is one, while this object exists.
+  class Pause {
+   public:
+    Pause();
+    ~Pause();
+    Pause(const Pause&) = delete;
+    Pause& operator=(const Pause&) = delete;
+
+   private:
+    NodeRun* const run_;
+  };
+
+  NodeRun(NodeMeter& meter, MeterTurn turn) : meter_(meter), turn_(turn) {
+    if (turn.weight != 0) begin();
   }
   ~NodeRun() {
-    current = outer_;
-    if (weight_ != 0) end_timing();
+    if (turn_.weight != 0) end();
   }
   NodeRun(const NodeRun&) = delete;
   NodeRun& operator=(const NodeRun&) = delete;
 
  private:
-  friend struct SampledNodeRun;
-
+  // The run whose clock is going on this thread, or null.
   static constinit thread_local NodeRun* current;
 
-  void begin_timing();
-  void end_timing();
-  // The time of the clock at which this run would have begun without the downstream nodes, in nanoseconds.
-  std::int64_t own_begin() const;
+  void begin();
+  void end();
+  void start_clock();
+  void stop_clock();
 
   NodeMeter& meter_;
-  NodeRun* const outer_;
-  const std::uint32_t weight_;
-  NodeMeter::Clock::time_point begin_;
-  std::uint64_t behind_ns_ = 0;
+  const MeterTurn turn_;
+  std::optional<Pause> of_outer_run_;
+  std::int64_t started_ns_ = 0;  // the time of the clock at the last start_clock()
+  std::int64_t own_ns_ = 0;      // the run time up to the last stop_clock()
 };
 
 // Measures the elements of the node from now on, and returns its meter.

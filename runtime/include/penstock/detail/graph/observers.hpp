@@ -12,6 +12,7 @@
 #include <typeinfo>
 
 #include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/graph/outlet_meter.hpp"
 
 namespace penstock::detail {
 
@@ -43,10 +44,11 @@ class ElementObserver {
  public:
   virtual ~ElementObserver() = default;
 
-  // Pushes the element into the inlet of the observed node, and looks at it meanwhile.
-  virtual void push(Upstreams& inlet, void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) = 0;
-  // These two functions report an element that the node has emitted, or has found to be late.
-  virtual void emitted(const std::type_info& type, const void* element, const Delivery& delivery) = 0;
+  // Pushes an element that has a turn into the inlet of the observed node, times the node, and looks at the element.
+  virtual void push(Upstreams& inlet, void* value, const ElementCalls& calls, MeterTurn turn, Delivery& delivery) = 0;
+  // Reports an element that the node has emitted in a turn. Returns false if elements of this type cannot be shown.
+  virtual bool emitted(const std::type_info& type, const void* element, MeterTurn turn, const Delivery& delivery) = 0;
+  // Reports an element that the node has found to be late.
   virtual void is_late(const std::type_info& type, const void* element, const Delivery& delivery) = 0;
   // The node has given up on an element. `element` is empty unless the node's error policy has kept it.
   virtual void failed(NodeBase& node, const std::exception_ptr& error, const std::any& element,
