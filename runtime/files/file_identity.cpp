@@ -57,7 +57,11 @@ std::optional<FileStamp> FileStamp::of(const std::filesystem::path& path) {
 }
 
 std::optional<FileStamp> FileStamp::of_regular(const std::string& path) {
-  const std::optional<FileStamp> stamp = stamp_at(AT_FDCWD, path.c_str(), 0);
+  std::optional<FileStamp> stamp = stamp_at(AT_FDCWD, path.c_str(), AT_SYMLINK_NOFOLLOW);
+  if (stamp && S_ISLNK(stamp->mode)) {
+    stamp = stamp_at(AT_FDCWD, path.c_str(), 0);
+    if (stamp) stamp->is_behind_link = true;
+  }
   if (!stamp || S_ISREG(stamp->mode)) return stamp;
   errno = ENOENT;
   return std::nullopt;

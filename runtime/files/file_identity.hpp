@@ -49,6 +49,8 @@ struct FileStamp {
   std::uint16_t mode = 0;
   bool deleted = false;
   bool has_hard_links = false;
+  // Whether the last part of the path was a symbolic link. Only of_regular() and FollowedFile::open() set it.
+  bool is_behind_link = false;
 };
 
 // Returns FileStamp::generation of an open file, or 0 if the file system does not tell it.

@@ -2,15 +2,40 @@
 // again only if the kernel's reports do not cover it, or may have been lost.
 #include "runtime/files/file_lister.hpp"
 
-#include <filesystem>
-#include <utility>
+#include <dirent.h>
 
-#include "runtime/files/file_identity.hpp"
+#include <cerrno>
+#include <filesystem>
+#include <memory>
+#include <utility>
 
 namespace penstock::detail {
 namespace {
 
 std::uint64_t time_of_change(const std::string& folder) { return FileStamp::of(folder).value_or(FileStamp()).changed; }
+
+struct CloseFolder {
+  void operator()(DIR* folder) const { ::closedir(folder); }
+};
+
+// Returns the next entry. Returns null at the end of the folder, or after it has set `error`.
+const dirent* next_entry(DIR* folder, std::error_code& error) {
+  errno = 0;
+  const dirent* const entry = ::readdir(folder);  // NOLINT(concurrency-mt-unsafe): no other thread has this stream
+  if (entry == nullptr && errno != 0) error = {errno, std::generic_category()};
+  return entry;
+}
+
+// Most file systems tell the type of an entry in the listing, so only links need further system calls.
+FilePattern::Entry type_of_entry(const std::string& folder, const dirent& entry) {
+  using Entry = FilePattern::Entry;
+  if (entry.d_type != DT_LNK && entry.d_type != DT_UNKNOWN)
+    return entry.d_type == DT_DIR ? Entry::kFolder : Entry::kFile;
+  const std::filesystem::path path = std::filesystem::path(folder) / entry.d_name;
+  std::error_code ignored;
+  if (!std::filesystem::is_directory(path, ignored)) return Entry::kFile;
+  return std::filesystem::is_symlink(path, ignored) ? Entry::kLinkToFolder : Entry::kFolder;
+}
 
 }  // namespace
 
@@ -20,14 +45,14 @@ FileLister::Listing FileLister::read(const FilePattern& pattern, const std::stri
                                      FilePattern::States states) {
   using Entry = FilePattern::Entry;
   Listing listing{folder, states};
-  std::error_code& error = listing.error;
-  for (std::filesystem::directory_iterator it(pattern.path_of(folder), error), end; !error && it != end;
-       it.increment(error)) {
-    std::error_code ignored;
-    std::string name = it->path().filename();
-    Entry entry = Entry::kFile;
-    if (!pattern.is_of_names() && it->is_directory(ignored))
-      entry = it->is_symlink(ignored) ? Entry::kLinkToFolder : Entry::kFolder;
+  const std::string path = pattern.path_of(folder);
+  // std::filesystem::directory_iterator is slower, because it builds and parses a path for each entry.
+  const std::unique_ptr<DIR, CloseFolder> stream(::opendir(path.c_str()));
+  if (!stream) listing.error = {errno, std::generic_category()};
+  while (const dirent* const found = stream ? next_entry(stream.get(), listing.error) : nullptr) {
+    std::string name = found->d_name;
+    if (name == "." || name == "..") continue;
+    const Entry entry = pattern.is_of_names() ? Entry::kFile : type_of_entry(path, *found);
     const FilePattern::States next = pattern.step(states, name, entry);
     if (entry == Entry::kFile && pattern.has_matched(next)) {
       listing.files.insert(std::move(name));
@@ -161,11 +186,9 @@ void FileLister::forget(const std::string& name) {
   }
 }
 
-bool FileLister::has_link(const std::string& name) const {
+bool FileLister::has_link(const std::string& name, const FileStamp& file) const {
   const auto folder = folders_.find(name.substr(0, name.rfind('/') + 1));
-  std::error_code ignored;
-  return (folder != folders_.end() && folder->second.has_link) ||
-         std::filesystem::is_symlink(pattern_.path_of(name), ignored);
+  return file.is_behind_link || (folder != folders_.end() && folder->second.has_link);
 }
 
 }  // namespace penstock::detail

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "runtime/files/change_watch.hpp"
+#include "runtime/files/file_identity.hpp"
 #include "runtime/files/file_pattern.hpp"
 
 namespace penstock::detail {
@@ -70,8 +71,8 @@ class FileLister {
   // Whether the file system of the folder reports all changes.
   bool is_local(const std::string& folder) const { return folders_.at(folder).is_local; }
   bool is_watched(const std::string& folder) const { return folders_.at(folder).watch != ChangeWatch::kNoWatch; }
-  // Whether the path of this file has a symbolic link below the folder of the pattern.
-  bool has_link(const std::string& name) const;
+  // Whether the path of the file with this name and stamp has a symbolic link below the folder of the pattern.
+  bool has_link(const std::string& name, const FileStamp& file) const;
 
  private:
   struct Folder {

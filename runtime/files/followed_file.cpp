@@ -17,16 +17,21 @@ void throw_file_error(const char* what, const std::string& path, int reason) {
                                     : std::generic_category().message(reason)));
 }
 
-// O_NONBLOCK, because opening a pipe without a writer would block.
+// O_NONBLOCK, because opening a pipe without a writer would block. O_NOFOLLOW detects a symbolic link without a further
+// system call for other files.
 std::shared_ptr<FollowedFile> FollowedFile::open(const std::string& path, bool may_be_missing,
                                                  const std::string& shown) {
-  const int opened = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+  constexpr int kFlags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
+  int opened = ::open(path.c_str(), kFlags | O_NOFOLLOW);
+  const bool is_behind_link = opened < 0 && errno == ELOOP;
+  if (is_behind_link) opened = ::open(path.c_str(), kFlags);
   if (opened < 0) {
     if (may_be_missing && (errno == ENOENT || errno == ENOTDIR)) return nullptr;
     throw_file_error("open", path, errno);
   }
   auto file = std::make_shared<FollowedFile>(shown.empty() ? path : shown, opened);
   file->status_ = file->status_now();
+  file->status_.is_behind_link = is_behind_link;
   if (const auto mode = file->status_.mode; !S_ISREG(mode))
     throw_file_error("read", path, S_ISDIR(mode) ? EISDIR : ESPIPE);
   return file;

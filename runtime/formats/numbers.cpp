@@ -142,15 +142,18 @@ Refusal store_decimal(Decimal number, const Shape& shape, void* to) {
   return store_integer(number.is_negative ? -value : value, shape, to);
 }
 
-// Reads the usual case: a text without a mark, or with a point that the option or `evidence.assumed` names as the
-// decimal mark. Returns false for other texts. Without the option, a text such as 7.5 adds kPoint to `evidence.shown`.
+// Reads the usual case: a text without a mark, or with a point that is certain to be the decimal mark, because of the
+// option, `evidence.assumed` or the text itself. Returns false for other texts. Without the option, a text such as 7.5
+// adds kPoint to `evidence.shown`.
 template <class Real>
 bool read_plain_real(std::string_view text, void* to, char decimal, DialectEvidence& evidence) {
   Real value = 0;
   const auto [end, error] = fast_float::from_chars(text.begin(), text.end(), value);
   if (end != text.end() || error != std::errc() || (std::isinf(value) && is_digit(text.back()))) return false;
   const bool knows_point = decimal == '.' || (decimal == '\0' && (evidence.assumed & DialectEvidence::kPoint) != 0);
-  if (!knows_point && text.find('.') != std::string_view::npos) return false;
+  if (!knows_point && text.find('.') != std::string_view::npos &&
+      (decimal != '\0' || is_ambiguous_number(text) || text.find_first_of("eE+") != std::string_view::npos))
+    return false;
 
   if (decimal == '\0' && (evidence.shown & DialectEvidence::kPoint) == 0 && text.find('.') != std::string_view::npos &&
       !is_ambiguous_number(text.substr(text.starts_with('+') ? 1 : 0))) {

@@ -45,7 +45,9 @@ bool is_null_mark(const CsvCell& cell, const FromCsvOptions& options) {
 CsvColumns::CsvColumns(const CsvSettings& settings, const CsvDialect& dialect, const CsvRow* header)
     : settings_(&settings), members_(&settings.members), dialect_(dialect) {
   const CsvMembers& members = settings.members;
+  bound_.reserve(members.size());
   if (header != nullptr) {
+    names_.reserve(header->cells.size());
     for (const CsvCell& cell : header->cells)
       names_.emplace_back(text_of(cell, dialect_, settings.options.guard_formulas, scratch_));
     quotes_all_ = std::ranges::all_of(header->cells, &CsvCell::is_quoted);

@@ -82,22 +82,28 @@ bool fits_better(const CsvColumns& columns, const CsvColumns& other) {
   return columns.size() > other.size() && (other.size() == 1 || columns.matched() > 0);
 }
 
+// Most separators do not occur in the line, and so give a row of one cell. Such a row matches at most one member, so it
+// is bound to the members only if no other row matches more.
 std::optional<CsvHeader> read_header(const CsvSettings& settings, const CsvDialect& dialect, std::string_view text,
                                      bool is_last, bool& is_incomplete) {
   const char given = static_cast<char>(dialect.separator);
-  std::optional<CsvHeader> found;
-  for (const char separator : given != '\0' ? std::string_view(&given, 1) : kSeparators) {
+  const auto best_header = [&](std::size_t least_cells) {
+    std::optional<CsvHeader> found;
     CsvRow row;
-    const CsvRow::End end = row.split(text, dialect.with_separator(separator), is_last);
-    is_incomplete = is_incomplete || end == CsvRow::End::kIncomplete;
-    if (end != CsvRow::End::kWhole) continue;
-    // A header of one cell shows no separator, so the rows of that file are not split at all.
-    const int used = row.cells.size() == 1 && given == '\0' ? CsvDialect::kOneColumn : separator;
-    CsvColumns columns(settings, dialect.with_separator(used), &row);
-    if (columns.is_empty(row) || (found && !fits_better(columns, found->columns))) continue;
-    found = CsvHeader{std::move(columns), std::move(row)};
-  }
-  return found;
+    for (const char separator : given != '\0' ? std::string_view(&given, 1) : kSeparators) {
+      const CsvRow::End end = row.split(text, dialect.with_separator(separator), is_last);
+      is_incomplete = is_incomplete || end == CsvRow::End::kIncomplete;
+      if (end != CsvRow::End::kWhole || row.cells.size() < least_cells) continue;
+      // A header of one cell shows no separator, so the rows of that file are not split at all.
+      const int used = row.cells.size() == 1 && given == '\0' ? CsvDialect::kOneColumn : separator;
+      CsvColumns columns(settings, dialect.with_separator(used), &row);
+      if (columns.is_empty(row) || (found && !fits_better(columns, found->columns))) continue;
+      found = CsvHeader{std::move(columns), std::exchange(row, {})};
+    }
+    return found;
+  };
+  if (auto found = best_header(2); found && found->columns.matched() > 1) return found;
+  return best_header(1);
 }
 
 bool has_full_header(const CsvSettings& settings, const CsvDialect& dialect, const CsvColumns& first,

@@ -160,6 +160,8 @@ std::size_t PlainRows::split(std::string_view text, const CsvDialect& dialect, c
   stride_ = limits.columns + 1;
   Limits own = limits;
   if (own.rows * stride_ > kMostScannedCells) own.rows = kMostScannedCells / stride_ + 1;
+  // A plain row has more bytes than cells, so a small file needs few entries.
+  own.rows = std::min(own.rows, text.size() / stride_ + 1);
   // One step may write an entry for each of its bytes before scan() notices that a row has too many cells.
   starts_.resize(std::max(starts_.size(), own.rows * stride_ + kBytesOfStep));
   return csv_scan() == CsvScan::kVector ? scan<VectorBytes>(text, dialect, own)

@@ -74,8 +74,9 @@ std::vector<std::string> FileDiscovery::list(SeenFiles& seen) {
   must_list_ = now_ + (is_local_ && is_watched_ ? std::min<Duration>(pause, std::chrono::hours{1}) * kTrust : pause);
   lacks_folders_ = false;
   settling_.set_is_local(is_local_);
+  // The names are mostly sorted, so the hint saves a search.
   for (const std::string& name : listed_) {
-    if (is_own(name)) seen[name] = version_at(pattern_.path_of(name));
+    if (is_own(name)) seen.insert_or_assign(seen.end(), name, version_at(pattern_.path_of(name)));
   }
   if (shard_.count > 1) warn_of_links_in_other_shards(seen);
   positions_.add_known(seen);
@@ -89,22 +90,22 @@ void FileDiscovery::warn_of_links_in_other_shards(const SeenFiles& own) {
   // This has the names of this shard that may be links, by the identity of their files.
   std::map<std::pair<std::uint64_t, std::uint64_t>, std::string> linked;
   for (const auto& [name, version] : own) {
-    if (!version || !(version->has_hard_links || lister_.has_link(name))) continue;
-    if (real_name_of(name).empty()) linked.emplace(version->id(), name);
+    if (!version || !(version->has_hard_links || has_link(name, *version))) continue;
+    if (real_name_of(name, *version).empty()) linked.emplace(version->id(), name);
   }
   if (linked.empty()) return;
   for (const std::string& other : listed_) {
     const auto version = is_own(other) ? std::nullopt : FileStamp::of_regular(pattern_.path_of(other));
     const auto same = version ? linked.find(version->id()) : linked.end();
-    if (same == linked.end() || !real_name_of(other).empty()) continue;
+    if (same == linked.end() || !real_name_of(other, *version).empty()) continue;
     skipped_.warn(same->second, "another shard reads the same file as '" + pattern_.path_of(other) +
                                     "', so its records come twice. Give each input file only one name");
   }
 }
 
 // Returns the name to which a symbolic link leads, if the pattern matches that too. Otherwise the result is empty.
-std::string FileDiscovery::real_name_of(const std::string& name) const {
-  if (!lister_.has_link(name)) return {};
+std::string FileDiscovery::real_name_of(const std::string& name, const FileStamp& file) const {
+  if (!has_link(name, file)) return {};
   const std::string real = real_path(pattern_.path_of(name)).lexically_relative(real_path(pattern_.folder()));
   return real == name || real.starts_with("../") || !pattern_.matches(real) ? std::string() : real;
 }
@@ -142,7 +143,7 @@ bool FileDiscovery::is_second_name(const std::string& name, const FileStamp& ver
   const FilePositions::File* const known = positions_.find(name);
   if (known != nullptr && (known->version.inode == version.inode || known->is_begun())) return false;
   std::string first = positions_.note_second_name(name, version);
-  if (first.empty()) first = real_name_of(name);
+  if (first.empty()) first = real_name_of(name, version);
   if (first.empty()) return false;
   skipped_.warn(name, "the file is read only once, so this name is skipped. It is a link to '" +
                           pattern_.path_of(first) + "'. To read it twice, make a copy");
@@ -206,7 +207,9 @@ void FileDiscovery::note(const std::string& name, const std::optional<FileStamp>
 }
 
 void FileDiscovery::add_ready(const std::string& name, const FileStamp& version) {
-  if (ready_.emplace(name, version).second) ready_bytes_ += version.size;
+  const std::size_t before = ready_.size();
+  ready_.try_emplace(ready_.end(), name, version);
+  if (ready_.size() > before) ready_bytes_ += version.size;
 }
 
 // Whether the file ends within a line or within its compressed data, or its reader cannot open it.

@@ -63,8 +63,8 @@ class FileDiscovery final : private FileLister::Listener {
   std::uint64_t ready_bytes() const { return ready_bytes_; }
   // The size of the files that were finished before this object was made.
   std::uint64_t earlier_bytes() const { return earlier_bytes_; }
-  // Whether the name leads through a symbolic link.
-  bool has_link(const std::string& name) const { return lister_.has_link(name); }
+  // Whether the name of the file with this stamp leads through a symbolic link.
+  bool has_link(const std::string& name, const FileStamp& file) const { return lister_.has_link(name, file); }
 
  private:
   bool is_own(std::string_view name) const { return positions_.is_in_shard(name, shard_); }
@@ -72,7 +72,7 @@ class FileDiscovery final : private FileLister::Listener {
   void note_change(const std::string& folder, const std::string& entry, FolderChange::Kind kind) override;
   std::vector<std::string> list(SeenFiles& seen);
   void warn_of_links_in_other_shards(const SeenFiles& own);
-  std::string real_name_of(const std::string& name) const;
+  std::string real_name_of(const std::string& name, const FileStamp& file) const;
   bool add_changes(SeenFiles& seen);
   bool is_second_name(const std::string& name, const FileStamp& version);
   // Updates the positions with the files of one look, and makes those files ready that have settled.

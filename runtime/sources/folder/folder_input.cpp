@@ -92,10 +92,10 @@ bool FolderInput::begin_file() {
   discovery_->look();
   const ArrivedFile* const next = queue_->front();
   if (next == nullptr) return false;
-  if (discovery_->has_link(next->name)) {
+  const auto file = FollowedFile::open(pattern_.path_of(next->name), true);
+  if (discovery_->has_link(next->name, file ? file->status() : next->version)) {
     if (const auto refusal = refusal_of_link(source_, pattern_.path_of(next->name))) throw UnreadableFile(*refusal);
   }
-  const auto file = FollowedFile::open(pattern_.path_of(next->name), true);
   const FilePositions::File* const known = positions_.find(next->name);
   // A file that was finished and has grown since had this size. It is 0 for any other file.
   const std::uint64_t old_end = known != nullptr && known->is_finished() ? known->version.size : 0;
