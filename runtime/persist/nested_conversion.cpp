@@ -11,6 +11,7 @@
 
 #include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/nodes/exact_sum.hpp"
+#include "penstock/detail/nodes/integer_sum.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -49,6 +50,14 @@ bool copy_two_doubles(Decoder& in, std::string& out) {
   if (!in.read(both)) return false;
   encode(both, out);
   return !std::isnan(both.first) || both.second != kWideSumMark || repeating<std::uint64_t>(copying(1))(in, out);
+}
+
+// Copies a struct of one 64-bit number. That may be a SignedSum, in which kLongSumMark announces two further numbers.
+bool copy_one_integer(Decoder& in, std::string& out) {
+  std::int64_t number = 0;
+  if (!in.read(number)) return false;
+  encode(number, out);
+  return number != kLongSumMark || copy_bytes(2 * sizeof number, in, out);
 }
 
 // Reads an old and a new signature side by side, and builds the function that converts a value. signature.hpp defines
@@ -127,6 +136,7 @@ class SignatureWalk {
     if (skip("[")) return closed_by("]", repeating<std::uint64_t>(next()));
     if (skip("?")) return repeating<bool>(next());
     if (skip("{f8;f8;}")) return copy_two_doubles;
+    if (skip("{u8;}")) return copy_one_integer;
     if (skip("{")) return fields(";", "}");
     if (skip("(")) return fields(",", ")");
     if (skip("t(")) return closed_by(")", next());

@@ -182,13 +182,19 @@ TEST(Aggregates, SumDoesNotLoseSmallElementsAmongLargeOnes) {
 
 TEST(Aggregates, SumOfIntegersIsExactWhereItFitsIn64Bits) {
   constexpr auto kLargest = std::numeric_limits<std::int64_t>::max();
-  const std::vector<std::int64_t> values{kLargest, 5, -kLargest, kLargest};
-  EXPECT_THAT(results_of(values, 3, [](auto w) { return w.sum(); }),
-              ElementsAre(kLargest, std::numeric_limits<std::int64_t>::min() + 4, 5, 5));
+  const std::vector<std::int64_t> values{-kLargest, kLargest, 5, -kLargest, kLargest};
+  EXPECT_THAT(results_of(values, 3, [](auto w) { return w.sum(); }), ElementsAre(-kLargest, 0, 5, 5, 5));
   const std::vector<int> ints(3, 2'000'000'000);
   EXPECT_EQ(results_of(ints, 3, [](auto w) { return w.sum(); }).back(), 6'000'000'000);
   const std::vector<unsigned char> bytes(300, 255);
   EXPECT_EQ(results_of(bytes, 300, [](auto w) { return w.sum(); }).back(), 76'500U);
+}
+
+TEST(Aggregates, OnlyASumOfUnsignedIntegersWrapsAround) {
+  const auto sum = [](auto w) { return w.sum(); };
+  EXPECT_THROW(results_of(std::vector<std::int64_t>{INT64_MAX, 1}, 2, sum), Error);
+  EXPECT_THROW(results_of(std::vector<std::int64_t>{INT64_MIN, -1}, 2, sum), Error);
+  EXPECT_EQ(results_of(std::vector<std::uint64_t>{UINT64_MAX, 3}, 2, sum).back(), 2U);
 }
 
 TEST(Aggregates, SumTakesAllTypesThatCanBeAdded) {

@@ -24,6 +24,10 @@
 // the order of the elements. Each is infinite only if an element is, or if the result itself is too large. Infinities of
 // both signs give NaN.
 //
+// A sum of signed integers is exact, also if a partial sum exceeds 64 bits. If the sum itself exceeds them, its result
+// fails with an Error. In window(n) and window(time), the newest element then fails, and does not enter the window. A
+// sum of unsigned integers wraps around, as in C++.
+//
 // A projection may return a std::optional. sum(), mean(), min(), max(), variance(), standard_deviation() and quantile() then skip
 // the empty values, as in SQL, and give an optional, which is empty if there was no value. So does your own aggregate, unless its
 // of() accepts the optional. The manual has a table of all aggregates, in "Keys and missing values".
@@ -62,6 +66,7 @@
 #include "penstock/detail/calls/owning.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/exact_sum.hpp"
+#include "penstock/detail/nodes/integer_sum.hpp"
 #include "penstock/error.hpp"
 #include "penstock/size.hpp"
 
@@ -105,16 +110,6 @@ constexpr auto number(const V& value) {
     return Real<V>();
   }
 }
-
-// A sum modulo 2^64. If the final sum fits, it is correct even if a partial sum overflowed.
-template <class R>
-struct IntegerSum {
-  std::uint64_t bits;
-
-  R value() const { return static_cast<R>(bits); }
-
-  friend IntegerSum operator+(IntegerSum a, IntegerSum b) { return {a.bits + b.bits}; }
-};
 
 template <class V>
 constexpr bool is_missing(const V& /*value*/) {
@@ -188,16 +183,18 @@ struct Count {
   std::size_t result(std::size_t count) const { return count; }
 };
 
-// The sum. Integers are summed in 64 bits, modulo 2^64. Floating-point numbers are summed exactly, and the result is
-// the nearest double. Other types need a + b, and keep their type.
+// The sum. Signed integers give a std::int64_t, or an Error if their sum does not fit. Unsigned ones give a
+// std::uint64_t, modulo 2^64. Floating-point numbers are summed exactly, and the result is the nearest double. Other
+// types need a + b, and keep their type.
 struct Sum {
   template <class V>
   auto of(const V& value) const {
     if constexpr (std::is_floating_point_v<V>) {
       return detail::ExactSum<detail::Real<V>>(value);
+    } else if constexpr (std::is_integral_v<V> && std::is_signed_v<V>) {
+      return detail::SignedSum(static_cast<std::int64_t>(value));
     } else if constexpr (std::is_integral_v<V>) {
-      using Wide = std::conditional_t<std::is_signed_v<V>, std::int64_t, std::uint64_t>;
-      return detail::IntegerSum<Wide>{static_cast<std::uint64_t>(value)};
+      return detail::UnsignedSum{static_cast<std::uint64_t>(value)};
     } else {
       static_assert(
           requires {
@@ -216,10 +213,8 @@ struct Sum {
   R result(const detail::ExactSum<R>& sum) const {
     return sum.value();
   }
-  template <class R>
-  R result(const detail::IntegerSum<R>& sum) const {
-    return sum.value();
-  }
+  std::int64_t result(const detail::SignedSum& sum) const { return sum.value(); }
+  std::uint64_t result(const detail::UnsignedSum& sum) const { return sum.bits; }
   template <class P>
   P result(const P& sum) const {
     return sum;

@@ -1,4 +1,4 @@
-// Tests the saved form of floating-point sums. tests/runtime/exact_sums_test.py checks their digits.
+// Tests the saved form of sums. tests/runtime/exact_sums_test.py checks the digits of floating-point sums.
 #include <cstdlib>
 #include <filesystem>
 #include <limits>
@@ -77,6 +77,45 @@ TEST(FormatWithWideSums, RefusesDigitsOutOfRange) {
   EXPECT_TRUE(is_accepted(-3, 5));
   EXPECT_FALSE(is_accepted(INT32_MIN, 5));
   EXPECT_FALSE(is_accepted(-3, INT64_MAX));
+}
+
+// Returns the sum of all values so far, or its error.
+template <class Largest>
+std::string continue_integer_sum(const std::vector<std::int64_t>& values, const PersistOptions& options = {}) {
+  const Stream<std::int64_t> in;
+  std::string result;
+  in.total()
+      .aggregate_all(of_window.sum(), of_window.max([](std::int64_t) { return Largest{7}; }))
+      .named("sums")
+      .sink([&](const auto& all) { result = std::to_string(std::get<0>(all)); });
+  in.persist("state.db", options);
+  for (const std::int64_t value : values) in.emit(value);
+  try {
+    in.close();
+  } catch (const Error& error) {
+    return error.what();
+  }
+  return result;
+}
+
+TEST(IntegerSums, FailWhileTheyExceed64BitsAndStayExactThroughRestartsAndAnUpgrade) {
+  const InFolder folder;
+  EXPECT_EQ(continue_integer_sum<int>({detail::kLongSumMark}), std::to_string(detail::kLongSumMark));
+  EXPECT_THAT(continue_integer_sum<int>({-detail::kLongSumMark, INT64_MAX, INT64_MAX, 5}),
+              ::testing::HasSubstr("does not fit into an integer of 64 bits"));
+  EXPECT_EQ(continue_integer_sum<long>({-INT64_MAX, -INT64_MAX},
+                                       {.upgrades = {upgrade<int>("sums", [](int old) { return old + 1L; })}}),
+            "5");
+}
+
+TEST(IntegerSums, HaveTheEncodingOfEarlierReleasesIfTheyFit) {
+  using detail::SignedSum;
+  EXPECT_EQ(signature_of<SignedSum>(), signature_of<detail::UnsignedSum>());
+  std::string bytes;
+  std::string old;
+  encode(SignedSum(INT64_MIN) + SignedSum(-6) + SignedSum(INT64_MAX), bytes);
+  encode(std::int64_t{-7}, old);
+  EXPECT_EQ(bytes, old);
 }
 
 }  // namespace
