@@ -31,6 +31,17 @@ namespace {
 // After an invitation has failed, the executor waits this long before it submits another one.
 constexpr std::chrono::seconds kBetweenFailedInvitations{10};
 
+// Returns whether the worker has left many single records to the source. The rest of a block that it has not reached
+// does not count. Neither do a few records, which may be those that show_elements leaves to the source.
+bool has_many_bad_records(const BlockReport& report) {
+  constexpr std::uint64_t kFewRecords = 2;
+  constexpr std::uint64_t kGoodForEachBad = 16;
+  std::uint64_t good = 0;
+  std::uint64_t bad = 0;
+  for (const BlockReport::Part& part : report.parts) (part.is_done ? good : bad) += part.records;
+  return bad > kFewRecords + good / kGoodForEachBad;
+}
+
 // The plan has a stage for each function, so that the dashboard shows their figures. The first stage does all the work.
 std::vector<Stage> stages_of_block(const Stage& block, const BlockPipeline& pipeline, std::string constants) {
   const std::vector<Stage> functions = pipeline.stages();
@@ -87,6 +98,7 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
       cell->settled() ? log_refusal(*cell) : cancel_all(port_, {cell});
   }
   std::size_t threads() const override { return std::max(port_->threads(), 1U); }
+  void note_lack_of_start() override { planner_.set_setback(Setback::kNoStart); }
 
   std::unique_ptr<BlockTask> submit(const BlockHead& head, const std::string& bytes) override {
     if (pipeline().can_grow()) grow();
@@ -99,6 +111,8 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
   }
 
  private:
+  using Setback = BlockPlanner::Setback;
+
   // A pipeline together with its encoding. Two of them do the same work for the same nodes if their identities are
   // equal.
   struct Work {
@@ -130,6 +144,8 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
       if (cell_->outcome().error && executor_->is_optional()) {
         executor_->lacks_workers_ = true;
         executor_->planner_.set_lacks_workers(true);
+      } else if (cell_->outcome().error) {
+        executor_->planner_.set_setback(Setback::kFailedTask);
       }
       Decoder in(cell_->outcome().bytes());
       if (cell_->outcome().error || !in.read(report_.emplace()) || !in.view(results_)) return report_.emplace();
@@ -141,6 +157,7 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
         records += part.records;
       }
       each_ = Duration(report_->nanoseconds) / std::max<std::uint64_t>(records, 1);
+      executor_->planner_.set_setback(has_many_bad_records(*report_) ? Setback::kBadRecords : Setback::kNone);
       return *report_;
     }
 

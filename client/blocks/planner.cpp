@@ -23,10 +23,22 @@ namespace {
 constexpr const char* kLackOfWorkers =
     "no worker was ready for this program. Workers take over when they are ready. "
     "To wait for them, call Client::wait_for_workers() first";
-// Nothing in the client stands against blocks, so their tasks must have failed.
-constexpr const char* kFailureOfBlocks =
-    "workers cannot read its input, or many records fail. "
-    "Use regular files that the workers see, with text in UTF-8, and filter records out instead of throwing";
+
+const char* obstacle_of_setback(BlockPlanner::Setback setback) {
+  switch (setback) {
+    case BlockPlanner::Setback::kNeverAsked:
+      return "workers cannot read a pipe or a device. Use regular files";
+    case BlockPlanner::Setback::kNoStart:
+      return "workers cannot begin in the middle of its text. Use UTF-8, and write each record in a line of its own";
+    case BlockPlanner::Setback::kBadRecords:
+      return "many records fail or cause warnings. Correct the input, and filter records out instead of throwing";
+    case BlockPlanner::Setback::kFailedTask:
+      return "the tasks that read it have failed. See the logs of the workers";
+    case BlockPlanner::Setback::kNone:
+      break;
+  }
+  return "";
+}
 
 }  // namespace
 
@@ -40,6 +52,7 @@ std::shared_ptr<BlockExecutor> BlockPlanner::executor_for(NodeBase& source, cons
     obstacle = std::string(made.status().message());
     if (made.ok()) executor = *std::move(made);
   }
+  if (!executor || executor != executor_.lock()) setback_ = Setback::kNone;
   executor_ = executor;
   UniqueLock lock(shape_mutex());
   const bool is_new = std::exchange(obstacle_, obstacle) != obstacle;
@@ -56,7 +69,7 @@ std::string BlockPlanner::obstacle_of_input(NodeBase& source) const {
   if (!feeds_only(source, scatter_)) return "it has a branch beside scatter(). Branch after one scatter() instead";
   // A stream is *recorded* if persist() may have to save its single elements, which a block would bypass.
   if (source.as_outlet()->downstreams().is_recorded())
-    return "persist() looks at each element, to find the one at which the last runs have crashed";
+    return "the last runs were killed or have crashed at the same snapshot, so persist() counts each element";
   // A scatter() has no task for blocks if it must compute a key for each element.
   return scatter_.entry_for_blocks() == nullptr ? "scatter_by() needs each key. Use scatter()" : "";
 }
@@ -82,8 +95,8 @@ void BlockPlanner::set_lacks_workers(bool lacks) {
   if (lacks) has_lacked_workers_ = true;
 }
 
-// Returns the reason for the warning. It checks the input, the nodes, the workers and the gate, in this order. An empty
-// text means that the user can do nothing, so no warning is due.
+// Returns the reason for the warning. It checks the input, the nodes, the workers, the gate and the last block, in this
+// order. An empty text means that the user can do nothing, so no warning is due.
 std::string BlockPlanner::first_obstacle(NodeBase& source, bool has_lacked_workers) const {
   // A source with an unsuitable input never asks for an executor, so the stored obstacle may lack that reason.
   if (std::string of_input = obstacle_of_input(source); !of_input.empty()) return of_input;
@@ -93,7 +106,7 @@ std::string BlockPlanner::first_obstacle(NodeBase& source, bool has_lacked_worke
   }
   if (has_lacked_workers) return kLackOfWorkers;
   const char* const of_gate = obstacle_of_gate();
-  return of_gate != nullptr ? of_gate : kFailureOfBlocks;
+  return of_gate != nullptr ? of_gate : obstacle_of_setback(setback_);
 }
 
 void BlockPlanner::review_single_elements(std::size_t elements) {

@@ -9,6 +9,7 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/waiter.hpp"
+#include "penstock/detail/sources/file_source.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "penstock/persist_options.hpp"
@@ -28,6 +29,11 @@ namespace {
 constexpr unsigned kTicksUntilStuck = 10;
 // If its snapshots are skipped, save() gives up after this many.
 constexpr int kMostAttempts = 20;
+
+bool may_be_read_by_workers(NodeBase& source) {
+  const std::vector<NodePtr> next = downstreams_of(source);
+  return reads_finite_files(source) && next.size() == 1 && next.front()->facts().is_scatter;
+}
 
 // The wait of one save(). The snapshot or a timer ends it, whichever comes first.
 struct SaveWait {
@@ -141,7 +147,10 @@ void SnapshotCoordinatorImpl::explain_crashes(const CrashLoopDetector& crash_det
   for (const std::size_t root : roots_) {
     const NodePlan& plan = plans_[root];
     if (!has_position(plan)) continue;
-    if (std::uint64_t* const counter = crash_detector.counter(source)) snapshotter(root).count_elements(*counter);
+    // Workers cannot read the files of a source whose elements are counted. One kill is no reason to give that up.
+    const bool counts = crash_detector.crashes() > 1 || !may_be_read_by_workers(*plan.node);
+    if (std::uint64_t* const counter = crash_detector.counter(source); counter != nullptr && counts)
+      snapshotter(root).count_elements(*counter);
     const std::uint64_t emitted = crash_detector.emitted_before(source++);
     if (emitted == 0) continue;
     const std::string& position = first.nodes[root].position;

@@ -1,4 +1,5 @@
 // A block runs any tree of functions, flatten(), look_up(), windows, totals and file sinks, with the results of a local stream.
+#include <array>
 #include <functional>
 #include <penstock/run.hpp>
 #include <penstock/totals.hpp>
@@ -165,6 +166,9 @@ class BlockShapes : public BlockCase {
 
   // Returns the warnings of a job, each as a line.
   std::string warnings_of(const std::function<void(const Source<Sale>&)>& add_job) {
+    return warnings_of(read_sales(write(random_file({.rows = 12'000, .shops = 400}, dice)), false), add_job);
+  }
+  static std::string warnings_of(const Source<Sale>& sales, const std::function<void(const Source<Sale>&)>& add_job) {
     detail::block_sizes().large_input = 5000;
     std::mutex mutex;
     std::string all;
@@ -172,7 +176,6 @@ class BlockShapes : public BlockCase {
       const std::scoped_lock lock(mutex);
       if (level == LogLevel::kWarning) all.append(line).append("\n");
     });
-    const auto sales = read_sales(write(random_file({.rows = 12'000, .shops = 400}, dice)), false);
     add_job(sales);
     sales.start();
     sales.drain();
@@ -409,6 +412,41 @@ TEST_F(BlockShapes, ALargeFileWithoutBlocksGetsOneWarning) {
     sales.sink_to_vector();
     count_shops(sales.scatter(client));
   });
+}
+
+TEST_F(BlockShapes, TheWarningOfAFileThatTheClientParsesHasTheTrueReason) {
+  client.wait_for_workers(2);
+  const auto warnings_for = [&](const std::string& text) {
+    return warnings_of(read_sales(write(text), true), [&](const auto& sales) {
+      sales.on_error(ErrorPolicy::skip());
+      count_shops(sales.scatter(client));
+    });
+  };
+  std::string text = random_file({.is_csv = true, .rows = 12'000}, dice);
+  const std::string of_latin = warnings_for(text.replace(text.find(",n", text.find('\n')), 2, ",\xE9"));
+  EXPECT_NE(of_latin.find("cannot begin in the middle of its text"), std::string::npos) << of_latin;
+  const std::string of_bad = warnings_for(random_file({.is_csv = true, .rows = 16'000, .bad_rows = 4}, dice));
+  EXPECT_NE(of_bad.find("many records fail"), std::string::npos) << of_bad;
+  // A worker stops at a further header, as it does when its time is up.
+  const std::string of_rests = warnings_for(random_file({.is_csv = true, .rows = 12'000, .headers = 30}, dice));
+  EXPECT_EQ(of_rests.find("parses a large input"), std::string::npos) << of_rests;
+}
+
+TEST_F(BlockShapes, WorkersReadAFileAfterOneKillButNotAfterTwoAtTheSameSnapshot) {
+  const std::string path = write(random_file({.is_csv = true, .rows = 20'000}, dice));
+  for (const std::uint64_t kills : {1U, 2U}) {
+    const std::string state = "state" + std::to_string(kills);
+    // A killed run leaves this file. It has the number of the snapshot, the kills, and a count for each source.
+    const std::array<std::uint64_t, 32> page{0, kills};
+    write({reinterpret_cast<const char*>(page.data()), sizeof page}, state + "-starts");
+    const auto sales = read_sales(path, true).named("sales");
+    sales.scatter(client).filter(is_wanted).map(text_of).gather().sink([](const std::string& /*row*/) {});
+    sales.persist(folder / state);
+    made_here = 0;
+    sales.start();
+    sales.drain();
+    EXPECT_EQ(made_here < 10'000U, kills == 1) << made_here;
+  }
 }
 
 TEST_F(BlockShapes, ATotalWithoutAFoldGetsOneWarning) {

@@ -138,6 +138,8 @@ class BlockExecutor {
   virtual void withdraw() = 0;
   // Returns the number of threads of all workers.
   virtual std::size_t threads() const = 0;
+  // Notes that the source parses text itself, because it has found no point in it at which a worker could begin.
+  virtual void note_lack_of_start() = 0;
   // Starts a task. `bytes` is the content of the splits that have is_sent.
   virtual std::unique_ptr<BlockTask> submit(const BlockHead& head, const std::string& bytes) = 0;
 };

@@ -43,6 +43,10 @@ std::shared_ptr<BlockExecutor> ReadAhead::free_executor() {
   return bytes < kMostBytesAhead ? executor : nullptr;
 }
 
+void ReadAhead::note_lack_of_start() const {
+  if (const auto executor = setup_.find_executor ? setup_.find_executor() : nullptr) executor->note_lack_of_start();
+}
+
 void ReadAhead::submit(const std::shared_ptr<Task>& task, const std::shared_ptr<BlockExecutor>& executor,
                        const BlockHead& head, const std::string& content, double result_bytes) {
   tasks_.push_back(task);

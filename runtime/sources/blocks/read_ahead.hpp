@@ -84,6 +84,8 @@ class ReadAhead {
 
   // Returns null unless the stream suits blocks now, and has room for another task.
   std::shared_ptr<BlockExecutor> free_executor();
+  // Calls BlockExecutor::note_lack_of_start(), if the source has an executor.
+  void note_lack_of_start() const;
   // Starts the task. `result_bytes` is the expected size of its results. If this throws, the task has no parts.
   void submit(const std::shared_ptr<Task>& task, const std::shared_ptr<BlockExecutor>& executor, const BlockHead& head,
               const std::string& content, double result_bytes);

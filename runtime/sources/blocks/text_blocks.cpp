@@ -43,9 +43,11 @@ std::size_t size_of_records(std::string_view bytes, char end, std::optional<char
 void TextBlocks::append(std::string_view bytes) {
   if (is_open_) return static_cast<void>(open_.append(bytes));
   pause_bytes_ -= std::min<std::uint64_t>(pause_bytes_, bytes.size());
-  const std::optional<char> end = parser_.record_end();
-  if (pause_bytes_ == 0 && bytes.size() >= block_sizes().least && end && ahead_.free_executor()) {
-    if (const std::size_t size = bytes.rfind(*end) + 1; size > 0) {
+  if (pause_bytes_ == 0 && bytes.size() >= block_sizes().least) {
+    const std::optional<char> end = parser_.record_end();
+    if (const std::size_t size = end ? bytes.rfind(*end) + 1 : 0; size == 0) {
+      ahead_.note_lack_of_start();
+    } else if (ahead_.free_executor()) {
       is_open_ = true;
       open_.assign(bytes.substr(size));
       bytes = bytes.substr(0, size);
@@ -67,6 +69,8 @@ bool TextBlocks::drain() { return is_draining_ = is_open_; }
 std::optional<TextBlocks::Chance> TextBlocks::chance() {
   std::shared_ptr<BlockExecutor> executor = pause_bytes_ == 0 ? ahead_.free_executor() : nullptr;
   std::optional<FileParser::BlockStart> start = executor ? parser_.block_start() : std::nullopt;
+  // While the parser reads the rest of a block, it is usually in the middle of a record, which is no obstacle.
+  if (executor && !start && blocks_.empty()) executor->note_lack_of_start();
   if (!start) return std::nullopt;
   return Chance{std::move(executor), *std::move(start)};
 }
