@@ -23,6 +23,11 @@ std::uint64_t sample_of_ends(const FollowedFile& file, std::uint64_t size) {
   return sum.value();
 }
 
+std::uint64_t sample_before_reading(FollowedFile& file) {
+  const std::uint64_t size = file.status().size;
+  return size <= kSampledAtEachEnd ? Checksum().add(file.peek(size)).value() : sample_of_ends(file, size);
+}
+
 // Linux refuses a read lease (F_SETLEASE) on a file that is open for writing, so this function takes one and releases
 // it at once. If a writer comes during the lease, the kernel sends a signal. The usual SIGIO would end the process, so
 // the function asks for SIGURG, which is ignored by default.

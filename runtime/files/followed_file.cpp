@@ -48,6 +48,7 @@ FileStamp FollowedFile::status_now() const {
 void FollowedFile::go_to(std::uint64_t position) {
   if (::lseek(file_, static_cast<off_t>(position), SEEK_SET) < 0) throw_file_error("seek in", path_, errno);
   position_ = position;
+  peeked_ = 0;
   const auto sample = static_cast<std::size_t>(std::min<std::uint64_t>(position, kSampleBytes));
   last_bytes_ = bytes_at(position - sample, sample);
   last_bytes_.resize(sample);  // if the file is shorter, check() fails
@@ -56,6 +57,12 @@ void FollowedFile::go_to(std::uint64_t position) {
 std::string_view FollowedFile::read(std::size_t most) {
   const auto bytes = fetch(most);
   advance(bytes);
+  return bytes;
+}
+
+std::string_view FollowedFile::peek(std::size_t most) {
+  const auto bytes = fetch(most);
+  peeked_ = bytes.size();
   return bytes;
 }
 
@@ -119,6 +126,8 @@ bool FollowedFile::continue_from(const Samples& samples) {
 }
 
 std::string_view FollowedFile::fetch(std::size_t most) {
+  if (peeked_ > most) go_to(position_);
+  if (peeked_ > 0) return {chunk_.data(), std::exchange(peeked_, 0)};
   chunk_.resize(std::max(chunk_.size(), std::min(most, kChunkBytes)));
   for (;;) {
     const auto got = ::read(file_, chunk_.data(), std::min(most, kChunkBytes));

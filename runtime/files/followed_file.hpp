@@ -55,6 +55,8 @@ class FollowedFile {
   // The same for a file that may be truncated at any time. Returns nullopt if check() fails. Then call start_again().
   std::optional<std::string_view> read_checked();
 
+  // Returns the next bytes without moving the position. The next read() returns them again without a system call.
+  std::string_view peek(std::size_t most);
   // Does not move the position. Returns fewer bytes at the end of the file.
   std::string bytes_at(std::uint64_t position, std::size_t size) const;
   // Some bytes before the position.
@@ -98,6 +100,7 @@ class FollowedFile {
   std::string last_bytes_;   // end at position_
   bool may_have_hole_ = false;
   std::vector<char> chunk_;
+  std::size_t peeked_ = 0;  // so many bytes of chunk_ follow the position, and the descriptor has passed them
 };
 
 }  // namespace penstock::detail

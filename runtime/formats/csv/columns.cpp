@@ -81,7 +81,7 @@ CsvColumns::CsvColumns(const CsvSettings& settings, const CsvDialect& dialect, c
 void CsvColumns::bind(const CsvMember& member, std::size_t column) {
   const Shape& shape = member.shape();
   bound_.push_back({&member, is_optional(member) ? &shape.item() : &shape, is_optional(member) ? &shape : nullptr,
-                    &settings_->spellings[static_cast<std::size_t>(&member - members_->data())], column});
+                    &settings_->arguments->spellings[static_cast<std::size_t>(&member - members_->data())], column});
 }
 
 bool CsvColumns::is_bound(const CsvMember& member) const {
@@ -91,7 +91,7 @@ bool CsvColumns::is_bound(const CsvMember& member) const {
 void CsvColumns::bind_header() {
   const PerColumn<std::string_view> names(names_.begin(), names_.end());
   auto member = members_->begin();
-  for (const ColumnBinding& binding : bind_columns(settings_->shapes(), names, {.has_titles = true})) {
+  for (const ColumnBinding& binding : bind_columns(settings_->arguments->shapes, names, {.has_titles = true})) {
     // A shared column belongs to an earlier member. A rival is a second column that fits this member equally well.
     if (binding.column && !binding.is_shared) bind(*member, *binding.column);
     if (binding.rival) duplicate_ = quoted_start(member->name);

@@ -359,7 +359,7 @@ class CsvParser final : public FileParser {
     if (later.kind != Is::kOther) return later.kind == Is::kSame;  // kNone and kPossible are records
     if (!later.header->columns.is_complete()) refuse_header(later.header->columns, "the header in " + this_line());
     warn_once("order", this_line() + " is a new header with the columns " + later.header->columns.found());
-    if (record != nullptr) settings_->renew(record);  // the record may have cells of this header or an earlier one
+    if (record != nullptr) settings_->arguments->renew(record);  // it may have cells of this or an earlier header
     return accept_header(*std::move(later.header));
   }
 

@@ -91,6 +91,7 @@ std::optional<CsvHeader> read_header(const CsvSettings& settings, const CsvDiale
     std::optional<CsvHeader> found;
     CsvRow row;
     for (const char separator : given != '\0' ? std::string_view(&given, 1) : kSeparators) {
+      if (least_cells > 1 && text.find(separator) == std::string_view::npos) continue;
       const CsvRow::End end = row.split(text, dialect.with_separator(separator), is_last);
       is_incomplete = is_incomplete || end == CsvRow::End::kIncomplete;
       if (end != CsvRow::End::kWhole || row.cells.size() < least_cells) continue;

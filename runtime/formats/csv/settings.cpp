@@ -25,13 +25,6 @@ std::optional<FileSetup> csv_setup_from(Decoder& in) {
 
 }  // namespace
 
-std::vector<MemberShape> CsvSettings::shapes() const {
-  std::vector<MemberShape> all;
-  all.reserve(members.size());
-  for (const CsvMember& member : members) all.push_back({member.name, member.shape, member.offset});
-  return all;
-}
-
 std::string division_of(const FromCsvOptions& options) {
   const auto shown = [](std::optional<char> mark) {
     return mark ? quoted_start({&*mark, *mark != '\0' ? 1U : 0U}) : "unset";
@@ -67,21 +60,23 @@ FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMember
   const auto is_file_name = [&](const CsvMember& member) { return member.offset == options.file_name.offset; };
   if (std::erase_if(members, is_file_name) > 0 && members.empty())
     throw Error(subject + ": the record needs another member besides that of the option file_name");
-  const auto settings =
-      std::make_shared<CsvSettings>(CsvSettings{{subject, path, "column"}, std::move(members), options, renew});
-  for (const CsvMember& member : settings->members)
-    settings->spellings.push_back(has_own_spelling(member) ? Spelling(subject, options, true, member.options) : usual);
-  settings->options.loop = {};  // the graph must not keep the loop alive
-  setup.parser_for = [settings](const std::string& file) {
-    const auto own = std::make_shared<CsvSettings>(*settings);
-    own->origin = {"from_csv('" + file + "')", file, "column"};
-    own->folders = FolderColumns(settings->origin.file, file, own->shapes(), own->spellings);
-    return make_csv_parser(own);
+  const auto shared = std::make_shared<CsvArguments>(CsvArguments{std::move(members), options, renew});
+  for (const CsvMember& member : shared->members) {
+    shared->spellings.push_back(has_own_spelling(member) ? Spelling(subject, options, true, member.options) : usual);
+    shared->shapes.push_back({member.name, member.shape, member.offset});
+  }
+  shared->options.loop = {};  // the graph must not keep the loop alive
+  setup.parser_for = [shared, path](const std::string& file) {
+    return make_csv_parser(
+        std::make_shared<CsvSettings>(CsvSettings{shared,
+                                                  {"from_csv('" + file + "')", file, "column"},
+                                                  FolderColumns(path, file, shared->shapes, shared->spellings)}));
   };
   setup.make_parser = [parser_for = setup.parser_for, path] { return parser_for(path); };
-  setup.describe = [settings](std::string& out) {
-    CsvSettings sent = *settings;
-    SentSettings(out).all(sent.origin.file, sent.members, sent.options, sent.renew);
+  setup.describe = [shared, path](std::string& out) {
+    std::string sent_path = path;
+    CsvArguments sent = *shared;
+    SentSettings(out).all(sent_path, sent.members, sent.options, sent.renew);
   };
   setup.setup_from = &csv_setup_from;
   return setup;

@@ -14,18 +14,23 @@
 
 namespace penstock::detail {
 
-// The settings do not change once a parser has them. Each file gets a copy with its own `origin` and `folders`.
-struct CsvSettings {
-  // Returns the members as shapes, whose names refer to `members`.
-  std::vector<MemberShape> shapes() const;
-
-  RecordOrigin origin;  // names the source and the file in messages
-  CsvMembers members;   // empty if the records are vectors of cells
+// The arguments that all files share. They do not change once a parser has them.
+struct CsvArguments {
+  CsvMembers members;  // empty if the records are vectors of cells
   FromCsvOptions options;
   void (*renew)(void* record) = nullptr;  // replaces the record with a default one
   // Each member has a Spelling, which has the options for its numbers and times.
   std::vector<Spelling> spellings = {};
-  FolderColumns folders = {};  // the values that members get from folders such as day=2026-03-04
+  std::vector<MemberShape> shapes = {};  // the same members; the names refer to `members`
+};
+
+// The settings for one file. They refer to the arguments, because a copy for each small file would cost time.
+struct CsvSettings {
+  std::shared_ptr<const CsvArguments> arguments;
+  RecordOrigin origin;    // names the source and the file in messages
+  FolderColumns folders;  // the values that members get from folders such as day=2026-03-04
+  const CsvMembers& members = arguments->members;
+  const FromCsvOptions& options = arguments->options;
 };
 
 std::unique_ptr<FileParser> make_csv_parser(std::shared_ptr<const CsvSettings> settings);

@@ -305,14 +305,14 @@ void FilePositions::note_loss(std::unique_ptr<Row> row) {
   rows_[name] = std::move(row);
 }
 
-FilePositions::Row* FilePositions::begin(const std::string& name, const FollowedFile& file) {
+FilePositions::Row* FilePositions::begin(const std::string& name, FollowedFile& file) {
   const File* const known = find(name);
   File now = known != nullptr ? *known : File{.name = name};
   const bool is_wanted = known == nullptr || has_news(now, file);
   now.version = file.status();
   if (known == nullptr) warn_if_maybe_forgotten(now);
   if (setup_.watch) now.version.generation = generation_of_open(file.handle());  // the generation is not saved
-  now.sample = sample_of_ends(file, now.version.size);
+  now.sample = setup_.make_reader ? sample_of_ends(file, now.version.size) : sample_before_reading(file);
   if (now.stage == Stage::kGone) now.stage = Stage::kFinished;
   if (is_wanted) {
     // Each change of a columnar file also changes its footer, which is in the sample. So such a file needs no digest.

@@ -93,7 +93,7 @@ class FilePositions {
 
   // Returns where to continue, or null if the file has nothing new. The row is valid until the next follow(). Throws
   // UnreadableFile if records would be repeated or lost.
-  Row* begin(const std::string& name, const FollowedFile& file);
+  Row* begin(const std::string& name, FollowedFile& file);
 
   void saves(SavedState& saved);
   bool is_in_shard(std::string_view name, Shard shard) const;

@@ -295,6 +295,27 @@ TEST_F(ManyFiles, ADamagedFileStopsTheSourceUntilItIsComplete) {
   EXPECT_EQ(all, lines_of("*"));
 }
 
+TEST_F(ManyFiles, ASmallFileThatIsOverwrittenWhileItIsReadIsAnError) {
+  put("a", "1\n2\n");
+  std::filesystem::last_write_time(folder / "a", std::filesystem::file_time_type::clock::now() - 1h);
+  const auto source = from_textfile(folder / "*", {.loop = loop});
+  source.sink([this](const std::string& /*line*/) { put("a", "3\n4\n"); });
+  source.set_error_handler([this](const std::exception_ptr& error) { problems += Failure{error, ""}.message(); });
+  source.start();
+  after(1s);
+  EXPECT_THAT(problems, ::testing::HasSubstr("overwritten while it was read"));
+}
+
+TEST_F(ManyFiles, AReadGetsThePeekedBytesOnce) {
+  put("a", "abcdef");
+  const auto file = detail::FollowedFile::open(folder / "a", false);
+  EXPECT_EQ(file->peek(3), "abc");
+  EXPECT_EQ(file->read(2), "ab");
+  EXPECT_EQ(file->peek(2), "cd");
+  EXPECT_EQ(file->read(), "cd");
+  EXPECT_EQ(file->read(), "ef");
+}
+
 TEST_F(ManyFiles, ShardsDivideTheFiles) {
   for (int i = 100; i < 300; ++i) put(std::to_string(i / 10) + "/" + std::to_string(i), std::to_string(i));
   for (const bool by_folder : {false, true}) {
