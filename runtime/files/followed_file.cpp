@@ -17,16 +17,21 @@ void throw_file_error(const char* what, const std::string& path, int reason) {
                                     : std::generic_category().message(reason)));
 }
 
-// O_NONBLOCK, because opening a pipe without a writer would block.
+// O_NONBLOCK, because opening a pipe without a writer would block. O_NOFOLLOW detects a symbolic link without a further
+// system call for other files.
 std::shared_ptr<FollowedFile> FollowedFile::open(const std::string& path, bool may_be_missing,
                                                  const std::string& shown) {
-  const int opened = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+  constexpr int kFlags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
+  int opened = ::open(path.c_str(), kFlags | O_NOFOLLOW);
+  const bool is_behind_link = opened < 0 && errno == ELOOP;
+  if (is_behind_link) opened = ::open(path.c_str(), kFlags);
   if (opened < 0) {
     if (may_be_missing && (errno == ENOENT || errno == ENOTDIR)) return nullptr;
     throw_file_error("open", path, errno);
   }
   auto file = std::make_shared<FollowedFile>(shown.empty() ? path : shown, opened);
   file->status_ = file->status_now();
+  file->status_.is_behind_link = is_behind_link;
   if (const auto mode = file->status_.mode; !S_ISREG(mode))
     throw_file_error("read", path, S_ISDIR(mode) ? EISDIR : ESPIPE);
   return file;
@@ -43,6 +48,7 @@ FileStamp FollowedFile::status_now() const {
 void FollowedFile::go_to(std::uint64_t position) {
   if (::lseek(file_, static_cast<off_t>(position), SEEK_SET) < 0) throw_file_error("seek in", path_, errno);
   position_ = position;
+  peeked_ = 0;
   const auto sample = static_cast<std::size_t>(std::min<std::uint64_t>(position, kSampleBytes));
   last_bytes_ = bytes_at(position - sample, sample);
   last_bytes_.resize(sample);  // if the file is shorter, check() fails
@@ -51,6 +57,12 @@ void FollowedFile::go_to(std::uint64_t position) {
 std::string_view FollowedFile::read(std::size_t most) {
   const auto bytes = fetch(most);
   advance(bytes);
+  return bytes;
+}
+
+std::string_view FollowedFile::peek(std::size_t most) {
+  const auto bytes = fetch(most);
+  peeked_ = bytes.size();
   return bytes;
 }
 
@@ -114,6 +126,8 @@ bool FollowedFile::continue_from(const Samples& samples) {
 }
 
 std::string_view FollowedFile::fetch(std::size_t most) {
+  if (peeked_ > most) go_to(position_);
+  if (peeked_ > 0) return {chunk_.data(), std::exchange(peeked_, 0)};
   chunk_.resize(std::max(chunk_.size(), std::min(most, kChunkBytes)));
   for (;;) {
     const auto got = ::read(file_, chunk_.data(), std::min(most, kChunkBytes));

@@ -45,7 +45,9 @@ bool is_null_mark(const CsvCell& cell, const FromCsvOptions& options) {
 CsvColumns::CsvColumns(const CsvSettings& settings, const CsvDialect& dialect, const CsvRow* header)
     : settings_(&settings), members_(&settings.members), dialect_(dialect) {
   const CsvMembers& members = settings.members;
+  bound_.reserve(members.size());
   if (header != nullptr) {
+    names_.reserve(header->cells.size());
     for (const CsvCell& cell : header->cells)
       names_.emplace_back(text_of(cell, dialect_, settings.options.guard_formulas, scratch_));
     quotes_all_ = std::ranges::all_of(header->cells, &CsvCell::is_quoted);
@@ -79,7 +81,7 @@ CsvColumns::CsvColumns(const CsvSettings& settings, const CsvDialect& dialect, c
 void CsvColumns::bind(const CsvMember& member, std::size_t column) {
   const Shape& shape = member.shape();
   bound_.push_back({&member, is_optional(member) ? &shape.item() : &shape, is_optional(member) ? &shape : nullptr,
-                    &settings_->spellings[static_cast<std::size_t>(&member - members_->data())], column});
+                    &settings_->arguments->spellings[static_cast<std::size_t>(&member - members_->data())], column});
 }
 
 bool CsvColumns::is_bound(const CsvMember& member) const {
@@ -89,7 +91,7 @@ bool CsvColumns::is_bound(const CsvMember& member) const {
 void CsvColumns::bind_header() {
   const PerColumn<std::string_view> names(names_.begin(), names_.end());
   auto member = members_->begin();
-  for (const ColumnBinding& binding : bind_columns(settings_->shapes(), names, {.has_titles = true})) {
+  for (const ColumnBinding& binding : bind_columns(settings_->arguments->shapes, names, {.has_titles = true})) {
     // A shared column belongs to an earlier member. A rival is a second column that fits this member equally well.
     if (binding.column && !binding.is_shared) bind(*member, *binding.column);
     if (binding.rival) duplicate_ = quoted_start(member->name);
