@@ -2,9 +2,10 @@
 
 Most of its time goes into the headers of libraries. So the new sources that CMake compiles together are also checked
 together, as one unit, with the new headers that they include. A unit that has passed is checked again only if one of
-its files has changed.
+its files has changed. The record of these units is in the user's cache folder, and all clones share it.
 """
 
+import contextlib
 import dataclasses
 import functools
 import hashlib
@@ -28,7 +29,8 @@ OPTIONAL = "examples/embed"  # it needs a library that Debian does not have
 LARGE_HEADERS = ("include/penstock/penstock.hpp", "include/penstock/runtime.hpp", "include/penstock/stream.hpp")
 MAX_JOBS = 8  # each needs up to 2 GB of memory
 MAX_LENGTH = 0x800000  # of a string, as in bugprone-string-constructor
-MAX_UNUSED = 200  # results of other units stay, because a run may check only some files
+MAX_PASSED = 5000  # the record forgets the units that no run has needed for the longest time
+SYSTEM_FOLDERS = [folder for name in ("include", "include/*-linux-gnu", "include/c++/*") for folder in Path("/usr").glob(name)]
 FINDING = re.compile(r"^(?:(.+?):\d+:\d+: )?(warning|error): .*(?:\n(?!(?:.+?:\d+:\d+: )?(?:warning|error): ).*)*", re.M)
 
 
@@ -79,6 +81,8 @@ def compiled_units(build: Path) -> Iterator[Unit]:
     if not database.exists():
         tools.missing(str(database))
     for entry in json.loads(database.read_text()):
+        if "CMakeFiles/run-" in entry["command"]:  # the programs of run.sh would change the options of other units
+            continue
         file = Path(entry["file"])
         names = re.findall(r'#include "(.+)"', file.read_text()) if file.parent.name == "Unity" else [file]
         yield Unit(flags_of(entry["command"]), [Path(name).resolve() for name in names])
@@ -109,11 +113,53 @@ def units_of(build: Path, files: list[Path]) -> list[Unit]:
     return units
 
 
-def digest(tool: str, unit: Unit) -> str:
-    summary = hashlib.sha256(repr((unit, os.stat(tool).st_mtime)).encode())
-    for file in sorted(unit.reach(unit.sources + unit.headers) | {CONFIG, Path(__file__).resolve()}):
-        summary.update(hashlib.sha256(file.read_bytes()).digest())
-    return summary.hexdigest()
+@functools.cache
+def hash_of(file: Path) -> str:
+    return hashlib.sha256(file.read_bytes()).hexdigest()
+
+
+@functools.cache
+def times_in_system(name: str) -> list[float]:
+    """An upgrade of a package changes the times of all its headers."""
+    return [(folder / name).stat().st_mtime for folder in SYSTEM_FOLDERS if (folder / name).is_file()]
+
+
+def digest(tool: str, root: Path, build: Path, unit: Unit) -> str:
+    """Summarises what the findings of a unit depend on. The result is the same in each clone."""
+    def portable(value: object) -> str:
+        return str(value).replace(str(build), "<build>").replace(str(root), "<root>")
+
+    files = unit.reach(unit.sources + unit.headers)
+    names = sorted({name for file in files for name in included_names(file)})
+    parts = (portable(unit), sorted((portable(file), hash_of(file)) for file in files), [*map(times_in_system, names)],
+             os.stat(tool).st_mtime, hash_of(CONFIG), hash_of(Path(__file__)))
+    return hashlib.sha256(repr(parts).encode()).hexdigest()
+
+
+class PassedUnits:
+    """Has an empty file for the digest of each unit that has passed. Several runs may use it at the same time.
+
+    If its folder cannot be written, each run checks all units.
+    """
+
+    def __init__(self) -> None:
+        self.folder = Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "penstock/clang-tidy")
+
+    def has(self, key: str) -> bool:
+        with contextlib.suppress(OSError):
+            os.utime(self.folder / key)
+            return True
+        return False
+
+    def add(self, key: str) -> None:
+        with contextlib.suppress(OSError):
+            self.folder.mkdir(parents=True, exist_ok=True)
+            (self.folder / key).touch()
+
+    def trim(self) -> None:
+        with contextlib.suppress(OSError):
+            for file in sorted(self.folder.iterdir(), key=lambda file: -file.stat().st_mtime)[MAX_PASSED:]:
+                file.unlink()
 
 
 def as_system_folder(flag: str, unit: Unit) -> str:
@@ -183,10 +229,7 @@ def is_usual_length(finding: str) -> bool:
 
 
 def check_unit(tool: str, root: Path, folder: Path, unit: Unit, precompiled: PrecompiledHeaders) -> list[str]:
-    if (folder / "passed").exists():
-        return []
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(parents=True)
+    folder.mkdir()
     files = unit.sources + unit.headers
     start = time.monotonic()
     command = [tool, "--quiet", "--experimental-custom-checks", f"--config-file={CONFIG}", *prepare(unit, folder),
@@ -201,18 +244,20 @@ def check_unit(tool: str, root: Path, folder: Path, unit: Unit, precompiled: Pre
                 and not is_usual_length(found[0])]
     if not findings and result.returncode != 0 and not (must_not_compile and result.returncode == 1):
         findings = [f"{files[0]}: clang-tidy failed with status {result.returncode}\n{result.stderr}"]
-    if not findings:
-        (folder / "passed").touch()
     return findings
 
 
 def check(tool: str, root: Path, build: Path, files: list[Path]) -> list[str]:
-    cache = build / "lint/clang-tidy"
-    units = {cache / digest(tool, unit): unit for unit in units_of(build, files)}
-    unused = sorted(set(cache.glob("*")) - set(units), key=lambda folder: -folder.stat().st_mtime)
-    for outdated in unused[MAX_UNUSED:]:
-        shutil.rmtree(outdated)
+    passed = PassedUnits()
+    units = {key: unit for unit in units_of(build, files) if not passed.has(key := digest(tool, root, build, unit))}
+    passed.trim()
     with tempfile.TemporaryDirectory() as scratch, ThreadPoolExecutor(min(len(os.sched_getaffinity(0)), MAX_JOBS)) as pool:
         precompiled = PrecompiledHeaders(tool, Path(scratch))
-        results = pool.map(lambda folder: check_unit(tool, root, folder, units[folder], precompiled), units)
-        return [finding for findings in results for finding in findings]
+
+        def check_and_record(key: str) -> list[str]:
+            findings = check_unit(tool, root, Path(scratch, key), units[key], precompiled)
+            if not findings:
+                passed.add(key)
+            return findings
+
+        return [finding for findings in pool.map(check_and_record, units) for finding in findings]

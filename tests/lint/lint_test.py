@@ -4,11 +4,14 @@
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
+import unittest.mock
 
+import clang_tidy
 import lint
 import tools
 
@@ -36,6 +39,8 @@ FAULTS = [
 class Lint(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        cache = self.enterContext(tempfile.TemporaryDirectory())
+        self.enterContext(unittest.mock.patch.dict(os.environ, XDG_CACHE_HOME=cache))
         self.write("build/dev/compile_commands.json", "[]")
         self.exempt()
 
@@ -121,6 +126,33 @@ class Lint(unittest.TestCase):
             self.expect("clang_tidy", 1, "b.cpp:2:", "DivideZero")
         self.write("include/z.hpp", "#pragma once\n" + NULL)
         self.expect("clang_tidy", 1, "include/z.hpp:4:", "NullDereference")
+
+    def test_another_clone_checks_only_the_units_that_differ(self):
+        def configure(*more):
+            commands = [f"c++ -I{self.root}/include -DDATA={self.root}/build/dev/data -c a.cpp", *more]
+            entries = [{"file": f"{self.root}/a.cpp", "command": command} for command in reversed(commands)]
+            self.write("build/dev/compile_commands.json", json.dumps(entries))
+
+        self.write("a.cpp", "#include <a.hpp>\n")
+        self.write("include/a.hpp", "#pragma once\n")
+        self.write("b.cpp", "int f();\n")
+        configure()
+        self.expect("clang_tidy", 0, "a.cpp and 1 more", "b.cpp and 0 more")
+        self.root = shutil.copytree(self.root, pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve() / "clone")
+        configure("c++ -DOTHER -o CMakeFiles/run-a.dir/a.cpp.o -c a.cpp")
+        self.assertNotIn(".cpp", self.expect("clang_tidy", 0))
+        self.write("include/a.hpp", "#pragma once\n" + NULL)
+        self.assertNotIn("b.cpp", self.expect("clang_tidy", 1, "NullDereference"))
+
+    def test_the_record_forgets_the_units_that_were_not_needed(self):
+        passed = clang_tidy.PassedUnits()
+        for time, key in enumerate("abc"):
+            passed.add(key)
+            os.utime(passed.folder / key, (time, time))
+        self.assertTrue(passed.has("a"))
+        with unittest.mock.patch.object(clang_tidy, "MAX_PASSED", 2):
+            passed.trim()
+        self.assertEqual([key for key in "abc" if passed.has(key)], ["a", "c"])
 
     def test_the_list_names_only_files_that_exist(self):
         self.write("moved.py", "")
