@@ -19,6 +19,7 @@
 #include "scheduler/server.hpp"
 #include "tests/client/becomes_true.hpp"
 #include "tests/support/matchers.hpp"
+#include "tests/support/reserved_port.hpp"
 
 namespace penstock {
 
@@ -322,13 +323,13 @@ struct RestartedScheduler : testing::Test {
     return *std::move(server);
   }
   void start_anew() {
-    const auto port = server->port();
     server.reset();
-    server = start(port);
+    server = start(reserved.number());
   }
   std::string address() const { return "127.0.0.1:" + std::to_string(server->port()); }
 
-  std::unique_ptr<scheduler::Server> server = start(0);
+  ReservedPort reserved;
+  std::unique_ptr<scheduler::Server> server = start(reserved.number());
   Worker worker{{.scheduler = address(), .threads = 1}};
 };
 

@@ -228,11 +228,16 @@ class Words:
         return result
 
 
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+RESERVED_PORTS = []
 
+
+def free_port():
+    """Reserves a port until this process exits, in the same way as tests/support/reserved_port.hpp."""
+    holder = socket.socket()
+    holder.bind(("127.0.0.1", 0))
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    RESERVED_PORTS.append(holder)
+    return holder.getsockname()[1]
 
 
 # ---- cases --------------------------------------------------------------------------------------

@@ -27,6 +27,8 @@ import tempfile
 import time
 import urllib.parse
 
+from cluster_test import free_port
+
 FIGURES = ["tasks-waiting", "tasks-running", "tasks-done", "tasks-failed",
            "throughput", "latency-p50", "latency-p99", "uptime"]
 CHANGING = ["tasks-done", "throughput", "uptime"]
@@ -134,7 +136,7 @@ class Server:
     """The program given with --serve."""
 
     def __init__(self, program, port=0):
-        self.process = subprocess.Popen([program, str(port)], stdin=subprocess.PIPE,
+        self.process = subprocess.Popen([program, str(port or free_port())], stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, text=True)
         if not select.select([self.process.stdout], [], [], START_SECONDS)[0]:
             raise Failure(f"{program} does not print an address")

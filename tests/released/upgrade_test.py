@@ -11,23 +11,17 @@ import json
 import pathlib
 import re
 import signal
-import socket
 import subprocess
 import sys
 import time
 import urllib.request
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
+from cluster_test import free_port  # noqa: E402
+
 WORK = pathlib.Path(sys.argv[1])
 VERSIONS = ("old", "new")
 DEADLINE = 120  # seconds
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
 PORT, DASHBOARD = free_port(), free_port()
 ADDRESS = f"127.0.0.1:{PORT}"
 

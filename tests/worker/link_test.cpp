@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "tests/support/reserved_port.hpp"
 #include "tests/worker/fake_scheduler.hpp"
 #include "worker/executor.hpp"
 #include "worker/values/input_assembler.hpp"
@@ -179,7 +180,8 @@ TEST_F(WorkerLink, ConnectsAgainWhenTheSchedulerSaysThatItStops) {
 }
 
 TEST_F(WorkerLink, WaitsForASchedulerThatIsNotThereYet) {
-  const int port = scheduler_->port();
+  const ReservedPort reserved;
+  const int port = reserved.number();
   scheduler_.reset();
   start({.scheduler = "127.0.0.1:" + std::to_string(port)});
   EXPECT_FALSE(link_->wait_until(Clock::now() + milliseconds(100)));

@@ -365,7 +365,6 @@ class DurableProgram : public ::testing::Test {
     program.emplace(Bodies{DURABLE_RECEIVER, protocol, std::to_string(port), folder.string()});
     if (protocol == "mqtt") return;
     ASSERT_TRUE(eventually([&] { return lines_of("ports.txt").size() > before; }));
-    port = static_cast<std::uint16_t>(std::stoi(lines_of("ports.txt").back()));
   }
   bool has_written(int count) const {
     return eventually([&] { return std::ssize(lines_of("out.txt")) >= count; });
@@ -377,7 +376,8 @@ class DurableProgram : public ::testing::Test {
   }
 
   TempFolder folder;
-  std::uint16_t port = 0;
+  ReservedPort reserved;
+  std::uint16_t port = reserved.number();
   std::optional<Process> program;
 };
 

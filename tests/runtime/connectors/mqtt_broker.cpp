@@ -10,6 +10,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
+#include <iterator>
 
 extern char** environ;
 
@@ -24,16 +25,6 @@ sockaddr_in local(std::uint16_t port) {
   return address;
 }
 
-std::uint16_t free_port() {
-  const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  auto address = local(0);
-  socklen_t size = sizeof address;
-  ::bind(socket, reinterpret_cast<sockaddr*>(&address), size);
-  ::getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size);
-  ::close(socket);
-  return ntohs(address.sin_port);
-}
-
 bool answers(std::uint16_t port) {
   const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const auto address = local(port);
@@ -44,10 +35,10 @@ bool answers(std::uint16_t port) {
 
 }  // namespace
 
-MqttBroker::MqttBroker(const std::string& configuration) : port_(free_port()) {
+MqttBroker::MqttBroker(const std::string& configuration) {
   std::ofstream file(folder_ / "mosquitto.conf");
   if (::geteuid() == 0) file << "user root\n";  // otherwise it changes to a user that cannot write here
-  file << "listener " << port_ << " 127.0.0.1\n"
+  file << "listener " << port() << " 127.0.0.1\n"
        << "persistence true\npersistence_location " << folder_.string() << "/\n"
        << "max_queued_messages 0\nmax_queued_bytes 0\nqueue_qos0_messages true\n"
        << "log_dest file " << (folder_ / "log").string() << "\nlog_type all\n"
@@ -64,7 +55,15 @@ void MqttBroker::start() {
   if (::posix_spawn(&pid_, "/usr/sbin/mosquitto", nullptr, nullptr, const_cast<char**>(arguments), environ) != 0) {
     throw std::runtime_error("mosquitto is not installed. See deploy/packages.txt");
   }
-  if (!eventually([this] { return answers(port_); })) throw std::runtime_error("mosquitto does not start");
+  const bool settled = eventually([this] {
+    if (::waitpid(pid_, nullptr, WNOHANG) != 0) pid_ = 0;
+    return pid_ == 0 || answers(port());
+  });
+  if (settled && pid_ != 0) return;
+  kill();
+  std::ifstream log(folder_ / "log");
+  throw std::runtime_error("mosquitto does not start. Its log:\n" +
+                           std::string(std::istreambuf_iterator<char>(log), {}));
 }
 
 void MqttBroker::stop() {
@@ -83,7 +82,7 @@ void MqttBroker::kill() {
   pid_ = 0;
 }
 
-std::string MqttBroker::to_broker() const { return " -h 127.0.0.1 -p " + std::to_string(port_) + " "; }
+std::string MqttBroker::to_broker() const { return " -h 127.0.0.1 -p " + std::to_string(port()) + " "; }
 
 void MqttBroker::run(const std::string& command) const {
   ASSERT_EQ(std::system(("timeout 30 " + command).c_str()), 0) << command;

@@ -11,6 +11,7 @@
 #include "penstock/connectors/mqtt.hpp"
 #include "tests/runtime/connectors/connector_support.hpp"
 #include "tests/runtime/temp_folder.hpp"
+#include "tests/support/reserved_port.hpp"
 
 namespace penstock::testing {
 
@@ -22,7 +23,7 @@ class MqttBroker {
   MqttBroker(const MqttBroker&) = delete;
   MqttBroker& operator=(const MqttBroker&) = delete;
 
-  std::uint16_t port() const { return port_; }
+  std::uint16_t port() const { return port_.number(); }
   const TempFolder& folder() const { return folder_; }
 
   void start();  // on the same port
@@ -51,7 +52,7 @@ class MqttBroker {
   std::string to_broker() const;
 
   TempFolder folder_;
-  std::uint16_t port_ = 0;
+  ReservedPort port_;
   int pid_ = 0;
 };
 

@@ -16,8 +16,7 @@ class MqttTls : public TlsCase {
  protected:
   // The broker has TLS on `port`. Its command-line clients use its other port.
   void start_broker(const CertificateFiles& files, const std::string& more = "") {
-    asio::io_context io;
-    port = tcp::acceptor(io, {asio::ip::address_v4::loopback(), 0}).local_endpoint().port();
+    port = reserved.number();
     broker.emplace("allow_anonymous true\nlistener " + std::to_string(port) + " 127.0.0.1\ncafile " + authority.file() +
                    "\ncertfile " + files.certificate + "\nkeyfile " + files.key + "\n" + more);
     ASSERT_TRUE(broker->logs(" running"));
@@ -50,6 +49,7 @@ class MqttTls : public TlsCase {
     co_await valve.pass();
   }
 
+  ReservedPort reserved;
   std::optional<MqttBroker> broker;
   std::uint16_t port = 0;
   Inbox<std::string> payloads;

@@ -14,6 +14,7 @@
 #include <thread>
 
 #include "tests/runtime/connectors/connector_support.hpp"
+#include "tests/support/reserved_port.hpp"
 
 namespace penstock::testing {
 
@@ -66,7 +67,8 @@ class Running {
 // the port is free and start() is called again, it must work.
 template <class T, class Make>
 void expect_that_a_taken_port_is_told(const std::string& call, Make make) {
-  Running<T> first([&](auto on_listen) { return make(std::uint16_t{0}, on_listen); });
+  const ReservedPort reserved;
+  Running<T> first([&](auto on_listen) { return make(reserved.number(), on_listen); });
   Inbox<std::uint16_t> ports;
   Inbox<std::string> errors;
   const Source<T> second = make(first.port, [&](std::uint16_t port) { ports.add(port); });

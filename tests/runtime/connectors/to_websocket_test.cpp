@@ -22,12 +22,6 @@ auto tcp_server(std::uint16_t port = 0) {
 }
 std::string uri(std::uint16_t port) { return "ws://127.0.0.1:" + std::to_string(port) + "/there?x=1"; }
 
-// Returns a port on which no server listens.
-std::uint16_t free_port() {
-  asio::io_context io;
-  return tcp::acceptor(io, {asio::ip::address_v4::loopback(), 0}).local_endpoint().port();
-}
-
 // A stream on a separate loop.
 struct Sender {
   void emit_numbers(int from, int to) {
@@ -213,7 +207,8 @@ TEST(ToWebsocket, LosesNothingWhenConnectionsBreakInTheMiddleOfMessages) {
 }
 
 TEST(ToWebsocket, WaitsForAServerThatIsNotThereYet) {
-  const auto port = free_port();
+  const ReservedPort reserved;
+  const auto port = reserved.number();
   Sender sender;
   sender.stream.pipe(to_websocket(uri(port), {.reconnect = sender.reconnect()}));
   EXPECT_THAT(sender.notices->next(), AllOf(HasSubstr("to_websocket(ws://127.0.0.1:"), HasSubstr("connecting again")));
@@ -225,7 +220,8 @@ TEST(ToWebsocket, WaitsForAServerThatIsNotThereYet) {
 }
 
 TEST(ToWebsocket, ReleasesItsElementsWhenItIsDestroyedWithoutAServer) {
-  const auto port = free_port();
+  const ReservedPort reserved;
+  const auto port = reserved.number();
   Sender sender;
   auto sink = sender.stream.pipe(to_websocket(uri(port), {.max_in_flight = 2, .reconnect = sender.reconnect()}));
   sender.emit_numbers(0, 2);
@@ -256,7 +252,8 @@ TEST(ToTcp, SendsLinesAndClosesAtTheEnd) {
 }
 
 TEST(ToTcp, ConnectsWhenItsReceiverStarts) {
-  const auto port = free_port();
+  const ReservedPort reserved;
+  const auto port = reserved.number();
   Sender sender;
   sender.stream.pipe(to_tcp("127.0.0.1", port, {.reconnect = sender.reconnect()}));
   sender.emit_numbers(0, 10);
@@ -271,9 +268,9 @@ TEST(ToTcp, ResendsWholeElementsAfterABrokenConnection) {
   constexpr int kElements = 40;
   const auto text_of = [](int x) { return std::to_string(x) + std::string(900'000, '.'); };
   asio::io_context io;
-  const tcp::endpoint any_port(asio::ip::address_v4::loopback(), 0);
-  std::optional<tcp::acceptor> acceptor(std::in_place, io, any_port);
-  const auto port = acceptor->local_endpoint().port();
+  const ReservedPort reserved;
+  const auto port = reserved.number();
+  std::optional<tcp::acceptor> acceptor(std::in_place, io, tcp::endpoint(asio::ip::address_v4::loopback(), port));
   Sender sender;
   sender.stream.pipe(to_tcp("127.0.0.1", port, {.max_in_flight = 3, .reconnect = sender.reconnect()}));
   std::atomic<int> taken = 0;
