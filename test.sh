@@ -86,7 +86,8 @@ build() {
   fi
   drop_stale_header
   say "building (dev)"
-  cmake --build --preset dev --target "${targets[@]}"
+  # Huge pages save page faults. deploy/cmake/compile.sh asks for them too, but it does not start clang or the linker.
+  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build --preset dev --target "${targets[@]}"
 }
 
 with_build_lock build/dev build
