@@ -10,10 +10,12 @@ target_compile_definitions(bottlenecks PRIVATE PENSTOCK_HAS_PERSIST=$<TARGET_EXI
 # For values that are too large for a test, start a cluster with two workers and run: large_value HOST:PORT 2500000000
 penstock_program(large_value large_value.cpp)
 target_link_libraries(large_value PRIVATE penstock::penstock penstock_transport)
-# It calls init(), but not Client::local().
-add_test(NAME client_contains_no_scheduler COMMAND ${CMAKE_NM} --demangle $<TARGET_FILE:large_value>)
-set_tests_properties(client_contains_no_scheduler PROPERTIES LABELS unit FAIL_REGULAR_EXPRESSION "scheduler::Server")
-add_dependencies(unit_tests large_value)
+# It calls init(), but not Client::local(). The test does not start it, so a sanitizer could find nothing.
+if(NOT PENSTOCK_TEST_UNITS_ONLY)
+  add_test(NAME client_contains_no_scheduler COMMAND ${CMAKE_NM} --demangle $<TARGET_FILE:large_value>)
+  set_tests_properties(client_contains_no_scheduler PROPERTIES LABELS unit FAIL_REGULAR_EXPRESSION "scheduler::Server")
+  add_dependencies(unit_tests large_value)
+endif()
 
 # A program that its client uploads to the workers.
 penstock_test_program(uploader uploader.cpp)
