@@ -17,6 +17,9 @@ namespace {
 // A segment is cut into parts of this size, because a store limits the size of a row.
 constexpr std::size_t kPartBytes = std::size_t{16} << 20;
 
+// Evicted rows need memory until they are saved, so they ask for a snapshot earlier than changed rows do.
+constexpr std::size_t kMostUnsavedEvictedRows = kMostUnsavedRows / 2;
+
 // This header precedes the bytes of each part.
 struct PartHead {
   // An ordinary row begins with the number of its pane. No pane has this number, so a release that knows no segments
@@ -215,7 +218,7 @@ void EvictedRows::add(std::int64_t first, std::int64_t last, absl::FunctionRef<s
   std::set<std::uint32_t> ids;
   Segment& segment = added[first] = {.last = last, .rows = rows, .is_recent = true, .bytes = encoded.bytes};
   for (std::size_t at = 0; at <= segment.bytes.size(); at += kPartBytes) ids.insert(segment.ids.emplace_back(new_id()));
-  if (unsaved_rows_ + rows >= kMostUnsavedRows) link_->hurry();
+  if (unsaved_rows_ + rows >= kMostUnsavedEvictedRows) link_->hurry();
   segments_.merge(added);
   in_memory_.merge(firsts);
   ids_.merge(ids);

@@ -13,7 +13,7 @@ struct NodeState;
 
 // The stream waits while a snapshot encodes the changed rows. So a table asks for an early snapshot when it has this
 // many, and neither the pause nor the memory of a snapshot grows with the state.
-inline constexpr std::size_t kMostUnsavedRows = std::size_t{1} << 19;
+inline constexpr std::size_t kMostUnsavedRows = std::size_t{1} << 20;
 
 // Connects the tables of one node with the snapshots of its graph. All members are empty until persist() has succeeded.
 // Use them on the node's thread.

@@ -6,6 +6,8 @@
 #include <memory>
 #include <utility>
 
+#include "penstock/detail/tables/prefetch.hpp"
+
 namespace penstock::detail {
 namespace {
 
@@ -123,6 +125,12 @@ void StoredRows::visit_in_turn(std::uint64_t from, std::uint64_t to, VisitPage o
     const std::uint64_t until = std::min(heap.size() > 1 ? heap.front()->next_turn() : UINT64_MAX,
                                          closed.empty() ? UINT64_MAX : closed.back()->first_turn);
     while (page.next < page.rows.size() && page.next_turn() <= until) visit(page.rows[page.next++]);
+    // Other pages come before the next row of this one, so there is time to load it into the cache.
+    if (page.next + 1 < page.rows.size()) {
+      prefetch_line(page.rows[page.next].value.data());
+      prefetch_line(page.rows[page.next].value.data() + page.rows[page.next].value.size());
+      prefetch_line(&page.rows[page.next + 1]);
+    }
     page.next == page.rows.size() ? heap.pop_back() : static_cast<void>(std::ranges::push_heap(heap, is_later));
   }
 }

@@ -92,13 +92,9 @@ TEST_P(Format, ContinuesFromItsSample) {
   const auto [format, has_queues] = GetParam();
   const std::string name = "format_" + std::to_string(format) + (has_queues ? "_queues.db" : "_states.db");
   write_sample_inputs(folder);
+  // The samples of later formats are copies, because today's file sinks save the identity of their files.
   if (const char* const to = std::getenv("PENSTOCK_WRITE_SAMPLE"); to != nullptr && format == detail::kStateFormat) {
-    SampleGraph graph({}, has_queues);
-    const Persistence state = graph.sources.front().persist("new.db", {.every = 1h});
-    for (const NodeHandle& source : graph.sources) source.start();
-    for (const NodeHandle& sink : graph.sources.front().downstreams()) sink.start();
-    graph.loop.advance(kSampleTime);
-    state.copy_to(std::string(to) + "/" + name);
+    detail::copy_state(PERSIST_SAMPLES "/format_1" + name.substr(name.rfind('_')), std::string(to) + "/" + name, {});
     GTEST_SKIP() << "wrote " << name;
   }
   const std::vector<std::string> expected = finish(std::make_unique<SampleGraph>(Duration(), has_queues));

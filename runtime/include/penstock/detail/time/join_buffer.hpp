@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <utility>
+#include <vector>
 
 #include "penstock/detail/nodes/keyed.hpp"
 #include "penstock/detail/state/by_time.hpp"
@@ -32,6 +33,10 @@ using JoinKeys = KeyGroups<K, std::array<JoinChain, 2>>;
 // Saves or loads the flag at the end of an element's row, which says that the element has had no partner. The flag is
 // written only if it is true. Returns its value.
 bool saves_lack_of_partner(SavedState& saved, bool is_alone);
+
+// Inserts the entries of loaded elements. It sorts them first, which is much faster, because elements are loaded in the
+// order in which they have found partners. Equal times keep their order.
+void insert_by_time(std::vector<TimedId>& entries, SortedRuns<TimedId>& into);
 
 // Stores the elements of one input until no element of the other input can match them. Each element is in the chain of
 // its key, to find partners, and in `by_time_`, to be dropped. A key leaves the shared table with the last element of
@@ -118,11 +123,15 @@ class JoinBuffer {
       saved.numbers(item.time);
       saves_lack_of_partner(saved, item.is_alone);
     };
+    std::vector<TimedId> loaded;
     items_.saves(saved, keys, keys_, write, [&](Owner& owner) {
       T value = values.read();
       const auto time = static_cast<EventNanos>(saved.number(0));
-      add(owner, std::move(value), time, {}, saves_lack_of_partner(saved, false));
+      const bool is_alone = saves_lack_of_partner(saved, false);
+      loaded.push_back({time, items_.emplace(time, &owner, kNoSlabId, is_alone, Token(), std::move(value))});
+      link(owner.second[side_], loaded.back());
     });
+    insert_by_time(loaded, by_time_);
   }
 
  private:
