@@ -38,8 +38,10 @@ bool needs_no_watermarks(const OutletBase* outlet) PENSTOCK_REQUIRES(shape_mutex
   constexpr int kMostSteps = 8;
   for (int step = 0; outlet != nullptr; ++step) {
     if (step == kMostSteps || outlet->downstreams().count() != 1) return false;
-    const NodeBase& next = outlet->downstreams().inlets().front()->node();
-    if (!next.facts().ignores_watermarks || next.dead_letter() != nullptr) return false;
+    Upstreams& inlet = *outlet->downstreams().inlets().front();
+    const NodeBase& next = inlet.node();
+    // Where streams meet, a window that is added later needs the last watermark of each.
+    if (inlet.feeders() != 1 || !next.facts().ignores_watermarks || next.dead_letter() != nullptr) return false;
     outlet = next.as_outlet();
   }
   return true;

@@ -11,7 +11,8 @@
 namespace penstock::detail {
 namespace {
 
-// The process keeps one free page, so that a table whose size swings around the end of a page does not map it each time.
+// The process keeps one free page, so that a table whose size swings around the end of a page does not map it each
+// time.
 std::atomic<void*> spare_huge_page{nullptr};
 
 }  // namespace

@@ -67,8 +67,8 @@ Grid& Grid::operator=(const Grid& other) = default;
 Grid::~Grid() = default;
 
 Grid::Slice Grid::slice_at(EventNanos time) const {
-  // Unsorted elements each need this function, so the usual tumbling windows avoid the division of wide integers. Within
-  // these limits nothing overflows, and the quotient of doubles is wrong by at most one.
+  // Unsorted elements each need this function, so the usual tumbling windows avoid the division of wide integers.
+  // Within these limits nothing overflows, and the quotient of doubles is wrong by at most one.
   constexpr std::int64_t kFar = std::int64_t{1} << 62;
   const std::int64_t length = step.count();
   const std::int64_t offset = options.offset.count();

@@ -25,8 +25,8 @@
 // both signs give NaN.
 //
 // A sum of signed integers is exact, also if a partial sum exceeds 64 bits. If the sum itself exceeds them, its result
-// fails with an Error. In window(n) and window(time), the newest element then fails, and does not enter the window. A
-// sum of unsigned integers wraps around, as in C++.
+// fails with an Error. In window(n) and window(time), the newest element then fails, and does not enter the window.
+// The window then does not move, so later elements may fail too. A sum of unsigned integers wraps around, as in C++.
 //
 // A projection may return a std::optional. sum(), mean(), min(), max(), variance(), standard_deviation() and quantile() then skip
 // the empty values, as in SQL, and give an optional, which is empty if there was no value. So does your own aggregate, unless its

@@ -139,8 +139,8 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
   static constexpr bool kArePlain = insight_into<std::pair<A, B>>() != Insight::kNone;
   static constexpr std::size_t kMostSpare = 16;
 
-  // Returns whether the other input can still bring an element with a time up to `last` that is not late. With persist(),
-  // a later run may continue that input, so the answer is always true.
+  // Returns whether the other input can still bring an element with a time up to `last` that is not late. With
+  // persist(), a later run may continue that input, so the answer is always true.
   template <std::size_t kSide>
   bool may_get_partner(EventNanos last) const {
     const Upstreams& other = this->template port<1 - kSide>();

@@ -79,8 +79,8 @@ class Upstreams {
   // default, the end goes to end_now() and a watermark to NodeBase::on_watermark(), and the mark is passed on.
   virtual void mark_now(Mark mark, Delivery& delivery);
   virtual void end_now(Delivery& delivery);
-  // Takes a hint: see upcoming.hpp. A node with keys calls prefetch_keys(), and one that passes its elements on unchanged
-  // calls prefetch_down().
+  // Takes a hint: see upcoming.hpp. A node with keys calls prefetch_keys(), and one that passes its elements on
+  // unchanged calls prefetch_down().
   virtual void prefetch_for(const Upcoming& /*next*/) {}
 
   // If the upstream ended before, `counted` is false. Removing an upstream never ends the inlet, because another

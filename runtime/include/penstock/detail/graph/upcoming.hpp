@@ -22,8 +22,8 @@ struct Upcoming {
 
   const void* elements;
   std::size_t count;
-  // An event_time() sets these two if it reads a member. time_of(clock, element) then returns the time of an element, or
-  // kUntimed if that is invalid.
+  // An event_time() sets these two if it reads a member. time_of(clock, element) then returns the time of an element,
+  // or kUntimed if that is invalid.
   const void* clock = nullptr;
   EventNanos (*time_of)(const void* clock, const void* element) = nullptr;
 };

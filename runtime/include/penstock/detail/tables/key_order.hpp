@@ -18,7 +18,8 @@ namespace penstock::detail {
 // Each rank of a text has this many of its bytes. The last byte says how many of them exist, and whether more follow.
 inline constexpr std::size_t kBytesInRank = 7;
 
-// Stores the rank with this index, and returns true. If the key has fewer ranks, it subtracts their number from `index`.
+// Stores the rank with this index, and returns true. If the key has fewer ranks, it subtracts their number from
+// `index`.
 bool find_rank(const std::string& text, std::size_t& index, std::uint64_t& rank);
 
 template <class K>

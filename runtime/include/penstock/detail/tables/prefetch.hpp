@@ -31,7 +31,8 @@ void prefetch(const T& value) {
   prefetch_line(bytes + sizeof(T) - 1);
 }
 
-// Prefetches the starts of the strings in a value that will be compared, or destroyed, because the allocator reads them.
+// Prefetches the starts of the strings in a value that will be compared, or destroyed, because the allocator reads
+// them.
 template <class T>
 void prefetch_strings(const T& value) {
   if constexpr (std::is_same_v<T, std::string>) {

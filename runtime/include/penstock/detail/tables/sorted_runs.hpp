@@ -161,7 +161,8 @@ class SortedRuns {
     return run;
   }
 
-  // Moves all but the first `staying` entries of a run into a new run after it. The first split also moves run_ into many_.
+  // Moves all but the first `staying` entries of a run into a new run after it. The first split also moves run_ into
+  // many_.
   [[gnu::noinline]] void split(Run* run, std::size_t staying) {
     if (!many_) {
       Owned<Runs> runs(new Runs());

@@ -101,8 +101,8 @@ class JoinBuffer {
     return alone;
   }
 
-  // Does the same for all elements. It is faster, because it leaves their chains as they are. So the caller must clear the
-  // shared table afterwards.
+  // Does the same for all elements. It is faster, because it leaves their chains as they are. So the caller must clear
+  // the shared table afterwards.
   std::size_t drop_all() {
     std::size_t alone = 0;
     while (!by_time_.empty()) {

@@ -83,6 +83,8 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
 
   template <std::size_t kSide>
   void prefetch_input(const Upcoming& next) const {
+    // close_until() may be dropping all elements just now.
+    if (figures_.watermark() == kEndOfTime) return;
     using T = std::conditional_t<kSide == 0, A, B>;
     static_cast<const Derived&>(*this).template prefetch<kSide, T>(std::get<kSide>(keys_), next);
   }
