@@ -31,9 +31,9 @@ constexpr const char* kTables =
     " flags INTEGER, position TEXT, keys INTEGER, checksum INTEGER, watermarks BLOB, recorded BLOB, state BLOB);";
 
 // Snapshots write most bytes once and do not read them again, so a small cache suffices. Debian's SQLite would also
-// overwrite each deleted piece with zeros.
+// overwrite each deleted piece with zeros. Larger pages of SQLite save system calls, but only a new file gets them.
 constexpr const char* kSettingsForWriting =
-    "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -4096;"
+    "PRAGMA page_size = 16384; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -4096;"
     " PRAGMA secure_delete = FAST; PRAGMA journal_size_limit = 67108864";
 
 std::uint32_t checksum_of_node(const FileNodeHeader& header, std::string_view position, std::uint64_t keys,

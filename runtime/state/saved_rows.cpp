@@ -96,7 +96,25 @@ struct RowChanges {
     placement->is_in_doubt = false;
   }
 
-  // Writes the erased and changed rows. If write() throws, its row and those after it stay changed.
+  // Returns the positions of the changed rows, in the order in which save() writes them. If they are many, that is the
+  // order of their ids, in which they usually lie in memory, and which the store needs. New rows come last.
+  std::vector<std::uint32_t> order_of_writing() const {
+    constexpr std::uint32_t kUnchanged = UINT32_MAX;
+    constexpr std::size_t kMostIdsForEachRow = 16;
+    const bool is_by_id = changed.size() > kRowsOfEstimate && last_id / kMostIdsForEachRow < changed.size();
+    std::vector<std::uint32_t> order;
+    order.reserve((is_by_id ? last_id : 0) + changed.size());
+    order.resize(is_by_id ? last_id : 0, kUnchanged);
+    for (std::uint32_t i = 0; i < changed.size(); ++i) {
+      prefetch_line(changed[std::min<std::size_t>(i + 24, changed.size() - 1)]);
+      if (changed[i] == nullptr) continue;
+      is_by_id&& changed[i]->id_ != 0 ? static_cast<void>(order[changed[i]->id_ - 1] = i) : order.push_back(i);
+    }
+    std::erase(order, kUnchanged);
+    return order;
+  }
+
+  // Writes the erased and changed rows. If write() throws, all rows stay changed, so that they keep their order.
   void save(std::uint64_t group, SavesCall& call, absl::FunctionRef<void(SavedRow&)> write) {
     NodeChanges& to = *call.changes;
     to.rows.reserve(to.rows.size() + erased.size() + changed.size() - holes);
@@ -104,21 +122,26 @@ struct RowChanges {
     // An erased row has the turn 0 and no value.
     for (const std::uint32_t id : erased) to.rows.push_back({group | id, 0, 0, 0});
     erased.clear();
+    const std::vector<std::uint32_t> order = order_of_writing();
     const std::size_t first_offset = to.values.bytes.size();
-    for (std::size_t i = 0; i < changed.size(); ++i) {
-      prefetch_row(changed[std::min(i + 12, changed.size() - 1)]);
-      SavedRow*& row = changed[i];
-      if (row == nullptr) continue;
-      // The first rows show how much room the others need, so that the bytes are not copied while they grow.
-      if (i == kRowsOfEstimate) reserve_like_first_rows(to.values.bytes, first_offset, changed.size());
-      const std::size_t offset = to.values.bytes.size();
-      write(*row);
-      // write() sets row_hash if the row has a key that must be checked.
-      if (call.row_hash) compare_with_route(*row, *std::exchange(call.row_hash, std::nullopt));
-      if (row->id_ == 0) row->id_ = new_id();
-      to.rows.push_back({group | row->id_, ++last_turn, offset, to.values.bytes.size() - offset});
-      std::exchange(row, nullptr)->change_ = 0;
-      ++holes;
+    const std::uint64_t first_turn = std::exchange(last_turn, last_turn + changed.size()) + 1;
+    try {
+      for (std::size_t i = 0; i < order.size(); ++i) {
+        prefetch_row(changed[order[std::min(i + 12, order.size() - 1)]]);
+        // The first rows show how much room the others need, so that the bytes are not copied while they grow.
+        if (i == kRowsOfEstimate) reserve_like_first_rows(to.values.bytes, first_offset, order.size());
+        SavedRow& row = *changed[order[i]];
+        const std::size_t offset = to.values.bytes.size();
+        write(row);
+        // write() sets row_hash if the row has a key that must be checked.
+        if (call.row_hash) compare_with_route(row, *std::exchange(call.row_hash, std::nullopt));
+        if (row.id_ == 0) row.id_ = new_id();
+        to.rows.push_back({group | row.id_, first_turn + order[i], offset, to.values.bytes.size() - offset});
+        row.change_ = 0;
+      }
+    } catch (...) {
+      compact();
+      throw;
     }
     changed.clear();
     routed.clear();

@@ -153,6 +153,25 @@ TEST_F(Pages, AKillDuringTheConversionOfFormat1LeavesAllRows) {
   EXPECT_EQ(formats_after_kills, (std::set<std::uint64_t>{1, 2}));
 }
 
+TEST_F(Pages, ThousandsOfKeysKeepTheOrderOfTheirUse) {
+  constexpr int kCount = 3000;
+  for (int run = 0; run < 2; ++run) {
+    const Stream<int> in;
+    const auto passed = in.unique({.maxsize = kCount}).named("keys").sink_to_vector();
+    const Persistence state = in.persist("state.db");
+    if (run == 0) {
+      for (int key = 0; key < kCount; ++key) in.emit(key);
+      state.save();
+      for (int key = kCount - 1; key >= 0; --key) in.emit(key);
+      state.save();
+      continue;
+    }
+    const LoggedProblems log;
+    for (const int key : {kCount, 0, kCount - 1}) in.emit(key);
+    EXPECT_EQ(passed.values(), (std::vector{kCount, kCount - 1}));
+  }
+}
+
 TEST_F(Pages, ManyChangedKeysBeginASnapshotBeforeItsTime) {
   VirtualLoop loop;
   const Stream<std::size_t> in(loop);
