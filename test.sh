@@ -100,7 +100,8 @@ PENSTOCK_REQUIRE_TOOLS=1 ctest --preset dev --no-tests=error "${options[@]}" | p
 
 This run has left out:
 - connectors, PostgreSQL, Parquet, the dashboard, TLS and chaos:    ./test.sh -L extended
-- these, and the thorough tests, Compose and the sanitizers of CI:  .ci/run
+- these, the thorough tests and Compose:                            .ci/run
+- the unit tests and simulations with sanitizers:                   .ci/run sanitizers
 - the long checks before a release:                                 tests/release_check.sh
 END
 exit $status
