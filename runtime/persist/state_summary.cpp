@@ -58,7 +58,7 @@ bool copy_with_log(const std::string& path, const std::string& copy) {
   return header == header_of_log(path);
 }
 
-// What peek_at_file() has found.
+// The result of peek_at_file().
 struct PeekedFile {
   StoredState state;
   std::uint64_t size;

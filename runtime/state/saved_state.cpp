@@ -98,6 +98,8 @@ bool works_in_another_shard(SavedState& saved) {
   return context_of(saved).is_only_in_first_shard && saved.shard().index != 0;
 }
 
+bool compares_keys_with_exchange(SavedState& saved) { return SavesCall::of(saved).state.placement != nullptr; }
+
 void PassingKeys::saves(SavedState& saved) {
   NodeState& state = SavesCall::of(saved).state;
   const auto slot = std::ranges::find_if(state.slots, &StateSlot::is_key);

@@ -26,6 +26,7 @@
 #include <limits>
 
 #include "penstock/detail/nodes/recent_keys.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {
@@ -57,6 +58,7 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
 
   void saves(SavedState& saved) override {
     if constexpr (kIsEncodedElement<T>) saved.elements<T>(*this);  // for the type of the keys
+    notes_repeats_ = notes_repeats_ || compares_keys_with_exchange(saved);
     known_.saves(
         saved, saved.keys<KeyOf<Key, T>>(), [](Nothing&) {},
         [&](const KeyOf<Key, T>& key) { known_.use(key, [] { return Nothing{}; }); }, EqualKeys::kMerge);
@@ -64,8 +66,7 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
 
  private:
   bool is_new(const KeyOf<Key, T>& key) {
-    // Without a limit no key is forgotten, so the order of their use does not matter.
-    if (maxsize_ == std::numeric_limits<std::size_t>::max()) return known_.add_if_new(key, [] { return Nothing{}; });
+    if (!notes_repeats_) return known_.add_if_new(key, [] { return Nothing{}; });
     bool is_new = false;
     known_.use(key, [&is_new] {
       is_new = true;
@@ -80,6 +81,8 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
 
   const Key key_;
   const std::size_t maxsize_;
+  // A repeated key counts as a change. Only a limit needs that, for the order of use, and the check of an exchange.
+  bool notes_repeats_ = maxsize_ != std::numeric_limits<std::size_t>::max();
   RecentKeys<KeyOf<Key, T>, Nothing> known_;
 };
 

@@ -21,6 +21,9 @@ void declare_no_key(SavedState& saved);
 // Returns whether an exchange without a key sends all elements for this node to another shard.
 bool works_in_another_shard(SavedState& saved);
 
+// Returns whether persist() compares the keys of the node's changed rows with those of the exchange before it.
+bool compares_keys_with_exchange(SavedState& saved);
+
 // Says in saves() that the node emits all of its elements after a while, and then needs no state. So new shards start
 // it empty.
 void declare_runs_empty(SavedState& saved);
