@@ -22,7 +22,7 @@ constexpr std::size_t kWindowsInSegment = 4096;
 // max_windows of them wait, or this many if that is more.
 constexpr std::size_t kMostUncommittedWindows = std::size_t{1} << 22;
 // The user gets a warning when so many windows have come back although the budget can grow no further.
-constexpr std::size_t kReloadsUntilWarning = std::size_t{1} << 24;
+constexpr std::size_t kReloadsUntilWarning = std::size_t{1} << 21;
 
 struct ChosenPane {
   PaneBase* pane;
@@ -31,13 +31,22 @@ struct ChosenPane {
 
 PaneBase* next_pane(const PaneBase& pane) { return static_cast<PaneBase*>(pane.next); }
 
-// Returns the least recently used panes that together have at least so many windows, in the order of their numbers.
+// Returns panes that were not used recently and together have at least so many windows, in the order of their numbers.
 std::vector<ChosenPane> choose_panes(const EvictablePanes& panes, Grid::Numbers needed, std::size_t windows) {
   std::vector<PaneBase*> candidates;
   for (PaneBase* pane = panes.pane_from(INT64_MIN); pane != nullptr; pane = next_pane(*pane)) {
     if (pane->number < needed.first || pane->number > needed.last) candidates.push_back(pane);
   }
   std::ranges::stable_sort(candidates, {}, &PaneBase::last_use);
+  // Within the older half, the neighbours of the oldest pane come first. Otherwise the panes of an unsorted file would
+  // leave one by one, each in a segment of its own.
+  if (!candidates.empty()) {
+    const auto distance = [oldest = candidates.front()->number](const PaneBase* pane) {
+      const auto [low, high] = std::minmax(oldest, pane->number);
+      return static_cast<std::uint64_t>(high) - static_cast<std::uint64_t>(low);
+    };
+    std::ranges::stable_sort(candidates.begin(), candidates.begin() + std::ssize(candidates) / 2, {}, distance);
+  }
   std::vector<ChosenPane> chosen;
   std::size_t sum = 0;
   for (auto next = candidates.begin(); next != candidates.end() && sum < windows; ++next) {

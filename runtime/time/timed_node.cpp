@@ -3,6 +3,7 @@
 #include "penstock/detail/time/timed_node.hpp"
 
 #include <algorithm>
+#include <string_view>
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/input_end.hpp"
@@ -71,9 +72,16 @@ void refuse_more(const NodeBase& node, const char* what, const char* option, std
   // awaits_backlog() is true while any_order keeps all windows open. The remedy is different then.
   if (!awaits_backlog(node))
     throw NodeIsFull(start + ". Raise " + option + ", or check whether an input holds the watermark back");
+  const bool can_evict = node.kind() == std::string_view("tumbling") || node.kind() == std::string_view("hopping");
+  const char* const eviction =
+      !can_evict ? ""
+      : node.snapshotter() == nullptr
+          ? ". With persist(), old windows can leave the memory"
+          : ". The windows of all keys for one time must fit, and some others cannot leave the memory either: see "
+            "\"Evicted windows\" in the manual's limits";
   throw NodeIsFull(start +
                    ", because any_order of event_time() holds the watermark back until the input was read. Raise " +
-                   option + ", or remove any_order if the input is sorted by time");
+                   option + ", or remove any_order if the input is sorted by time" + eviction);
 }
 
 void TimeFigures::report(NodeReport& report, std::initializer_list<const LateElements*> inputs) const {

@@ -3,6 +3,7 @@
 #include <numeric>
 #include <random>
 
+#include "runtime/persist/state_summary.hpp"
 #include "tests/runtime/persist/memory_server.hpp"
 #include "tests/runtime/persist/steps.hpp"
 
@@ -95,9 +96,18 @@ TEST_F(Eviction, FurtherRunsGiveTheResultsOfOneRunWithoutALimit) {
   EXPECT_EQ(log.text, "");
 }
 
+TEST_F(Eviction, TheWindowsOfUnsortedFilesLeaveInLargeGroups) {
+  std::mt19937_64 random(1);
+  std::vector<Event> events = history(20'000);
+  for (auto file = events.begin(); file != events.end(); file += 500) std::shuffle(file, file + 500, random);
+  EXPECT_EQ(sums_of(events, {.windows = {.max_windows = 800}}).size(), 10'000U);
+  // The state has the windows that were in memory, and one key for each group of the others.
+  EXPECT_LT(detail::summary_of_state_file("state.db").nodes.back().keys, 800U + 500U);
+}
+
 TEST_F(Eviction, TheLimitStillAppliesToTheWindowsOfOneTime) {
   EXPECT_EQ(sums_of(history(100), {.windows = {.max_windows = 4}, .status = 1}), Lines());
-  EXPECT_THAT(log.text, HasSubstr("already has 4 open windows"));
+  EXPECT_THAT(log.text, ::testing::ContainsRegex("already has 4 open windows.* all keys for one time must fit"));
   EXPECT_EQ(sums_of(history(100), {.windows = {.max_windows = 5}}), sums_of(history(100), {.state = ""}));
 }
 
