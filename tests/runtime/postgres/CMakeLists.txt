@@ -65,8 +65,14 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS only_with_files.t
 list(JOIN left_out : left_out)
 set_property(TEST persist_on_postgres_test APPEND PROPERTY ENVIRONMENT
              GTEST_FILTER=-${left_out} PENSTOCK_CRASH_SEEDS=10 PENSTOCK_SIM_SEEDS=5)
-add_test(NAME simulations_on_postgres
-         COMMAND persist_on_postgres_test --gtest_filter=CrashSimulation.*:Outbox.*WhateverFails)
-set_tests_properties(persist_on_postgres_test simulations_on_postgres PROPERTIES TIMEOUT 1800)
-penstock_sanitized_test(simulations_on_postgres)
-penstock_thorough(TESTS simulations_on_postgres)
+set_tests_properties(persist_on_postgres_test PROPERTIES TIMEOUT 1800)
+# The simulations mostly wait for their server, so the long ones run side by side, and begin first.
+set(filter_nodes CrashSimulation.Outputs*)
+set(filter_fates CrashSimulation.*Fate*)
+set(filter_commits CrashSimulation.*:Outbox.*WhateverFails-${filter_nodes}:${filter_fates})
+foreach(part nodes fates commits)
+  add_test(NAME simulations_on_postgres_${part} COMMAND persist_on_postgres_test --gtest_filter=${filter_${part}})
+  set_tests_properties(simulations_on_postgres_${part} PROPERTIES TIMEOUT 1800 COST 300)
+  penstock_sanitized_test(simulations_on_postgres_${part})
+  penstock_thorough(TESTS simulations_on_postgres_${part})
+endforeach()
