@@ -26,6 +26,7 @@ penstock_public_library(penstock_client
   blocks/pipeline.cpp
   blocks/planner.cpp
   blocks/slow_paths.cpp
+  blocks/split_files.cpp
   blocks/step_runner.cpp
   blocks/watermark_intervals.cpp
   keyed/accumulate_tasks.cpp

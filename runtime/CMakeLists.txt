@@ -32,6 +32,7 @@ penstock_public_library(penstock_runtime
   exchange/idle_watermark.cpp
   exchange/receiving.cpp
   exchange/sending.cpp
+  files/background_call.cpp
   files/change_watch.cpp
   files/disk_file.cpp
   files/file_identity.cpp
@@ -39,6 +40,8 @@ penstock_public_library(penstock_runtime
   files/file_pattern.cpp
   files/file_version.cpp
   files/followed_file.cpp
+  files/object_store.cpp
+  files/open_object.cpp
   files/readable.cpp
   files/truncation.cpp
   graph/backlog.cpp
@@ -139,12 +142,15 @@ penstock_public_library(penstock_runtime
   sources/emit_lines.cpp
   sources/file_source.cpp
   sources/filenames.cpp
+  sources/folder/disk_discovery.cpp
   sources/folder/file_discovery.cpp
   sources/folder/bad_records.cpp
   sources/folder/file_positions.cpp
   sources/folder/file_queue.cpp
   sources/folder/file_reader.cpp
   sources/folder/folder_input.cpp
+  sources/folder/object_discovery.cpp
+  sources/folder/object_listing.cpp
   sources/folder/settling_files.cpp
   sources/folder/skipped_files.cpp
   sources/folder/unsaved_files.cpp

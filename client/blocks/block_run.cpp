@@ -9,9 +9,6 @@
 // - With *notes*, which describe the state of the source's parser, it has one split of bytes. read_block() gives them
 //   to a FileParser.
 // - Without notes, it has splits that count records, as in a Parquet file. read_splits() uses a FileReader for each.
-#include <sys/mman.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <chrono>
 #include <ctime>
@@ -22,11 +19,14 @@
 
 #include "client/blocks/block_plan.hpp"
 #include "client/blocks/paused_readers.hpp"
+#include "client/blocks/split_files.hpp"
 #include "client/blocks/step_runner.hpp"
 #include "penstock/detail/block_task.hpp"
 #include "penstock/detail/sources/file_source.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/detail/tasks/task_context.hpp"
+#include "penstock/this_task.hpp"
+#include "runtime/files/object_store.hpp"
 #include "runtime/loop/turn.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 #include "runtime/sources/folder/file_reader.hpp"
@@ -67,15 +67,6 @@ std::chrono::nanoseconds cpu_time_of_thread() {
   return std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec};
 }
 
-// Makes a file in memory of the first bytes, and removes them from `bytes`. Returns null if that fails.
-std::shared_ptr<FollowedFile> take_sent_file(const Split& split, std::string_view& bytes) {
-  const std::string_view content = bytes.substr(0, split.version.size);
-  bytes.remove_prefix(content.size());
-  const FollowedFile memory(split.path, ::memfd_create("penstock-split", MFD_CLOEXEC));
-  if (std::cmp_not_equal(::write(memory.handle(), content.data(), content.size()), split.version.size)) return nullptr;
-  return FollowedFile::open("/proc/self/fd/" + std::to_string(memory.handle()), true, split.path);
-}
-
 // The decoded constants of a plan, which all of its tasks on this worker share.
 struct BoundBlock {
   BlockPlan plan;
@@ -99,6 +90,12 @@ class BlockRun {
   }
 
   void run(const BlockStage::Input& input) {
+    const bool reads_objects = std::ranges::any_of(
+        input.head.splits, [](const Split& split) { return !split.is_sent && is_object_path(split.path); });
+    const std::chrono::nanoseconds longest = input.head.notes ? kLongestBlock : block_sizes().longest_task;
+    deadline_ = LoopTurn::now() + longest * (reads_objects ? kPatienceForObjects : 1);
+    if (reads_objects) stop_ = this_task::stop_token();
+    const StopScope scope(stop_);
     try {
       input.head.notes ? read_block(input, *input.head.notes) : read_splits(input);
     } catch (const BlockAggregator::PartLost&) {
@@ -108,12 +105,15 @@ class BlockRun {
     output_.time = std::chrono::steady_clock::now() - begin_;
     // The source sizes its next blocks by the reported time. For a text, that is the CPU time, because smaller blocks
     // would only add work to a busy machine. But blocks must still end in time, so a third of the real time is the
-    // minimum.
+    // minimum. The time of requests does not count, because smaller blocks would only need more of them.
     const std::chrono::nanoseconds cpu = cpu_time_of_thread() - cpu_before_;
-    output_.report.nanoseconds = (parser_ ? std::max(cpu, output_.time / 3) : output_.time).count();
+    output_.report.nanoseconds = (reads_objects ? cpu
+                                  : parser_     ? std::max(cpu, output_.time / 3)
+                                                : output_.time)
+                                     .count();
     output_.report.unpacked_bytes = std::max(steps_.bytes(), output_.results.size());
     output_.report.wanted_nanoseconds =
-        std::ranges::any_of(bound_.plan.steps, &SentStep::wants_large_blocks)
+        reads_objects || std::ranges::any_of(bound_.plan.steps, &SentStep::wants_large_blocks)
             ? kLongestBlock.count()
             : kWorkForPartial.count() * static_cast<std::int64_t>(steps_.most_partials());
     output_.work = steps_.work();
@@ -127,7 +127,7 @@ class BlockRun {
   enum class Record : std::uint8_t { kNone, kGood, kBad, kUnreadable, kBusy };
 
   bool is_at_limit() const {
-    return (records_ % kRecordsBetweenClocks == 0 && LoopTurn::now() > deadline_) ||
+    return (records_ % kRecordsBetweenClocks == 0 && (LoopTurn::now() > deadline_ || stop_.stop_requested())) ||
            steps_.bytes() > kMostResultBytesOfBlock;
   }
 
@@ -135,17 +135,17 @@ class BlockRun {
   // file. `is_unseen` tells the source that this worker does not see the file.
   void read_block(const BlockStage::Input& input, const std::string& notes) {
     const Split& split = input.head.splits.at(0);
-    const std::shared_ptr<FollowedFile> file = split.is_sent ? nullptr : split.open(input.head.folder);
+    const std::shared_ptr<FollowedFile> file = split.is_sent ? nullptr : open_range(split, input.head.folder);
     output_.report.is_unseen = !split.is_sent && !file;
     if (output_.report.is_unseen) return;
-    if (file) file->go_to(split.first);
     path_ = split.path;
     parser_ = setup_->parser_for(path_);
     parser_->begin_block(notes);
     last_ = parser_->progress();
     for (std::uint64_t left = file ? split.count : input.bytes.size(); left > 0;) {
       const auto most = static_cast<std::size_t>(std::min<std::uint64_t>(left, FollowedFile::kChunkBytes));
-      const std::string_view bytes = file ? file->read(most) : input.bytes.substr(input.bytes.size() - left, most);
+      const std::string_view bytes =
+          file ? read_chunk(*file, most) : input.bytes.substr(input.bytes.size() - left, most);
       left -= bytes.size();
       if (bytes.empty() || !take(bytes, left == 0)) break;
     }
@@ -155,15 +155,31 @@ class BlockRun {
   // Reads the splits in order until a limit is reached. `is_unseen` stays true unless the worker sees one of their
   // files.
   void read_splits(const BlockStage::Input& input) {
-    deadline_ = LoopTurn::now() + block_sizes().longest_task;
     output_.report.is_unseen = true;
-    std::string_view sent = input.bytes;
+    SplitFiles files(*setup_, input.head, input.bytes);
     for (const Split& split : input.head.splits) {
-      if (is_at_limit()) return;
-      const auto file = split.is_sent ? take_sent_file(split, sent) : split.open(input.head.folder);
-      const bool ends_file = file && open(split, file) && read_split(split);
+      if (is_at_limit() || !output_.report.storage_error.empty()) return;
+      std::shared_ptr<FollowedFile> file = files.next();
+      const bool is_open = file && open(split, file);
+      if (is_open) {
+        file = reader_->file;
+        reader_->rows->expect_until(files.end_of_records());
+      }
+      const bool ends_file = is_open && read_split(split);
       end_part();
       output_.report.split_ends.push_back({output_.report.parts.size(), ends_file});
+      if (file) output_.report.storage_error = storage_error_of(*file);
+    }
+  }
+
+  // Returns no bytes if an object cannot be read. The source then reads the rest of the block, and reports the error.
+  std::string_view read_chunk(FollowedFile& file, std::size_t most) {
+    try {
+      return file.read(most);
+    } catch (const FileError&) {
+      if (file.object() == nullptr) throw;
+      output_.report.storage_error = storage_error_of(file);
+      return {};
     }
   }
 
@@ -178,7 +194,7 @@ class BlockRun {
       reader_ = bound_.readers.take(split);
       if (!reader_) {
         reader_ = std::make_unique<PausedReaders::Reader>(
-            PausedReaders::Reader{{split.path, split.version}, setup_, open_reader(*setup_, file)});
+            PausedReaders::Reader{{split.path, split.version}, setup_, open_reader(*setup_, file), file});
       }
       if (split.first > reader_->rest.first) reader_->rows->skip(split.first - reader_->rest.first);
     } catch (const Error&) {
@@ -284,7 +300,8 @@ class BlockRun {
       using Is = Found::Kind;
       const Found found =
           reader_ ? reader_->rows->next(record) : Found{parser_->next(record) ? Is::kElement : Is::kNothing};
-      if (found.kind != Is::kElement) return found.kind == Is::kBusy ? Record::kBusy : Record::kNone;
+      if (found.call != nullptr) found.call->wait();
+      if (found.kind != Is::kElement) return found ? Record::kBusy : Record::kNone;
       line_ = reader_ ? found.line : parser_->record_line();
       return Record::kGood;
     } catch (const FileError&) {
@@ -328,7 +345,8 @@ class BlockRun {
   StepRunner steps_;
   std::chrono::steady_clock::time_point begin_ = std::chrono::steady_clock::now();
   const std::chrono::nanoseconds cpu_before_ = cpu_time_of_thread();
-  std::chrono::nanoseconds deadline_ = LoopTurn::now() + kLongestBlock;
+  std::chrono::nanoseconds deadline_{};
+  std::stop_token stop_;  // Only the long tasks of objects end early when they are cancelled.
   std::shared_ptr<FileSetup> setup_;
   std::string path_;
   std::unique_ptr<FileParser> parser_;

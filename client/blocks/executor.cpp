@@ -30,6 +30,8 @@ namespace {
 
 // After an invitation has failed, the executor waits this long before it submits another one.
 constexpr std::chrono::seconds kBetweenFailedInvitations{10};
+// After a worker could not read an object, the source reads the objects itself for this time.
+constexpr std::chrono::minutes kAfterStorageError{5};
 
 // Returns whether the worker has left many single records to the source. The rest of a block that it has not reached
 // does not count. Neither do a few records, which may be those that show_elements leaves to the source.
@@ -98,6 +100,7 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
       cell->settled() ? log_refusal(*cell) : cancel_all(port_, {cell});
   }
   std::size_t threads() const override { return std::max(port_->threads(), 1U); }
+  bool workers_read_objects() const override { return std::chrono::steady_clock::now() >= workers_read_objects_from_; }
   void note_lack_of_start() override { planner_.set_setback(Setback::kNoStart); }
 
   std::unique_ptr<BlockTask> submit(const BlockHead& head, const std::string& bytes) override {
@@ -149,6 +152,7 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
       }
       Decoder in(cell_->outcome().bytes());
       if (cell_->outcome().error || !in.read(report_.emplace()) || !in.view(results_)) return report_.emplace();
+      if (!report_->storage_error.empty()) executor_->note_storage_error(report_->storage_error);
       std::size_t size = results_.size();
       std::uint64_t records = 1;
       for (const BlockReport::Part& part : report_->parts) {
@@ -212,6 +216,15 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
     port_->make_optional(invitation_, true);
   }
 
+  void note_storage_error(const std::string& error) {
+    if (!workers_read_objects()) return;
+    workers_read_objects_from_ = std::chrono::steady_clock::now() + kAfterStorageError;
+    client::log().warn(
+        "the client reads the objects of '{}' itself for {} minutes, which is slower. Each worker needs its own "
+        "settings for S3, and one reports: {}",
+        source_.name(), kAfterStorageError.count(), error);
+  }
+
   // Logs why an invitation has failed, unless it was cancelled or the same reason was logged last time.
   void log_refusal(const Cell& invitation) {
     if (!invitation.outcome().error) return;
@@ -272,6 +285,7 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
   bool lacks_workers_ = false;  // This stays true until an invitation succeeds.
   CellPtr invitation_;
   TimePoint next_invitation_;
+  TimePoint workers_read_objects_from_ = TimePoint::min();
   std::string refusal_;  // This is the last refusal that was logged.
 };
 

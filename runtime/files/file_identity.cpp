@@ -11,6 +11,7 @@
 #include <system_error>
 
 #include "runtime/files/checksum.hpp"
+#include "runtime/files/object_store.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -72,6 +73,7 @@ std::optional<FileStamp> FileStamp::of_open(int descriptor) { return stamp_at(de
 std::uint64_t generation_of_open(int descriptor) { return generation_at(descriptor, "", AT_EMPTY_PATH); }
 
 std::filesystem::path real_path(const std::filesystem::path& path) {
+  if (is_object_path(path.native())) return path;
   std::error_code error;
   const std::filesystem::path absolute = std::filesystem::absolute(path.empty() ? "." : path, error);
   std::filesystem::path real = std::filesystem::weakly_canonical(absolute, error);

@@ -51,12 +51,14 @@ struct FileStamp {
   bool has_hard_links = false;
   // Whether the last part of the path was a symbolic link. Only of_regular() and FollowedFile::open() set it.
   bool is_behind_link = false;
+  std::string etag = {};  // Only an object has one: see stamp_of_object().
 };
 
 // Returns FileStamp::generation of an open file, or 0 if the file system does not tell it.
 std::uint64_t generation_of_open(int descriptor);
 
-// Returns the absolute path without symbolic links, dots and a final slash. The file need not exist.
+// Returns the absolute path without symbolic links, dots and a final slash. The file need not exist. The path of an
+// object stays as it is.
 std::filesystem::path real_path(const std::filesystem::path& path);
 
 // Returns the stamp of the file that the path leads to, after symbolic links. The stamp is empty if there is no such

@@ -4,11 +4,13 @@
 
 #include <fnmatch.h>
 
+#include <algorithm>
 #include <system_error>
 
 #include "penstock/error.hpp"
 #include "runtime/files/checksum.hpp"
 #include "runtime/files/file_identity.hpp"
+#include "runtime/files/object_store.hpp"
 #include "runtime/files/unfinished_names.hpp"
 
 namespace penstock::detail {
@@ -22,12 +24,13 @@ constexpr std::size_t kMostPartsOfPattern = 60;
 bool has_wildcards(const std::string& path) { return path.find_first_of("*?[") != std::string::npos; }
 
 FilePattern::FilePattern(const std::string& path, bool is_one_file, Content content, const std::string& subject)
-    : content_(content), is_one_file_(is_one_file), folder_(path) {
+    : content_(content), is_one_file_(is_one_file), is_of_objects_(is_object_path(path)), folder_(path) {
   if (is_one_file_) {
     split_off_name();
     finish(subject);
     return;
   }
+  if (is_of_objects_) split_key(path);
   std::error_code ignored;
   // A folder that exists is taken literally, even if its name has a character such as [.
   while (has_wildcards(folder_) && !std::filesystem::is_directory(folder_, ignored)) split_off_name();
@@ -65,6 +68,28 @@ FilePattern FilePattern::of_names(const std::filesystem::path& pattern, MissingP
 void FilePattern::split_off_name() {
   parts_.insert(parts_.begin(), folder_.filename());
   folder_ = folder_.parent_path();
+}
+
+// Divides the path of objects into folder_ and parts_. A key is plain text, in which "//" is not the same as "/".
+void FilePattern::split_key(const std::string& path) {
+  const bool has_key = path.find('/', kObjectScheme.size()) != std::string::npos;
+  if (has_key && !path.ends_with('/') && path.find('*') == std::string::npos) possible_object_ = path;
+  if (!has_wildcards(path)) return;
+  std::size_t slash = path.rfind('/', path.find_first_of("*?["));
+  folder_ = path.substr(0, slash + 1);
+  while (slash < path.size()) {
+    const std::size_t begin = slash + 1;
+    slash = std::min(path.find('/', begin), path.size());
+    parts_.push_back(path.substr(begin, slash - begin));
+  }
+}
+
+void FilePattern::narrow_to_object() {
+  const std::size_t name = possible_object_.rfind('/') + 1;
+  folder_ = root_ = possible_object_.substr(0, name);
+  parts_ = {possible_object_.substr(name)};
+  is_one_file_ = true;
+  is_folder_ = false;
 }
 
 // Completes the construction. Throws Error if the pattern has too many parts.
@@ -111,7 +136,10 @@ FilePattern::States FilePattern::step(States states, const std::string& name, En
   States next = 0;
   for (std::size_t i = 0; i < parts_.size(); ++i) {
     const std::string& part = parts_[i];
-    if ((states >> i & 1U) == 0 || ::fnmatch(part.c_str(), name.c_str(), may_skip ? FNM_PERIOD : 0) != 0) continue;
+    if ((states >> i & 1U) == 0) continue;
+    // The constructor cannot know whether a folder of objects is called "in[1]", so such a part also matches itself.
+    const bool is_literal = is_of_objects_ && part == name;
+    if (!is_literal && ::fnmatch(part.c_str(), name.c_str(), may_skip ? FNM_PERIOD : 0) != 0) continue;
     if (may_skip && skips(name, entry != Entry::kFile, part)) continue;
     // An ordinary part is used up by the name, so the next part follows. ** stays, and may match further folders.
     if (part != "**") {
@@ -124,20 +152,22 @@ FilePattern::States FilePattern::step(States states, const std::string& name, En
 }
 
 // Returns the states after all names of a relative path. Only `looks_for_links` makes it ask the file system.
-FilePattern::States FilePattern::states_of(const std::filesystem::path& name, bool looks_for_links) const {
+FilePattern::States FilePattern::states_of(const std::string& name, bool looks_for_links) const {
   States states = start();
-  std::string folder = root_;
-  for (const std::filesystem::path& part : name.parent_path()) {
+  std::size_t begin = 0;
+  for (std::size_t end = 0; (end = name.find('/', begin)) != std::string::npos; begin = end + 1) {
     std::error_code ignored;
-    const bool is_link = looks_for_links && std::filesystem::is_symlink(folder + part.native(), ignored);
-    states = step(states, part, is_link ? Entry::kLinkToFolder : Entry::kFolder);
-    folder += part.native() + '/';
+    const bool is_link = looks_for_links && std::filesystem::is_symlink(root_ + name.substr(0, end), ignored);
+    states = step(states, name.substr(begin, end - begin), is_link ? Entry::kLinkToFolder : Entry::kFolder);
   }
-  return step(states, name.filename(), Entry::kFile);
+  return step(states, name.substr(begin), Entry::kFile);
 }
 
 // The file itself, or a folder that a wildcard stands for, may be a symbolic link.
 bool FilePattern::finds(const std::filesystem::path& file) const {
+  if (is_of_objects_ != is_object_path(file.native())) return false;
+  if (is_of_objects_)
+    return file.native() == possible_object_ || (file.native().starts_with(root_) && matches(name_of(file)));
   const std::filesystem::path root = real_path(folder_);
   std::error_code ignored;
   const std::filesystem::path spelled =

@@ -15,7 +15,7 @@ namespace penstock::detail {
 bool has_wildcards(const std::string& path);
 
 // A path that is split into a fixed folder and the parts after it, which may have wildcards. The names of files are
-// relative to that folder. A pattern does not change after its construction, so any thread may use it.
+// relative to that folder. Only narrow_to_object() changes a pattern, so any thread may use it otherwise.
 class FilePattern {
  public:
   // Says what the files contain, which decides about the names that the pattern skips. kAnything is for filenames(),
@@ -35,6 +35,11 @@ class FilePattern {
   // Whether the path names a folder, and has no wildcards.
   bool is_folder() const { return is_folder_; }
   bool is_of_names() const { return content_ == Content::kAnything; }
+  bool is_of_objects() const { return is_of_objects_; }
+  // Only the storage knows whether a path such as "s3://shop/sales" names one object. The pattern takes it for a folder
+  // until narrow_to_object() is called. possible_object() returns such a path, or else an empty text.
+  const std::string& possible_object() const { return possible_object_; }
+  void narrow_to_object();
   std::string path_of(const std::string& name) const { return root_.empty() && name.empty() ? "." : root_ + name; }
   // Returns the name that path_of() turns into this path.
   std::string name_of(const std::string& path) const { return path == "." ? "" : path.substr(root_.size()); }
@@ -64,14 +69,17 @@ class FilePattern {
  private:
   FilePattern() = default;
   void split_off_name();
+  void split_key(const std::string& path);
   void finish(const std::string& subject);
   bool skips(std::string_view name, bool is_folder, std::string_view part) const;
   States with_empty_matches(States states) const;
-  States states_of(const std::filesystem::path& name, bool looks_for_links) const;
+  States states_of(const std::string& name, bool looks_for_links) const;
 
   Content content_ = Content::kAnything;
   bool is_one_file_ = false;
   bool is_folder_ = false;
+  bool is_of_objects_ = false;
+  std::string possible_object_;
   std::filesystem::path folder_;
   std::string root_;  // folder_ as a prefix of names: empty, or with a final slash
   std::vector<std::string> parts_;

@@ -18,6 +18,7 @@ std::optional<FileStamp> version_at(const std::string& path) {
 
 std::uint64_t sample_of_ends(const FollowedFile& file, std::uint64_t size) {
   Checksum sum;
+  if (file.object() != nullptr) return sum.add(file.status().etag).all_bits();
   sum.add(file.bytes_at(0, std::min(size, kSampledAtEachEnd)));
   if (size > kSampledAtEachEnd) sum.add(file.bytes_at(size - kSampledAtEachEnd, kSampledAtEachEnd));
   return sum.value();
@@ -25,7 +26,8 @@ std::uint64_t sample_of_ends(const FollowedFile& file, std::uint64_t size) {
 
 std::uint64_t sample_before_reading(FollowedFile& file) {
   const std::uint64_t size = file.status().size;
-  return size <= kSampledAtEachEnd ? Checksum().add(file.peek(size)).value() : sample_of_ends(file, size);
+  return size <= kSampledAtEachEnd && file.object() == nullptr ? Checksum().add(file.peek(size)).value()
+                                                               : sample_of_ends(file, size);
 }
 
 // Linux refuses a read lease (F_SETLEASE) on a file that is open for writing, so this function takes one and releases

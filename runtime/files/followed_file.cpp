@@ -8,6 +8,7 @@
 #include <system_error>
 
 #include "penstock/error.hpp"
+#include "runtime/files/open_object.hpp"
 
 namespace penstock::detail {
 
@@ -37,15 +38,30 @@ std::shared_ptr<FollowedFile> FollowedFile::open(const std::string& path, bool m
   return file;
 }
 
-FollowedFile::~FollowedFile() { ::close(file_); }
+FollowedFile::FollowedFile(std::string path, int file) : path_(std::move(path)), file_(file) {}
+
+FollowedFile::FollowedFile(std::string path, const FileStamp& version, ObjectReader reader)
+    : path_(std::move(path)),
+      file_(-1),
+      object_(std::make_unique<OpenObject>(path_, version, reader)),
+      status_(version) {}
+
+FollowedFile::~FollowedFile() {
+  if (!object_) ::close(file_);
+}
 
 FileStamp FollowedFile::status_now() const {
+  if (object_) return status_;
   const auto status = FileStamp::of_open(file_);
   if (!status) throw_file_error("look at", path_, errno);
   return *status;
 }
 
 void FollowedFile::go_to(std::uint64_t position) {
+  if (object_) {
+    position_ = position;
+    return last_bytes_.clear();
+  }
   if (::lseek(file_, static_cast<off_t>(position), SEEK_SET) < 0) throw_file_error("seek in", path_, errno);
   position_ = position;
   peeked_ = 0;
@@ -126,6 +142,7 @@ bool FollowedFile::continue_from(const Samples& samples) {
 }
 
 std::string_view FollowedFile::fetch(std::size_t most) {
+  if (object_) return object_->stream().read(position_, std::min(most, kChunkBytes));
   if (peeked_ > most) go_to(position_);
   if (peeked_ > 0) return {chunk_.data(), std::exchange(peeked_, 0)};
   chunk_.resize(std::max(chunk_.size(), std::min(most, kChunkBytes)));
@@ -162,6 +179,10 @@ std::uint64_t FollowedFile::end_of_hole() const {
 }
 
 std::string FollowedFile::bytes_at(std::uint64_t position, std::size_t size) const {
+  if (object_) {
+    const std::uint64_t end = std::min(position + size, status_.size);
+    return position < end ? std::string(ObjectRange(*object_, position, end).bytes_from(position)) : "";
+  }
   std::string bytes(size, '\0');
   for (;;) {
     const auto got = ::pread(file_, bytes.data(), size, static_cast<off_t>(position));

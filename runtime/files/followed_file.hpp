@@ -1,4 +1,4 @@
-// An open file that is read while it grows.
+// An open file that is read while it grows, or one version of an object.
 #pragma once
 
 #include <sys/stat.h>
@@ -19,6 +19,9 @@
 
 namespace penstock::detail {
 
+class OpenObject;
+enum class ObjectReader : std::uint8_t;
+
 // A file cannot be opened or read. The source adds its name to the message.
 class FileError : public Error {
  public:
@@ -37,13 +40,18 @@ class FollowedFile {
   // regular file. `shown` replaces the path in the result.
   static std::shared_ptr<FollowedFile> open(const std::string& path, bool may_be_missing,
                                             const std::string& shown = "");
-  FollowedFile(std::string path, int file) : path_(std::move(path)), file_(file) {}
+  FollowedFile(std::string path, int file);
+  // Opens an object, which has no handle(), and does not support peek() and the functions for files that change. Its
+  // read() and bytes_at() wait for the network: see open_object.hpp.
+  FollowedFile(std::string path, const FileStamp& version, ObjectReader reader);
   ~FollowedFile();
   FollowedFile(const FollowedFile&) = delete;
   FollowedFile& operator=(const FollowedFile&) = delete;
 
   const std::string& path() const { return path_; }
   int handle() const { return file_; }
+  // Returns null for a local file.
+  OpenObject* object() const { return object_.get(); }
   std::uint64_t position() const { return position_; }
   // The status at open(), or at the last check() that returned true.
   const FileStamp& status() const { return status_; }
@@ -93,6 +101,7 @@ class FollowedFile {
 
   const std::string path_;
   const int file_;
+  const std::unique_ptr<OpenObject> object_;
   FileStamp status_;
   std::uint64_t position_ = 0;
   std::uint64_t start_ = 0;  // of the content, after a hole

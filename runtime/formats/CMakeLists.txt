@@ -53,6 +53,7 @@ penstock_public_library(penstock_formats
   json/reader.cpp
   json/writer.cpp
   rolled/dataset.cpp
+  rolled/dataset_state.cpp
   rolled/disk.cpp
   rolled/lines.cpp
   rolled/open_parts.cpp
@@ -60,7 +61,8 @@ penstock_public_library(penstock_formats
   rolled/path_pattern.cpp
   rolled/publisher.cpp
   rolled/row_runs.cpp
-  rolled/spool.cpp)
+  rolled/spool.cpp
+  rolled/uploads.cpp)
 target_include_directories(penstock_formats PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_formats

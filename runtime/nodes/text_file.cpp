@@ -13,6 +13,7 @@
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/files/object_store.hpp"
 #include "runtime/files/truncation.hpp"
 #include "runtime/graph/write_burst.hpp"
 #include "runtime/state/may_persist.hpp"
@@ -61,10 +62,15 @@ void note_unwritten_lines(const NodeBase* sink, std::string_view lines, bool are
   note_unwritten(*sink, count + (are_further ? sink->meter()->figures().unwritten : 0));
 }
 
+std::shared_ptr<DiskFile> open_for_appending(const char* kind, const std::string& path) {
+  refuse_object_path(std::string(kind) + "()", path, "To write objects, use to_csv(), to_jsonl() or to_parquet()");
+  return std::make_shared<DiskFile>(path, kAppending);
+}
+
 }  // namespace
 
 TextFile::TextFile(std::string path, bool truncate, const char* kind, bool has_finite_input) try
-    : kind_(kind), path_(std::move(path)), file_(std::make_shared<DiskFile>(path_, kAppending)) {
+    : kind_(kind), path_(std::move(path)), file_(open_for_appending(kind, path_)) {
   std::error_code ignored;
   if (file_->is_regular() && !names_a_descriptor(path_)) checked_path_ = std::filesystem::absolute(path_, ignored);
   truncation_ = Truncation::of(*file_, truncate);

@@ -24,6 +24,7 @@ penstock_public_library(penstock_parquet
   from_parquet.cpp
   group_reader.cpp
   joined_footer.cpp
+  object_columns.cpp
   read_plan.cpp
   row_layout.cpp
   pandas_folders.cpp

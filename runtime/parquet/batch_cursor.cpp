@@ -29,6 +29,14 @@ BatchCursor::BatchCursor(int descriptor) {
   const int copy = ::fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
   if (copy < 0) throw std::system_error(errno, std::generic_category());
   PARQUET_ASSIGN_OR_THROW(file_, arrow::io::ReadableFile::Open(copy, arrow::system_memory_pool()));
+  read_footer();
+}
+
+BatchCursor::BatchCursor(OpenObject& object) : object_(std::make_shared<ObjectColumns>(object)), file_(object_) {
+  read_footer();
+}
+
+void BatchCursor::read_footer() {
   reader_ = std::make_unique<GroupReader>(file_, arrow::TimeUnit::NANO);
 
   const std::shared_ptr<parquet::FileMetaData> footer = reader_->file().parquet_reader()->metadata();
@@ -71,7 +79,9 @@ bool BatchCursor::has_values(int leaf) const {
 BatchCursor::Batch BatchCursor::batch_with(std::uint64_t row, const std::vector<int>& leaves) {
   // `has_failed_` stays set if this call throws. A reader only moves forward within one group, so an earlier row or one
   // beyond the group needs open_group() too.
-  if (std::exchange(has_failed_, true) || row < next_ || row >= group_end_) open_group(row, leaves);
+  const bool must_open = needs_other_group(row);
+  has_failed_ = true;
+  if (must_open) open_group(row, leaves);
   const auto first = static_cast<std::int64_t>(row - group_begin_);
   const std::int64_t count = std::min(size_.rows(), static_cast<std::int64_t>(group_end_ - row));
   next_ = row + static_cast<std::uint64_t>(count);
@@ -82,8 +92,17 @@ BatchCursor::Batch BatchCursor::batch_with(std::uint64_t row, const std::vector<
     collect_leaves(coarse_reader_->read(count), batch.milliseconds);
   }
   size_.learn_from(*batch.columns);
+  decoded_ += batch.end - batch.begin;
   has_failed_ = false;
   return batch;
+}
+
+// Without expect_until(), the cursor looks the further ahead the more it has decoded. So a source that needs only one
+// bad row fetches only one group.
+void BatchCursor::fetch_groups(int first, const std::vector<int>& leaves) {
+  const std::uint64_t until = std::min(expected_end_.value_or(group_begin_ + 4 * decoded_), rows());
+  const auto end = static_cast<int>(std::ranges::lower_bound(starts_, until) - starts_.begin());
+  object_->fetch(*reader_->file().parquet_reader()->metadata(), first, std::max(end, first + 1), leaves);
 }
 
 void BatchCursor::open_group(std::uint64_t row, const std::vector<int>& leaves) {
@@ -91,6 +110,7 @@ void BatchCursor::open_group(std::uint64_t row, const std::vector<int>& leaves) 
   const int index = static_cast<int>(end - starts_.begin()) - 1;
   group_begin_ = *(end - 1);
   group_end_ = *end;
+  if (object_) fetch_groups(index, leaves);
   reader_->open(index, {});  // forgets the positions in the last group
   size_.begin_group(reader_->file(), index, leaves);
   reader_->open(index, leaves);

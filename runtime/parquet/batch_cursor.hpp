@@ -4,9 +4,11 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "runtime/parquet/group_reader.hpp"
+#include "runtime/parquet/object_columns.hpp"
 
 namespace penstock::detail {
 
@@ -17,6 +19,8 @@ class BatchCursor {
  public:
   // Reads the footer. It copies the descriptor.
   explicit BatchCursor(int descriptor);
+  // Reads the footer of an object, which must outlive the cursor.
+  explicit BatchCursor(OpenObject& object);
 
   const parquet::arrow::SchemaManifest& schema() const { return reader_->file().manifest(); }
   // The number of rows in each row group.
@@ -35,10 +39,18 @@ class BatchCursor {
   };
   // Returns a batch that begins with this row, which must exist. `leaves` must be the same in all calls.
   Batch batch_with(std::uint64_t row, const std::vector<int>& leaves);
+  // Whether batch_with() may have to wait for bytes of an object.
+  bool may_wait(std::uint64_t row) const { return object_ && (needs_other_group(row) || !object_->has_group()); }
+  // Says that the rows before this one will be read.
+  void expect_until(std::uint64_t row) { expected_end_ = row; }
 
  private:
+  void read_footer();
+  bool needs_other_group(std::uint64_t row) const { return has_failed_ || row < next_ || row >= group_end_; }
+  void fetch_groups(int first, const std::vector<int>& leaves);
   void open_group(std::uint64_t row, const std::vector<int>& leaves);
 
+  std::shared_ptr<ObjectColumns> object_;  // null for a local file
   std::shared_ptr<arrow::io::RandomAccessFile> file_;
   std::unique_ptr<GroupReader> reader_;
   // INT96 is an old type of timestamp, whose nanoseconds Arrow truncates to 64 bits. So this reader reads those columns
@@ -51,6 +63,8 @@ class BatchCursor {
   std::uint64_t next_ = 0;   // the row after the last batch
   std::uint64_t group_begin_ = 0;
   std::uint64_t group_end_ = 0;
+  std::optional<std::uint64_t> expected_end_;
+  std::uint64_t decoded_ = 0;  // the number of rows in all batches so far
 };
 
 }  // namespace penstock::detail

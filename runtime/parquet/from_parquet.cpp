@@ -61,7 +61,8 @@ class ParquetRows final : public FileReader {
       return;
     }
     explaining([&] {
-      cursor_ = std::make_unique<BatchCursor>(file_->handle());
+      cursor_ = file_->object() != nullptr ? std::make_unique<BatchCursor>(*file_->object())
+                                           : std::make_unique<BatchCursor>(file_->handle());
       rows_ = cursor_->rows();
       if (rows_ > 0) plan_ = ReadPlan::of(*cursor_, file_->path(), name(), reading);
     });
@@ -70,7 +71,8 @@ class ParquetRows final : public FileReader {
 
   // Reads one row. A row that does not fit counts as read, but after a lack of memory the position stays before it.
   Found next(void* element) override {
-    if (row_ >= batch_.end && !load()) return {};
+    if (row_ == rows_) return {};
+    if (BackgroundCall* const call = row_ >= batch_.end ? load() : nullptr) return Found::waiting_for(call);
     const auto index = static_cast<std::int64_t>(row_++ - batch_.begin);
     try {
       plan_.row->read_value(index, element);
@@ -94,7 +96,13 @@ class ParquetRows final : public FileReader {
   }
   void advance(std::size_t records) override { row_ += records; }
 
-  void skip(std::uint64_t records) override { row_ += std::min(records, rows_ - row_); }
+  void skip(std::uint64_t records) override {
+    loading_.reset();
+    row_ += std::min(records, rows_ - row_);
+  }
+  void expect_until(std::uint64_t record) override {
+    if (cursor_) cursor_->expect_until(record);
+  }
   std::vector<std::uint64_t> groups() const override {
     return cursor_ ? cursor_->groups() : std::vector<std::uint64_t>{0};
   }
@@ -106,17 +114,23 @@ class ParquetRows final : public FileReader {
     return (misfit.column.empty() ? "" : "column " + quoted_start(misfit.column) + ": ") + misfit.why;
   }
 
-  // Decodes the batch of rows that contains row_. Returns false at the end of the file.
-  bool load() {
+  // Makes batch_ contain row_. On a loop, a batch whose bytes have yet to arrive is decoded on a thread. Then this
+  // returns the call to wait for.
+  BackgroundCall* load() {
     batch_ = {};
-    if (row_ == rows_) return false;
-    BatchCursor::Batch batch;
-    explaining([&] {
-      batch = cursor_->batch_with(row_, plan_.leaves);
-      plan_.bind(batch);
+    if (!loading_ && cursor_->may_wait(row_) && file_->object()->is_read_on_loop())
+      loading_ = std::make_unique<BackgroundCall>([this](const std::stop_token& /*stop*/) { decode(); });
+    if (loading_ && !loading_->is_ready()) return loading_.get();
+    loading_ ? std::exchange(loading_, nullptr)->get() : decode();
+    batch_ = std::exchange(decoded_, {});
+    return nullptr;
+  }
+
+  void decode() {
+    explaining([this] {
+      decoded_ = cursor_->batch_with(row_, plan_.leaves);
+      plan_.bind(decoded_);
     });
-    batch_ = std::move(batch);
-    return true;
   }
 
   // Translates an error of Arrow into a reason for the user. An encrypted file begins and ends with "PARE".
@@ -148,6 +162,8 @@ class ParquetRows final : public FileReader {
     } catch (const std::system_error& error) {
       why = std::string("cannot read the file: ") + error.what();
     } catch (const std::exception& error) {
+      if (const auto problem = file_->object() != nullptr ? file_->object()->problem() : std::nullopt)
+        throw UnreadableFile(subject() + problem->message);
       why = cause_of(error) + ". Arrow reports: " + printable(error.what());
     }
     if (const FileStamp now = file_->status_now(); now.size != opened_.size || now.modified != opened_.modified)
@@ -162,7 +178,9 @@ class ParquetRows final : public FileReader {
   ReadPlan plan_;
   BatchCursor::Batch batch_;
   std::uint64_t rows_ = 0;
-  std::uint64_t row_ = 0;  // the index of the next row
+  std::uint64_t row_ = 0;       // the index of the next row
+  BatchCursor::Batch decoded_;  // decode() leaves its result here
+  std::unique_ptr<BackgroundCall> loading_;
 };
 
 // Encodes the arguments for a worker, or decodes them there, depending on `sent`. One list serves both directions.

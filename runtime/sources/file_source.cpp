@@ -24,8 +24,8 @@ bool is_byte_stream(const FileSetup& setup) {
   return ByteStream::is_descriptor(setup.path) || (setup.has_records && ByteStream::is_pipe_or_device(setup.path));
 }
 
-// Waits until the task of a worker is ready, and resumes on the loop.
-asio::awaitable<void> until_ready(BlockTask& task, const std::shared_ptr<Loop>& loop) {
+// Waits until the task of a worker or a request is ready, and resumes on the loop.
+asio::awaitable<void> until_ready(Awaited& task, const std::shared_ptr<Loop>& loop) {
   return suspend([&task, loop](const std::shared_ptr<Wait>& wait) {
     wait->allow_cancellation([] {});
     task.when_ready(
@@ -73,6 +73,7 @@ std::string FileSetup::subject_of(const std::string& file) const { return std::s
 
 FileSource::FileSource(const NodeContext& context, FileSetup&& setup)
     : CoroutineNode(context, setup.kind, {setup.loop, !setup.tail && !setup.watch}), setup_(std::move(setup)) {
+  if (is_object_path(setup_.path)) check_object_path(setup_.subject(), setup_.path);
   if (setup_.make_parser) setup_.make_parser();  // the parser checks the options
   FolderInput::check_options(setup_);
   setup_.poll_interval.positive(std::string(setup_.kind) + "(): poll_interval");
@@ -172,7 +173,10 @@ asio::awaitable<void> FileSource::emit_all(Next next) {
     const Found found = emit_for_a_turn(next, delivery);
     if (!found) co_return note_lag();
     if (found.kind == Found::Kind::kWait) {
-      asio::awaitable<void> ready = until_ready(*found.task, context().domain->shared_loop());
+      // A request takes no virtual time, so that such runs are repeatable.
+      if (found.call != nullptr && loop()->has_virtual_time()) found.call->wait();
+      Awaited& awaited = found.call != nullptr ? static_cast<Awaited&>(*found.call) : *found.task;
+      asio::awaitable<void> ready = until_ready(awaited, context().domain->shared_loop());
       co_await std::move(ready);
       continue;
     }

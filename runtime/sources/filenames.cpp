@@ -9,6 +9,7 @@
 
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/files/change_watch.hpp"
+#include "runtime/files/object_store.hpp"
 #include "runtime/graph/errors/origins.hpp"
 #include "runtime/graph/node_files.hpp"
 #include "runtime/sources/names/name_finder.hpp"
@@ -110,6 +111,8 @@ Source<std::string> filenames(const std::string& pattern, FilenamesOptions optio
   options.poll_interval.positive("filenames(): poll_interval");
   options.max_names.at_least(1, "filenames(): max_names");
   if (options.settle_time) options.settle_time->not_negative("filenames(): settle_time");
+  for (const std::string& path : {pattern, std::string(options.move_to)})
+    detail::refuse_object_path("filenames()", path, "Give the pattern to a source such as from_csv() instead");
   if (pattern.empty()) throw Error("filenames(): the pattern is empty: name a folder, or a path with * and ?");
   if (pattern.find("**") != std::string::npos) {
     throw Error("filenames(): ** is not supported: * matches any name in one folder, as in \"/data/*/*.csv\"");

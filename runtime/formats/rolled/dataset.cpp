@@ -7,19 +7,13 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
-#include <set>
 
 #include "penstock/detail/graph/input_end.hpp"
-#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/files/truncation.hpp"
+#include "runtime/formats/rolled/uploads.hpp"
 #include "runtime/graph/node_files.hpp"
-#include "runtime/state/reshard/reshard_spec.hpp"
-#include "runtime/state/restore_access.hpp"
-#include "runtime/state/snapshot_access.hpp"
-#include "runtime/state/state_context.hpp"
-#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail::rolling {
 namespace {
@@ -30,9 +24,10 @@ constexpr std::size_t kLeastFlushBytes = std::size_t{256} << 10;
 constexpr std::size_t kFlushBytesPerPart = std::size_t{8} << 10;
 constexpr std::size_t kMostFlushBytes = std::size_t{16} << 20;
 
-// The next three constants limit one DiskWork.
+// The next four constants limit one DiskWork.
 constexpr std::size_t kMostMoves = 1000;
 constexpr std::size_t kMostBuilds = 16;  // each file that is being built has a descriptor
+constexpr std::size_t kMostUploads = 128;
 constexpr std::uint64_t kEnoughBytesToBuild = std::uint64_t{16} << 20;
 // An open part keeps the tokens of its rows. At this number, the oldest parts are closed, to bound that memory.
 constexpr std::size_t kMostOpenTokens = 1'000'000;
@@ -50,24 +45,6 @@ RollOptions checked_options(const RolledTarget& target, RollOptions options) {
   return options;
 }
 
-// Saves or loads a part.
-void transfer_part(SavedState& saved, Part& part) {
-  saved.text(part.name);
-  saved.text(part.keys);
-  saved.numbers(part.period.start, part.period.end, part.rows, part.bytes, part.first_segment, part.last.segment,
-                part.last.offset, part.is_closed, part.staged, part.number);
-}
-
-// Removes the spool that a shard had before the number of shards changed. All files of such a shard are published.
-void drop_former_spool(SavedState& saved, const std::filesystem::path& root) {
-  Spool spool(root);
-  spool.saves(saved);
-  restore_of(saved).when_accepted([folder = spool.folder()] {
-    std::error_code ignored;
-    std::filesystem::remove_all(folder, ignored);
-  });
-}
-
 }  // namespace
 
 Dataset::Dataset(NodeBase& sink, const RolledTarget& target, const RollOptions& options)
@@ -77,18 +54,18 @@ Dataset::Dataset(NodeBase& sink, const RolledTarget& target, const RollOptions& 
       pattern_(target, options.time_zone),
       layout_("'" + pattern_.below_root() + "' in " + (options.time_zone.empty() ? "UTC" : options.time_zone) +
               " with rows (" + target.format.signature + ")"),
-      spool_(pattern_.root()),
+      spool_(is_of_objects() ? spool_root_for_objects(nullptr) : pattern_.root()),
       open_(options.idle) {
   // These declarations keep the sources of the graph from reading this output.
   declare_output(sink, pattern_.example());
   declare_further_outputs(sink, pattern_.glob());
   const std::string call = std::string(target.format.kind) + "(): ";
   try {
-    make_folder(pattern_.root());
+    is_of_objects() ? check_uploads_to(pattern_.example()) : make_folder(pattern_.root());
   } catch (const Error& error) {
     throw Error(call + error.what());
   }
-  if (::access((pattern_.root() / ".").c_str(), W_OK) != 0 && errno != ENOENT) {
+  if (!is_of_objects() && ::access((pattern_.root() / ".").c_str(), W_OK) != 0 && errno != ENOENT) {
     const std::string reason = std::generic_category().message(errno);
     throw Error(call + "cannot write to the folder '" + pattern_.root().string() + "': " + reason);
   }
@@ -135,7 +112,7 @@ void Dataset::append(const Addition& rows, const RowLabel& label, const Token& t
     first.push_back({std::string(rows.content), 0, rows.is_packed});
     const Period period = pattern_.period_of(label.seconds);
     const std::string name = pattern_.name_of(label);
-    check_same_mount(pattern_.root(), pattern_.path_of(name, 1).parent_path());
+    if (!is_of_objects()) check_same_mount(pattern_.root(), pattern_.path_of(name, 1).parent_path());
     if (target_.format.note_name) target_.format.note_name(name);
     part = &open_part(period, name, label.keys);
     part->buffers = std::move(first);
@@ -193,6 +170,14 @@ std::filesystem::path Dataset::incomplete_path() const { return pattern_.example
 std::string Dataset::publish_as_incomplete() {
   is_incomplete_ = true;
   return incomplete_path();
+}
+
+void Dataset::discard_open_file() {
+  Part& part = *open_.oldest();
+  open_.remove(part);
+  buffered_.clear();
+  buffered_bytes_ = 0;
+  forget(part, 0);
 }
 
 std::filesystem::path Dataset::path_of(const Part& part) const {
@@ -262,20 +247,23 @@ DiskWork Dataset::next_work(absl::FunctionRef<bool(std::uint64_t)> is_durable, b
   DiskWork work;
   work.folder = spool_.folder();
   work.lease = lease_;
+  if (is_of_objects()) work.objects = {pattern_, spool_.id(), target_.is_whole_file, target_.may_replace};
   for (const auto& [save, file] : unused_) {
     if (!is_durable(save)) break;
     work.unused.push_back(file);
   }
   for (const Part* const part : staged_) {
     if (!is_durable(part->save) || work.moves.size() == kMostMoves) break;
-    work.moves.push_back({part->staged, path_of(*part), replaces(part->number)});
+    work.moves.push_back({part->staged, path_of(*part), replaces(part->number), part->name, part->upload, part->former,
+                          part->uploaded_at});
   }
   if (!work.empty() || !may_build) return work;
   std::uint64_t bytes = 0;
   for (const Part* const part : closed_) {
-    if (work.builds.size() == kMostBuilds || bytes >= kEnoughBytesToBuild) break;
+    if (work.builds.size() == (is_of_objects() ? kMostUploads : kMostBuilds) || bytes >= kEnoughBytesToBuild) break;
     if (!part->buffers.empty()) flush();
-    work.builds.push_back({part->last, spool_.new_file()});
+    work.builds.push_back({part->last, spool_.new_file(), part->name, part->number});
+    if (is_of_objects()) work.builds.back().last_number = numbers_.last(part->name, time_of_name(*part));
     bytes += part->bytes;
   }
   return work;
@@ -289,7 +277,10 @@ void Dataset::finish(const DiskWork& work, std::uint64_t next_save) {
   if (!work.has_synced) return;
   for (std::size_t i = 0; i < work.moved.size(); ++i) {
     Part& part = *staged_.front();
-    if (work.moved[i] == Moved::kNameIsTaken) {  // another program has the path, so the part gets the next number
+    if (is_of_objects()) {
+      finish_upload(part, work.moved[i], next_save);
+    } else if (work.moved[i] == Moved::kNameIsTaken) {
+      // Another program has the path, so the part gets the next number.
       numbers_.note_foreign(part.name);
       stage(part, part.staged, next_save);
     } else if (work.moved[i] == Moved::kSourceIsMissing && !part.is_renamed && spool_.is_of_this_run(part.staged) &&
@@ -304,28 +295,59 @@ void Dataset::finish(const DiskWork& work, std::uint64_t next_save) {
   }
   if (!work.has_built) return;
   for (const DiskWork::Build& build : work.builds) {
-    stage(*closed_.front(), build.file, next_save);
+    is_of_objects() ? stage_upload(*closed_.front(), build, next_save) : stage(*closed_.front(), build.file, next_save);
     closed_bytes_ -= closed_.front()->bytes;
     closed_.pop_front();
   }
 }
 
+// Forgets an object that was published, or else builds it again.
+void Dataset::finish_upload(Part& part, Moved moved, std::uint64_t save) {
+  constexpr int kMostLostUploads = 10;
+  if (moved == Moved::kSourceIsMissing && ++part.lost_uploads >= kMostLostUploads)
+    throw Error("the storage loses each upload of '" + part.upload->path +
+                "'. Check which program or rule aborts uploads");
+  unused_.emplace_back(save, part.staged);
+  if (moved == Moved::kDone) return forget(part, save);
+  if (moved == Moved::kNameIsTaken && !replaces(part.number)) {
+    numbers_.note_used(part.name, time_of_name(part), part.number, part.number);
+    part.number = 0;
+  }
+  part.former = std::move(part.upload);
+  close(part);
+}
+
+// If names repeat, any forgotten name may come again. So each counts as being of the oldest period.
+std::int64_t Dataset::time_of_name(const Part& part) const {
+  return pattern_.repeats_names() ? INT64_MIN : part.period.start;
+}
+
 // Gives a complete file the next free number of its name. It may be published when the snapshot `save` is durable.
 void Dataset::stage(Part& part, WorkFile file, std::uint64_t save) {
-  // If names repeat, any forgotten name may come again. So each counts as being of the oldest period.
-  const auto next = [&] { return numbers_.next(part.name, pattern_.repeats_names() ? INT64_MIN : part.period.start); };
+  const auto next = [&] { return numbers_.next(part.name, time_of_name(part)); };
   const std::uint64_t wanted = next();
   std::uint64_t number = wanted;
   while (!replaces(number) && is_taken(pattern_.path_of(part.name, number))) {
     numbers_.note_foreign(part.name);
     number = next();
   }
+  add_staged(part, file, number, number != wanted, save);
+}
+
+void Dataset::stage_upload(Part& part, const DiskWork::Build& build, std::uint64_t save) {
+  numbers_.note_used(part.name, time_of_name(part), build.number, build.foreign);
+  add_staged(part, build.file, build.number, build.foreign > 0, save);
+  part.upload = build.upload;
+  part.uploaded_at = build.uploaded_at;
+}
+
+void Dataset::add_staged(Part& part, WorkFile file, std::uint64_t number, bool has_met_foreign, std::uint64_t save) {
   check_further_output(sink_, pattern_.path_of(part.name, number));
-  if ((number != wanted || (target_.is_whole_file && number > 1)) && !std::exchange(has_warned_, true)) {
+  if ((has_met_foreign || (target_.is_whole_file && number > 1)) && !std::exchange(has_warned_, true)) {
     log(LogLevel::kWarning, "stream",
         std::string(target_.format.kind) + "(): further rows go to '" + pattern_.path_of(part.name, number).string() +
             "', because " +
-            (number == wanted ? "a published file never changes"
+            (!has_met_foreign ? "a published file never changes"
                               : "another run has written the part before it. If that run had the same input, its rows "
                                 "are there twice"));
   }
@@ -341,6 +363,7 @@ void Dataset::forget(Part& part, std::uint64_t save) {
   std::ranges::move(part.tokens, std::back_inserter(published_tokens_));
   const WorkFile first = part.first_segment;
   parts_.erase(parts_.find(part.id));
+  if (first == 0) return;  // a discarded part may never have reached the spool
   for (const WorkFile segment : spool_.unpin(first)) unused_.emplace_back(save, segment);
 }
 
@@ -355,114 +378,6 @@ void Dataset::remove_folder(bool with_files) const {
   std::error_code ignored;
   if (with_files) std::filesystem::remove_all(spool_.folder(), ignored);
   ::rmdir(spool_.folder().c_str());
-}
-
-// ---- snapshots ----
-
-void Dataset::saves(SavedState& saved) {
-  saved.setting("output", "rolled files, format 1");
-  saved.needs_local_files(pattern_.root());
-  if (StateSpec* const spec = spec_of(saved)) spec->files.push_back({.path = pattern_.example(), .is_output = true});
-  // remove_published() uses this position to check that an old state belongs to the same folder.
-  if (saved.is_saving()) snapshot_of(saved).set_position(place_of_root(context_of(saved)));
-  if (saved.is_saving() && snapshot_of(saved).is_first()) begin_run(saved);
-  std::string layout = layout_;
-  saved.text(layout);
-  // The number of shards may change only while no file is unfinished. Each new shard then *merges* the states of all
-  // former ones, of which it needs only the numbers of their files.
-  if (!target_.is_whole_file) offer_reshard_mode(saved, ReshardMode::kMerged);
-  if (!parts_.empty()) delay_reshard(saved, "has files to publish");
-  is_merging(saved) ? drop_former_spool(saved, pattern_.root()) : spool_.saves(saved);
-  numbers_.saves(saved);
-  const auto write = [&saved](Part* part) {
-    saved.number(part->id);
-    transfer_part(saved, *part);
-  };
-  // `write` saves one part, and the last argument loads one.
-  table_.saves(saved, parts_.size(), write, [&] {
-    const auto [entry, is_new] = parts_.try_emplace(saved.number(0));
-    saved.require(is_new);
-    entry->second.id = entry->first;
-    entry->second.saved.emplace(table_, &entry->second);
-    transfer_part(saved, entry->second);
-  });
-  if (saved.is_loading()) resume(saved, layout);
-}
-
-// Returns the folder of the dataset relative to the state file, so the result stays the same if the whole job is moved.
-std::string Dataset::place_of_root(const StateContext& context) const {
-  if (context.state_file.empty()) return pattern_.root();
-  return pattern_.root().lexically_relative(std::filesystem::path(context.state_file).parent_path());
-}
-
-// This function reads the start of the state that saves() has written, so both must agree.
-bool Dataset::remove_published(SavedState& old) {
-  std::string layout;
-  old.text(layout);
-  // With another folder or pattern, the old names would lead to other files.
-  const std::string_view place = restore_of(old).position();
-  if (!layout.starts_with("'" + pattern_.below_root() + "' in ") ||
-      (!place.empty() && place != place_of_root(context_of(old))))
-    return false;
-  Spool spool(pattern_.root());
-  spool.saves(old);
-  PartNumbers numbers;
-  numbers.saves(old);
-  if (old.shard().count > 1) pattern_.set_shard(old.shard().index);
-  std::set<std::filesystem::path> folders;
-  const auto remove = [&](const std::string& name, std::uint64_t number) {
-    // A damaged state must not remove a file outside of the dataset.
-    old.require(std::ranges::count(name, '\0') == 1 && !name.starts_with('/') &&
-                ("/" + name).find("/../") == std::string::npos);
-    std::filesystem::path path = pattern_.path_of(name, number);
-    std::error_code error;
-    if (std::filesystem::remove(path, error)) {
-      for (auto depth = std::ranges::count(name, '/'); depth > 0; --depth) folders.insert(path = path.parent_path());
-    }
-    if (error) throw Unavailable("cannot remove '" + path.string() + "': " + error.message());
-  };
-  const bool knows_all = numbers.each_own(remove);
-  // The reverse order removes inner folders before their parents.
-  for (auto folder = folders.rbegin(); folder != folders.rend(); ++folder) {
-    if (::rmdir(folder->c_str()) != 0) sync_folder(*folder);  // the folder has other files
-  }
-  std::error_code ignored;
-  std::filesystem::remove_all(spool.folder(), ignored);
-  sync_folder(pattern_.root());
-  return knows_all;
-}
-
-// Checks the loaded parts, and puts each into the list for its state.
-void Dataset::resume(SavedState& saved, const std::string& saved_layout) {
-  if (!parts_.empty() && saved_layout != layout_) {
-    throw Error("it writes " + layout_ + ", but its incomplete files are " + saved_layout +
-                ". Let the old program complete them" + (target_.is_whole_file ? "" : ", which it does at Ctrl-C"));
-  }
-  spool_.check_files();
-  for (auto& [id, part] : parts_) {
-    saved.require(spool_.has(part.first_segment) && spool_.has(part.last.segment) &&
-                  std::ranges::count(part.name, '\0') == 1);
-    spool_.pin(part.first_segment);
-    all_bytes_ += part.bytes;
-    part.opened = sink_.loop()->now();
-    part.save = 1;  // a staged part waits for the first snapshot of this run
-    if (part.staged != 0) {
-      staged_.push_back(&part);
-    } else if (part.is_closed) {
-      close(part);
-    } else {
-      saved.require(open_.add(part));
-    }
-  }
-}
-
-// Runs at the first snapshot of a run. It plans to delete the files that earlier runs have left in the hidden folder.
-void Dataset::begin_run(SavedState& saved) {
-  lease_ = context_of(saved).lease;
-  if (saved.shard().count > 1) pattern_.set_shard(saved.shard().index);
-  std::set<WorkFile> left = spool_.begin_run();
-  for (const Part* const part : staged_) left.erase(part->staged);
-  for (const WorkFile file : left) unused_.emplace_back(1, file);
 }
 
 }  // namespace penstock::detail::rolling

@@ -13,6 +13,7 @@
 // and fails, instead of taking the files for published.
 //
 // A sink may also write a *single file* (RolledTarget::is_whole_file), which replaces an older one at the end.
+// uploads.hpp explains how the files become objects instead.
 #pragma once
 
 #include <cstddef>
@@ -44,6 +45,7 @@ class Dataset {
 
   const RolledTarget& target() const { return target_; }
   const RollOptions& options() const { return options_; }
+  bool is_of_objects() const { return is_object_path(target_.pattern); }
   // Returns the right of this copy to publish files, or null if the program can have no standby.
   const Lease* lease() const { return lease_.get(); }
 
@@ -68,6 +70,8 @@ class Dataset {
   // Gives a single file another path, so that the result of an incomplete input does not replace the older file.
   // Returns that path.
   std::string publish_as_incomplete();
+  // Drops the rows of a single file, in a graph without persist().
+  void discard_open_file();
 
   // next_work() plans the files to delete and to publish, as far as their snapshots are durable. If there are none, it
   // plans the files to build, if `may_build`. finish() applies the results, and the snapshot `next_save` will have
@@ -106,13 +110,18 @@ class Dataset {
   void append(const Addition& rows, const RowLabel& label, const Token& token, const Loop& loop);
   Part& open_part(Period period, const std::string& name, const std::string& keys);
   void close(Part& part);
+  std::int64_t time_of_name(const Part& part) const;
   void stage(Part& part, WorkFile file, std::uint64_t save);
+  void stage_upload(Part& part, const DiskWork::Build& build, std::uint64_t save);
+  void add_staged(Part& part, WorkFile file, std::uint64_t number, bool has_met_foreign, std::uint64_t save);
+  void finish_upload(Part& part, Moved moved, std::uint64_t save);
   // Whether the part with this number may overwrite an existing file.
   bool replaces(std::uint64_t number) const { return target_.is_whole_file && number == 1; }
   void forget(Part& part, std::uint64_t save);
   std::filesystem::path path_of(const Part& part) const;
   std::filesystem::path incomplete_path() const;
   std::string place_of_root(const StateContext& context) const;
+  std::filesystem::path spool_root(const SavedState& saved) const;
   void begin_run(SavedState& saved);
   void resume(SavedState& saved, const std::string& saved_layout);
 

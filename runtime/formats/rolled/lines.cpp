@@ -17,6 +17,7 @@
 #include "penstock/codec.hpp"
 #include "penstock/detail/formats/rolled_sink.hpp"
 #include "penstock/error.hpp"
+#include "runtime/files/object_store.hpp"
 #include "runtime/tasks/described.hpp"
 
 namespace penstock::detail {
@@ -186,6 +187,14 @@ RolledFormat rolled_lines(const RecordFile::Setup& setup) {
     lines(out);
   };
   return {setup.kind, setup.layout, encoder_of_lines(setup.format, setup.end_of_line).add, open, describe};
+}
+
+std::optional<RolledTarget> single_object_of(const RecordFile::Setup& setup) {
+  if (!is_object_path(setup.path)) return std::nullopt;
+  RecordFile::Setup lines = setup;
+  lines.truncate = false;
+  return RolledTarget{
+      .pattern = setup.path, .format = rolled_lines(lines), .is_whole_file = true, .may_replace = setup.truncate};
 }
 
 }  // namespace penstock::detail

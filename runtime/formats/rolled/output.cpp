@@ -10,6 +10,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <utility>
 #include <vector>
 
@@ -110,7 +111,7 @@ class Output final : public RolledOutput, CommittingSink {
     if (driver_.has_joined()) return;
     // With persist(), the next run builds the files, so the thread may stop at once. Without it, they are finished
     // here.
-    is_cancelled_ = is_persisted_.load();
+    if (is_persisted_) stop_.request_stop();
     driver_.join();
     if (!is_persisted_) {
       publish_the_rest();
@@ -193,7 +194,11 @@ class Output final : public RolledOutput, CommittingSink {
   // the next run continues.
   void keep_old_file(InputEnd input) {
     if (!files_.target().is_whole_file || is_persisted_ || files_.open() == 0) return;
-    warn_of_incomplete_output(title(), input, files_.publish_as_incomplete());
+    if (!files_.is_of_objects()) return warn_of_incomplete_output(title(), input, files_.publish_as_incomplete());
+    // A reader of the bucket could take an incomplete object for a result.
+    log(LogLevel::kWarning, "stream", title() + " writes no object, because " + text_of_end(input));
+    for (const Token& token : files_.take_unpublished_tokens()) token.mark_not_done();
+    files_.discard_open_file();
   }
 
   // ---- for the driver ----
@@ -253,7 +258,7 @@ class Output final : public RolledOutput, CommittingSink {
     if (work.empty()) return end_outage();
     work.may_start_threads = !node_.loop()->has_virtual_time();
     work_ = std::move(work);
-    driver_.call([this] { work_->run(files_.target().format, is_cancelled_); },
+    driver_.call([this] { work_->run(files_.target().format, stop_.get_token()); },
                  [this](const std::exception_ptr& error) { finish_work(error); });
   }
 
@@ -361,7 +366,7 @@ class Output final : public RolledOutput, CommittingSink {
       if (work_) files_.finish(*work_, 0);
       for (files_.close_all(); files_.has_work();) {
         DiskWork work = files_.next_work([](std::uint64_t) { return true; }, true);
-        work.run(files_.target().format, is_cancelled_);
+        work.run(files_.target().format, {});
         files_.finish(work, 0);
       }
     } catch (...) {
@@ -380,8 +385,8 @@ class Output final : public RolledOutput, CommittingSink {
   bool gets_all_rows_again_ = false;       // all rows follow the last snapshot, so the next run gets them again
   bool has_flushed_ = false;               // rows have come after the last barrier, in this run or the last
   bool has_ended_ = false;
-  std::atomic<bool> is_cancelled_{false};  // tells the thread to stop building
-  std::optional<DiskWork> work_;           // the work in progress, into which the thread writes its results
+  std::stop_source stop_;         // tells the thread to stop building
+  std::optional<DiskWork> work_;  // the work in progress, into which the thread writes its results
   CommitDriver driver_;
 };
 

@@ -5,12 +5,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "penstock/detail/state/saved_table.hpp"
 #include "penstock/token.hpp"
+#include "runtime/files/object_store.hpp"
 #include "runtime/formats/rolled/path_pattern.hpp"
 #include "runtime/formats/rolled/spool.hpp"
 
@@ -30,14 +32,20 @@ struct Part {
   bool is_closed = false;
   WorkFile staged = 0;       // its complete file in the hidden folder, or 0
   std::uint64_t number = 0;  // the number in its path, once it is staged
+  // A staged object has an upload, which began at this time in seconds since 1970. If the object had to be built again,
+  // `former` is its earlier upload, which may still be open.
+  std::shared_ptr<const ObjectUpload> upload;
+  std::shared_ptr<const ObjectUpload> former;
+  std::int64_t uploaded_at = 0;
 
   // The following members are not saved.
   std::vector<Rows> buffers;  // rows that are not in the spool yet; each buffer becomes a chunk
   std::vector<Token> tokens;  // only without persist()
   TimePoint opened;
-  std::uint64_t bytes_before = 0;               // the bytes that the whole sink had got when the part was opened
-  std::uint64_t save = 0;                       // the snapshot that must be durable before the part is published
-  bool is_renamed = false;                      // the file is renamed, but its folders are not synced yet
+  std::uint64_t bytes_before = 0;  // the bytes that the whole sink had got when the part was opened
+  std::uint64_t save = 0;          // the snapshot that must be durable before the part is published
+  bool is_renamed = false;         // the file is renamed, but its folders are not synced yet
+  int lost_uploads = 0;
   std::optional<SavedTable<Part*>::Row> saved;  // its entry in the table of parts that snapshots save
 };
 

@@ -29,11 +29,23 @@ class PartNumbers {
 
   // Returns the next number of this name, from 1. `time` is the start of the name's period.
   std::uint64_t next(const std::string& name, std::int64_t time) {
+    const std::uint64_t number = last(name, time) + 1;
+    return names_.at(name).change().last = number;
+  }
+  // Returns the number after which next() continues.
+  std::uint64_t last(const std::string& name, std::int64_t time) {
     if (!names_.contains(name)) {
       if (names_.size() >= most_names_) forget_oldest();
       add({name, time, time <= forgotten_time_ ? forgotten_number_ : 0});
     }
-    return ++names_.at(name).change().last;
+    return names_.at(name)->last;
+  }
+  // Notes a number that the caller has chosen itself, and the last foreign one that it has met, or 0.
+  void note_used(const std::string& name, std::int64_t time, std::uint64_t number, std::uint64_t foreign) {
+    const std::uint64_t before = last(name, time);
+    Count& count = names_.at(name).change();
+    count.last = std::max(before, number);
+    count.foreign = std::max(count.foreign, foreign);
   }
 
   // Says that the path with the number that next() has last returned is taken by a *foreign* file, which this sink has

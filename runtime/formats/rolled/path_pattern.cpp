@@ -11,6 +11,7 @@
 #include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
 #include "runtime/files/file_identity.hpp"
+#include "runtime/files/object_store.hpp"
 #include "runtime/files/unfinished_names.hpp"
 #include "runtime/formats/cells.hpp"
 #include "runtime/formats/folder_columns.hpp"
@@ -70,12 +71,15 @@ namespace rolling {
 // Checks and parses the pattern, and then divides it into the root folder and the rest.
 PathPattern::PathPattern(const RolledTarget& target, const std::string& time_zone)
     : subject_(std::string(target.format.kind) + "('" + target.pattern.c_str() + "')"), pieces_(1) {
+  const bool is_of_objects = is_object_path(target.pattern);
+  if (is_of_objects) check_object_path(subject_, target.pattern);
   const std::string file = std::filesystem::path(target.pattern).filename();
   if (file.empty() || file == "." || file == ".." || target.pattern == "-" ||
-      target.pattern.find('\0') != std::string::npos)
+      target.pattern.find('\0') != std::string::npos ||
+      (is_of_objects && target.pattern.rfind('/') < kObjectScheme.size()))
     refuse("the path must end with the name of a file");
-  if (target.pattern.find("://") != std::string::npos)
-    refuse("the path must not be a URL. Write to a folder, and upload its files");
+  if (!is_of_objects && target.pattern.find("://") != std::string::npos)
+    refuse("the path must not be such a URL. Write to a folder, or to a path with s3://");
   if (!time_zone.empty() && !absl::LoadTimeZone(time_zone, &zone_))
     refuse("the time zone " + quoted_start(time_zone) +
            " is unknown. Use a name such as Europe/Berlin, and install tzdata");
@@ -85,7 +89,7 @@ PathPattern::PathPattern(const RolledTarget& target, const std::string& time_zon
     refuse("the path names a folder or a device. It must end with the name of a file");
   // The path of a single file has no fields. If it is a link, the sink replaces the target of that link.
   if (target.is_whole_file) {
-    pieces_[0].text = missing ? target.pattern : std::filesystem::canonical(target.pattern).string();
+    pieces_[0].text = missing || is_of_objects ? target.pattern : std::filesystem::canonical(target.pattern).string();
   } else {
     parse(target.pattern);
   }
@@ -103,7 +107,8 @@ PathPattern::PathPattern(const RolledTarget& target, const std::string& time_zon
   // Without such a slash, `folder` is 0.
   std::string& first = pieces_[0].text;
   const std::size_t folder = first.rfind('/', first.find('\0')) + 1;
-  root_ = std::filesystem::absolute(first.substr(0, folder) + "file").parent_path();
+  root_ = is_of_objects ? std::filesystem::path(first.substr(0, folder))
+                        : std::filesystem::absolute(first.substr(0, folder) + "file").parent_path();
   below_root_ = target.pattern;
   // The root may have had escapes such as %%, so its length in the pattern is found by counting slashes.
   for (auto slashes = std::ranges::count(first.substr(0, folder), '/'); slashes > 0; --slashes)

@@ -31,7 +31,7 @@ class PathPattern {
   // Throws Error if the pattern or the time zone is invalid, or the fields do not fit the time and keys of the target.
   PathPattern(const RolledTarget& target, const std::string& time_zone);
 
-  // The last folder before the first field. It is absolute.
+  // The last folder before the first field. It is absolute. A folder of objects ends with a slash.
   const std::filesystem::path& root() const { return root_; }
   // The part of the pattern after root(). It stays the same if the whole folder is moved.
   const std::string& below_root() const { return below_root_; }

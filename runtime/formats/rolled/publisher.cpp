@@ -17,6 +17,7 @@
 #include <string>
 
 #include "penstock/error.hpp"
+#include "runtime/formats/rolled/uploads.hpp"
 
 namespace penstock::detail::rolling {
 namespace {
@@ -89,40 +90,49 @@ void prepare_folders(const DiskWork& work) {
   sync_together(work, parents, &sync_folder);
 }
 
-// Writes each file from its rows in the spool. The files stay open, so that they can be synced together.
-void build_all(const DiskWork& work, const RolledFormat& format, const std::atomic<bool>& is_cancelled) {
+// The files stay open, so that they can be synced together.
+void build_all(const DiskWork& work, const RolledFormat& format, const std::stop_token& stop) {
   std::list<DiskFile> files;
-  for (const DiskWork::Build& build : work.builds) {
-    EncodedBytes out(files.emplace_back(path_in(work.folder, build.file), kCreating));
-    const auto encoder = format.open([&out](std::string_view bytes) { out.add(bytes); });
-    read_chunks(work.folder, build.last, [&](const Rows& rows) {
-      if (is_cancelled) throw Unavailable("the sink was destroyed");
-      rows.are_packed ? encoder->add_packed(rows.bytes) : encoder->add(rows.bytes, rows.count);
-      out.check();
-    });
-    encoder->finish();
-    out.flush();
-  }
+  for (const DiskWork::Build& build : work.builds)
+    work.write(build, files.emplace_back(path_in(work.folder, build.file), kCreating), format, stop);
   sync_together(work, files, &DiskFile::sync);
+}
+
+// Renames the files, and adds the folders that get one to `changed`.
+void move_all(DiskWork& work, std::set<std::filesystem::path>& changed) {
+  work.moved.reserve(work.moves.size());
+  prepare_folders(work);
+  for (const DiskWork::Move& move : work.moves) {
+    if (work.lease) work.lease->confirm();
+    changed.insert(move.to.parent_path());
+    work.moved.push_back(move_file(path_in(work.folder, move.file), move.to, move.replaces));
+  }
 }
 
 }  // namespace
 
-void DiskWork::run(const RolledFormat& format, const std::atomic<bool>& is_cancelled) {
+void DiskWork::write(const Build& build, DiskFile& file, const RolledFormat& format,
+                     const std::stop_token& stop) const {
+  EncodedBytes out(file);
+  const auto encoder = format.open([&out](std::string_view bytes) { out.add(bytes); });
+  read_chunks(folder, build.last, [&](const Rows& rows) {
+    if (stop.stop_requested()) throw Unavailable("the sink was destroyed");
+    rows.are_packed ? encoder->add_packed(rows.bytes) : encoder->add(rows.bytes, rows.count);
+    out.check();
+  });
+  encoder->finish();
+  out.flush();
+}
+
+void DiskWork::run(const RolledFormat& format, const std::stop_token& stop) {
   if (lease) lease->confirm();
   for (const WorkFile file : unused) ::unlink(path_in(folder, file).c_str());
   has_deleted = true;
-  std::set<std::filesystem::path> changed;  // the folders that get a file
+  std::set<std::filesystem::path> changed;
   std::exception_ptr error;
   try {
-    moved.reserve(moves.size());
-    prepare_folders(*this);
-    for (const Move& move : moves) {
-      if (lease) lease->confirm();
-      changed.insert(move.to.parent_path());
-      moved.push_back(move_file(path_in(folder, move.file), move.to, move.replaces));
-    }
-    build_all(*this, format, is_cancelled);
+    objects ? complete_moves(*this, stop) : move_all(*this, changed);
+    objects ? upload_builds(*this, format, stop) : build_all(*this, format, stop);
     if (!builds.empty()) sync_folder(folder);
     has_built = true;
   } catch (...) {

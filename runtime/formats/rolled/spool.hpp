@@ -15,6 +15,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -52,6 +53,10 @@ class Spool {
   explicit Spool(std::filesystem::path root);
 
   std::filesystem::path folder() const { return root_ / (".penstock-" + id_); }
+  const std::string& id() const { return id_; }
+  // Moves a spool that has no segment yet.
+  void set_root(std::filesystem::path root) { root_ = std::move(root); }
+  bool empty() const { return segments_.empty(); }
   WorkFile new_file() { return ++last_file_; }
   bool is_of_this_run(WorkFile file) const;
 
@@ -83,7 +88,7 @@ class Spool {
   };
   class Syncs;
 
-  const std::filesystem::path root_;
+  std::filesystem::path root_;
   std::string id_;  // a random text, which keeps the hidden folders of several sinks apart
   WorkFile last_file_ = 0;
   std::map<WorkFile, Segment> segments_;

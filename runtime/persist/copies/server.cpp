@@ -15,6 +15,7 @@
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/exchange/exchange.hpp"
+#include "runtime/files/object_store.hpp"
 #include "runtime/loop/interrupts.hpp"
 #include "runtime/persist/copies/standby_check.hpp"
 #include "runtime/state/afresh.hpp"
@@ -70,12 +71,13 @@ void check_state_name(const std::string& what, const std::string& name) {
 void check_can_move(const std::string& subject, const SnapshotPlan& graph_plan, const PersistOptions& options) {
   std::string problems;
   std::string files;
+  const auto is_local = [](const FileUse& file) { return !is_object_path(file.path); };
   for (const NodePlan& plan : graph_plan.nodes) {
     if (plan.node->facts().can_be_durable && plan.state.has_state) {
       problems += "\n" + plan.title() +
                   " is durable, and its journal needs a state file. Let another program receive the messages, and "
                   "write them to Kafka or a table";
-    } else if (!plan.state.spec.local_files.empty() || !plan.state.spec.files.empty()) {
+    } else if (!plan.state.spec.local_files.empty() || std::ranges::any_of(plan.state.spec.files, is_local)) {
       files += "\n" + plan.title() + " uses '" +
                (plan.state.spec.local_files.empty() ? plan.state.spec.files.front().path
                                                     : plan.state.spec.local_files.front()) +

@@ -8,6 +8,8 @@
 #include <system_error>
 #include <utility>
 
+#include "runtime/files/open_object.hpp"
+
 namespace penstock::detail {
 namespace {
 
@@ -47,6 +49,7 @@ Split Split::before_position(const FollowedFile& file, std::uint64_t offset) {
 // while the source keeps the file open. Elsewhere, the whole stamp must be equal. A network file system has another
 // device number on each machine, but a copy of the file hardly ever has the same inode and time.
 std::shared_ptr<FollowedFile> Split::open(const std::string& folder) const {
+  if (is_object_path(path)) return std::make_shared<FollowedFile>(path, version, ObjectReader::kTask);
   const bool is_held_here = !kernel.empty() && kernel == kernel_of_machine();
   const auto is_same = [&](const FileStamp& now) {
     return now == version || (is_held_here && now.id() == version.id());

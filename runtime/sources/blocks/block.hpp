@@ -27,8 +27,8 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
 #include "penstock/detail/graph/delivery.hpp"
+#include "runtime/files/background_call.hpp"
 #include "runtime/files/followed_file.hpp"
 
 namespace penstock::detail {
@@ -46,7 +46,8 @@ struct Split {
   // Returns the split from `offset` to the position of the file. The source must keep the file open, and then it may
   // grow.
   static Split before_position(const FollowedFile& file, std::uint64_t offset);
-  // Returns null unless the path leads to the same file here. `folder` is the working folder of the source.
+  // Returns null unless the path leads to the same file here. `folder` is the working folder of the source. An object is
+  // checked only when it is read.
   std::shared_ptr<FollowedFile> open(const std::string& folder = "") const;
 
   std::string path;  // The source has found the file under this path.
@@ -97,7 +98,8 @@ struct BlockReport {
   std::int64_t wanted_nanoseconds = 0;
   // The size of the results before sinks compress them. kMostResultBytesOfBlock applies to this size.
   std::uint64_t unpacked_bytes = 0;
-  bool is_unseen = false;  // The worker does not see the file.
+  bool is_unseen = false;     // The worker does not see the file.
+  std::string storage_error;  // This says why the worker could not read an object, unless the object has changed.
 
   struct SplitEnd {
     // The parts before this index belong to this split or to earlier ones.
@@ -108,13 +110,8 @@ struct BlockReport {
 };
 
 // The task of one block, as its source sees it. The destructor cancels the task.
-class BlockTask {
+class BlockTask : public Awaited {
  public:
-  virtual ~BlockTask() = default;
-
-  virtual bool is_ready() const = 0;
-  // Calls `then` once, on any thread.
-  virtual void when_ready(absl::AnyInvocable<void()> then) = 0;
   // The following functions require is_ready().
   virtual const BlockReport& report() = 0;
   // Reserves the results of a part. Call it for the done parts in order, before the source moves past each. If it
@@ -138,6 +135,8 @@ class BlockExecutor {
   virtual void withdraw() = 0;
   // Returns the number of threads of all workers.
   virtual std::size_t threads() const = 0;
+  // Returns false for a while after a worker could not read an object, for example because it has no credentials.
+  virtual bool workers_read_objects() const = 0;
   // Notes that the source parses text itself, because it has found no point in it at which a worker could begin.
   virtual void note_lack_of_start() = 0;
   // Starts a task. `bytes` is the content of the splits that have is_sent.

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "runtime/files/object_store.hpp"
+
 namespace penstock::detail {
 namespace {
 
@@ -41,6 +43,12 @@ std::shared_ptr<BlockExecutor> ReadAhead::free_executor() {
   double bytes = 0;
   for (const auto& task : tasks_) bytes += task.lock()->bytes_;
   return bytes < kMostBytesAhead ? executor : nullptr;
+}
+
+bool ReadAhead::workers_see_files() const {
+  if (!is_object_path(setup_.path)) return workers_see_files_;
+  const auto executor = setup_.find_executor ? setup_.find_executor() : nullptr;
+  return executor && executor->workers_read_objects();
 }
 
 void ReadAhead::note_lack_of_start() const {

@@ -25,15 +25,17 @@ struct Found {
     kNothing,  // The source must read more bytes.
     kElement,
     kResults,  // The source must push the part of the task.
-    kWait,     // The source must wait until the task is ready.
+    kWait,     // The source must wait until the task or the call is ready.
     kBusy,     // The source must search again, after other work of the loop.
   };
+  static Found waiting_for(BackgroundCall* call) { return {.kind = Kind::kWait, .call = call}; }
   explicit operator bool() const { return kind != Kind::kNothing; }
 
   Kind kind = Kind::kNothing;
   BlockTask* task = nullptr;  // The pointer is valid until the next search.
   std::size_t part = 0;
-  std::uint64_t line = 0;  // The element or the part begins in this line or row. 0 means unknown.
+  std::uint64_t line = 0;          // The element or the part begins in this line or row. 0 means unknown.
+  BackgroundCall* call = nullptr;  // kWait has this instead of a task if bytes of an object are missing.
 };
 
 // The sizes that steer blocks in this process. Tests change them while no source runs.
@@ -47,6 +49,8 @@ struct BlockSizes {
   std::size_t large_input = 100'000;  // A slow path gets its warning after so many elements.
 };
 BlockSizes& block_sizes();
+// A task that reads objects may take so many times longer. It waits for the network, and may have a whole large object.
+inline constexpr int kPatienceForObjects = 60;
 
 // Limits the number and the bytes of the tasks of one source, and hands out their parts in order. Its owner chooses the
 // splits: TextBlocks cuts bytes, and FileQueue takes whole files and row groups. It is not thread-safe.
@@ -95,7 +99,7 @@ class ReadAhead {
 
   bool is_idle() const { return tasks_.empty(); }
   // Returns false if tasks must bring their bytes along.
-  bool workers_see_files() const { return workers_see_files_; }
+  bool workers_see_files() const;
 
  private:
   const FileSetup& setup_;

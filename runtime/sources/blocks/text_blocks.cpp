@@ -18,6 +18,8 @@ constexpr std::size_t kUsualResultBytes = std::size_t{512} << 10;
 constexpr std::uint64_t kBytesForFewResults = 64;
 // The source searches so many bytes for the end of a block that it does not read.
 constexpr std::size_t kSearchedBytes = std::size_t{8} << 10;
+// In an object, it fetches these bytes for at most so many blocks at a time.
+constexpr std::size_t kMostFetchedEnds = 32;
 // A part that the source must read costs about as much as so many records.
 constexpr std::uint64_t kRecordsPerPart = 16;
 constexpr std::uint64_t kMostPausedBlocks = 8192;  // This counts blocks of the least size.
@@ -106,18 +108,51 @@ bool TextBlocks::cut(const Chance& chance) {
   return true;
 }
 
+// With quotes, the end of a record can be found only by reading all bytes before it.
+std::optional<TextBlocks::Chance> TextBlocks::chance_to_skip() {
+  std::optional<Chance> now = is_open_ && ahead_.workers_see_files() ? chance() : std::nullopt;
+  if (now && now->start.quote) now.reset();
+  return now;
+}
+
+// Several ends are fetched at a time, or the source could submit only one block for each round trip.
+BackgroundCall* TextBlocks::prepare_skip(const FollowedFile& file) {
+  while (!ends_.empty() && ends_.front().begin() < file.position()) ends_.pop_front();
+  const std::optional<Chance> now = chance_to_skip();
+  if (!now) return nullptr;
+  const std::size_t wanted = std::min(now->executor->threads() + 1, kMostFetchedEnds);
+  const std::uint64_t size = file.status().size;
+  for (auto begin = ends_.empty() ? file.position() : ends_.back().end(); begin < size && ends_.size() < wanted;) {
+    const std::uint64_t end = std::min(begin + block_bytes_, size);
+    ends_.emplace_back(*file.object(), end - std::min<std::uint64_t>(end - begin, kSearchedBytes), end);
+    begin = end;
+  }
+  return ends_.empty() ? nullptr : ends_.front().pending();
+}
+
+// Reads only the last bytes of the planned block, and returns the position after the last record that ends there.
+std::optional<std::uint64_t> TextBlocks::find_cut(const FollowedFile& file) {
+  const auto cut_in = [this](std::string_view bytes, std::uint64_t from) {
+    const std::size_t found = bytes.rfind(parser_.record_end().value_or('\n'));
+    return found != std::string::npos ? std::optional(from + found + 1) : std::nullopt;
+  };
+  if (file.object() != nullptr) {
+    if (ends_.empty() || ends_.front().pending() != nullptr) return std::nullopt;
+    const std::uint64_t from = ends_.front().begin();
+    return cut_in(ends_.front().bytes_from(from), from);
+  }
+  const std::uint64_t end = std::min(file.position() - open_.size() + block_bytes_, file.status().size);
+  if (end <= file.position()) return std::nullopt;
+  const std::uint64_t from = end - std::min<std::uint64_t>(end - file.position(), kSearchedBytes);
+  return cut_in(file.bytes_at(from, end - from), from);
+}
+
 bool TextBlocks::skip_in(const std::shared_ptr<FollowedFile>& file) {
-  const std::optional<Chance> now = is_open_ && ahead_.workers_see_files() ? chance() : std::nullopt;
-  // With quotes, the end of a record can be found only by reading all bytes before it.
-  if (!now || now->start.quote) return false;
+  const std::optional<Chance> now = chance_to_skip();
+  const std::optional<std::uint64_t> end = now ? find_cut(*file) : std::nullopt;
+  if (!end) return false;
   const std::uint64_t offset = file->position() - open_.size();
-  const std::uint64_t end = std::min(offset + block_bytes_, file->status().size);
-  if (end <= file->position()) return false;
-  // Read only the last bytes of the planned block, and cut it after the last record that ends there.
-  const std::uint64_t from = end - std::min<std::uint64_t>(end - file->position(), kSearchedBytes);
-  const std::size_t found = file->bytes_at(from, end - from).rfind(parser_.record_end().value_or('\n'));
-  if (found == std::string::npos) return false;
-  file->go_to(from + found + 1);
+  file->go_to(*end);
   open_.clear();
   submit({.size = file->position() - offset, .file = file, .offset = offset}, *now,
          Split::before_position(*file, offset));
@@ -153,8 +188,7 @@ std::optional<Found> TextBlocks::use(Block& block) {
       block.own_until = block.size;
     }
   }
-  feed_from(block);
-  return std::nullopt;
+  return feed_from(block);
 }
 
 // Makes the next blocks take about kBlockTime, or longer if the worker wants that.
@@ -200,9 +234,19 @@ void TextBlocks::set_back(const Block& block) {
   pause_bytes_ = last_pause_ = std::clamp(2 * last_pause_, least, kMostPausedBlocks * least);
 }
 
-void TextBlocks::feed_from(Block& block) {
+std::optional<Found> TextBlocks::feed_from(Block& block) {
   const auto size =
       static_cast<std::size_t>(std::min<std::uint64_t>(block.own_until - block.used, FollowedFile::kChunkBytes));
+  if (block.file && block.file->object() != nullptr) {
+    if (!block.stream) block.stream = std::make_unique<ObjectStream>(*block.file->object(), block.offset + block.size);
+    const std::uint64_t position = block.offset + block.used;
+    block.stream->expect(position, block.own_until - block.used);
+    if (BackgroundCall* const call = block.stream->pending(position)) return Found::waiting_for(call);
+    const std::string_view bytes = block.stream->read(position, size);
+    block.used += bytes.size();
+    parser_.append(bytes);
+    return std::nullopt;
+  }
   std::string read;
   try {
     if (block.file) read = block.file->bytes_at(block.offset + block.used, size);
@@ -214,6 +258,7 @@ void TextBlocks::feed_from(Block& block) {
   const std::string_view bytes = block.file ? read : std::string_view(block.bytes).substr(block.used, size);
   block.used += size;
   parser_.append(bytes);
+  return std::nullopt;
 }
 
 }  // namespace penstock::detail

@@ -11,11 +11,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "runtime/files/open_object.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 #include "runtime/sources/text/file_parser.hpp"
 
@@ -32,8 +34,10 @@ class TextBlocks {
   void append(std::string_view bytes);
   // Makes a block of the next bytes of the file without reading them, and moves the file. Returns false if it cannot.
   bool skip_in(const std::shared_ptr<FollowedFile>& file);
+  // Fetches the bytes of an object in which skip_in() cuts its next blocks. Returns the call to wait for, or null.
+  BackgroundCall* prepare_skip(const FollowedFile& file);
 
-  // Call it when the parser needs more bytes. Returns the results of a worker, kWait for a task that is not ready, or
+  // Call it when the parser needs more bytes. Returns the results of a worker, kWait for a task or a request, or
   // kNothing if the source must read more of the file. Returns no value if it has given the parser bytes. Throws
   // UnreadableFile.
   std::optional<Found> next();
@@ -55,9 +59,10 @@ class TextBlocks {
     // This is the state of the parser that the worker has assumed.
     std::string notes;
     std::shared_ptr<ReadAhead::Task> task = std::make_shared<ReadAhead::Task>();
-    std::uint64_t setbacks = 0;   // This was the value of setbacks_ when the block was submitted.
-    std::uint64_t used = 0;       // The source has moved past so many bytes.
-    std::uint64_t own_until = 0;  // The parser gets the bytes before this position.
+    std::uint64_t setbacks = 0;                 // This was the value of setbacks_ when the block was submitted.
+    std::uint64_t used = 0;                     // The source has moved past so many bytes.
+    std::uint64_t own_until = 0;                // The parser gets the bytes before this position.
+    std::unique_ptr<ObjectStream> stream = {};  // This fetches the bytes of an object that the parser gets.
   };
   // The things that the submission of another block needs.
   struct Chance {
@@ -66,6 +71,8 @@ class TextBlocks {
   };
 
   std::optional<Chance> chance();
+  std::optional<Chance> chance_to_skip();
+  std::optional<std::uint64_t> find_cut(const FollowedFile& file);
   // Submits the first collected bytes as a block. Returns false if no record ends in them.
   bool cut(const Chance& chance);
   void submit(Block block, const Chance& chance, Split split);
@@ -73,19 +80,21 @@ class TextBlocks {
   std::optional<Found> use(Block& block);
   void review(Block& block);
   void set_back(const Block& block);
-  // Gives the parser the next bytes of the block.
-  void feed_from(Block& block);
+  // Gives the parser the next bytes of the block, or returns kWait.
+  std::optional<Found> feed_from(Block& block);
 
   const FileSetup& setup_;
   FileParser& parser_;
   ReadAhead ahead_{setup_};
   std::deque<Block> blocks_;
-  std::string open_;   // These bytes follow the blocks.
-  std::string spare_;  // This keeps the memory of an earlier block.
+  std::list<ObjectRange> ends_;  // These are the last bytes of the next blocks of an object.
+  std::string open_;             // These bytes follow the blocks.
+  std::string spare_;            // This keeps the memory of an earlier block.
   bool is_open_ = false;
   bool is_draining_ = false;
-  // The next block should have this size.
-  std::size_t block_bytes_ = std::min(4 * block_sizes().least, block_sizes().most);
+  // The next block should have this size. A small block of an object would mostly wait for its request.
+  std::size_t block_bytes_ =
+      is_object_path(setup_.path) ? block_sizes().most : std::min(4 * block_sizes().least, block_sizes().most);
   std::size_t result_bytes_ = kMostResultBytesOfBlock;  // The next block will probably have such results.
   // A setback is a block that has saved no work, and starts a pause without blocks. This counts the pauses.
   std::uint64_t setbacks_ = 0;

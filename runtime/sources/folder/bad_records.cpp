@@ -19,13 +19,16 @@ constexpr std::size_t kSampledLines = 8;
 
 std::uint64_t checksum_of_start(const FollowedFile& file, std::uint64_t size) {
   Checksum sum;
+  if (file.object() != nullptr) return sum.add(file.status().etag).all_bits();
   for (std::uint64_t at = 0; at < size; at += kComparedAtOnce)
     sum.add(file.bytes_at(at, std::min(kComparedAtOnce, size - at)));
   return sum.all_bits();
 }
 
-// Returns the checksums of the complete lines near the start, without the first one, which may be a header.
+// Returns the checksums of the complete lines near the start, without the first one, which may be a header. An
+// object has none, because the loop must not wait for its bytes.
 std::vector<std::uint64_t> checksums_of_lines(const FollowedFile& file) {
+  if (file.object() != nullptr) return {};
   const std::string start = file.bytes_at(0, kComparedAtOnce);
   std::vector<std::uint64_t> sums;
   for (std::size_t begin = 0, end = 0; (end = start.find('\n', begin)) != std::string::npos; begin = end + 1) {

@@ -49,12 +49,19 @@ const FilePositions::File* FilePositions::find(const std::string& name) const {
 }
 
 void FilePositions::add_known(SeenFiles& seen) {
-  const std::uint64_t folder = stamp_of_target(pattern_.path_of("")).inode;
+  warn_of_unsaved_files([&seen](const std::string& name) { return seen.contains(name); });
+  const std::string root = pattern_.path_of("");
+  const std::uint64_t folder = pattern_.is_of_objects() ? Checksum().add(root).all_bits() : stamp_of_target(root).inode;
   // An empty folder with another inode is probably a mount point without its file system. Its files have not left.
   if (seen.empty() && folder != folder_) return;
   folder_ = folder;
   for (const auto& [name, row] : rows_) {
-    if (!seen.contains(name)) seen[name] = version_at(pattern_.path_of(name));
+    if (seen.contains(name)) continue;
+    if (!pattern_.is_of_objects()) {
+      seen[name] = version_at(pattern_.path_of(name));
+    } else if (pattern_.matches(name)) {  // a listing says nothing about the other objects
+      seen[name] = std::nullopt;
+    }
   }
 }
 
@@ -88,6 +95,8 @@ std::string FilePositions::note_second_name(const std::string& name, const FileS
 }
 
 void FilePositions::follow(SeenFiles& seen) {
+  // An object has no links, and cannot be renamed. So one with a new name is a new one.
+  if (pattern_.is_of_objects()) return follow_departures(seen);
   add_second_names(seen);
   follow_replaced(seen);
   follow_departures(seen);
@@ -186,7 +195,7 @@ void FilePositions::follow_departures(const SeenFiles& seen) {
     if (!rows_.contains(name)) continue;
     if (!seen.at(name)) {  // otherwise begin() compares the file that has replaced it
       std::unique_ptr<Row> row = std::move(rows_.extract(name).mapped());
-      if (follow_compression(row)) continue;
+      if (!pattern_.is_of_objects() && follow_compression(row)) continue;
       if (!(*row)->is_finished()) {
         note_loss(std::move(row));
       } else if (is_added_up_ && (*row)->records > 0) {
@@ -195,7 +204,7 @@ void FilePositions::follow_departures(const SeenFiles& seen) {
           row->change().stage = Stage::kGone;
         }
         put(std::move(row));
-      } else {
+      } else if (!pattern_.is_of_objects()) {
         note_absence(**row);
       }
     }
@@ -311,12 +320,15 @@ FilePositions::Row* FilePositions::begin(const std::string& name, FollowedFile& 
   const bool is_wanted = known == nullptr || has_news(now, file);
   now.version = file.status();
   if (known == nullptr) warn_if_maybe_forgotten(now);
-  if (setup_.watch) now.version.generation = generation_of_open(file.handle());  // the generation is not saved
+  // The generation is not saved.
+  if (setup_.watch && file.object() == nullptr) now.version.generation = generation_of_open(file.handle());
   now.sample = setup_.make_reader ? sample_of_ends(file, now.version.size) : sample_before_reading(file);
   if (now.stage == Stage::kGone) now.stage = Stage::kFinished;
   if (is_wanted) {
     // Each change of a columnar file also changes its footer, which is in the sample. So such a file needs no digest.
-    now.digest = is_added_up_ && !setup_.make_reader ? ContentDigest().of(file, now.version.size) : 0;
+    // That of an object costs nothing, and reveals a copy under another name.
+    const bool has_digest = is_added_up_ && (!setup_.make_reader || file.object() != nullptr);
+    now.digest = has_digest ? ContentDigest().of(file, now.version.size) : 0;
     if (known == nullptr) warn_if_restored(now);
     now.stage = Stage::kBegun;
     now.division = division_;
@@ -437,7 +449,10 @@ void FilePositions::warn_of_bad_records() const {
   std::uint64_t records = 0;
   const std::string* first = nullptr;
   for (const auto& [name, row] : rows_) {
-    if (std::error_code gone; (*row)->bad.raised() == 0 || !std::filesystem::exists(pattern_.path_of(name), gone))
+    if ((*row)->bad.raised() == 0) continue;
+    std::error_code gone;
+    if (pattern_.is_of_objects() ? (*row)->stage == Stage::kGone
+                                 : !std::filesystem::exists(pattern_.path_of(name), gone))
       continue;
     records += (*row)->bad.raised();
     if (first == nullptr || name < *first) first = &name;
@@ -454,19 +469,24 @@ void FilePositions::warn_of_bad_records() const {
 void FilePositions::keep_journal(SavedState& saved) {
   if (!unsaved_) {
     const std::filesystem::path journal = UnsavedFiles::journal_of(context_of(saved));
-    std::vector<UnsavedFiles::File> lost = UnsavedFiles::read_journal(journal);
-    std::erase_if(lost, [this](const auto& file) {
-      return file.number <= begun_ || FileStamp::of_regular(pattern_.path_of(file.name));
-    });
-    if (has_loaded_ && !lost.empty()) {
-      log(LogLevel::kWarning, "persist",
-          setup_.subject() + " has lost the records of '" + pattern_.path_of(lost.front().name) + "'" +
-              (lost.size() > 1 ? " and " + std::to_string(lost.size() - 1) + " more" : "") +
-              ". These files were read after the last snapshot, and are gone. Put them back");
-    }
+    if (has_loaded_) unsaved_before_ = UnsavedFiles::read_journal(journal);
+    // For objects, the warning waits for the first listing.
+    if (!pattern_.is_of_objects())
+      warn_of_unsaved_files(
+          [this](const auto& name) { return FileStamp::of_regular(pattern_.path_of(name)).has_value(); });
     unsaved_ = std::make_shared<UnsavedFiles>(pattern_.path_of(""), journal, Disposal(), nullptr);
   }
   saved.after_commit([unsaved = unsaved_, begun = begun_] { unsaved->committed(begun); });
+}
+
+void FilePositions::warn_of_unsaved_files(absl::FunctionRef<bool(const std::string& name)> exists) {
+  std::vector<UnsavedFiles::File> lost = std::exchange(unsaved_before_, {});
+  std::erase_if(lost, [&](const auto& file) { return file.number <= begun_ || exists(file.name); });
+  if (lost.empty()) return;
+  log(LogLevel::kWarning, "persist",
+      setup_.subject() + " has lost the records of '" + pattern_.path_of(lost.front().name) + "'" +
+          (lost.size() > 1 ? " and " + std::to_string(lost.size() - 1) + " more" : "") +
+          ". These files were read after the last snapshot, and are gone. Put them back");
 }
 
 }  // namespace penstock::detail

@@ -17,6 +17,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <vector>
 
 #include "penstock/detail/state/saved_table.hpp"
 #include "runtime/files/file_pattern.hpp"
@@ -94,6 +95,8 @@ class FilePositions {
   // Returns where to continue, or null if the file has nothing new. The row is valid until the next follow(). Throws
   // UnreadableFile if records would be repeated or lost.
   Row* begin(const std::string& name, FollowedFile& file);
+  // Undoes begin() for a file that has proved to be gone before its first record.
+  void forget(const std::string& name) { rows_.erase(name); }
 
   void saves(SavedState& saved);
   bool is_in_shard(std::string_view name, Shard shard) const;
@@ -122,6 +125,7 @@ class FilePositions {
   void warn_if_maybe_corrected(const File& known, const FileStamp& now) const;
   void warn_of_bad_records() const;
   void keep_journal(SavedState& saved);
+  void warn_of_unsaved_files(absl::FunctionRef<bool(const std::string& name)> exists);
 
   const FileSetup& setup_;
   const FilePattern& pattern_;
@@ -143,6 +147,8 @@ class FilePositions {
   bool is_added_up_ = false;  // a finite job keeps the records of earlier runs in totals or open windows
   // This lists the files that were begun after the last snapshot. It is null without persist().
   std::shared_ptr<UnsavedFiles> unsaved_;
+  // The last run has begun these files after its last snapshot. They are kept until it is known whether they exist.
+  std::vector<UnsavedFiles::File> unsaved_before_;
 };
 
 }  // namespace penstock::detail

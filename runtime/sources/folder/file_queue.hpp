@@ -7,6 +7,9 @@
 //
 // A group is divided only if it is too much for one task. Its splits are submitted in order, so each worker continues
 // in it (client/blocks/paused_readers.hpp).
+//
+// Objects get longer tasks, in which a worker fetches one while it parses another. Even a large text stays whole if
+// that keeps the workers busy, because its blocks would need several round trips of the source before they begin.
 #pragma once
 
 #include <cstddef>
@@ -32,6 +35,8 @@ class FileQueue {
 
   // Returns the first file, or null if no file is ready.
   const ArrivedFile* front();
+  // Opens the first file. Returns null if it is gone.
+  std::shared_ptr<FollowedFile> open();
   // Notes the version with which the first file was opened. If it has changed, the splits of that file are dropped.
   void set_version(const FileStamp& version);
   void pop();
@@ -41,13 +46,23 @@ class FileQueue {
 
   // Gives the workers more tasks. `is_untouched` says that the source has not begun to read the first file.
   void submit(std::uint64_t records, bool is_untouched);
+  // Begins to fetch the objects that the source will probably read itself.
+  void fetch_ahead(std::uint64_t records);
+  // Returns the call to wait for before take_reader(), or null.
+  BackgroundCall* pending_reader();
+  // Returns a reader of the first file, which open() has returned.
+  std::unique_ptr<FileReader> take_reader(const std::shared_ptr<FollowedFile>& file);
+  // Says that a worker has done records of the first file.
+  void note_results() {
+    own_bytes_ = 0;
+    files_.front().has_results = true;
+  }
   bool has_splits() const { return !files_.front().splits.empty(); }
   // Returns the next results of a worker, or the reason to wait for them. Returns no value if the source must read the
   // next record, and kNothing at the end of the file.
   std::optional<Found> next(std::uint64_t& records);
   // The number of records in the first file, or 0 if it has no groups or they are not known.
   std::uint64_t all_records() const { return files_.front().ends.empty() ? 0 : files_.front().ends.back(); }
-  void set_groups(const FileReader& reader) { set_groups(files_.front(), reader); }
 
  private:
   // One task with its splits. Its *load* estimates its work, where 1 is the most time or the most results that a task
@@ -60,6 +75,8 @@ class FileQueue {
   struct Work {
     std::vector<Split> splits;
     std::string content;  // the bytes of the files that are sent, because the workers cannot see them
+    double bytes = 0;
+    double fair_share = 0;  // each thread of the workers should get so many of the bytes that are left
   };
   // The share of one file in a task. `index` is its position among the splits of that task.
   struct SubmittedSplit {
@@ -67,18 +84,37 @@ class FileQueue {
     std::size_t index;
     std::uint64_t from;  // the source reads the records before this one
   };
+  // Makes the reader of an object with groups beside the loop, because that reads its footer.
+  struct Opening {
+    Opening(const FileSetup& setup, const std::shared_ptr<FollowedFile>& file)
+        : call([this, &setup, file](const std::stop_token& /*stop*/) { reader = open_reader(setup, file); }) {}
+
+    std::unique_ptr<FileReader> reader;
+    BackgroundCall call;
+  };
   struct File : ArrivedFile {
     std::vector<std::uint64_t> ends = {};  // the number of records up to the end of each group
     std::uint64_t submitted = 0;           // the records before this one need no further split
     std::list<SubmittedSplit> splits = {};
+    bool has_results = false;
+    // An object is opened before its turn, to fetch its first bytes.
+    std::shared_ptr<FollowedFile> object = {};
+    std::unique_ptr<Opening> opening = {};
   };
 
   bool add_file();
+  // Returns the file at this position of the queue, or null if no further one is ready.
+  File* file_at(std::size_t index) { return index < files_.size() || add_file() ? &files_[index] : nullptr; }
+  const std::shared_ptr<FollowedFile>& object_of(File& file) const;
+  Opening& opening_of(File& file) const;
+  bool lacks_groups(File& file);
+  bool stays_whole(const File& file, const Work& work) const;
+  bool is_full(const Batch& batch, const Work& work) const;
   static void set_groups(File& file, const FileReader& reader);
   // Cancels the tasks that have splits of the first file.
   void drop_splits();
   bool add_split(const std::shared_ptr<Batch>& batch, Work& work, bool is_untouched);
-  std::optional<Split> next_split(File& file, bool is_untouched, std::string& content) const;
+  std::optional<Split> next_split(File& file, bool is_whole, std::string& content) const;
   double load_of(double bytes) const;
   void review(Batch& batch);
 
@@ -92,6 +128,9 @@ class FileQueue {
   ReadAhead ahead_{setup_};
   // This is learned from finished tasks, and has no value before the first one.
   std::optional<double> load_per_byte_;
+  double result_load_per_byte_ = 0;  // This is the same without regard to the time.
+  bool has_left_records_ = false;    // The last task has left a record to the source, such as a bad one.
+  std::uint64_t own_bytes_ = 0;      // The source has read so many bytes itself since the last results of a worker.
 };
 
 }  // namespace penstock::detail

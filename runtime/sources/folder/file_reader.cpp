@@ -21,7 +21,7 @@ class TextFileReader final : public FileReader {
   Found next(void* element) override {
     // Without a record, the content needs more bytes, unless the file has ended. kBusy makes the source call again.
     if (const Found found = content_.next(element); found || has_ended_) return found;
-    feed();
+    if (BackgroundCall* const call = feed()) return Found::waiting_for(call);
     return {Found::Kind::kBusy};
   }
   std::size_t peek(RecordBatch& batch) override { return content_.peek(batch); }
@@ -56,17 +56,23 @@ class TextFileReader final : public FileReader {
   }
 
   // Gives the content the next bytes of the file, or its end. If a worker can read the next block itself, it skips
-  // that.
-  void feed() {
-    if (content_.skip_in(file_)) return;
+  // that. If bytes of an object are missing, it returns the call to wait for.
+  BackgroundCall* feed() {
+    OpenObject* const object = file_->object();
+    if (BackgroundCall* const call = object != nullptr ? content_.prepare_skip(*file_) : nullptr) return call;
+    if (content_.skip_in(file_)) return nullptr;
     if (file_->position() >= file_->status().size) {
       has_ended_ = true;
-      return content_.end();
+      content_.end();
+      return nullptr;
     }
+    if (BackgroundCall* const call = object != nullptr ? object->stream().pending(file_->position()) : nullptr)
+      return call;
     const std::string_view bytes = file_->read(file_->status().size - file_->position());
     if (bytes.empty())
       throw UnreadableFile(setup_.subject() + ": lost bytes, because the file was truncated before they were read");
     content_.append(bytes);
+    return nullptr;
   }
 
   const FileSetup& source_;
@@ -81,6 +87,14 @@ class TextFileReader final : public FileReader {
 std::unique_ptr<FileReader> open_reader(const FileSetup& setup, const std::shared_ptr<FollowedFile>& file) {
   if (setup.make_reader) return setup.make_reader(file);
   return std::make_unique<TextFileReader>(setup, file);
+}
+
+std::uint64_t fetch_start(const FileSetup& setup, const FollowedFile& file, std::uint64_t most) {
+  OpenObject& object = *file.object();
+  if (object.size() == 0) return 0;
+  if (setup.make_reader) return std::min(object.size() - object.tail().begin(), most);
+  object.stream().expect(0, most);
+  return std::min(object.size(), most);
 }
 
 }  // namespace penstock::detail

@@ -22,7 +22,7 @@ class FileReader : public BatchReader {
   virtual ~FileReader() = default;
 
   // Fills a fresh element and returns kElement, or returns kNothing at the end of the file. Throws Error for one
-  // record. It may return kBusy instead of working for long.
+  // record. It may return kBusy instead of working for long, and kWait for the bytes of an object.
   virtual Found next(void* element) = 0;
   // Skips the next records. They may be all that are left.
   virtual void skip(std::uint64_t records) = 0;
@@ -30,6 +30,8 @@ class FileReader : public BatchReader {
   // Returns the number of records in each group of a file with random access, such as the row groups of Parquet.
   // Workers then read the groups.
   virtual std::vector<std::uint64_t> groups() const { return {}; }
+  // Says that the records before this one will be read, so that a reader of an object can fetch their groups ahead.
+  virtual void expect_until(std::uint64_t /*record*/) {}
 
   // ---- for files without groups, in which skip() is slow
 
@@ -50,5 +52,10 @@ class FileReader : public BatchReader {
 // Calls FileSetup::make_reader, or else reads the file as text, up to its size at open(). `setup` must outlive the
 // result.
 std::unique_ptr<FileReader> open_reader(const FileSetup& setup, const std::shared_ptr<FollowedFile>& file);
+
+// A source or a task fetches ahead in at most this many further objects.
+inline constexpr std::size_t kMostObjectsAhead = 16;
+// Begins to fetch the bytes of an object that its reader will need first, up to about `most`. Returns their number.
+std::uint64_t fetch_start(const FileSetup& setup, const FollowedFile& file, std::uint64_t most);
 
 }  // namespace penstock::detail

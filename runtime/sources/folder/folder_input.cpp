@@ -8,6 +8,8 @@
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "runtime/graph/node_files.hpp"
+#include "runtime/sources/folder/disk_discovery.hpp"
+#include "runtime/sources/folder/object_discovery.hpp"
 #include "runtime/sources/inputs/source_pattern.hpp"
 #include "runtime/sources/text/file_content.hpp"
 #include "runtime/state/snapshot_access.hpp"
@@ -25,6 +27,9 @@ void FolderInput::check_options(const FileSetup& setup) {
   const std::string subject = setup.subject();
   setup.settle_time.not_negative(subject + ": settle_time");
   setup.shard.check(subject.c_str());
+  if (setup.tail || setup.from_end)
+    refuse_object_path(subject + ": the option " + (setup.tail ? "tail" : "from_end"), setup.path,
+                       "To wait for new objects, set the option watch");
   const bool is_many = !pattern_of(setup).is_one_file();
   if ((is_many || setup.watch) && (setup.tail || setup.from_end))
     throw Error(
@@ -43,9 +48,11 @@ Found FolderInput::next(void* element) {
   try {
     return step(element);
   } catch (const UnreadableFile&) {
+    if (follow_changed_object()) return {Found::Kind::kBusy};
     give_up();
     throw;
   } catch (const FileError& error) {
+    if (follow_changed_object()) return {Found::Kind::kBusy};
     give_up();
     throw UnreadableFile(setup_.subject() + ": " + error.what());
   }
@@ -59,7 +66,8 @@ asio::awaitable<void> FolderInput::emit() {
     source_.show_progress();
     if (!setup_.watch) co_return;
     source_.set_is_behind(discovery_ && discovery_->expects_more());
-    co_await wait_for(loop, setup_.poll_interval);
+    const Duration pause = discovery_ ? discovery_->pause() : Duration(setup_.poll_interval);
+    co_await wait_for(loop, pause);
     source_.set_is_behind(true);
   }
 }
@@ -73,26 +81,52 @@ void FolderInput::give_up() {
 }
 
 Found FolderInput::step(void* element) {
-  if (!current_) return {begin_file() ? Found::Kind::kBusy : Found::Kind::kNothing};
+  if (!current_) return begin_file();
   // The queue answers if a worker has the next records. An answer of kNothing, also from read(), means the end of the
   // file.
   const std::optional<Found> ahead = queue_->next(current_->records);
-  if (const Found found = ahead ? *ahead : read(element)) return found;
+  const Found found = ahead ? *ahead : read(element);
+  if (found.kind == Found::Kind::kResults) queue_->note_results();
+  if (found) return found;
   finish_file();
   return {Found::Kind::kBusy};
 }
 
-// Opens or skips the next file. Returns false if no file is ready.
-bool FolderInput::begin_file() {
-  if (!discovery_) {
-    discovery_.emplace(setup_, pattern_, shard_, positions_, *source_.loop());
-    queue_.emplace(setup_, pattern_, positions_, *discovery_);
-    done_bytes_ = discovery_->earlier_bytes();
+// Only a request shows that an object has changed since its listing. If none of its records was emitted, the source
+// reads the new version or skips it, as it does with a file that has changed before its turn. Returns whether it can.
+bool FolderInput::follow_changed_object() {
+  constexpr int kMostChanges = 8;
+  if (!current_ || current_->records > 0 || current_->file->object() == nullptr) return false;
+  const std::optional<OpenObject::Problem> problem = current_->file->object()->problem();
+  if (!problem || !problem->has_changed || problem->successor == current_->file->status()) return false;
+  if (problem->successor && ++changes_ > kMostChanges) return false;
+  current_.reset();
+  discovery_->distrust_listing();
+  if (problem->successor) {
+    queue_->set_version(*problem->successor);
+  } else {
+    discovery_->confirm(*queue_->front(), nullptr);
+    positions_.forget(queue_->front()->name);
+    queue_->pop();
   }
-  discovery_->look();
+  return true;
+}
+
+// Opens or skips the next file. Returns kNothing if no file is ready.
+Found FolderInput::begin_file() {
+  if (!discovery_) {
+    if (pattern_.is_of_objects()) {
+      discovery_ = std::make_unique<ObjectDiscovery>(setup_, pattern_, shard_, positions_, *source_.loop());
+    } else {
+      discovery_ = std::make_unique<DiskDiscovery>(setup_, pattern_, shard_, positions_, *source_.loop());
+    }
+    queue_.emplace(setup_, pattern_, positions_, *discovery_);
+    done_bytes_ = 0;
+  }
+  if (BackgroundCall* const listing = discovery_->look()) return Found::waiting_for(listing);
   const ArrivedFile* const next = queue_->front();
-  if (next == nullptr) return false;
-  const auto file = FollowedFile::open(pattern_.path_of(next->name), true);
+  if (next == nullptr) return {};
+  const std::shared_ptr<FollowedFile> file = queue_->open();
   if (discovery_->has_link(next->name, file ? file->status() : next->version)) {
     if (const auto refusal = refusal_of_link(source_, pattern_.path_of(next->name))) throw UnreadableFile(*refusal);
   }
@@ -103,11 +137,12 @@ bool FolderInput::begin_file() {
       discovery_->confirm(*next, file.get()) ? positions_.begin(next->name, *file) : nullptr;
   if (row == nullptr) {
     queue_->pop();
-    return true;
+    return {Found::Kind::kBusy};
   }
   current_ = Current{file, row, (*row)->records};
   queue_->set_version((*row)->version);
   queue_->submit(current_->records, true);
+  queue_->fetch_ahead(current_->records);
   // If the old end is in the middle of a line, the last record was emitted before it was complete.
   if (current_->records > 0 && is_within_a_line(setup_, *file, old_end)) {
     row->change().bad.add(*file, source_.life()->error_kind() != ErrorPolicy::Kind::kRaise);
@@ -116,7 +151,7 @@ bool FolderInput::begin_file() {
                 "file has grown afterwards. Write files under a name that ends in .tmp and rename them, or raise the "
                 "option settle_time");
   }
-  return true;
+  return {Found::Kind::kBusy};
 }
 
 // Reads the next record with the source's own reader, because no worker has done it.
@@ -126,6 +161,10 @@ Found FolderInput::read(void* element) {
     now.submits_at = now.records + kRecordsBetweenSubmits;
     queue_->submit(now.records, false);
     return {Found::Kind::kBusy};
+  }
+  if (BackgroundCall* const footer = now.reader ? nullptr : queue_->pending_reader()) {
+    now.submits_at = now.records;  // the footer also lets workers read the groups
+    return Found::waiting_for(footer);
   }
   if (!now.reader || now.read < now.records) prepare_reader();
   // Once no task of the queue covers this file, the reader may cut it into blocks for the workers itself.
@@ -165,9 +204,8 @@ void FolderInput::prepare_reader() {
   try {
     if (!now.reader) {
       const FilePositions::File& saved = **now.row;
-      std::unique_ptr<FileReader> reader = open_reader(setup_, now.file);
+      std::unique_ptr<FileReader> reader = queue_->take_reader(now.file);
       if (!saved.place.notes.empty()) reader->resume(saved.place.notes);
-      queue_->set_groups(*reader);
       now.reader = std::move(reader);
       now.read = saved.records - saved.place.records;
     }
@@ -192,6 +230,7 @@ void FolderInput::finish_file() {
   row.records = current_->records;
   row.place = {.records = row.records};
   done_bytes_ += row.version.size;
+  changes_ = 0;
   current_.reset();
   queue_->pop();
 }
@@ -239,7 +278,8 @@ void FolderInput::note_lag() {
 
 FolderInput::Bytes FolderInput::bytes() const {
   if (!queue_) return {};
-  Bytes bytes{done_bytes_, done_bytes_ + queue_->bytes() + discovery_->ready_bytes()};
+  const std::uint64_t done = discovery_->earlier_bytes() + done_bytes_;
+  Bytes bytes{done, done + queue_->bytes() + discovery_->ready_bytes()};
   if (!current_) return bytes;
   if (const std::uint64_t all = queue_->all_records(); all > 0) {
     const double share = std::min(static_cast<double>(current_->records) / static_cast<double>(all), 1.0);

@@ -1,6 +1,6 @@
 // Gives a FileSource the records of many files, as for from_csv("in/*.csv"). It reads complete files, one after the
 // other, and with the option watch it then waits for new ones. A format with random access, such as Parquet, uses this
-// input even for one file.
+// input even for one file, and so do objects.
 #pragma once
 
 #include <cstdint>
@@ -59,21 +59,24 @@ class FolderInput final : public FileInput {
   Found next(void* element);
   // Does one step of next(): begins a file, takes a result of a worker, reads a record, or finishes the file.
   Found step(void* element);
-  bool begin_file();
+  Found begin_file();
+  bool follow_changed_object();
   Found read(void* element);
   void prepare_reader();
   void finish_file();
   void note_position();
   void give_up();
 
-  const FilePattern pattern_;
+  FilePattern pattern_;
   Shard shard_;
   FilePositions positions_;
-  std::optional<FileDiscovery> discovery_;
+  std::unique_ptr<FileDiscovery> discovery_;
   std::optional<FileQueue> queue_;
   std::optional<Current> current_;
-  // This is the size of the finished files, including those of earlier runs.
+  // This is the size of the files that were finished since the first listing.
   std::uint64_t done_bytes_ = 0;
+  // The next object has changed so many times before its first record.
+  int changes_ = 0;
   // This limits the warnings that would repeat for each file.
   RepeatedWarnings warnings_;
 };

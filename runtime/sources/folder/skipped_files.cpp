@@ -4,34 +4,19 @@
 // whether an entry would match if its name did not mark it as hidden or unfinished.
 #include "runtime/sources/folder/skipped_files.hpp"
 
+#include <fnmatch.h>
+
 #include <algorithm>
 #include <array>
 #include <chrono>
 #include <string_view>
 
 #include "runtime/files/file_identity.hpp"
+#include "runtime/sources/folder/object_listing.hpp"
 #include "runtime/sources/text/file_parser.hpp"
 
 namespace penstock::detail {
 namespace {
-
-// The folder in which a table format keeps its log, and the name of that format for the warning.
-struct TableLog {
-  const char* folder;
-  const char* table;
-  const char* proof = nullptr;  // if it is set, a file in the folder must match this pattern
-};
-constexpr std::array<TableLog, 4> kTableLogs{{{"_delta_log", "a Delta table"},
-                                              {".hoodie", "a Hudi table"},
-                                              {"_spark_metadata", "the output of a Spark stream"},
-                                              {"metadata", "an Iceberg table", "*.metadata.json*"}}};
-
-// Whether the name is that of a file without data, which tools such as Spark leave beside their output.
-bool is_known_marker(std::string_view name) {
-  constexpr std::array<std::string_view, 8> kStarts{
-      "_SUCCESS", "_metadata", "_common_metadata", "_manifest", "_committed", "_started", "._", "~$"};
-  return std::ranges::any_of(kStarts, [name](std::string_view start) { return name.starts_with(start); });
-}
 
 bool has_ending_of_data(std::string_view name) {
   constexpr std::array<std::string_view, 10> kEndings{".csv",     ".tsv", ".json", ".jsonl", ".ndjson",
@@ -39,7 +24,47 @@ bool has_ending_of_data(std::string_view name) {
   return std::ranges::any_of(kEndings, [name](std::string_view end) { return name.ends_with(end); });
 }
 
+const TableLog* table_log_named(const std::string& entry) {
+  const auto* const kind = std::ranges::find_if(kTableLogs, [&](const TableLog& each) { return entry == each.folder; });
+  return kind != kTableLogs.end() ? kind : nullptr;
+}
+
+std::string why_skipped(const std::string& entry) {
+  return "the " + entry + " is skipped, because its name marks it as hidden or unfinished. To read it, rename it";
+}
+
+bool is_abandoned(std::int64_t modified) {
+  return std::chrono::nanoseconds(modified) <=
+         std::chrono::system_clock::now().time_since_epoch() - SkippedFiles::kAbandonedAfter;
+}
+
 }  // namespace
+
+bool TableLog::is_proved_by(const std::string& file) const {
+  return proof == nullptr || ::fnmatch(proof, file.c_str(), FNM_PATHNAME) == 0;
+}
+
+bool may_be_in_table(std::string_view folder) { return folder == "data" || folder.find('=') != std::string_view::npos; }
+
+bool is_known_marker(std::string_view name) {
+  constexpr std::array<std::string_view, 8> kStarts{
+      "_SUCCESS", "_metadata", "_common_metadata", "_manifest", "_committed", "_started", "._", "~$"};
+  return std::ranges::any_of(kStarts, [name](std::string_view start) { return name.starts_with(start); });
+}
+
+bool may_be_data(const FilePattern& pattern, std::string_view name, bool is_hidden) {
+  return !is_hidden || !pattern.parts().back().ends_with('*') || has_ending_of_data(name);
+}
+
+void SkippedFiles::check(const ObjectListing& listing) {
+  for (const std::string& log : listing.table_logs) warn_of_table(log);
+  if (!listing.subfolder.empty()) warn_of_subfolder(listing.subfolder);
+  for (const auto& [name, modified] : listing.skipped) {
+    if (setup_.watch && !is_abandoned(modified)) continue;
+    name.ends_with('/') ? warn(name.substr(0, name.size() - 1), why_skipped("folder"))
+                        : warn(name, why_skipped("file"));
+  }
+}
 
 void SkippedFiles::check(const FileLister::Listing& listing) {
   for (const std::string& entry : listing.folders) check_table(pattern_.path_of(listing.folder), entry);
@@ -51,14 +76,13 @@ void SkippedFiles::check(const FileLister::Listing& listing) {
       continue;
     const std::string name = listing.folder + entry;
     if (named_.contains(name) || !is_data(name, entry.starts_with('.')) || may_be_renamed(name)) continue;
-    warn(name, "the file is skipped, because its name marks it as hidden or unfinished. To read it, rename it");
+    warn(name, why_skipped("file"));
   }
 }
 
 void SkippedFiles::check_above() {
   std::filesystem::path folder = real_path(pattern_.folder());
-  // A table keeps its files in folders such as data/day=1, so its log may be above these.
-  while (folder.filename() == "data" || folder.filename().native().find('=') != std::string::npos) {
+  while (may_be_in_table(folder.filename().native())) {
     folder = folder.parent_path();
     for (const TableLog& each : kTableLogs) check_table(folder, each.folder);
   }
@@ -66,21 +90,33 @@ void SkippedFiles::check_above() {
 
 // Returns whether the entry is the log of a table.
 bool SkippedFiles::check_table(const std::filesystem::path& folder, const std::string& entry) {
-  const auto* const kind = std::ranges::find_if(kTableLogs, [&](const TableLog& each) { return entry == each.folder; });
-  if (kind == kTableLogs.end()) return false;
+  const TableLog* const kind = table_log_named(entry);
+  if (kind == nullptr) return false;
   const std::string path = folder / entry;
   if (!FileStamp::of(path)) return false;
   if (kind->proof != nullptr && !named_.contains(path)) {
     const FilePattern proof = FilePattern::of_names(folder / entry / kind->proof);
     if (FileLister::read(proof, "", proof.start()).files.empty()) return false;
   }
-  if (is_first(path)) {
-    warn_of_input(
-        setup_.subject_of(folder) + ": the folder is " + kind->table + ", but the source does not use its log '" +
-        entry +
-        "'. So it may read deleted, repeated or uncommitted rows. Export the table to plain files, and read those");
-  }
+  warn_of_table(path);
   return true;
+}
+
+void SkippedFiles::warn_of_table(const std::filesystem::path& log) {
+  if (!is_first(log)) return;
+  const std::string entry = log.filename();
+  warn_of_input(
+      setup_.subject_of(log.parent_path()) + ": the folder is " + table_log_named(entry)->table +
+      ", but the source does not use its log '" + entry +
+      "'. So it may read deleted, repeated or uncommitted rows. Export the table to plain files, and read those");
+}
+
+// The path is a plain folder, whose sub-folders are not read. The empty name limits this warning to one for all of them.
+void SkippedFiles::warn_of_subfolder(const std::string& entry) {
+  if (!is_first("")) return;
+  const std::string folder = pattern_.path_of("");
+  warn_of_input(setup_.subject() + ": it skips folders such as '" + entry + "'. Use the pattern \"" + folder +
+                "**\" to read them, or \"" + folder + "*\" to confirm this");
 }
 
 void SkippedFiles::check_folder(const FileLister::Listing& listing, const std::string& entry) {
@@ -89,20 +125,14 @@ void SkippedFiles::check_folder(const FileLister::Listing& listing, const std::s
   const FilePattern::States states = pattern_.step(listing.states, entry, FilePattern::Entry::kAny);
   // If the pattern would enter a real folder of this name, the lister can have skipped it only as a symbolic link.
   const bool is_link = pattern_.may_go_on(as_folder);
-  // The path is a plain folder, whose sub-folders are not read. The empty name limits this warning to one for all of
-  // them.
-  if (pattern_.is_folder() && as_folder != 0 && !is_link && is_first("")) {
-    const std::string folder = pattern_.path_of("");
-    warn_of_input(setup_.subject() + ": it skips folders such as '" + entry + "'. Use the pattern \"" + folder +
-                  "**\" to read them, or \"" + folder + "*\" to confirm this");
-  }
+  if (pattern_.is_folder() && as_folder != 0 && !is_link) warn_of_subfolder(entry);
   if (!pattern_.may_go_on(states) || named_.contains(name) || (!is_link && may_be_renamed(name))) return;
   std::size_t searched = 0;
   if (!has_data(name + '/', states, entry.starts_with('.'), searched)) return;
   warn(name,
        is_link ? "the folder is skipped, because it is a symbolic link. To read it, use a pattern with one * for each "
                  "level of folders, such as \"in/*/*\""
-               : "the folder is skipped, because its name marks it as hidden or unfinished. To read it, rename it");
+               : why_skipped("folder"));
 }
 
 // Whether the skipped folder has data that the source does not read otherwise. A link such as "latest" leads to files
@@ -122,18 +152,16 @@ bool SkippedFiles::has_data(const std::string& folder, FilePattern::States state
   });
 }
 
-// Whether the file is not empty, and seems to be input. Most hidden files belong to tools. So if the pattern ends with
-// a star, a hidden file counts only with an ending such as .csv.
+// Whether the file is not empty, and seems to be input.
 bool SkippedFiles::is_data(const std::string& name, bool is_hidden) const {
-  if (is_hidden && pattern_.parts().back().ends_with('*') && !has_ending_of_data(name)) return false;
+  if (!may_be_data(pattern_, name, is_hidden)) return false;
   return FileStamp::of_regular(pattern_.path_of(name)).value_or(FileStamp()).size > 0;
 }
 
 bool SkippedFiles::may_be_renamed(const std::string& name) const {
   if (!setup_.watch) return false;
   const std::optional<FileStamp> stamp = FileStamp::of(pattern_.path_of(name));
-  const auto limit = std::chrono::system_clock::now().time_since_epoch() - kAbandonedAfter;
-  return !stamp || std::chrono::nanoseconds(stamp->modified) > limit;
+  return !stamp || !is_abandoned(stamp->modified);
 }
 
 bool SkippedFiles::is_first(const std::string& name) {

@@ -53,9 +53,9 @@ class FileContent {
   void flush() { is_flushing_ = true; }
   // Gives a worker the next bytes of the file without reading them, instead of append(). Returns false if it cannot.
   // See TextBlocks::skip_in().
-  bool skip_in(const std::shared_ptr<FollowedFile>& file) {
-    return !decompressor_ && used_ == input_.size() && form_ == Form::kKnown && ahead_.skip_in(file);
-  }
+  bool skip_in(const std::shared_ptr<FollowedFile>& file) { return may_skip() && ahead_.skip_in(file); }
+  // For an object, call this before skip_in() until it returns null.
+  BackgroundCall* prepare_skip(const FollowedFile& file) { return may_skip() ? ahead_.prepare_skip(file) : nullptr; }
   // The number of appended bytes that are not yet part of an element. For a compressed or converted file, it does not
   // include the bytes that the parser has already got. A file is *converted* if its text is not UTF-8, but for example
   // UTF-16.
@@ -84,6 +84,7 @@ class FileContent {
   // the parser still knows the position of the row that it has refused.
   enum class Form : std::uint8_t { kUnknown, kKnown, kRefused, kUnreadable };
 
+  bool may_skip() const { return !decompressor_ && used_ == input_.size() && form_ == Form::kKnown; }
   bool take(void* element);
   bool feed();
   bool feed_bytes();

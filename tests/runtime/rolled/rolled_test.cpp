@@ -183,7 +183,7 @@ TEST_F(Rolling, ExplainsMistakes) {
                        {"out/%F.xz", "Use .gz or .zst"},
                        {"file/%F", "Not a directory"},
                        {"out/%F{part}{part}", "twice"},
-                       {"s3://bucket/%F", "URL"}};
+                       {"gs://bucket/%F", "URL"}};
   for (const auto& each : mistakes)
     EXPECT_THAT(refusal_of([&] { write_ids(in, each.first, rolled_by(&Row::time)); }), HasSubstr(each.second));
   EXPECT_THAT(refusal_of([&] { write_ids(in, "out/%F", rolled_by(&Row::key)); }), HasSubstr("needs a time point"));
@@ -328,9 +328,9 @@ TEST_F(Rolling, NeitherPublishesNorDeletesWithoutItsLease) {
   work.moves = {{2, work.folder / "out/a.csv", false}};
   for (const unsigned file : {1U, 2U}) std::ofstream(detail::rolling::path_in(work.folder, file)) << "1\n";
   work.lease = std::make_shared<detail::Lease>();
-  EXPECT_THROW(work.run({}, false), Unavailable);
+  EXPECT_THROW(work.run({}, {}), Unavailable);
   work.lease->lose("another copy runs");
-  EXPECT_THAT(refusal_of([&] { work.run({}, false); }), HasSubstr("another copy runs"));
+  EXPECT_THAT(refusal_of([&] { work.run({}, {}); }), HasSubstr("another copy runs"));
   EXPECT_EQ(published(), Files());
   EXPECT_TRUE(fs::exists(detail::rolling::path_in(work.folder, 1)));
 }

@@ -23,6 +23,8 @@
 // With persist(), a file appears after the next snapshot, and each row is in exactly one file. Without it, a crash loses the
 // incomplete files. The sink holds a row's token until its snapshot is on the disk, or without persist() until its file appears.
 //
+// A pattern that begins with s3:// writes objects: see s3.hpp. The hidden folder is then on a local disk.
+//
 // Parameters:
 // - by: a member or a function of the row. A time point is the row's time, and anything else is a key.
 // - options: see RollOptions.
@@ -115,6 +117,14 @@ template <class T>
 Sink attach_whole_file(const Stream<T>& stream, const std::string& path, RolledFormat format) {
   return stream.template attach_sink<RolledSink<T>>(RolledTarget{path, std::move(format), true}, RollOptions(),
                                                     std::tuple<>());
+}
+
+// Attaches the sink of to_csv() or to_jsonl() for one file.
+template <class T>
+Sink attach_record_file(const Stream<T>& stream, const RecordFile::Setup& file) {
+  if (const auto object = single_object_of(file))
+    return stream.template attach_sink<RolledSink<T>>(*object, RollOptions(), std::tuple<>());
+  return stream.template attach_sink<RecordSink<T>>(file, *stream.pin());
 }
 
 }  // namespace detail

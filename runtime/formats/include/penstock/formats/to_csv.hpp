@@ -15,7 +15,8 @@
 // type std::optional<std::string> and empty, the row is empty and is skipped.
 //
 // Parameters:
-// - path: the file, or "-" for standard output. pipe() opens or creates it.
+// - path: the file, or "-" for standard output. pipe() opens or creates it. An object (s3.hpp) appears only at the end
+//   of the stream, and replaces that of another job only with options.truncate.
 // - columns: the names and members to write, such as to_csv<Booking>(path, {{"Betrag (EUR)", &Booking::amount}}).
 // - how: writes many files, and makes the path a pattern. See rolled.hpp.
 // - options: see ToCsvOptions.
@@ -74,8 +75,7 @@ RecordFile::Setup csv_file(const std::string& path, CsvMembers members, const To
 inline auto to_csv(std::string path, ToCsvOptions options = {}) {
   return [path = std::move(path), options = std::move(options)]<class T>(const Stream<T>& stream) {
     static_assert(!std::is_empty_v<T>, "to_csv() needs a struct with at least one member");
-    return stream.template attach_sink<detail::RecordSink<T>>(
-        detail::csv_file(path, detail::csv_members_of<T, true>(), options), *stream.pin());
+    return detail::attach_record_file(stream, detail::csv_file(path, detail::csv_members_of<T, true>(), options));
   };
 }
 
@@ -84,7 +84,7 @@ template <class T>
 auto to_csv(const std::string& path, std::initializer_list<Column<T>> columns, const ToCsvOptions& options = {}) {
   if (columns.size() == 0) throw Error("to_csv(): the list of columns is empty");
   return [file = detail::csv_file(path, detail::csv_members_of(columns), options)](const Stream<T>& stream) {
-    return stream.template attach_sink<detail::RecordSink<T>>(file, *stream.pin());
+    return detail::attach_record_file(stream, file);
   };
 }
 

@@ -7,7 +7,8 @@
 // options.truncate is set.
 //
 // Parameters:
-// - path: the file, or "-" for standard output. pipe() opens or creates it.
+// - path: the file, or "-" for standard output. pipe() opens or creates it. An object (s3.hpp) appears only at the end
+//   of the stream, and replaces that of another job only with options.truncate.
 // - how: writes many files, and makes the path a pattern. See rolled.hpp.
 // - options: see ToJsonlOptions.
 //
@@ -47,7 +48,7 @@ RecordFile::Setup jsonl_file(const std::string& path, ShapeOf shape, const ToJso
 inline auto to_jsonl(std::string path, ToJsonlOptions options = {}) {
   return [path = std::move(path), options]<class T>(const Stream<T>& stream) {
     const detail::ShapeOf shape = &detail::shape_of<T, detail::ShapeUse::kWrite>;
-    return stream.template attach_sink<detail::RecordSink<T>>(detail::jsonl_file(path, shape, options), *stream.pin());
+    return detail::attach_record_file(stream, detail::jsonl_file(path, shape, options));
   };
 }
 

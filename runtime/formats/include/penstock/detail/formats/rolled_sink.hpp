@@ -44,6 +44,8 @@ struct RolledTarget {
   // Workers find the file of a row by these members. An argument of rolled_by() that is a function is not sent, because
   // it may use the state of the program. Then only the client can find the files.
   std::vector<LabelMember> members = {};
+  // Without this, a single object replaces only one that an earlier run with the same state has written.
+  bool may_replace = true;
 };
 
 // Says to which file a row belongs.
@@ -90,6 +92,8 @@ class RolledOutput {
 // Returns the format for lines of text, which are compressed if the path asks for it. Throws Error for options that
 // only a single file has.
 RolledFormat rolled_lines(const RecordFile::Setup& setup);
+// Returns the target for a single file of lines if that is an object, to which a RecordFile cannot append.
+std::optional<RolledTarget> single_object_of(const RecordFile::Setup& setup);
 
 // `By` are the members or functions that the user has given to rolled_by() and by().
 template <class T, class... By>
