@@ -103,6 +103,9 @@ function(penstock_test name)
   endif()
 endfunction()
 
+# Programs with this library can also run their tests on objects: see support/storage.hpp.
+set(penstock_both_storages $<LINK_ONLY:$<TARGET_NAME_IF_EXISTS:penstock_s3>>)
+
 add_subdirectory(compile_fail)
 add_subdirectory(runtime)
 add_subdirectory(runtime/connectors)  # not in runtime/, because coverage.sh builds all tests there

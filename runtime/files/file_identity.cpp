@@ -70,6 +70,8 @@ std::optional<FileStamp> FileStamp::of_regular(const std::string& path) {
 
 std::optional<FileStamp> FileStamp::of_open(int descriptor) { return stamp_at(descriptor, "", AT_EMPTY_PATH); }
 
+std::uint64_t checksum_of_etag(const FileStamp& object) { return Checksum().add(object.etag).all_bits(); }
+
 std::uint64_t generation_of_open(int descriptor) { return generation_at(descriptor, "", AT_EMPTY_PATH); }
 
 std::filesystem::path real_path(const std::filesystem::path& path) {

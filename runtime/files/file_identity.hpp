@@ -54,6 +54,9 @@ struct FileStamp {
   std::string etag = {};  // Only an object has one: see stamp_of_object().
 };
 
+// Returns a checksum that stands for all bytes of an object.
+std::uint64_t checksum_of_etag(const FileStamp& object);
+
 // Returns FileStamp::generation of an open file, or 0 if the file system does not tell it.
 std::uint64_t generation_of_open(int descriptor);
 

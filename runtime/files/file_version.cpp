@@ -17,8 +17,8 @@ std::optional<FileStamp> version_at(const std::string& path) {
 }
 
 std::uint64_t sample_of_ends(const FollowedFile& file, std::uint64_t size) {
+  if (file.object() != nullptr) return checksum_of_etag(file.status());
   Checksum sum;
-  if (file.object() != nullptr) return sum.add(file.status().etag).all_bits();
   sum.add(file.bytes_at(0, std::min(size, kSampledAtEachEnd)));
   if (size > kSampledAtEachEnd) sum.add(file.bytes_at(size - kSampledAtEachEnd, kSampledAtEachEnd));
   return sum.value();

@@ -16,8 +16,7 @@ bool feeds_totals(NodeBase& source, bool as_table) {
 std::uint64_t ContentDigest::of(const FollowedFile& file, std::uint64_t size) {
   // Each of the four lanes takes 8 bytes of a group.
   constexpr std::uint64_t kGroup = 32;
-  // The ETag of an object stands for all of its bytes.
-  if (size > 0 && file.object() != nullptr) return Checksum().add(file.status().etag).all_bits() | 1U;
+  if (size > 0 && file.object() != nullptr) return checksum_of_etag(file.status()) | 1U;
   if (size == 0 || size > kMostBytes) return 0;
   if (size < added_) *this = {};
   while (size - added_ >= kGroup) {

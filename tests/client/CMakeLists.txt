@@ -20,7 +20,7 @@ if(TARGET penstock::persist AND TARGET penstock::formats)
   penstock_test(blocks_test LABEL integration BUSY SOURCES blocks_test.cpp folder_blocks_test.cpp folded_windows_test.cpp ../support/cluster_main.cpp
                 origins_test.cpp shown_elements_test.cpp
                 block_shapes_test.cpp distributed_keyed_process_test.cpp keys_on_workers_test.cpp
-                LIBRARIES penstock::penstock penstock::persist penstock::formats)
+                LIBRARIES penstock::penstock penstock::persist penstock::formats ${penstock_both_storages})
   # A separate program, so that a deadlock ends no other test, and planted faults link it quickly. It needs g++, which
   # evaluates the arguments of a call from right to left.
   penstock_test(joins_test LABEL integration BUSY SAME_COMPILER COST 40

@@ -5,6 +5,7 @@
 
 #include "client/blocks/paused_readers.hpp"
 #include "tests/client/block_case.hpp"
+#include "tests/support/storage.hpp"
 
 namespace penstock::blocks {
 namespace {
@@ -35,6 +36,8 @@ class FolderBlocks : public BlockCase {
     return rows;
   }
 
+  std::string input() const { return storage::input(in, in); }
+
   const std::string in = folder / "in";
   Dice dice{1};
 };
@@ -42,8 +45,8 @@ class FolderBlocks : public BlockCase {
 TEST_F(FolderBlocks, WorkersParseSmallAndLargeFilesAndSetTheirNames) {
   for (int i = 0; i < 100; ++i) add_file(i, {.is_csv = true, .rows = i == 50 ? 10'000 : 100}, i % 9 == 0);
   const FromCsvOptions options{.time_unit = Millis(1), .file_name = &Sale::note};
-  const Lines local = copy(from_csv<Sale>(in, options), false);
-  EXPECT_EQ(difference(copy(from_csv<Sale>(in, options), true), local), "");
+  const Lines local = copy(from_csv<Sale>(input(), options), false);
+  EXPECT_EQ(difference(copy(from_csv<Sale>(input(), options), true), local), "");
   EXPECT_LT(made_here, 8000U);
 }
 
@@ -57,8 +60,8 @@ TEST_F(FolderBlocks, WorkersFillMembersFromTheNamesOfFolders) {
       for (std::size_t at = 0; (at = text.find("note", at)) != std::string::npos;) text[at] = 'v';
       write(text, name + "/file");
     }
-    const Lines local = copy(read_sales(in + "/*/file", is_csv), false);
-    EXPECT_EQ(difference(copy(read_sales(in + "/*/file", is_csv), true), local), "");
+    const Lines local = copy(read_sales(input() + "/*/file", is_csv), false);
+    EXPECT_EQ(difference(copy(read_sales(input() + "/*/file", is_csv), true), local), "");
     EXPECT_LT(made_here, 8000U);
   }
 }
@@ -77,14 +80,14 @@ TEST_F(FolderBlocks, RandomFilesGiveTheSameRowsAndErrors) {
     }
     if (seed % 3 == 0)
       std::filesystem::resize_file(in + "/1028.gz", std::filesystem::file_size(in + "/1028.gz") * 3 / 4);
-    const Lines local = copy(read_sales(in, is_csv), false);
-    EXPECT_EQ(difference(copy(read_sales(in, is_csv), true), local), "") << seed;
+    const Lines local = copy(read_sales(input(), is_csv), false);
+    EXPECT_EQ(difference(copy(read_sales(input(), is_csv), true), local), "") << seed;
   }
 }
 
 TEST_F(FolderBlocks, WorkersThatCannotSeeTheFilesGetTheirContent) {
   for (int i = 0; i < 100; ++i) add_file(i, {.rows = 100});
-  const Lines local = copy(read_sales(in, false), false);
+  const Lines local = copy(read_sales(input(), false), false);
   const detail::FollowedFile open(in, ::open(in.c_str(), O_RDONLY | O_CLOEXEC));
   EXPECT_EQ(difference(copy(read_sales("/proc/self/fd/" + std::to_string(open.handle()), false), true), local), "");
   EXPECT_LT(made_here, 5000U);
@@ -117,8 +120,8 @@ TEST_F(FolderBlocks, WindowsInEventTimeSpanFiles) {
     sales.drain();
     return all;
   };
-  const auto here = read_sales(in, false);
-  const auto there = read_sales(in, false);
+  const auto here = read_sales(input(), false);
+  const auto there = read_sales(input(), false);
   const EventTimeOptions time{.max_delay = Millis(200)};
   const Lines local = counts(here, here.event_time(time_of, time).tumbling(Millis(1000)).count());
   EXPECT_GT(local.size(), 10U);
@@ -132,10 +135,10 @@ TEST_F(FolderBlocks, WindowsInEventTimeSpanFiles) {
 TEST_F(FolderBlocks, ARestartContinuesWithinTheResultsOfATask) {
   use_blocks_of(2000, 30'000);
   for (int i = 0; i < 12; ++i) add_file(i, {.is_csv = true, .rows = i % 4 == 0 ? 9000 : 2500}, i % 3 == 0);
-  const Lines local = copy(read_sales(in, true), false);
+  const Lines local = copy(read_sales(input(), true), false);
   Lines rows;
   for (std::size_t before = 1; std::exchange(before, rows.size()) != rows.size() && rows.size() <= local.size();) {
-    const auto sales = read_sales(in, true);
+    const auto sales = read_sales(input(), true);
     sales.named("in").scatter(client).filter(is_wanted).map(text_of).gather().sink([&](const std::string& row) {
       rows.push_back(row);
       if (rows.size() == before + 1500) sales.stop();

@@ -52,7 +52,7 @@ if(TARGET penstock::formats)
     SOURCES formats/dead_letter_file_test.cpp formats/files_test.cpp formats/folder_test.cpp formats/from_csv_test.cpp formats/json_test.cpp
             formats/folder_columns_test.cpp formats/ordinary_csv_test.cpp formats/ordinary_json_test.cpp formats/spellings_test.cpp formats/to_csv_test.cpp
             formats/batches_test.cpp
-    LIBRARIES penstock::formats)
+    LIBRARIES penstock::formats ${penstock_both_storages})
 endif()
 
 if(TARGET penstock::formats AND TARGET penstock::persist)
@@ -66,6 +66,7 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
             persist/commit_phase_test.cpp persist/node_facts_test.cpp persist/sums_test.cpp persist/dropped_rows_test.cpp persist/further_runs_test.cpp
             persist/eviction_test.cpp persist/many_keys_test.cpp persist/pages_test.cpp
     LIBRARIES penstock::persist penstock::formats ${penstock_sqlite})
+  target_link_libraries(persist_test PRIVATE ${penstock_both_storages})
   target_compile_definitions(persist_test PRIVATE PERSIST_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/persist/samples")
   set_tests_properties(persist_test PROPERTIES TIMEOUT 600 COST 100)  # it also has the simulations of shards
   if(EXISTS /dev/shm)  # so that the snapshots of the simulation do not wait for a disk

@@ -275,5 +275,10 @@ TEST_F(FromTextfile, NamesTheComponentThatReadsACompressedFile) {
   EXPECT_THAT(read(gzip, {.delimiter = "\n"}), ElementsAre(gzip));
 }
 
+TEST_F(FromTextfile, NamesTheComponentThatReadsObjects) {
+  EXPECT_THAT([] { from_textfile("s3://shop/a.txt"); },
+              ::testing::ThrowsMessage<Error>(::testing::HasSubstr("penstock::s3")));
+}
+
 }  // namespace
 }  // namespace penstock

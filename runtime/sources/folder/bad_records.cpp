@@ -18,8 +18,8 @@ constexpr std::uint64_t kComparedAtOnce = std::uint64_t{64} << 10;
 constexpr std::size_t kSampledLines = 8;
 
 std::uint64_t checksum_of_start(const FollowedFile& file, std::uint64_t size) {
+  if (file.object() != nullptr) return checksum_of_etag(file.status());
   Checksum sum;
-  if (file.object() != nullptr) return sum.add(file.status().etag).all_bits();
   for (std::uint64_t at = 0; at < size; at += kComparedAtOnce)
     sum.add(file.bytes_at(at, std::min(kComparedAtOnce, size - at)));
   return sum.all_bits();

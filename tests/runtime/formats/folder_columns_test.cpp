@@ -12,9 +12,9 @@ class NamesOfFolders : public FormatsCase {
   Cells read_both(const std::string& file, const std::string& source) {
     std::filesystem::create_directories((folder / file).parent_path());
     folder.write(file, "id,other\n1,x\n\"1\",x\n");
-    Cells rows = read(from_csv<Order>(folder / source, {.loop = loop}));
+    Cells rows = read(from_csv<Order>(stored(source), {.loop = loop}));
     folder.write(file, "{\"id\":1}\n{\"ID\":1,\"other\":2}\n");
-    EXPECT_EQ(read(from_jsonl<Order>(folder / source, {.loop = loop})), rows);
+    EXPECT_EQ(read(from_jsonl<Order>(stored(source), {.loop = loop})), rows);
     return rows;
   }
 };
@@ -44,7 +44,7 @@ TEST_F(NamesOfFolders, StopTheSourceIfTheyDoNotFit) {
 TEST_F(NamesOfFolders, FillOnlyUnlistedMembersIfThereIsNoHeader) {
   std::filesystem::create_directory(folder / "item=tea");
   folder.write("item=tea/a", "1,2\n");
-  EXPECT_THAT(read(from_csv<Order>(folder / "*/a", {{"id", &Order::id}, {"price", &Order::unit_price}},
+  EXPECT_THAT(read(from_csv<Order>(stored("*/a"), {{"id", &Order::id}, {"price", &Order::unit_price}},
                                    {.header = false, .loop = loop})),
               ElementsAre(R"({"id":1,"item":"tea","unit_price":2})"));
 }
@@ -53,7 +53,7 @@ TEST_F(NamesOfFolders, DoNotTurnATitleIntoTheHeader) {
   std::filesystem::create_directory(folder / "id=1");
   for (const char* text : {"Item,Tea\nid,item\n2,green\n", "Item\r\n\r\nof today\r\nID;Item\r\n2;green\r\n"}) {
     folder.write("id=1/a", text);
-    EXPECT_THAT(read(from_csv<Order>(folder / "*/a", {.loop = loop})),
+    EXPECT_THAT(read(from_csv<Order>(stored("*/a"), {.loop = loop})),
                 ElementsAre(R"({"id":2,"item":"green","unit_price":null})"));
   }
 }

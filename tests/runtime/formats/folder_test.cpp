@@ -34,7 +34,7 @@ class ManyFiles : public FormatsCase {
 
   Source<std::string> start(const std::string& pattern, FromTextfileOptions options) {
     options.loop = loop;
-    auto source = from_textfile(folder / pattern, options);
+    auto source = from_textfile(stored(pattern), options);
     source.sink([this](const std::string& line) { got += line + " "; });
     source.set_error_handler([this](const std::exception_ptr& error) { problems += Failure{error, ""}.message(); });
     source.start();
@@ -42,6 +42,7 @@ class ManyFiles : public FormatsCase {
   }
   // Returns the new lines.
   std::string after(Duration time) {
+    storage::mirror(folder.string());
     loop.advance(time);
     return std::exchange(got, {});
   }
@@ -59,7 +60,7 @@ TEST_F(ManyFiles, EachFileHasItsOwnHeaderDialectAndCompression) {
   put("c.csv", "id\titem\tunit_price\n3\tsalt\t4.5\n");
   put("bb.csv", "");
   shell("gzip b.csv");
-  EXPECT_THAT(read(from_csv<Order>(folder / "*.csv*", {.loop = loop})),
+  EXPECT_THAT(read(from_csv<Order>(stored("*.csv*"), {.loop = loop})),
               ElementsAre(R"({"id":1,"item":"tea","unit_price":2.5})", R"({"id":2,"item":"rice","unit_price":1.5})",
                           R"({"id":3,"item":"salt","unit_price":4.5})"));
 }
@@ -71,12 +72,13 @@ TEST_F(ManyFiles, PatternsMatchAsInAShell) {
   EXPECT_EQ(lines_of("**/*.t"), "1 3 4 5 ");
   EXPECT_EQ(lines_of("**/**/b/*"), "4 ");
   EXPECT_EQ(lines_of("a/**"), "3 4 ");
-  EXPECT_EQ(lines_of("l*/"), "3 ");
+  EXPECT_EQ(lines_of(storage::has_objects() ? "a*/" : "l*/"), "3 ");
   EXPECT_EQ(lines_of("[2-9].?"), "2 ");
   EXPECT_EQ(lines_of("c[1]/*"), "5 ");
   EXPECT_EQ(logged, "");
   EXPECT_EQ(lines_of("a"), "3 ");
   EXPECT_THAT(logged, HasSubstr("skips folders such as 'b'"));
+  if (storage::has_objects()) return;  // there, a star is always a wildcard
   put("*.t", "star");
   EXPECT_EQ(lines_of("*.t"), "star ");
 }
@@ -109,11 +111,13 @@ TEST_F(ManyFiles, ADatasetWithAnyKeyIsReadBack) {
                    ".a",       "a~",    "~$a",    "lost+found",   "tmp",         ""};
   for (const char* pattern : {"{k}/a.jsonl", "k={k}/a.jsonl", "{k}.jsonl", "{k}", "a.{k}/k={k}"}) {
     const Stream<Order> orders(loop);
-    orders.pipe(to_jsonl((folder / "out" / pattern).string(), rolled_by(&Order::item)));
+    orders.pipe(to_jsonl(storage::path_of(folder / "out" / pattern), rolled_by(&Order::item)));
     for (const std::string& key : keys) orders.emit({1, key, {}});
     orders.close();
     EXPECT_EQ(std::ranges::count(lines_of("out/**"), '{'), std::ssize(keys)) << pattern;
     std::filesystem::remove_all(folder / "out");
+    if (!storage::has_objects()) continue;
+    for (const auto& object : storage::objects_in(folder / "out")) storage::remove(folder / "out" / object.first);
   }
   EXPECT_EQ(logged, "");
 }
@@ -126,8 +130,10 @@ TEST_F(ManyFiles, SkippedDataIsNamedButMarkersAreNot) {
   for (const char* name : {"in/.b.csv", "in/c.part", "in/_d/x/y", "in/e.tmp/x", "elsewhere/x"}) put(name, "b");
   shell("ln -s ../elsewhere in/day=2 && ln -s nowhere in/broken");
   EXPECT_EQ(lines_of("in/**"), "a a ");
-  for (const std::string name : {".b.csv", "c.part", "_d", "e.tmp", "day=2", "broken"})
+  for (const std::string name : {".b.csv", "c.part", "_d", "e.tmp"})
     EXPECT_THAT(logged, HasSubstr("in/" + name + "')"));
+  if (storage::has_objects()) return;  // a bucket has no links
+  for (const std::string name : {"day=2", "broken"}) EXPECT_THAT(logged, HasSubstr("in/" + name + "')"));
   EXPECT_EQ(lines_of("in/d*/*"), "b ");
 }
 
@@ -155,7 +161,7 @@ TEST_F(ManyFiles, ATableThatNeedsItsLogIsNamed) {
 TEST_F(ManyFiles, AFileWithSeveralNamesIsReadOnce) {
   put("d/b", "1\n");
   shell("ln -s b d/a && ln d/b d/c && ln -s d current");
-  EXPECT_THAT(read(from_textfile<TextLine>(folder / "*/*", {.loop = loop})),
+  EXPECT_THAT(read(from_textfile<TextLine>(stored("*/*"), {.loop = loop})),
               ElementsAre(to_json(TextLine{"1", folder / "d/b"})));
   for (const char* name : {"d/a')", "d/c')", "current/b')"}) EXPECT_THAT(logged, HasSubstr(name));
   std::string all;
@@ -229,20 +235,20 @@ TEST_F(ManyFiles, ARecordGetsThePathOfItsFile) {
   put("a.csv", "id\n1\n");
   put("b.csv", "id,file\n2,other\n");
   put("c.jsonl", R"({"id":3})");
-  const auto row = [&](const char* name, int id) { return to_json(FiledId{folder / name, id}); };
+  const auto row = [&](const char* name, int id) { return to_json(FiledId{stored(name), id}); };
   const FromCsvOptions options{.loop = loop, .file_name = &FiledId::file};
-  EXPECT_THAT(read(from_csv<FiledId>(folder / "*.csv", options)), ElementsAre(row("a.csv", 1), row("b.csv", 2)));
-  EXPECT_THAT(read(from_csv<FiledId>(folder / "a.csv", options)), ElementsAre(row("a.csv", 1)));
-  EXPECT_THAT(read(from_jsonl<FiledId>(folder / "*.jsonl", {.loop = loop, .file_name = &FiledId::file})),
+  EXPECT_THAT(read(from_csv<FiledId>(stored("*.csv"), options)), ElementsAre(row("a.csv", 1), row("b.csv", 2)));
+  EXPECT_THAT(read(from_csv<FiledId>(stored("a.csv"), options)), ElementsAre(row("a.csv", 1)));
+  EXPECT_THAT(read(from_jsonl<FiledId>(stored("*.jsonl"), {.loop = loop, .file_name = &FiledId::file})),
               ElementsAre(row("c.jsonl", 3)));
-  EXPECT_EQ(read(from_textfile<TextLine>(folder / "a*", {.loop = loop})).back(),
-            to_json(TextLine{"1", folder / "a.csv"}));
-  EXPECT_THROW(from_csv<Order>(folder / "*", options), Error);
+  EXPECT_EQ(read(from_textfile<TextLine>(stored("a*"), {.loop = loop})).back(),
+            to_json(TextLine{"1", stored("a.csv")}));
+  EXPECT_THROW(from_csv<Order>(stored("*"), options), Error);
 }
 
 TEST_F(ManyFiles, ErrorsNameTheFileAndRepeatedWarningsAreLimited) {
   for (int i = 10; i < 30; ++i) put(std::to_string(i), i == 20 ? "id,item\n1,a\nx,b\n" : "id,item\n1,a\n");
-  const auto orders = from_csv<Order>(folder.string(), {.loop = loop});
+  const auto orders = from_csv<Order>(storage::path_of(folder.string()), {.loop = loop});
   orders.sink([this](const Order& order) { got += order.item; });
   orders.set_error_handler([this](const std::exception_ptr& error) { problems += Failure{error, ""}.message(); });
   orders.start();

@@ -10,6 +10,7 @@
 
 #include "tests/runtime/stream_support.hpp"
 #include "tests/runtime/temp_folder.hpp"
+#include "tests/support/storage.hpp"
 
 namespace penstock::testing {
 
@@ -69,6 +70,8 @@ class FormatsCase : public ::testing::Test {
     return read(from_jsonl<T>(path, options));
   }
 
+  // Returns the path for a source, in the storage that is tested.
+  std::string stored(const std::string& name) const { return storage::input(folder.string(), folder / name); }
   std::string content() const { return (std::ostringstream() << std::ifstream(path).rdbuf()).str(); }
   static std::string without_subject(const std::string& message) { return message.substr(message.find("): ") + 3); }
 

@@ -6,6 +6,7 @@
 #include "penstock/formats.hpp"
 #include "runtime/persist/state_summary.hpp"
 #include "tests/runtime/persist/support.hpp"
+#include "tests/support/storage.hpp"
 
 namespace penstock::persist_tests {
 
@@ -31,7 +32,7 @@ struct FolderState : PersistCase {
   std::string read_for(Duration time, FromCsvOptions options = {}, const std::string& path = "in/**") {
     VirtualLoop loop;
     options.loop = loop;
-    const auto rows = from_csv<FolderRow>(path, options).named("in");
+    const auto rows = from_csv<FolderRow>(storage::input("in", path), options).named("in");
     rows.map(&FolderRow::id)
         .rate_limit(1s)
         .accumulate([](const std::string& text, int id) { return text + std::to_string(id) + " "; }, std::string())
@@ -130,7 +131,7 @@ TEST_F(FolderState, AFileThatWasDeletedBeforeItsSnapshotIsNamed) {
   EXPECT_EQ(read_for(5s, {.watch = true}), "1 ");
   folder.remove("in/a");
   read_for(5s, {.watch = true});
-  EXPECT_THAT(problems.text, HasSubstr("has lost the records of 'in/a'"));
+  EXPECT_THAT(problems.text, HasSubstr("has lost the records of '" + storage::path_of("in/a") + "'"));
 }
 
 TEST_F(FolderState, FilesThatAreGoneLeaveTheStateUnlessTheFolderIsNotMounted) {

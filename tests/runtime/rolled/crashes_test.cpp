@@ -110,7 +110,7 @@ class CrashTrial {
         EXPECT_GT(id, before);
         EXPECT_EQ(name.substr(0, 4), "0" + std::to_string((row.time - kMarch) / 1h) + "/" + row.key);
       }
-      fs::remove("out/" + name);
+      storage::remove("out/" + name);
       ::rmdir(("out/" + name.substr(0, 2)).c_str());
     }
   }

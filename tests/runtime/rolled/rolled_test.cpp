@@ -67,16 +67,17 @@ TEST_F(Rolling, RollsByRowsBytesAgeOpenFilesAndSpool) {
 }
 
 TEST_F(Rolling, CompressesByTheNameAndGivesEachFileAHeader) {
-  in.pipe(to_csv("out/a.csv.gz", rolled({.max_rows = 3})));
-  in.pipe(to_jsonl("out/a.jsonl.zst", rolled({.max_rows = 3})));
+  in.pipe(to_csv(storage::path_of("out/a.csv.gz"), rolled({.max_rows = 3})));
+  in.pipe(to_jsonl(storage::path_of("out/a.jsonl.zst"), rolled({.max_rows = 3})));
   std::mt19937 random;
   std::string noise(300'000, ' ');
   for (char& c : noise) c = static_cast<char>('a' + random() % 26);
   for (long id = 0; id < 5; ++id) in.emit({id, kMarch, noise});
   in.close();
-  EXPECT_TRUE(content_of("out/a.csv.gz").starts_with("\x1F\x8B"));
-  EXPECT_TRUE(content_of("out/a.jsonl.zst").starts_with("\x28\xB5"));
-  for (const auto& file : {from_csv<Row>("out/a.part000002.csv.gz"), from_jsonl<Row>("out/a.part000002.jsonl.zst")}) {
+  EXPECT_TRUE(published()["a.csv.gz"].starts_with("\x1F\x8B"));
+  EXPECT_TRUE(published()["a.jsonl.zst"].starts_with("\x28\xB5"));
+  for (const auto& file : {from_csv<Row>(storage::path_of("out/a.part000002.csv.gz")),
+                           from_jsonl<Row>(storage::path_of("out/a.part000002.jsonl.zst"))}) {
     std::string ids;
     file.sink([&](const Row& row) { ids += row.key == noise ? std::to_string(row.id) : "?"; });
     EXPECT_EQ(run(file), 0);
@@ -90,7 +91,7 @@ TEST_F(Rolling, PublishesAtTheWatermarkAndGivesLateRowsOneFurtherPart) {
   in.emit({2, kMarch + 61min});
   loop.advance(1s);
   EXPECT_EQ(published(), (Files{{"00.csv", "1\n"}}));
-  fs::remove("out/00.csv");
+  storage::remove("out/00.csv");
   for (const Row& row : {Row{3}, {4, kMarch + 62min}, {5}}) {
     in.emit(row);
     loop.advance(1s);
@@ -108,7 +109,7 @@ TEST_F(Rolling, PublishesIdlePeriodsButKeepsThePresentOneUntilItEnds) {
   EXPECT_EQ(published(), (Files{{"00.csv", "1\n"}}));
   in.emit({3, kMarch + 1h});
   loop.advance(7s);
-  EXPECT_EQ(content_of("out/01.csv"), "2\n3\n");
+  EXPECT_EQ(published()["01.csv"], "2\n3\n");
 }
 
 TEST_F(Rolling, PublishesSortedInputWhileItFlows) {
@@ -188,7 +189,8 @@ TEST_F(Rolling, ExplainsMistakes) {
     EXPECT_THAT(refusal_of([&] { write_ids(in, each.first, rolled_by(&Row::time)); }), HasSubstr(each.second));
   EXPECT_THAT(refusal_of([&] { write_ids(in, "out/%F", rolled_by(&Row::key)); }), HasSubstr("needs a time point"));
   EXPECT_THAT(refusal_of([&] { write_ids(in, "out/a", rolled({.max_bytes = -1})); }), HasSubstr("max_bytes"));
-  EXPECT_THAT(refusal_of([&] { in.pipe(to_csv("out/a", rolled(), {.truncate = true})); }), HasSubstr("truncate"));
+  EXPECT_THAT(refusal_of([&] { in.pipe(to_csv(storage::path_of("out/a"), rolled(), {.truncate = true})); }),
+              HasSubstr("truncate"));
   write_ids(in, "out/%F", rolled_by(&Row::time));
   EXPECT_THAT(refusal_of([&] { in.emit({1, std::chrono::sys_seconds::max()}); }), HasSubstr("Check the unit"));
 }
@@ -196,13 +198,13 @@ TEST_F(Rolling, ExplainsMistakes) {
 TEST_F(Rolling, PublishesAfterTheSnapshotAndOverwritesNothing) {
   write_ids(in, "out/a.csv", rolled({.max_rows = 1}));
   in.persist("state.db", {.every = 10s});
-  std::ofstream("out/a.csv") << "old";
+  storage::write("out/a.csv", "old");
   bool is_done = false;
   in.emit({1}, Token::with_result([&](bool done) { is_done = done; }));
   loop.advance(9s);
   EXPECT_EQ(published().size(), 1U);
   EXPECT_FALSE(is_done);
-  std::ofstream("out/a.part000002.csv") << "new";
+  storage::write("out/a.part000002.csv", "new");
   in.drain();
   EXPECT_TRUE(is_done);
   EXPECT_EQ(published(), (Files{{"a.csv", "old"}, {"a.part000002.csv", "new"}, {"a.part000003.csv", "1\n"}}));
@@ -222,9 +224,10 @@ TEST_F(Rolling, HoldsTokensUntilTheFileAppearsAndPublishesWhenItIsDestroyed) {
 
 TEST_F(Rolling, ContinuesAFileAfterARestartAndUsesNoNameTwice) {
   persisted_run("old/%H.csv", {1}, false);
-  fs::rename("old", "out");
+  if (!storage::has_objects()) fs::rename("old", "out");
   persisted_run("out/%H.csv", {2}, true);
   EXPECT_EQ(published(), (Files{{"00.csv", "1\n2\n"}}));
+  storage::remove("out/00.csv");
   fs::remove_all("out");
   persisted_run("out/%H.csv", {3}, true);
   EXPECT_EQ(published(), (Files{{"00.part000002.csv", "3\n"}}));
@@ -312,13 +315,13 @@ TEST_F(Rolling, GivesEachShardItsOwnNames) {
   for (int id = 10; id < 30; ++id)
     std::ofstream("in/" + std::to_string(id) + ".csv") << "id,time,key\n" << id << ",2024-03-01T00:00:00Z,a\n";
   for (const int index : {0, 1}) {
-    const auto source = from_csv<Row>("in/*.csv", {.shard = {index, 2}}).named("in");
+    const auto source = from_csv<Row>(storage::input("in", "in/*.csv"), {.shard = {index, 2}}).named("in");
     write_ids(source, "out/%H.csv", rolled_by(&Row::time));
     source.persist("state" + std::to_string(index));
     EXPECT_EQ(run(source), 0);
   }
   EXPECT_EQ(published().size(), 2U);
-  EXPECT_EQ(std::ranges::count(content_of("out/00.shard0.csv") + content_of("out/00.shard1.csv"), '\n'), 20);
+  EXPECT_EQ(std::ranges::count(published()["00.shard0.csv"] + published()["00.shard1.csv"], '\n'), 20);
 }
 
 TEST_F(Rolling, NeitherPublishesNorDeletesWithoutItsLease) {
@@ -337,8 +340,8 @@ TEST_F(Rolling, NeitherPublishesNorDeletesWithoutItsLease) {
 
 TEST_F(Rolling, ReplacesAWholeFileAtTheEndEvenWithoutRows) {
   const auto lines = detail::rolled_lines(detail::csv_file("", detail::csv_members_of<Row, true>(), {}));
-  detail::attach_whole_file(in, "out/100%.csv", lines);
-  std::ofstream("out/100%.csv") << "old";
+  detail::attach_whole_file(in, storage::path_of("out/100%.csv"), lines);
+  storage::write("out/100%.csv", "old");
   in.close();
   EXPECT_EQ(published(), (Files{{"100%.csv", "id,time,key\n"}}));
 }
@@ -358,7 +361,7 @@ TEST_F(Rolling, CompletesTheSampleOfFormat1) {
     fs::copy("out", std::string(to) + "/out", fs::copy_options::recursive);
     GTEST_SKIP() << "wrote the sample";
   }
-  fs::remove("out/a-2024-03-01.csv");
+  storage::remove("out/a-2024-03-01.csv");
   in.emit({6, kMarch, "a"});
   in.close();
   EXPECT_EQ(published(), (Files{{"a-2024-03-01.part000002.csv", "3\n4\n"}, {"a-2024-03-01.part000003.csv", "5\n6\n"}}));

@@ -8,6 +8,7 @@
 
 #include "penstock/formats.hpp"
 #include "tests/runtime/persist/support.hpp"
+#include "tests/support/storage.hpp"
 
 namespace penstock::rolled_tests {
 
@@ -28,13 +29,14 @@ struct Row {
 // Writes only the ids.
 template <class... By>
 Sink write_ids(const Stream<Row>& rows, const std::string& pattern, const Rolled<By...>& how) {
-  return rows.pipe(to_csv<Row>(pattern, {{"id", &Row::id}}, how, {.header = false})).named("out");
+  return rows.pipe(to_csv<Row>(storage::path_of(pattern), {{"id", &Row::id}}, how, {.header = false})).named("out");
 }
 
 using Files = std::map<std::string, std::string>;
 
 // The files in the folder `out` that are not hidden, with their contents.
 inline Files published() {
+  if (storage::has_objects()) return storage::objects_in("out");
   Files files;
   std::error_code missing;
   for (const auto& entry : fs::recursive_directory_iterator("out", missing)) {
@@ -46,8 +48,8 @@ inline Files published() {
 
 // Empty if there is none.
 inline fs::path hidden_folder() {
-  for (const auto& entry : fs::directory_iterator("out")) {
-    if (entry.path().string().starts_with("out/.")) return entry.path();
+  for (const auto& entry : fs::directory_iterator(storage::has_objects() ? "." : "out")) {
+    if (entry.path().filename().string().starts_with(".")) return entry.path();
   }
   return {};
 }
