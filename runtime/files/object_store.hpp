@@ -66,7 +66,8 @@ class ObjectStore {
   // Returns whether the upload is neither completed nor aborted.
   virtual bool is_open(const ObjectUpload& upload, const std::stop_token& stop) = 0;
   // Makes the object appear. It overwrites an existing one only with `replaces`. The last three results may also be
-  // the answer to a retry whose first attempt has succeeded. kDamaged means that the server has lost a part.
+  // the answer to a retry whose first attempt has succeeded. kDamaged means that the server has lost a part, or had
+  // lost the whole upload before the first attempt.
   enum class Completion : std::uint8_t { kDone, kNameIsTaken, kNoUpload, kDamaged };
   virtual Completion complete(const ObjectUpload& upload, bool replaces, const std::stop_token& stop) = 0;
   // Does nothing unless the upload is open.

@@ -1,0 +1,144 @@
+"""Sinks that write objects."""
+
+import os
+import shutil
+import signal
+import threading
+import unittest
+from pathlib import Path
+
+from job_case import JobCase, content_of, sales, servers, wait_until
+
+SAMPLE = Path(__file__).resolve().parent / "format_1"
+DATASET = "copy", "in", "out/%F.csv", "state=state.db"
+DAY = "out/2026-03-01.csv"
+
+
+class Output(JobCase):
+    def setUp(self):
+        super().setUp()
+        self.put_sales("in/a.csv", 0, 10)  # these are all of one day
+
+    def once(self, operation, action):
+        """Calls the action before the first such request for an output."""
+        first = threading.Lock()
+        self.relay.hook = lambda request: request.operation == operation and first.acquire(blocking=False) and action(request)
+
+    def abort_upload(self, request):
+        self.server.client.abort_multipart_upload(Bucket=self.bucket, Key=request.key, UploadId=request.query["uploadId"])
+
+    def test_a_dataset_has_the_answer_of_duckdb_and_leaves_nothing_behind(self):
+        self.put_sales("in/b.csv.gz", 10, 5000)
+        self.assertEqual(self.run_job("income", "in", "out/day=%F/{part}.parquet", "state=state.db"), "")
+        self.assertEqual(self.keys(), [f"out/day=2026-03-0{day}/000001.parquet" for day in (1, 2, 3)])
+        self.expect_income(5000)
+        self.assertEqual(self.server.uploads(self.bucket), [])
+        self.assertEqual(list(Path().glob(".penstock-*")), [])
+        for secret in servers.KEY, servers.SECRET:
+            self.assertNotIn(secret.encode(), b"".join(path.read_bytes() for path in Path().glob("state.db*")))
+
+    def test_a_failed_job_replaces_nothing(self):
+        self.put("in/b.csv.gz", content_of(sales(10, 9000), "a.csv.gz")[:-100])
+        for key in "out.csv", "out.parquet":
+            self.put(key, b"old")
+            for options in [], [f"state={key}.db"]:
+                self.assertIn("is incomplete", self.run_job("copy", "in", key, *options, status=1))
+                self.assertEqual(self.server.get(self.bucket, key), b"old")
+        self.assertEqual(self.keys(), ["out.csv", "out.parquet"])
+
+    def test_an_object_of_another_job_is_replaced_only_with_truncate(self):
+        self.run_job("copy", "in", "out.csv.gz", "keep")
+        self.put_sales("in/b.csv", 10, 20)
+        self.assertIn("Set {.truncate = true}", self.run_job("copy", "in", "out.csv.gz", "keep", status=1))
+        self.expect_prices(self.prices(), range(10))
+        self.run_job("copy", "in", "out.csv.gz")
+        self.expect_prices(self.prices(), range(20))
+
+    def test_an_upload_that_is_aborted_or_damaged_is_written_again(self):
+        faults = [("parts", self.abort_upload), ("complete", self.abort_upload),
+                  ("complete", lambda request: request.fail(400, "InvalidPart"))]
+        for number, fault in enumerate(faults):
+            self.put(f"out{number}/a.csv", b"time,shop,price\n")
+            for sink in "%F", "a":
+                self.once(*fault)
+                self.assertEqual(self.run_job("copy", "in", f"out{number}/{sink}.csv", f"state={number}{sink}.db"), "")
+            self.assertEqual(self.keys(f"out{number}"), [f"out{number}/2026-03-01.csv", f"out{number}/a.csv"])
+            self.expect_prices(self.prices(f"out{number}"), [*range(10)] * 2)
+        self.assertEqual(self.server.uploads(self.bucket), [])
+
+    def test_a_storage_that_loses_each_upload_is_an_error(self):
+        self.relay.hook = lambda request: request.operation == "parts" and self.abort_upload(request)
+        self.assertIn("loses each upload", self.run_job(*DATASET, status=1))
+        self.relay.hook = None
+        self.run_job(*DATASET)
+        self.expect_prices(self.prices(), range(10))
+
+    def test_a_name_that_is_taken_at_the_last_moment_is_not_overwritten(self):
+        self.once("complete", lambda request: self.put_sales(DAY, 99, 100))
+        self.run_job(*DATASET)
+        self.assertEqual(self.keys(), [DAY, "out/2026-03-01.part000002.csv"])
+        self.expect_prices(self.prices(), [99, *range(10)])
+        self.assertEqual(self.server.uploads(self.bucket), [])
+
+    def test_a_completion_whose_answer_is_lost_counts_once(self):
+        self.once("complete", lambda request: setattr(request, "drop_answer", True))
+        self.assertEqual(self.run_job(*DATASET), "")
+        self.expect_prices(self.prices(), range(10))
+
+    def test_it_also_counts_once_if_a_consumer_has_taken_the_object(self):
+        def lose_answer(request):
+            request.drop_answer = True
+            request.after = lambda: self.server.delete(self.bucket, DAY)
+
+        self.once("complete", lose_answer)
+        self.assertIn("counts as taken away", self.run_job(*DATASET))
+        self.assertEqual(self.keys(), [])
+
+    def test_the_sink_waits_for_the_end_of_an_outage(self):
+        for operation in "part", "complete":
+            self.relay.hook = lambda request, failing=operation: request.operation == failing and request.fail(503, "SlowDown")
+            self.start("copy", "in", f"out/{operation}/%F.csv", AWS_MAX_ATTEMPTS=1)
+            wait_until(lambda: "waits for the end of an outage" in self.log())
+            self.relay.hook = None
+            self.finish()
+            self.expect_prices(self.prices(f"out/{operation}"), range(10))
+
+    def test_a_signal_during_an_outage_leaves_the_rows_to_the_next_run(self):
+        self.relay.hook = lambda request: request.operation == "complete" and request.fail(503, "SlowDown")
+        self.start(*DATASET, AWS_MAX_ATTEMPTS=1)
+        wait_until(lambda: "waits for the end of an outage" in self.log())
+        self.process.send_signal(signal.SIGINT)
+        self.finish(1)
+        self.relay.hook = None
+        self.run_job(*DATASET)
+        self.expect_prices(self.prices(), range(10))
+
+    def test_a_changed_program_publishes_staged_files_in_its_new_folder(self):
+        self.relay.hook = lambda request: request.operation == "complete" and request.fail(403, "AccessDenied")
+        self.assertIn("s3:PutObject", self.run_job(*DATASET, status=1))
+        self.relay.hook = None
+        self.run_job("copy", "in", "out2/%F.csv", "state=state.db")
+        self.assertEqual(self.keys(), ["out2/2026-03-01.csv"])
+        self.expect_prices(self.prices(), range(10))
+
+    def test_a_fresh_start_removes_only_its_own_objects(self):
+        self.put_sales(DAY, 99, 100)
+        self.assertIn("its rows are there twice", self.run_job(*DATASET))
+        self.run_job(*DATASET, PENSTOCK_START_AFRESH=1)
+        self.expect_prices(self.prices(), [99, *range(10)])
+
+    def test_the_sample_of_format_1_opens_and_its_old_upload_needs_a_decision(self):
+        """The job of the sample was killed as it sent the completion."""
+        self.bucket = "sample"
+        self.server.client.create_bucket(Bucket=self.bucket)
+        self.put("in/a.csv", b"time,shop,price\n2026-03-01 00:00:00,a,0\n2026-03-01 00:00:01,b,1\n")
+        shutil.copytree(SAMPLE, ".", dirs_exist_ok=True)
+        self.assertIn("its upload has expired", self.run_job(*DATASET, status=1))
+        os.truncate(self.log().split("delete '")[1].split("'")[0], 0)
+        self.put_sales("in/b.csv", 2, 5)
+        self.run_job(*DATASET)
+        self.expect_prices(self.prices(), range(5))
+
+
+if __name__ == "__main__":
+    unittest.main()
