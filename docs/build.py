@@ -129,6 +129,7 @@ class Site:
             self.add(FORMATS / f"{name}.hpp", "Records", title)
         for name, title in {"parquet": "Parquet", "parquet/from_parquet": None, "parquet/to_parquet": None}.items():
             self.add(PARQUET / f"{name}.hpp", "Records", title)
+        self.add(pathlib.Path("runtime/s3/include/penstock/s3.hpp"), "Records", "S3")
         for name, title in DISTRIBUTED.items():
             folder = next(each for each in (CLIENT, WORKER, RUNTIME) if (ROOT / each / f"{name}.hpp").exists())
             self.add(folder / f"{name}.hpp", "Distributed", title)

@@ -249,4 +249,5 @@ penstock_precompiled(runtime_pch penstock_runtime <penstock/runtime.hpp>)
 add_subdirectory(formats)  # CSV and JSON, a separate library on top of this one
 add_subdirectory(parquet)  # on top of formats
 add_subdirectory(persist)  # snapshots in an SQLite file, likewise
+add_subdirectory(s3)  # objects in S3, likewise
 add_subdirectory(connectors)  # separate libraries on top of this one, which use the network

@@ -14,7 +14,7 @@ PARTS = {"runtime": ("runtime",), "cluster": ("client", "proto", "scheduler", "w
 LOCKS = re.compile(r"\b(Mutex|MutexLock|UniqueLock|PENSTOCK_GUARDED_BY|PENSTOCK_REQUIRES)\b|_mutex\(\)")
 # The folders that are built only if a library is installed.
 NEEDS = {"kafka": "librdkafka/rdkafka.h", "mqtt": "mosquitto.h", "net": "boost/asio.hpp", "parquet": "parquet/api/reader.h",
-         "postgres": "libpq-fe.h", "tls": "openssl/ssl.h"}
+         "postgres": "libpq-fe.h", "s3": "pugixml.hpp", "tls": "openssl/ssl.h"}
 
 
 def uses_locks(source, locking_headers):

@@ -43,7 +43,8 @@ ROOMS = {
     "runtime/formats": {"runtime/formats", "runtime"},
     "runtime/parquet": {"runtime/parquet", "runtime/formats", "runtime"},
     "runtime/persist": {"runtime/persist", "runtime"},
-    "runtime": {"runtime"},  # without these four
+    "runtime/s3": {"runtime/s3", "runtime"},
+    "runtime": {"runtime"},  # without these five
     "proto": {"proto", "runtime"},  # the log
     "client": {"client", "runtime", "proto"},
     "scheduler": {"scheduler", "runtime", "proto"},
@@ -203,7 +204,7 @@ def check_dashboard_needs_no_core():
 def check_runtime_knows_no_network():
     for path in sources_of("runtime"):
         for header in includes(path):
-            if re.match(r"(grpc|google/protobuf|asio/ip|spdlog|simdjson|fast_float|zlib|zstd|iconv|arrow/|parquet/)", header) or header.endswith(".pb.h"):
+            if re.match(r"(grpc|google/protobuf|asio/ip|spdlog|simdjson|fast_float|zlib|zstd|iconv|arrow/|parquet/|curl/|pugixml)", header) or header.endswith(".pb.h"):
                 breach(path, f"the runtime must not include {header}")
 
 
@@ -211,7 +212,7 @@ def check_public_headers_hide_heavy_libraries():
     for room in ROOMS:
         for path in sources(f"{room}/include"):
             for header in includes(path):
-                if header.startswith(("grpc", "google/", "spdlog", "boost/", "simdjson", "arrow/", "parquet/")) or header.endswith(".pb.h"):
+                if header.startswith(("grpc", "google/", "spdlog", "boost/", "simdjson", "arrow/", "parquet/", "curl/", "pugixml")) or header.endswith(".pb.h"):
                     breach(path, f"a public header must not include {header}")
 
 

@@ -1,0 +1,198 @@
+// Begins, fills, completes and aborts multipart uploads.
+#include <algorithm>
+#include <atomic>
+#include <exception>
+#include <sstream>
+#include <system_error>
+#include <thread>
+
+#include "runtime/s3/service.hpp"
+#include "runtime/s3/store.hpp"
+
+namespace penstock::detail::s3 {
+namespace {
+
+constexpr std::uint64_t kUsualPartBytes = 8 << 20;
+constexpr std::uint64_t kMostParts = 10'000;
+constexpr std::size_t kPartsAtOnce = 4;
+constexpr std::chrono::seconds kWriteStallTimeout{60};
+constexpr std::chrono::milliseconds kAbortTime{3000};
+constexpr std::chrono::milliseconds kAbortTimeAfterStop{50};
+
+Call upload_call(const char* method, const ObjectUpload& upload, const char* action, const char* permission) {
+  // Without an ID, a DELETE could remove the object.
+  if (upload.id.empty()) throw Error("the upload to '" + upload.path + "' has no ID");
+  Call call{.action = action, .permission = permission, .path = upload.path};
+  call.query["uploadId"] = upload.id;
+  call.request = {.method = method, .stall_timeout = kWriteStallTimeout};
+  return call;
+}
+
+ObjectUpload begin_upload(const std::string& path, const std::string& mark, const std::stop_token& stop) {
+  Call call{.action = "write", .permission = "s3:PutObject", .path = path};
+  call.query["uploads"] = "";
+  call.request = {.method = "POST", .headers = {"Content-Type: application/octet-stream"}};
+  if (!mark.empty()) call.request.headers.push_back(kMarkHeader + (": " + mark));
+  ObjectUpload upload{.path = path, .mark = mark};
+  perform(call, stop, [&](const Answer& answer) {
+    if (answer.has_failed()) return false;
+    upload.id = answer.result("InitiateMultipartUploadResult").child_value("UploadId");
+    if (upload.id.empty()) refuse_answer("has no UploadId");
+    return true;
+  });
+  return upload;
+}
+
+// Returns the ETag. It reads the range twice, for the checksum and for the request, so that no part is in memory.
+std::string send_part(const ObjectUpload& upload, std::size_t index, const FileRange& range,
+                      const std::stop_token& stop) {
+  Call call = upload_call("PUT", upload, "write", "s3:PutObject");
+  call.query["partNumber"] = std::to_string(index + 1);
+  call.request.headers = {"Content-MD5: " + content_md5(range, stop)};
+  call.request.upload = range;
+  std::string etag;
+  perform(call, stop, [&](const Answer& answer) {
+    if (answer.has_failed()) return answer.code() == "NoSuchUpload";
+    etag = answer.etag();
+    return true;
+  });
+  // Only a new upload can succeed, so the caller has to retry.
+  if (etag.empty()) throw Unavailable("cannot write '" + upload.path + "': the server has lost or aborted the upload");
+  return etag;
+}
+
+void send_parts(ObjectUpload& upload, const DiskFile& content, const std::stop_token& stop) {
+  const std::uint64_t size = content.size();
+  const std::uint64_t part_size = part_size_for(size);
+  upload.etags.resize(std::max<std::uint64_t>(1, (size + part_size - 1) / part_size));
+
+  std::stop_source end;
+  const std::stop_callback forward(stop, [&] { end.request_stop(); });
+  std::atomic<std::size_t> next = 0;
+  std::atomic<bool> has_failed = false;
+  std::exception_ptr first_failure;
+  const auto work = [&] {
+    try {
+      for (std::size_t index = next++; index < upload.etags.size(); index = next++) {
+        const std::uint64_t offset = index * part_size;
+        upload.etags[index] =
+            send_part(upload, index, {&content, offset, std::min(part_size, size - offset)}, end.get_token());
+      }
+    } catch (...) {
+      if (!has_failed.exchange(true)) first_failure = std::current_exception();
+      end.request_stop();
+    }
+  };
+  std::vector<std::jthread> threads;
+  try {
+    while (threads.size() + 1 < std::min(kPartsAtOnce, upload.etags.size())) threads.emplace_back(work);
+  } catch (const std::system_error&) {
+    // The upload also works with fewer threads.
+  }
+  work();
+  threads.clear();
+  if (first_failure) std::rethrow_exception(first_failure);
+}
+
+// Tries for a short time to abort an upload that has failed, even after a stop request.
+void abandon(Store& store, const ObjectUpload& upload, const std::stop_token& stop) try {
+  std::stop_source timeout;
+  const std::jthread timer([&](const std::stop_token& done) {
+    for (auto rest = kAbortTime; rest.count() > 0; rest -= kAbortTimeAfterStop) {
+      pause_for(kAbortTimeAfterStop, done);
+      if (stop.stop_requested()) break;
+    }
+    timeout.request_stop();
+  });
+  store.abort(upload, timeout.get_token());
+} catch (const std::exception&) {
+  // The caller reports the first failure, and a lifecycle rule of the bucket can remove the parts.
+}
+
+std::string part_list(const ObjectUpload& upload) {
+  pugi::xml_document document;
+  pugi::xml_node root = document.append_child("CompleteMultipartUpload");
+  root.append_attribute("xmlns") = "http://s3.amazonaws.com/doc/2006-03-01/";
+  unsigned number = 0;
+  for (const std::string& etag : upload.etags) {
+    pugi::xml_node part = root.append_child("Part");
+    part.append_child("ETag").text() = ('"' + etag + '"').c_str();
+    part.append_child("PartNumber").text() = ++number;
+  }
+  std::ostringstream text;
+  root.print(text, "", pugi::format_raw);
+  return text.str();
+}
+
+}  // namespace
+
+std::uint64_t part_size_for(std::uint64_t file_size) {
+  return std::max(kUsualPartBytes, (file_size + kMostParts - 1) / kMostParts);
+}
+
+void Store::check_upload(const std::string& path, const std::stop_token& stop) {
+  const ObjectUpload trial = begin_upload(path, "", stop);
+  try {
+    abort(trial, stop);
+  } catch (const Unavailable&) {
+    if (stop.stop_requested()) abandon(*this, trial, stop);
+    throw;
+  }
+}
+
+ObjectUpload Store::upload(const std::string& path, const DiskFile& content, const std::string& mark,
+                           const std::stop_token& stop) {
+  ObjectUpload upload = begin_upload(path, mark, stop);
+  try {
+    send_parts(upload, content, stop);
+  } catch (...) {
+    abandon(*this, upload, stop);
+    throw;
+  }
+  return upload;
+}
+
+bool Store::is_open(const ObjectUpload& upload, const std::stop_token& stop) {
+  Call call = upload_call("GET", upload, "check the upload to", "s3:ListMultipartUploadParts");
+  call.query["max-parts"] = "1";
+  bool result = false;
+  perform(call, stop, [&](const Answer& answer) {
+    if (answer.has_failed()) return answer.code() == "NoSuchUpload";
+    // Each of our uploads has a part. For a closed upload, SeaweedFS lists no parts instead of failing.
+    result = !answer.result("ListPartsResult").child("Part").empty();
+    return true;
+  });
+  return result;
+}
+
+Store::Completion Store::complete(const ObjectUpload& upload, bool replaces, const std::stop_token& stop) {
+  Call call = upload_call("POST", upload, "publish", "s3:PutObject");
+  call.request.body = part_list(upload);
+  call.request.headers = {"Content-Type: application/xml"};
+  if (!replaces) call.request.headers.emplace_back("If-None-Match: *");
+  Completion result = Completion::kDone;
+  perform(call, stop, [&](const Answer& answer) {
+    const std::string code = answer.code();
+    if (!answer.has_failed()) {
+      answer.result("CompleteMultipartUploadResult");
+    } else if (!replaces &&
+               (answer.status == 412 || code == "PreconditionFailed" || code == "ConditionalRequestConflict")) {
+      result = Completion::kNameIsTaken;  // After a conflict, AWS demands a new upload instead of a retry.
+    } else if (code == "NoSuchUpload") {
+      result = Completion::kNoUpload;
+    } else if (code == "InvalidPart" || code == "EntityTooSmall") {
+      result = Completion::kDamaged;
+    } else {
+      return false;
+    }
+    return true;
+  });
+  return result;
+}
+
+void Store::abort(const ObjectUpload& upload, const std::stop_token& stop) {
+  perform(upload_call("DELETE", upload, "abort the upload to", "s3:AbortMultipartUpload"), stop,
+          [](const Answer& answer) { return !answer.has_failed() || answer.code() == "NoSuchUpload"; });
+}
+
+}  // namespace penstock::detail::s3
