@@ -31,7 +31,7 @@ namespace {
 // After an invitation has failed, the executor waits this long before it submits another one.
 constexpr std::chrono::seconds kBetweenFailedInvitations{10};
 // After a worker could not read an object, the source reads the objects itself for this time.
-constexpr std::chrono::minutes kAfterStorageError{5};
+constexpr std::chrono::minutes kAfterStorageError{1};
 
 // Returns whether the worker has left many single records to the source. The rest of a block that it has not reached
 // does not count. Neither do a few records, which may be those that show_elements leaves to the source.
@@ -220,9 +220,9 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
     if (!workers_read_objects()) return;
     workers_read_objects_from_ = std::chrono::steady_clock::now() + kAfterStorageError;
     client::log().warn(
-        "the client reads the objects of '{}' itself for {} minutes, which is slower. Each worker needs its own "
-        "settings for S3, and one reports: {}",
-        source_.name(), kAfterStorageError.count(), error);
+        "for a minute, the client reads the objects of '{}' itself, which is slower. Each worker needs its own "
+        "settings for S3 and a connection to it, but one reports: {}",
+        source_.name(), error);
   }
 
   // Logs why an invitation has failed, unless it was cancelled or the same reason was logged last time.

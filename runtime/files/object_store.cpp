@@ -23,7 +23,7 @@ void check_object_path(const std::string& subject, const std::string& path) {
   if (bucket.empty() || !std::ranges::all_of(bucket, is_allowed)) {
     throw Error(subject +
                 ": the path must begin with the name of one bucket, as in s3://shop/sales. The address of a server "
-                "belongs into AWS_ENDPOINT_URL");
+                "belongs in AWS_ENDPOINT_URL");
   }
 }
 

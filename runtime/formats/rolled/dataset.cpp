@@ -54,14 +54,15 @@ Dataset::Dataset(NodeBase& sink, const RolledTarget& target, const RollOptions& 
       pattern_(target, options.time_zone),
       layout_("'" + pattern_.below_root() + "' in " + (options.time_zone.empty() ? "UTC" : options.time_zone) +
               " with rows (" + target.format.signature + ")"),
-      spool_(is_of_objects() ? spool_root_for_objects(nullptr) : pattern_.root()),
+      spool_(pattern_.root()),
       open_(options.idle) {
+  if (is_of_objects()) spool_.set_root(spool_root_for_objects(nullptr), /*is_private=*/true);
   // These declarations keep the sources of the graph from reading this output.
   declare_output(sink, pattern_.example());
   declare_further_outputs(sink, pattern_.glob());
   const std::string call = std::string(target.format.kind) + "(): ";
   try {
-    is_of_objects() ? check_uploads_to(pattern_.example()) : make_folder(pattern_.root());
+    is_of_objects() ? check_uploads_to(pattern_.example(), target.may_replace) : make_folder(pattern_.root());
   } catch (const Error& error) {
     throw Error(call + error.what());
   }

@@ -124,6 +124,9 @@ bool Dataset::remove_published(SavedState& old) {
     if (error) throw Unavailable("cannot remove '" + path.string() + "': " + error.message());
   };
   const bool knows_all = numbers.each_own(remove);
+  // A single object with totals appears after the last snapshot, so only its mark tells whose it is.
+  if (is_of_objects() && target_.is_whole_file && is_object_of(spool.id(), pattern_.example()))
+    objects.push_back(pattern_.example());
   remove_objects(objects);
   // The reverse order removes inner folders before their parents.
   for (auto folder = folders.rbegin(); folder != folders.rend(); ++folder) {
@@ -141,7 +144,12 @@ void Dataset::resume(SavedState& saved, const std::string& saved_layout) {
     throw Error("it writes " + layout_ + ", but its incomplete files are " + saved_layout +
                 ". Let the old program complete them" + (target_.is_whole_file ? "" : ", which it does at Ctrl-C"));
   }
-  spool_.check_files();
+  try {
+    spool_.check_files();
+  } catch (const Error& error) {
+    if (!is_of_objects()) throw;
+    throw Error(error.what() + std::string(", or set PENSTOCK_SPOOL_DIR to the folder that has this hidden folder"));
+  }
   for (auto& [id, part] : parts_) {
     saved.require(spool_.has(part.first_segment) && spool_.has(part.last.segment) &&
                   std::ranges::count(part.name, '\0') == 1);

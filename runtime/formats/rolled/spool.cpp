@@ -146,6 +146,7 @@ void Spool::begin_writing() {
     throw Error("'" + open_->path().string() + "' was deleted, but it has the rows of incomplete files");
   }
   const WorkFile segment = new_file();
+  if (is_private_) ::mkdir(folder().c_str(), S_IRWXU);  // the next call reports a failure
   std::shared_ptr<DiskFile> file = create_in_folder(path_in(folder(), segment));
   segments_.try_emplace(segment);
   open_ = std::move(file);

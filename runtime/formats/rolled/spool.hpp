@@ -54,8 +54,11 @@ class Spool {
 
   std::filesystem::path folder() const { return root_ / (".penstock-" + id_); }
   const std::string& id() const { return id_; }
-  // Moves a spool that has no segment yet.
-  void set_root(std::filesystem::path root) { root_ = std::move(root); }
+  // Moves a spool that has no segment yet. With `is_private`, other users cannot open its folder.
+  void set_root(std::filesystem::path root, bool is_private = false) {
+    root_ = std::move(root);
+    is_private_ = is_private;
+  }
   bool empty() const { return segments_.empty(); }
   WorkFile new_file() { return ++last_file_; }
   bool is_of_this_run(WorkFile file) const;
@@ -89,6 +92,7 @@ class Spool {
   class Syncs;
 
   std::filesystem::path root_;
+  bool is_private_ = false;
   std::string id_;  // a random text, which keeps the hidden folders of several sinks apart
   WorkFile last_file_ = 0;
   std::map<WorkFile, Segment> segments_;

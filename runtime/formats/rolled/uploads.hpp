@@ -21,14 +21,16 @@ std::filesystem::path spool_root_for_objects(const std::string* state_file);
 
 // Throws Error if the storage refuses uploads to this path, so that a job does not learn that only at its end. It
 // ignores an outage, waits only for some seconds, and does nothing on the thread of a loop.
-void check_uploads_to(const std::string& path);
+void check_uploads_to(const std::string& path, bool may_replace);
 
-// The next three functions block, and throw like an ObjectStore.
+// The following functions block, and throw like an ObjectStore.
 
 // Does the builds of the work: it chooses their numbers, and writes and uploads their files.
 void upload_builds(DiskWork& work, const RolledFormat& format, const std::stop_token& stop);
 // Does the moves of the work. After an error, all of them may be repeated.
 void complete_moves(DiskWork& work, const std::stop_token& stop);
+// Returns whether the object exists, and the sink with this ID has written it.
+bool is_object_of(const std::string& sink_id, const std::string& path);
 void remove_objects(const std::vector<std::string>& paths);
 
 }  // namespace penstock::detail::rolling

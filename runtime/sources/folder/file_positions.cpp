@@ -49,19 +49,12 @@ const FilePositions::File* FilePositions::find(const std::string& name) const {
 }
 
 void FilePositions::add_known(SeenFiles& seen) {
-  warn_of_unsaved_files([&seen](const std::string& name) { return seen.contains(name); });
-  const std::string root = pattern_.path_of("");
-  const std::uint64_t folder = pattern_.is_of_objects() ? Checksum().add(root).all_bits() : stamp_of_target(root).inode;
+  const std::uint64_t folder = stamp_of_target(pattern_.path_of("")).inode;
   // An empty folder with another inode is probably a mount point without its file system. Its files have not left.
   if (seen.empty() && folder != folder_) return;
   folder_ = folder;
   for (const auto& [name, row] : rows_) {
-    if (seen.contains(name)) continue;
-    if (!pattern_.is_of_objects()) {
-      seen[name] = version_at(pattern_.path_of(name));
-    } else if (pattern_.matches(name)) {  // a listing says nothing about the other objects
-      seen[name] = std::nullopt;
-    }
+    if (!seen.contains(name)) seen[name] = version_at(pattern_.path_of(name));
   }
 }
 
@@ -95,8 +88,6 @@ std::string FilePositions::note_second_name(const std::string& name, const FileS
 }
 
 void FilePositions::follow(SeenFiles& seen) {
-  // An object has no links, and cannot be renamed. So one with a new name is a new one.
-  if (pattern_.is_of_objects()) return follow_departures(seen);
   add_second_names(seen);
   follow_replaced(seen);
   follow_departures(seen);
@@ -204,7 +195,7 @@ void FilePositions::follow_departures(const SeenFiles& seen) {
           row->change().stage = Stage::kGone;
         }
         put(std::move(row));
-      } else if (!pattern_.is_of_objects()) {
+      } else {
         note_absence(**row);
       }
     }

@@ -85,6 +85,10 @@ class FilePositions {
   // Follows the known files in `seen` to their new names, and forgets those that are gone. It may add their other names
   // to `seen`.
   void follow(SeenFiles& seen);
+  // Does the work of both functions for a complete listing of objects.
+  void follow_objects(SeenFiles& seen);
+  // Whether the objects that were found last were in the present folder of the pattern.
+  bool has_read_prefix() const;
 
   // Returns false if the file is certainly new.
   bool knows(const FileStamp& file) const { return names_.contains(file.inode); }
@@ -97,6 +101,7 @@ class FilePositions {
   Row* begin(const std::string& name, FollowedFile& file);
   // Undoes begin() for a file that has proved to be gone before its first record.
   void forget(const std::string& name) { rows_.erase(name); }
+  void forget_all() { rows_.clear(); }
 
   void saves(SavedState& saved);
   bool is_in_shard(std::string_view name, Shard shard) const;
@@ -113,6 +118,10 @@ class FilePositions {
   void note_absence(File file);
   void warn_if_maybe_forgotten(const File& file);
   void follow_return(const std::string& name, const FileStamp& version);
+  std::uint64_t id_of_prefix() const;
+  void follow_changed_pattern(const SeenFiles& seen);
+  void warn_of_moved_objects(const SeenFiles& seen) const;
+  void follow_returned_object(const std::string& name, const FileStamp& version);
   void follow_replaced(const SeenFiles& seen);
   bool was_renamed_to(const File& known, const std::string& name) const;
   bool follow_compression(std::unique_ptr<Row>& row);
@@ -139,7 +148,7 @@ class FilePositions {
   std::unordered_map<std::uint64_t, std::set<std::string>> second_names_;  // by inode
   std::unordered_map<std::uint64_t, std::string> gone_names_;              // by digest
   std::uint64_t begun_ = 0;   // the number of files that were begun in all runs
-  std::uint64_t folder_ = 0;  // the inode of the folder when it last had files
+  std::uint64_t folder_ = 0;  // the inode of the folder when it last had files, or id_of_prefix()
   // This is the latest time of modification among the files that absent_ has evicted.
   std::optional<decltype(FileStamp::modified)> newest_forgotten_;
   bool has_warned_of_age_ = false;

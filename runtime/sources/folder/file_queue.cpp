@@ -105,6 +105,7 @@ void FileQueue::pop() {
   if (!load_per_byte_ || !ahead_.is_idle()) return;
   *load_per_byte_ *= kFadingOfLoad;
   result_load_per_byte_ *= kFadingOfLoad;
+  has_left_records_ = false;
 }
 
 // It drops whole tasks, with their splits of other files, because the later results of a task may depend on the event

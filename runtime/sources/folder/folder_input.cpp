@@ -11,8 +11,10 @@
 #include "runtime/sources/folder/disk_discovery.hpp"
 #include "runtime/sources/folder/object_discovery.hpp"
 #include "runtime/sources/inputs/source_pattern.hpp"
+#include "runtime/sources/table_refresh.hpp"
 #include "runtime/sources/text/file_content.hpp"
 #include "runtime/state/snapshot_access.hpp"
+#include "runtime/state/state_context.hpp"
 #include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail {
@@ -114,6 +116,7 @@ bool FolderInput::follow_changed_object() {
 
 // Opens or skips the next file. Returns kNothing if no file is ready.
 Found FolderInput::begin_file() {
+  if (std::exchange(reads_table_again_, false)) positions_.forget_all();
   if (!discovery_) {
     if (pattern_.is_of_objects()) {
       discovery_ = std::make_unique<ObjectDiscovery>(setup_, pattern_, shard_, positions_, *source_.loop());
@@ -303,6 +306,12 @@ void FolderInput::saves(SavedState& saved) {
         current_ ? current_->file->path() + ", " + std::to_string(current_->records) + " elements" : setup_.path);
   }
   positions_.saves(saved);
+  // As with one local file, each run reads a table again, so that look_up() drops the rows that it has lost.
+  if (saved.is_loading() && context_of(saved).may_read_again && !setup_.watch && !pattern_.possible_object().empty() &&
+      !positions_.has_read_prefix()) {
+    reads_table_again_ = true;
+    announce_whole_table(source_);
+  }
 }
 
 }  // namespace penstock::detail

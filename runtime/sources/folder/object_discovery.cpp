@@ -2,7 +2,6 @@
 #include "runtime/sources/folder/object_discovery.hpp"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "runtime/sources/inputs/source_pattern.hpp"
@@ -43,11 +42,17 @@ void ObjectDiscovery::apply(ObjectListing listing) {
   }
   skipped_.check(listing);
   SeenFiles& seen = listing.objects;
-  if (seen.empty() && is_first_look()) note_no_match(pattern_.path_of(""));
+  if (seen.empty() && is_first_look()) {
+    // A folder may have been emptied since the last run, but a single object must be there.
+    const bool is_one =
+        pattern_.is_one_file() || (!pattern_.possible_object().empty() && !positions_.has_read_prefix());
+    if (is_one && !setup_.watch)
+      throw UnreadableFile(setup_.subject() +
+                           ": no file matches, because there is no such object or folder. Check the path");
+    note_no_match(pattern_.path_of(""));
+  }
   std::erase_if(seen, [this](const auto& object) { return !is_own(object.first); });
-  positions_.add_known(seen);
-  warn_of_moves(seen);
-  positions_.follow(seen);
+  positions_.follow_objects(seen);
   for (const auto& [name, version] : seen) {
     note(name, version);
     if (version && is_first_look()) count_if_finished(name);
@@ -55,23 +60,6 @@ void ObjectDiscovery::apply(ObjectListing listing) {
   looked_at_ = began_at_;
   pause_ = std::max(kLeastPause, kPausePerEntry * static_cast<std::int64_t>(listing.entries));
   due_at_ = setup_.watch ? loop_.now() + std::max<Duration>(setup_.poll_interval, pause_) : TimePoint::max();
-}
-
-// Moving an object means to copy and delete it. A new one may have the same content by right, so it is not skipped.
-void ObjectDiscovery::warn_of_moves(const SeenFiles& seen) {
-  std::map<std::uint64_t, std::string> gone;
-  for (const auto& [name, version] : seen) {
-    const FilePositions::File* const known = version ? nullptr : positions_.find(name);
-    // FilePositions itself warns of a file with a digest.
-    if (known != nullptr && known->records > 0 && known->digest == 0) gone[known->sample] = name;
-  }
-  if (gone.empty()) return;
-  for (const auto& [name, version] : seen) {
-    const auto same = version ? gone.find(checksum_of_etag(*version)) : gone.end();
-    if (same == gone.end() || positions_.find(name) != nullptr) continue;
-    skipped_.warn(name, "it is read as a new object. If it was moved from '" + same->second +
-                            "', those records come twice. Move objects only to names that the pattern does not match");
-  }
 }
 
 void ObjectDiscovery::note(const std::string& name, const std::optional<FileStamp>& version) {

@@ -32,7 +32,6 @@ class ObjectDiscovery final : public FileDiscovery {
   bool is_first_look() const { return looked_at_ == TimePoint::min(); }
   void begin_listing();
   void apply(ObjectListing listing);
-  void warn_of_moves(const SeenFiles& seen);
   void note(const std::string& name, const std::optional<FileStamp>& version);
 
   FilePattern& own_pattern_;
