@@ -107,3 +107,8 @@ endif()
 penstock_program(nodes_bench nodes/measure.cpp nodes/stateless.cpp nodes/stateful.cpp nodes/windows.cpp
                  nodes/joins.cpp nodes/timed.cpp nodes/loops.cpp)
 target_link_libraries(nodes_bench PRIVATE penstock_runtime benchmark::benchmark)
+
+if(PENSTOCK_BUILD_CLUSTER AND TARGET penstock::s3 AND TARGET penstock::formats AND TARGET penstock::persist)
+  penstock_program(s3_bench s3/main.cpp)
+  target_link_libraries(s3_bench PRIVATE penstock::penstock penstock::formats penstock::persist penstock::s3)
+endif()

@@ -154,6 +154,7 @@ class Output final : public RolledOutput, CommittingSink {
   void take(Delivery& delivery, Add add) {
     check_room();
     if (!has_finite_input_) has_finite_input_ = has_finite_input(node_);
+    if (!*has_finite_input_ && files_.target().is_whole_file && files_.is_of_objects()) warn_if_endless();
     // With persist(), the token waits in tokens_ for a snapshot. Without it, the row's file keeps the token.
     add(is_persisted_ ? Token() : delivery.token());
     if (is_persisted_ && delivery.token()) tokens_.emplace_back(phase().next_save(), delivery.token());
@@ -163,6 +164,18 @@ class Output final : public RolledOutput, CommittingSink {
     if (is_full() && (emits_.empty() || emits_.back().id() != delivery.id())) emits_.push_back(delivery.hold());
     if ((has_work() && !flight_) || (files_.closed() > 0 && !work_) || has_ended_) driver_.step_soon();
     driver_.tick_later();
+  }
+
+  // A local file of lines grows while the stream runs, so a user may expect that of an object too.
+  void warn_if_endless() {
+    const TimePoint now = node_.loop()->now();
+    if (!warns_at_) warns_at_ = now + std::chrono::minutes{1};
+    if (now < *warns_at_) return;
+    warns_at_ = TimePoint::max();
+    log(LogLevel::kWarning, "stream",
+        title() +
+            " writes its object only at the end of the stream, and keeps all rows on the local disk until then. For a "
+            "stream that does not end, use rolled_by() or rolled()");
   }
 
   // Throws if the sink cannot take a row: it has failed, or too much waits in memory.
@@ -385,6 +398,7 @@ class Output final : public RolledOutput, CommittingSink {
   bool gets_all_rows_again_ = false;       // all rows follow the last snapshot, so the next run gets them again
   bool has_flushed_ = false;               // rows have come after the last barrier, in this run or the last
   bool has_ended_ = false;
+  std::optional<TimePoint> warns_at_;
   std::stop_source stop_;         // tells the thread to stop building
   std::optional<DiskWork> work_;  // the work in progress, into which the thread writes its results
   CommitDriver driver_;

@@ -15,6 +15,7 @@
 #include "penstock/loop.hpp"
 #include "runtime/files/background_call.hpp"
 #include "runtime/files/file_identity.hpp"
+#include "runtime/state/may_persist.hpp"
 #include "runtime/state/random_id.hpp"
 
 namespace penstock::detail::rolling {
@@ -57,6 +58,12 @@ std::vector<std::vector<std::size_t>> indexes_by_name(const std::vector<Step>& s
   return indexes;
 }
 
+[[noreturn]] void refuse_existing_object(const std::string& path) {
+  throw Error(
+      "'" + path +
+      "' exists, and nothing can be appended to an object. Set {.truncate = true} to replace it, or use rolled()");
+}
+
 // Returns whether the sink may write the part with this number.
 bool is_free_object(const DiskWork::Objects& objects, const std::string& name, std::uint64_t number,
                     const std::stop_token& stop) {
@@ -64,9 +71,22 @@ bool is_free_object(const DiskWork::Objects& objects, const std::string& name, s
   const std::optional<ObjectInfo> present = object_store().head(path, stop);
   if (!present || !objects.is_whole_file || number > 1) return !present;
   if (objects.may_replace || present->mark.starts_with(objects.sink_id)) return true;
-  throw Error(
-      "'" + path +
-      "' exists, and nothing can be appended to an object. Set {.truncate = true} to replace it, or use rolled()");
+  refuse_existing_object(path);
+}
+
+// Returns a free number after `last` that follows a used one. Earlier jobs may have left thousands of parts, so it takes
+// doubling steps over them, and then bisects.
+std::uint64_t free_number_after(std::uint64_t last, absl::FunctionRef<bool(std::uint64_t)> is_free) {
+  constexpr std::uint64_t kLongestStep = std::uint64_t{1} << 40;
+  std::uint64_t step = 1;
+  for (; !is_free(last + step); step *= 2) {
+    if (step == kLongestStep) throw Error("the server claims to have an object of each name. Check AWS_ENDPOINT_URL");
+    last += step;
+  }
+  while ((step /= 2) > 0) {
+    if (!is_free(last + step)) last += step;
+  }
+  return last + 1;
 }
 
 // Gives the builds of one name their numbers. A part that is built again keeps its number, if that is still free.
@@ -74,9 +94,12 @@ void choose_numbers(DiskWork& work, const std::vector<std::size_t>& indexes, con
   std::uint64_t last = work.builds[indexes.front()].last_number;
   for (const std::size_t index : indexes) {
     DiskWork::Build& build = work.builds[index];
-    if (build.number == 0) build.number = ++last;
-    while (!is_free_object(*work.objects, build.name, build.number, stop))
-      build.foreign = std::exchange(build.number, ++last);
+    const auto is_free = [&](std::uint64_t number) {
+      if (is_free_object(*work.objects, build.name, number, stop)) return true;
+      build.foreign = number;
+      return false;
+    };
+    if (build.number == 0 || !is_free(build.number)) last = build.number = free_number_after(last, is_free);
   }
 }
 
@@ -106,13 +129,23 @@ class Completer {
     if (upload_.path != move_.to.native()) return Moved::kSourceIsMissing;
     // The completion checks this too, but some servers ignore its condition.
     if (present && !move_.replaces) return Moved::kNameIsTaken;
-    note(Stage::kCompleting);
-    confirm_lease();
     using enum ObjectStore::Completion;
-    const ObjectStore::Completion result = store_.complete(upload_, move_.replaces, stop_);
+    const ObjectStore::Completion result = complete();
     if (result == kNoUpload) return judge_vanished();
     if (result == kDone || is_present(upload_)) return Moved::kDone;
     return result == kNameIsTaken ? Moved::kNameIsTaken : Moved::kSourceIsMissing;
+  }
+
+  ObjectStore::Completion complete() {
+    note(Stage::kCompleting);
+    confirm_lease();
+    try {
+      return store_.complete(upload_, move_.replaces, stop_);
+    } catch (const Error& error) {
+      // After a refusal, the upload may expire before somebody restarts the job. That must leave no doubt.
+      if (!error.is_outage() && store_.is_open(upload_, stop_)) note(Stage::kUploaded);
+      throw;
+    }
   }
 
   // Ends the earlier upload of a file that was built again. A delayed request may have completed it meanwhile.
@@ -132,7 +165,7 @@ class Completer {
     const std::optional<Stage> now = stage();
     if (now == Stage::kUploaded || move_.replaces) return Moved::kSourceIsMissing;
     const std::string doubt =
-        "the sink has got no answer when it published '" + upload_.path + "', and that object is missing now. ";
+        "the sink got no answer when it published '" + upload_.path + "', and that object is missing now. ";
     if (now == Stage::kCompleting &&
         std::chrono::seconds(std::time(nullptr) - move_.uploaded_at) > kShortestLifeOfUpload) {
       throw Error(doubt +
@@ -187,9 +220,14 @@ std::filesystem::path spool_root_for_objects(const std::string* state_file) {
   return real_path(setting("PENSTOCK_SPOOL_DIR", usual));
 }
 
-void check_uploads_to(const std::string& path) {
+void check_uploads_to(const std::string& path, bool may_replace) {
   if (Loop::current() != nullptr) return;
-  BackgroundCall call([&path](const std::stop_token& stop) { object_store().check_upload(path, stop); });
+  BackgroundCall call([&](const std::stop_token& stop) {
+    object_store().check_upload(path, stop);
+    // An object with a mark may be of an earlier run, which only the state can tell.
+    const std::optional<ObjectInfo> present = may_replace ? std::nullopt : object_store().head(path, stop);
+    if (present && (present->mark.empty() || !may_persist())) refuse_existing_object(path);
+  });
   try {
     if (call.wait_for(kPatienceForExtras)) call.get();
   } catch (const Error& error) {
@@ -236,6 +274,11 @@ void complete_moves(DiskWork& work, const std::stop_token& stop) {
     for (const std::size_t index : names[name]) moved[index] = Completer(work, work.moves[index], stop).run();
   });
   work.moved = std::move(moved);
+}
+
+bool is_object_of(const std::string& sink_id, const std::string& path) {
+  const std::optional<ObjectInfo> object = object_store().head(path, {});
+  return object && object->mark.starts_with(sink_id + '-');
 }
 
 void remove_objects(const std::vector<std::string>& paths) {

@@ -82,6 +82,8 @@ void check_can_move(const std::string& subject, const SnapshotPlan& graph_plan, 
                (plan.state.spec.local_files.empty() ? plan.state.spec.files.front().path
                                                     : plan.state.spec.local_files.front()) +
                "'";
+      if (!std::ranges::all_of(plan.state.spec.files, is_local))
+        files += " for the rows of unfinished objects. PENSTOCK_SPOOL_DIR chooses another folder";
     }
   }
   if (!files.empty() && !options.shared_files)

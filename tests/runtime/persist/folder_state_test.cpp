@@ -195,6 +195,35 @@ TEST_F(FolderState, TheProgressCountsTheBytesOfEarlierRuns) {
   }
 }
 
+TEST_F(FolderState, AWiderPatternRepeatsNothing) {
+  shell("mkdir in/2025 in/2026");
+  put("2025/a", 1, 1);
+  put("2026/a", 2, 2);
+  EXPECT_EQ(read_for(1min, {}, "in/2026/*"), "2 ");
+  EXPECT_EQ(read_for(1min, {}, "in/*/*"), "2 1 ");
+}
+
+TEST_F(FolderState, ATableInOneFileIsReadAgainAndLosesItsDeletedRows) {
+  const auto matches = [this](const std::string& name) {
+    put(name, 1, 3);
+    const VirtualLoop loop;
+    const auto table = from_csv<FolderRow>(storage::input("in", "in/table"), {.loop = loop}).named("table");
+    const auto rows = from_csv<FolderRow>(storage::path_of("in/?"), {.loop = loop}).named("in");
+    std::string found;
+    rows.look_up(table).by(&FolderRow::id, &FolderRow::id).named("both").sink([&](const auto& both) {
+      found += std::get<1>(both) ? 'y' : 'n';
+    });
+    rows.persist("state.db");
+    EXPECT_EQ(run(rows), 0);
+    return found;
+  };
+  put("table", 1, 2);
+  EXPECT_EQ(matches("a"), "yyn");
+  EXPECT_EQ(matches("b"), "yyn");
+  put("table", 2, 3);
+  EXPECT_EQ(matches("c"), "nyy");
+}
+
 TEST_F(FolderState, AChangedShardIsRefused) {
   put("a", 1, 1);
   read_for(5s, {.shard = {1, 2}});

@@ -346,6 +346,23 @@ TEST_F(Rolling, ReplacesAWholeFileAtTheEndEvenWithoutRows) {
   EXPECT_EQ(published(), (Files{{"100%.csv", "id,time,key\n"}}));
 }
 
+TEST_F(Rolling, ContinuesAfterManyPartsOfAnotherJob) {
+  write_ids(in, "out/{part}", rolled());
+  for (int part = 1; part <= 20; ++part) storage::write("out/" + std::to_string(1'000'000 + part).substr(1), "old");
+  in.emit({1});
+  in.close();
+  EXPECT_EQ(published()["000021"], "1\n");
+}
+
+TEST_F(Rolling, WarnsOfAnEndlessStreamIntoOneObject) {
+  in.pipe(to_jsonl(storage::path_of("out.jsonl")));
+  in.emit({1});
+  loop.advance(2min);
+  in.emit({2});
+  in.close();
+  EXPECT_EQ(log.text.find("only at the end of the stream") != std::string::npos, storage::has_objects());
+}
+
 // The sample has a published, a staged and an open file.
 TEST_F(Rolling, CompletesTheSampleOfFormat1) {
   const char* const to = std::getenv("PENSTOCK_WRITE_SAMPLE");

@@ -141,6 +141,10 @@ class Input(JobCase):
         self.put_sales("in/b.csv", 5000, 6000)
         self.assertIn("would count twice", self.run_job(*job, status=1))
         self.expect_income(2000)
+        self.put_sales("in/b.csv", 0, 3000)
+        self.server.delete(self.bucket, "in/a.csv")
+        self.run_job(*job, PENSTOCK_START_AFRESH=1)
+        self.expect_income(3000)
 
     def test_an_outage_is_no_dead_letter_and_the_next_run_continues(self):
         for ending in "csv", "parquet":
@@ -168,6 +172,18 @@ class Input(JobCase):
         wait_until(lambda: local_prices() == [0, 1, 2, 0])
         self.process.terminate()
         self.assertIn("If it was moved from 'm.csv'", self.finish())
+
+    def test_a_listing_that_omits_objects_repeats_nothing(self):
+        self.put_sales("in/a.csv", 0, 1)
+        self.start("copy", "in/", "./out.csv", "watch")
+        wait_until(lambda: local_prices() == [0])
+        nothing = "<ListBucketResult><KeyCount>0</KeyCount><IsTruncated>false</IsTruncated></ListBucketResult>"
+        first = threading.Lock()
+        self.relay.hook = lambda request: first.acquire(blocking=False) and request.answer(200, nothing)
+        wait_until(lambda: "has come back" in self.log())
+        self.put_sales("in/b.csv", 1, 2)
+        wait_until(lambda: 1 in local_prices())
+        self.expect_prices(local_prices(), [0, 1])
 
     def test_the_loop_runs_during_each_request(self):
         blocked = []

@@ -121,6 +121,14 @@ class Output(JobCase):
         self.assertEqual(self.keys(), ["out2/2026-03-01.csv"])
         self.expect_prices(self.prices(), range(10))
 
+    def test_an_upload_that_expires_after_a_refusal_is_written_again(self):
+        self.relay.hook = lambda request: request.operation == "complete" and request.fail(403, "AccessDenied")
+        self.run_job(*DATASET, status=1)
+        self.abort_upload(next(request for request in self.relay.log if request.operation == "complete"))
+        self.relay.hook = None
+        self.run_job(*DATASET)
+        self.expect_prices(self.prices(), range(10))
+
     def test_a_fresh_start_removes_only_its_own_objects(self):
         self.put_sales(DAY, 99, 100)
         self.assertIn("its rows are there twice", self.run_job(*DATASET))
