@@ -4,6 +4,7 @@
 # Builds a program from your C++ sources, and runs it in the current folder.
 # Installs missing packages, and builds only the components whose headers the sources include.
 # Include penstock/formats.hpp for compressed files, and penstock/connectors/postgres.hpp for a state in PostgreSQL.
+# Include penstock/s3.hpp for objects in S3, unless a source contains a text that begins with s3://.
 # It shares its build with demo.sh and test.sh. Set PENSTOCK_BUILD=DIR to use an existing build.
 set -euo pipefail
 root=$(dirname "$(realpath "$0")")
@@ -11,7 +12,7 @@ build=${PENSTOCK_BUILD:-$root/build/dev}
 # shellcheck source=deploy/shared-build.sh
 source "$root/deploy/shared-build.sh"
 say() { echo "==> $*"; }
-usage() { sed -n '2,7s/^# \{0,1\}//p' "$0"; }
+usage() { sed -n '2,8s/^# \{0,1\}//p' "$0"; }
 refuse() { echo "run.sh: $*" >&2; usage >&2; exit 2; }
 
 sources=()
@@ -42,10 +43,13 @@ list_files() {
   files=("$1" "${files[@]:2}")
 }
 
-# Prints a line for the component of each header of Penstock in $files.
+# Prints a line for the component of each header of Penstock in $files, and for paths of S3 in the program's own files.
 print_components() {
   local file header
   for file in "${files[@]}"; do
+    if [[ $file != /usr/include/* && $file != /usr/lib/* && $file != */include/penstock/* ]]; then
+      ! grep -qsF '"s3://' -- "$file" || echo component s3
+    fi
     [[ $file =~ ^(.*/include/)?penstock/(.*) ]] || continue
     for header in "$root"/{client,worker,runtime/*}/include/penstock/"${BASH_REMATCH[2]}"; do
       [ -e "$header" ] || continue
@@ -55,6 +59,7 @@ print_components() {
         runtime/formats/*) echo component formats ;;
         runtime/parquet/*) echo component parquet ;;
         runtime/persist/*) echo component persist ;;
+        runtime/s3/*) echo component s3 ;;
         runtime/connectors/*kafka*) echo component kafka ;;
         runtime/connectors/*mqtt*) echo component mqtt ;;
         runtime/connectors/*postgres*) echo component postgres ;;
@@ -113,6 +118,10 @@ define_program() {
       "$root/deploy/install-packages.sh" arrow
       "$root/deploy/install-arrow.sh"
       options+=(-DPENSTOCK_BUILD_PARQUET=ON)
+    fi
+    if [[ $2 == *s3* ]]; then
+      "$root/deploy/install-packages.sh" s3
+      options+=(-DPENSTOCK_BUILD_S3=ON)
     fi
   fi
   rm -f "$folder/configured"

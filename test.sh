@@ -7,7 +7,7 @@
 # NAME_test.cpp, and installs nothing.
 #
 # .ci/run also runs the tests with these labels:
-#   ./test.sh -L extended    connectors, PostgreSQL, Parquet, the dashboard, TLS and chaos
+#   ./test.sh -L extended    connectors, PostgreSQL, Parquet, S3, the dashboard, TLS and chaos
 #   ./test.sh -L thorough    clang-tidy, compiler errors, the code in documents, examples and soak tests
 #   ./test.sh -L deploy      the images, Compose and run.sh
 # tests/release_check.sh runs the others:
@@ -50,12 +50,15 @@ selects() { [[ $(ctest --preset dev -N -FA '.*' "${options[@]}" -L "$1" 2>/dev/n
 add_later_tiers() {
   deploy/install-packages.sh build extended
   deploy/install-arrow.sh --tests
-  configure_tests -DPENSTOCK_BUILD_{CONNECTORS,POSTGRES,PARQUET}=ON -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime"
+  configure_tests -DPENSTOCK_BUILD_{CONNECTORS,POSTGRES,PARQUET,S3}=ON -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime"
   if selects 'deploy|release'; then
     deploy/install-packages.sh deploy
     targets+=(example_sales products)
   fi
-  if selects 'extended|release'; then targets+=(extended); fi
+  if selects 'extended|release'; then
+    tests/s3_servers.sh
+    targets+=(extended)
+  fi
   if selects release; then deploy/install-packages.sh thorough; fi
   if selects thorough; then
     deploy/install-packages.sh thorough
@@ -99,7 +102,7 @@ PENSTOCK_REQUIRE_TOOLS=1 ctest --preset dev --no-tests=error "${options[@]}" | p
 [ -z "$is_first_tier" ] || cat <<'END'
 
 This run has left out:
-- connectors, PostgreSQL, Parquet, the dashboard, TLS and chaos:    ./test.sh -L extended
+- connectors, PostgreSQL, Parquet, S3, dashboard, TLS and chaos:    ./test.sh -L extended
 - these, the thorough tests and Compose:                            .ci/run
 - the unit tests and simulations with sanitizers:                   .ci/run sanitizers
 - the long checks before a release:                                 tests/release_check.sh

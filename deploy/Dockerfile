@@ -11,7 +11,7 @@
 #
 # BASE can be any image of Debian 12.
 ARG BASE=debian:12
-# ON also builds penstock::net, kafka and mqtt, which takes some minutes.
+# ON also builds penstock::net, kafka, mqtt and s3, which takes some minutes.
 ARG CONNECTORS=OFF
 
 # Debian's packages come first, because they change least often.
@@ -39,9 +39,10 @@ ARG CONNECTORS
 # The preset "demo" compiles in half of the time.
 ARG PRESET=release
 RUN cmake --preset $PRESET -DPENSTOCK_BUILD_TESTS=OFF -DPENSTOCK_BUILD_BENCHMARKS=OFF \
-      -DPENSTOCK_BUILD_CONNECTORS=$CONNECTORS -DPENSTOCK_BUILD_POSTGRES=ON \
+      -DPENSTOCK_BUILD_CONNECTORS=$CONNECTORS -DPENSTOCK_BUILD_S3=$CONNECTORS -DPENSTOCK_BUILD_POSTGRES=ON \
  && cmake --build --preset $PRESET --target penstock-scheduler penstock-worker penstock-cli penstock-demo \
       penstock_stream_dashboard penstock_formats penstock_persist penstock-connectors example_billing \
+      $([ "$CONNECTORS" = OFF ] || echo penstock_s3) \
  && cmake --install build/$PRESET --strip \
  && strip --strip-debug -o /usr/local/bin/penstock-demo build/$PRESET/examples/demo/penstock-demo \
  && strip --strip-debug -o /usr/local/bin/example_billing build/$PRESET/examples/example_billing

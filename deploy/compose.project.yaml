@@ -30,6 +30,18 @@ x-data: &data
   source: ${PENSTOCK_DATA}
   target: ${PENSTOCK_DATA}
 
+# These settings for S3 have no value, so the containers get them only if they are set on this machine.
+x-s3: &s3
+  AWS_ACCESS_KEY_ID:
+  AWS_SECRET_ACCESS_KEY:
+  AWS_SESSION_TOKEN:
+  AWS_REGION:
+  AWS_DEFAULT_REGION:
+  AWS_ENDPOINT_URL:
+  AWS_ENDPOINT_URL_S3:
+  AWS_MAX_ATTEMPTS:
+  PENSTOCK_S3_CREDENTIALS:
+
 services:
   program:
     <<: *program
@@ -41,6 +53,7 @@ services:
     entrypoint: [/opt/program/run]
     command: ${PENSTOCK_ARGUMENTS:-}
     environment:
+      <<: *s3
       PENSTOCK_ACCESS: /var/lib/penstock/client/client.json
       PENSTOCK_STATE_FOLDER: /var/lib/penstock/state
     volumes:
@@ -55,6 +68,7 @@ services:
 
   worker:
     <<: *program
+    environment: *s3
     volumes:
       - *data
     deploy:

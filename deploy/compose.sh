@@ -46,6 +46,7 @@ choose_project() {
     export PENSTOCK_COMPONENTS=
     if project_mentions 'kafka|mqtt|net'; then PENSTOCK_COMPONENTS+=" connectors"; fi
     if project_mentions parquet; then PENSTOCK_COMPONENTS+=" parquet"; fi
+    if project_mentions s3; then PENSTOCK_COMPONENTS+=" s3"; fi
   fi
   compose+=(-f "$deploy/compose.project.yaml")
   [ ! -f "$PENSTOCK_PROJECT/compose.penstock.yaml" ] || compose+=(-f "$PENSTOCK_PROJECT/compose.penstock.yaml")

@@ -1,5 +1,17 @@
 # Makes compose.yaml a cluster for programs that run on this machine and upload themselves. compose.sh uses this file.
 
+# These settings for S3 have no value, so the containers get them only if they are set on this machine.
+x-s3: &s3
+  AWS_ACCESS_KEY_ID:
+  AWS_SECRET_ACCESS_KEY:
+  AWS_SESSION_TOKEN:
+  AWS_REGION:
+  AWS_DEFAULT_REGION:
+  AWS_ENDPOINT_URL:
+  AWS_ENDPOINT_URL_S3:
+  AWS_MAX_ATTEMPTS:
+  PENSTOCK_S3_CREDENTIALS:
+
 services:
   scheduler:
     environment:
@@ -16,6 +28,7 @@ services:
       target: worker
     command: [--accept-uploads]
     environment:
+      <<: *s3
       PENSTOCK_TOKEN: ""
       PENSTOCK_DEFAULT_SCHEDULER: "" # the address in the access file is for the host
     tmpfs: [/tmp]

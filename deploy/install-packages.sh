@@ -6,7 +6,7 @@ set -eu
 list=$(dirname "$0")/packages.txt
 missing=
 for kind in "$@"; do
-  for package in $(sed -n "/^\([a-z]* \)*$kind\( [a-z]*\)*: /s/.*: //p" "$list"); do
+  for package in $(sed -n "/^\([a-z0-9]* \)*$kind\( [a-z0-9]*\)*: /s/.*: //p" "$list"); do
     dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'install ok installed' ||
       missing="$missing $package"
   done

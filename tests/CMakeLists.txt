@@ -108,6 +108,7 @@ add_subdirectory(runtime)
 add_subdirectory(runtime/connectors)  # not in runtime/, because coverage.sh builds all tests there
 add_subdirectory(runtime/parquet)
 add_subdirectory(runtime/postgres)
+add_subdirectory(runtime/s3)
 add_subdirectory(soak)
 add_subdirectory(examples)
 if(PENSTOCK_BUILD_CLUSTER)

@@ -30,13 +30,14 @@ done
 say "installing missing packages"
 deploy/install-packages.sh build test extended thorough coverage lint
 deploy/install-arrow.sh --tests
+tests/s3_servers.sh
 
 say "building (coverage)"
 # ccache does not help, because Debian's version does not cache files that are compiled with -fprofile-update=atomic.
-cmake --preset coverage -DPENSTOCK_BUILD_PARQUET=ON >/dev/null
+cmake --preset coverage -DPENSTOCK_BUILD_PARQUET=ON -DPENSTOCK_BUILD_S3=ON >/dev/null
 # Builds and runs all tests of the folders, so that a new test needs no change here.
 folders='runtime'
-targets='tests/runtime/all kafka_exactly_once_test nexmark_answers docs_snippets'
+targets='tests/runtime/all tests/runtime/s3/all kafka_exactly_once_test nexmark_answers docs_snippets'
 if [ -n "$all" ]; then
   folders='runtime runtime/connectors client worker scheduler proto'
   targets='all thorough'
@@ -49,7 +50,7 @@ find $build -name '*.gcda' -delete  # the counters of earlier runs
 if [ -n "$all" ]; then
   ctest --preset coverage --parallel "$jobs"
 else
-  for tests in runtime docs; do
+  for tests in runtime runtime/s3 docs; do
     ctest --test-dir "$build/tests/$tests" --parallel "$jobs" --output-on-failure --no-tests=error \
           --exclude-regex '^docs$' --label-exclude rebuilds
   done

@@ -22,9 +22,10 @@ fi
 
 deploy/install-packages.sh build test lint extended thorough sanitizers
 deploy/install-arrow.sh --tests
+[ $units_only = ON ] || tests/s3_servers.sh
 # CMake reads CXX only for an empty cache. The compiled files stay.
 CXX=${CXX:-clang++-16} cmake --preset "$preset" --fresh --log-level=WARNING -DPENSTOCK_TEST_CLANG=clang++-16 \
-  -DPENSTOCK_TEST_UNITS_ONLY=$units_only -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_{FORMATS,PERSIST,POSTGRES,PARQUET}=ON >/dev/null
+  -DPENSTOCK_TEST_UNITS_ONLY=$units_only -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_{FORMATS,PERSIST,POSTGRES,PARQUET,S3}=ON >/dev/null
 GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build "build/$preset" --parallel $(($(nproc) + 1)) --target "${targets[@]}"
 
 # The sanitizers of both compilers crash at random if the kernel puts more than 28 random bits into addresses.

@@ -3,7 +3,8 @@
 # The container has no Docker. So these tests are skipped:
 # - deploy_base and deploy_test, which build the container images and run a cluster of them
 # - some cluster.* tests, which need separate PID namespaces
-# On a machine with Docker, none is skipped.
+# It has no micromamba either, so the tests that need MinIO or SeaweedFS are skipped too.
+# On a machine with both, none is skipped.
 name: CI
 on: [push, pull_request]
 permissions:

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Usage: add-components.sh [connectors] [parquet]
+# Usage: add-components.sh [connectors] [parquet] [s3]
 # Continues the build of Penstock in the SDK image, and installs these components.
 set -euo pipefail
 [ $# != 0 ] || exit 0
@@ -17,7 +17,11 @@ for component in "$@"; do
       deploy/install-arrow.sh
       options+=(-DPENSTOCK_BUILD_PARQUET=ON)
       targets+=(penstock_parquet) ;;
-    *) echo "PENSTOCK_COMPONENTS has '$component', but it can have only connectors and parquet" >&2; exit 2 ;;
+    s3)
+      deploy/install-packages.sh s3
+      options+=(-DPENSTOCK_BUILD_S3=ON)
+      targets+=(penstock_s3) ;;
+    *) echo "PENSTOCK_COMPONENTS has '$component', but it can have only connectors, parquet and s3" >&2; exit 2 ;;
   esac
 done
 cmake "${options[@]}" "$build"

@@ -37,7 +37,11 @@ bool Store::read(const std::string& path, const std::string& etag, std::uint64_t
       return !present || present->etag != etag;
     }
     if (answer.has_failed()) return answer.status == 412 || answer.code() == "NoSuchKey";
-    if (answer.etag() != etag) return true;
+    if (answer.etag() != etag) {
+      // The maintenance page of a proxy may have an ETag too.
+      if (answer.status == 200 && answer.header("x-amz-request-id").empty()) refuse_answer("is not the object");
+      return true;
+    }
     const std::string sent = answer.header("content-range");
     const bool is_whole = answer.status == 200 && sent.empty();
     if (is_whole ? offset != 0 : !sent.starts_with("bytes " + range + "/")) {

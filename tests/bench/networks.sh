@@ -22,7 +22,7 @@ build() {
 # Usage: build_version NAME SOURCE
 build_version() {
   say "building the $1 version"
-  build "$2" "$work/$1-build" -DPENSTOCK_BUILD_{TESTS,EXAMPLES,BENCHMARKS,CONNECTORS,POSTGRES,PARQUET,FORMATS,PERSIST}=OFF
+  build "$2" "$work/$1-build" -DPENSTOCK_BUILD_{TESTS,EXAMPLES,BENCHMARKS,CONNECTORS,POSTGRES,PARQUET,FORMATS,PERSIST,S3}=OFF
   cmake --install "$work/$1-build" --prefix "$work/$1" >/dev/null
   build tests/bench/networks "$work/$1-bench" -DCMAKE_PREFIX_PATH="$work/$1"
 }

@@ -25,7 +25,7 @@ command -v micromamba >/dev/null || fail "micromamba is missing. Install it, and
 # fmt comes with spdlog. If it were listed, the solver could choose an old spdlog to get a newer fmt.
 packages=(gxx cmake ninja pkg-config asio libboost-headers libabseil libgrpc libprotobuf openssl spdlog cli11
           nlohmann_json prometheus-cpp librdkafka mosquitto gtest libuv glib zlib zstd libiconv simdjson fast_float
-          libsqlite libpq)
+          libsqlite libpq libcurl pugixml)
 if [ "$(cat "$work/packages" 2>/dev/null)" != "${packages[*]}" ]; then
   rm -rf "$work"
   micromamba create --yes --quiet --prefix "$env" --override-channels --channel conda-forge "${packages[@]}"
@@ -59,11 +59,11 @@ check_origins() {
 }
 
 cmake -S "$source" -B "$build" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DPENSTOCK_MOLD=OFF \
-  -DPENSTOCK_BUILD_CLUSTER=$cluster -DPENSTOCK_BUILD_{CONNECTORS,FORMATS,PERSIST,POSTGRES,PARQUET}=ON \
+  -DPENSTOCK_BUILD_CLUSTER=$cluster -DPENSTOCK_BUILD_{CONNECTORS,FORMATS,PERSIST,POSTGRES,PARQUET,S3}=ON \
   -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_CXX_FLAGS=-Werror=deprecated-declarations \
   -DPython3_EXECUTABLE=/usr/bin/python3 ${PENSTOCK_CHART_JS:+"-DPENSTOCK_CHART_JS=$PENSTOCK_CHART_JS"}
-targets=(unit_tests thorough runtime/all tests/runtime/{connectors,parquet,postgres}/all kafka_exactly_once_test)
-tests='connectors_test_.*|durable_sources_test|kafka_exactly_once_test|parquet_.*|simdjson_.*|postgres_test'
+targets=(unit_tests thorough runtime/all tests/runtime/{connectors,parquet,postgres}/all kafka_exactly_once_test s3_tool)
+tests='connectors_test_.*|durable_sources_test|kafka_exactly_once_test|parquet_.*|simdjson_.*|postgres_test|s3_store_.*'
 if [ $cluster = ON ]; then
   targets+=({proto,scheduler,worker,client}/all listener_test scheduler_server_test checked_stream uploader)
   tests+='|listener_test|scheduler_server_test|tls\..*|access\..*'

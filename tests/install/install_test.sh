@@ -26,7 +26,7 @@ expect local_consumer "$("$work/build/local_consumer")" "0 1 4 9 16 "
 expect host "$("$work/build/host" "$work/build/libtasks.so")" "42 "
 expect net_consumer "$("$work/build/net_consumer")" "sent and received "
 expect dashboard_consumer "$("$work/build/dashboard_consumer")" "http://127.0.0.1:"
-if ldd "$work/build/local_consumer" "$work/build/dashboard_consumer" | grep -E 'grpc|protobuf|simdjson|zstd|sqlite'; then
+if ldd "$work/build/local_consumer" "$work/build/dashboard_consumer" | grep -E 'grpc|protobuf|simdjson|zstd|sqlite|pugixml'; then
   echo "a program with local streams only links libraries of other components"
   exit 1
 fi
@@ -38,6 +38,11 @@ if [ -e "$work/prefix/include/penstock/parquet.hpp" ]; then
   sale='{"product":"tea","price":3.5}'
   expect parquet_consumer "$(echo "$sale" | "$work/build/parquet_consumer" "$work/sales.parquet")" "$sale"
   expect "the Arrow of formats_consumer" "$(ldd "$work/build/formats_consumer" | grep libarrow)" ""
+fi
+if [ -e "$work/prefix/include/penstock/s3.hpp" ]; then
+  # Only the component knows this message. It comes before any request.
+  problem="has no credentials for S3"
+  expect s3_consumer "$(env -i HOME="$work" timeout 60 "$work/build/s3_consumer" 2>&1 | grep -om1 "$problem")" "$problem"
 fi
 if [ -e "$work/prefix/include/penstock/persist.hpp" ]; then
   rm -rf "$work"/state.db* "$work/without_sqlite"

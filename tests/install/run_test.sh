@@ -91,6 +91,8 @@ END
 expect "a macro that configures the headers" "$(run macros.cpp)" "status 134"
 echo 'namespace penstock { int Stream = 7; } int main() { return penstock::Stream; }' >plain.cpp
 expect "a source that includes nothing" "$(run plain.cpp)" "status 7"
+echo 'int main() { return sizeof "s3://a/b"; }' >object.cpp
+expect "a path of S3" "$(run object.cpp) $(components)" "status 9 runtime s3"
 cd ..
 
 mkdir in

@@ -186,10 +186,12 @@ class Minio(Server):
 
 
 class Seaweed(Server):
+    """This server delays writes during the first 15 seconds after each start, so prefer Minio for restarts."""
+
     def __init__(self):
         super().__init__()
         names = ["s3.port.grpc"] + [f"{part}.port{kind}" for part in ("master", "volume", "filer") for kind in ("", ".grpc")]
-        self.ports = [f"-{name}={free_port()}" for name in names]
+        self.ports = {name: free_port() for name in names}
         identity = {"name": "test", "credentials": [{"accessKey": KEY, "secretKey": SECRET}],
                     "actions": ["Admin", "Read", "Write", "List", "Tagging"]}
         (self.folder / "s3.json").write_text(json.dumps({"identities": [identity]}))
@@ -198,8 +200,14 @@ class Seaweed(Server):
         return ([PROGRAMS / "weed", "-logtostderr", "server", f"-dir={self.folder}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
                  "-master.telemetry=false", "-master.peers=none", "-master.electionTimeout=200ms", "-master.volumeSizeLimitMB=1024",
                  "-volume.max=1000", "-volume.minFreeSpace=0", "-filer.localSocket=filer.sock", "-s3", "-s3.config=s3.json",
-                 "-s3.ip.bind=127.0.0.1", "-s3.localSocket=s3.sock", "-s3.port.iceberg=0", f"-s3.port={self.port}", *self.ports],
+                 "-s3.ip.bind=127.0.0.1", "-s3.localSocket=s3.sock", "-s3.port.iceberg=0", f"-s3.port={self.port}",
+                 *(f"-{name}={port}" for name, port in self.ports.items())],
                 {"WEED_MASTER_VOLUME_GROWTH_COPY_1": "1"})
+
+    def close(self):
+        super().close()
+        for name, port in self.ports.items():  # No option moves these sockets.
+            Path(f"/tmp/seaweedfs-{name.partition('.')[0]}-grpc-{port}.sock").unlink(missing_ok=True)
 
 
 class Request:
