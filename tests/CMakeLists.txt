@@ -24,7 +24,7 @@ function(penstock_sanitized_test name)
   endif()
   cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME folder)
   set(tsan ${PROJECT_SOURCE_DIR}/tests/tsan.supp)
-  if(folder MATCHES "^(proto|client|scheduler|worker|integration|engines)$")
+  if(folder MATCHES "^(proto|client|scheduler|worker|integration|engines|jobs)$")
     set(tsan ${PROJECT_BINARY_DIR}/tests/tsan_cluster.supp)
   endif()
   set(variables TSAN_OPTIONS=suppressions=${tsan}:die_after_fork=0:history_size=7

@@ -26,7 +26,7 @@ struct ObjectInfo {
   std::uint64_t size = 0;
   std::string etag = {};      // It has no quotes.
   std::int64_t modified = 0;  // This counts whole seconds since 1970.
-  std::string mark = {};      // This is the text that upload() has got. Only head() sets it.
+  std::string mark = {};      // This is the mark that was passed to upload(). Only head() sets it.
 };
 
 // A multipart upload whose bytes have all arrived. Readers see no object until it is completed, which works only once.
@@ -66,9 +66,9 @@ class ObjectStore {
   // Returns whether the upload is neither completed nor aborted.
   virtual bool is_open(const ObjectUpload& upload, const std::stop_token& stop) = 0;
   // Makes the object appear. It overwrites an existing one only with `replaces`. The last three results may also be
-  // the answer to a retry whose first attempt has succeeded. kDamaged means that the server has lost a part, or had
-  // lost the whole upload before the first attempt.
-  enum class Completion : std::uint8_t { kDone, kNameIsTaken, kNoUpload, kDamaged };
+  // the answer to a retry whose first attempt has succeeded. kNoUpload is always the answer to a retry. kLost means
+  // that the server lacks a part, or that the upload was not open at the first attempt.
+  enum class Completion : std::uint8_t { kDone, kNameIsTaken, kNoUpload, kLost };
   virtual Completion complete(const ObjectUpload& upload, bool replaces, const std::stop_token& stop) = 0;
   // Does nothing unless the upload is open.
   virtual void abort(const ObjectUpload& upload, const std::stop_token& stop) = 0;

@@ -58,6 +58,14 @@ class Transfer {
     set(CURLOPT_ERRORBUFFER, reason_);
     set(CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
     if (request_.avoids_proxy) set(CURLOPT_PROXY, "");
+    set(CURLOPT_PREREQFUNCTION, &count_send);
+    set(CURLOPT_PREREQDATA, request_.sends);
+  }
+
+  // This also counts the requests that libcurl repeats by itself, after a connection of the pool was closed.
+  static int count_send(void* sends, char*, char*, int, int) {
+    if (sends != nullptr) ++*static_cast<int*>(sends);
+    return CURL_PREREQFUNC_OK;
   }
 
   void add_header(const std::string& line) {

@@ -30,6 +30,7 @@ struct HttpRequest {
   FileRange upload = {};      // With a file, this is the body.
   std::span<char> into = {};  // Unless it is empty, it receives the body of a successful answer.
   std::chrono::seconds stall_timeout = kStallTimeout;
+  int* sends = nullptr;  // Unless it is null, it counts how often the request may have reached the server.
   bool avoids_proxy = false;
   const Credentials* signer = nullptr;
   std::string scope = {};  // This is "REGION:SERVICE" for the signature.

@@ -170,6 +170,8 @@ Store::Completion Store::complete(const ObjectUpload& upload, bool replaces, con
   call.request.body = part_list(upload);
   call.request.headers = {"Content-Type: application/xml"};
   if (!replaces) call.request.headers.emplace_back("If-None-Match: *");
+  int sends = 0;
+  call.request.sends = &sends;
   Completion result = Completion::kDone;
   perform(call, stop, [&](const Answer& answer) {
     const std::string code = answer.code();
@@ -179,9 +181,9 @@ Store::Completion Store::complete(const ObjectUpload& upload, bool replaces, con
                (answer.status == 412 || code == "PreconditionFailed" || code == "ConditionalRequestConflict")) {
       result = Completion::kNameIsTaken;  // After a conflict, AWS demands a new upload instead of a retry.
     } else if (code == "NoSuchUpload") {
-      result = Completion::kNoUpload;
+      result = sends > 1 ? Completion::kNoUpload : Completion::kLost;
     } else if (code == "InvalidPart" || code == "EntityTooSmall") {
-      result = Completion::kDamaged;
+      result = Completion::kLost;
     } else {
       return false;
     }

@@ -89,6 +89,11 @@ penstock_program(twenty_nodes twenty_nodes.cpp)
 target_link_libraries(twenty_nodes PRIVATE penstock_runtime)
 set_target_properties(twenty_nodes PROPERTIES UNITY_BUILD OFF)  # nodes_table.py looks for the command of this file
 
+if(PENSTOCK_BUILD_CLUSTER AND TARGET penstock::s3 AND TARGET penstock::formats AND TARGET penstock::persist)
+  penstock_program(s3_bench s3/main.cpp)
+  target_link_libraries(s3_bench PRIVATE penstock::penstock penstock::formats penstock::persist penstock::s3)
+endif()
+
 find_package(benchmark QUIET)
 if(NOT benchmark_FOUND)
   message(STATUS "Google Benchmark is not installed: without the micro-benchmarks")
@@ -107,8 +112,3 @@ endif()
 penstock_program(nodes_bench nodes/measure.cpp nodes/stateless.cpp nodes/stateful.cpp nodes/windows.cpp
                  nodes/joins.cpp nodes/timed.cpp nodes/loops.cpp)
 target_link_libraries(nodes_bench PRIVATE penstock_runtime benchmark::benchmark)
-
-if(PENSTOCK_BUILD_CLUSTER AND TARGET penstock::s3 AND TARGET penstock::formats AND TARGET penstock::persist)
-  penstock_program(s3_bench s3/main.cpp)
-  target_link_libraries(s3_bench PRIVATE penstock::penstock penstock::formats penstock::persist penstock::s3)
-endif()

@@ -81,7 +81,7 @@ Json result_of(const Json& call, const std::stop_token& stop) {
   if (name == "upload") return store.upload(path, DiskFile(call.value("file", ""), O_RDONLY), call.at("mark"), stop);
   if (name == "is_open") return store.is_open(upload, stop);
   if (name == "complete") {
-    constexpr const char* kNames[] = {"done", "taken", "no upload", "damaged"};
+    constexpr const char* kNames[] = {"done", "taken", "no upload", "lost"};
     return kNames[static_cast<int>(store.complete(upload, call.value("replaces", false), stop))];
   }
   if (name == "threads") return in_threads(call.at("calls"), stop);

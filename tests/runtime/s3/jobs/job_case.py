@@ -19,6 +19,7 @@ import pyarrow.parquet as pq
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 import servers
 
+servers.require_servers()
 PROGRAM = os.path.abspath(sys.argv.pop(1))
 SQL = duckdb.connect(config={"threads": 1, "autoinstall_known_extensions": False})
 PATIENCE = 200
