@@ -11,6 +11,7 @@ if(NOT SQLite3_FOUND)
 endif()
 
 penstock_public_library(penstock_persist
+  buffered_vfs.cpp
   copies/exchanges.cpp
   copies/server.cpp
   copies/shards.cpp

@@ -5,6 +5,8 @@
 
 #include <system_error>
 
+#include "runtime/persist/buffered_vfs.hpp"
+
 namespace penstock::detail {
 namespace {
 
@@ -85,7 +87,7 @@ void Database::Close::operator()(sqlite3* database) const { sqlite3_close_v2(dat
 Database::Database(const std::string& path) {
   sqlite3* opened = nullptr;
   const int result = sqlite3_open_v2((path.starts_with('/') ? path : "./" + path).c_str(), &opened,
-                                     SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, nullptr);
+                                     SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, buffered_vfs());
   database_.reset(opened);
   check_sqlite(opened, result);
   sqlite3_db_config(opened, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);

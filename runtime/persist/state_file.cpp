@@ -32,6 +32,7 @@ constexpr const char* kTables =
 
 // Snapshots write most bytes once and do not read them again, so a small cache suffices. Debian's SQLite would also
 // overwrite each deleted piece with zeros. Larger pages of SQLite save system calls, but only a new file gets them.
+// buffered_vfs() relies on the sync of each commit.
 constexpr const char* kSettingsForWriting =
     "PRAGMA page_size = 16384; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -4096;"
     " PRAGMA secure_delete = FAST; PRAGMA journal_size_limit = 67108864";
