@@ -10,6 +10,7 @@
 #include "penstock/error.hpp"
 #include "runtime/graph/errors/shortage.hpp"
 #include "runtime/state/saves_call.hpp"
+#include "runtime/tables/huge_pages.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -152,8 +153,8 @@ void EvictedRows::save(SavedState& saved) {
     parts += segment.save == 0 ? segment.ids.size() : 0;
     bytes += segment.save == 0 ? segment.bytes.size() : 0;
   }
-  to.rows.reserve(to.rows.size() + parts);
-  to.values.bytes.reserve(to.values.bytes.size() + bytes + parts * sizeof(PartHead));
+  reserve_huge(to.rows, to.rows.size() + parts);
+  reserve_huge(to.values.bytes, to.values.bytes.size() + bytes + parts * sizeof(PartHead));
   for (const std::int64_t first : in_memory_) {
     Segment& segment = segments_.at(first);
     if (segment.save != 0) continue;

@@ -3,10 +3,12 @@
 #include "runtime/state/node_changes.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <numeric>
 #include <utility>
 
 #include "penstock/detail/codec/encoding.hpp"
+#include "runtime/tables/huge_pages.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -46,11 +48,12 @@ void fill_gaps(StateBytes& all, std::vector<RowChange>& rows) {
 void sort_by_key(std::vector<RowChange>& rows) {
   constexpr unsigned kDigitBits = 11;
   constexpr std::size_t kDigits = std::size_t{1} << kDigitBits;
-  if (std::ranges::is_sorted(rows, {}, &RowChange::key)) return;
   if (rows.size() < kDigits) return static_cast<void>(std::ranges::stable_sort(rows, {}, &RowChange::key));
   std::uint64_t differences = 0;
   for (const RowChange& row : rows) differences |= row.key ^ rows.front().key;
-  std::vector<RowChange> sorted(rows.size());
+  std::vector<RowChange> sorted;
+  reserve_huge(sorted, rows.size());
+  sorted.resize(rows.size());
   for (unsigned shift = 0; shift < 64; shift += kDigitBits) {
     if ((differences >> shift) % kDigits == 0) continue;
     std::vector<std::size_t> next(kDigits);
@@ -59,6 +62,20 @@ void sort_by_key(std::vector<RowChange>& rows) {
     for (const RowChange& row : rows) sorted[next[(row.key >> shift) % kDigits]++] = row;
     rows.swap(sorted);
   }
+}
+
+// Sorts only the range of rows that are out of place. It is short if a large table has used a few ids again.
+void sort_misplaced(std::vector<RowChange>& rows) {
+  auto first = std::ranges::is_sorted_until(rows, {}, &RowChange::key);
+  if (first == rows.end()) return;
+  auto last = std::ranges::is_sorted_until(rows.rbegin(), rows.rend(), std::greater(), &RowChange::key).base();
+  const auto [least, most] = std::ranges::minmax_element(first - 1, last + 1, {}, &RowChange::key);
+  first = std::ranges::upper_bound(rows.begin(), first, least->key, {}, &RowChange::key);
+  last = std::ranges::lower_bound(last, rows.end(), most->key, {}, &RowChange::key);
+  if (last - first > std::ssize(rows) / 2) return sort_by_key(rows);
+  std::vector<RowChange> misplaced(first, last);
+  sort_by_key(misplaced);
+  std::ranges::copy(misplaced, first);
 }
 
 // Keeps the last of the rows with the same key. They must be sorted.
@@ -75,7 +92,8 @@ void NodeChanges::finish() {
   fill_gaps(state, none);
   fill_gaps(recorded, none);
   fill_gaps(values, rows);
-  sort_by_key(rows);
+  if (std::ranges::adjacent_find(rows, std::greater_equal(), &RowChange::key) == rows.end()) return;
+  sort_misplaced(rows);
   keep_last_of_each(rows);
 }
 

@@ -17,6 +17,7 @@
 #include "penstock/error.hpp"
 #include "runtime/state/evicted_rows.hpp"
 #include "runtime/state/saves_call.hpp"
+#include "runtime/tables/huge_pages.hpp"
 
 namespace penstock {
 namespace detail {
@@ -41,7 +42,7 @@ void prefetch_row(const SavedRow* row) {
 void reserve_like_first_rows(std::string& bytes, std::size_t offset, std::size_t rows) {
   constexpr std::size_t kMostRowBytes = 256;
   const std::size_t row_bytes = std::min((bytes.size() - offset) / kRowsOfEstimate, kMostRowBytes);
-  bytes.reserve(std::max(bytes.capacity(), offset + rows * (row_bytes + row_bytes / 8 + 1)));
+  reserve_huge(bytes, offset + rows * (row_bytes + row_bytes / 8 + 1));
 }
 
 }  // namespace
@@ -67,14 +68,17 @@ struct RowChanges {
   // Removes the null pointers from `changed`, and tells the rows their new positions.
   void compact() {
     std::erase(changed, nullptr);
-    for (std::size_t i = 0; i < changed.size(); ++i) changed[i]->change_ = static_cast<std::uint32_t>(i + 1);
+    for (std::size_t i = 0; i < changed.size(); ++i) {
+      prefetch_line(changed[std::min(i + 24, changed.size() - 1)]);
+      changed[i]->change_ = static_cast<std::uint32_t>(i + 1);
+    }
     holes = 0;
   }
 
   // Returns an unused id. It prefers that of an erased row, then one from a gap, and only then a new highest one.
   std::uint32_t new_id() {
     // This room lets the destructors of rows work without allocating.
-    if (erased.capacity() <= ids_in_use) erased.reserve(2 * ids_in_use + 16);
+    if (erased.capacity() <= ids_in_use) reserve_huge(erased, 2 * ids_in_use + 16);
     ++ids_in_use;
     if (free_ids.empty() && gaps.empty()) return ++last_id;
     if (free_ids.empty()) {
@@ -101,23 +105,28 @@ struct RowChanges {
   std::vector<std::uint32_t> order_of_writing() const {
     constexpr std::uint32_t kUnchanged = UINT32_MAX;
     constexpr std::size_t kMostIdsForEachRow = 16;
-    const bool is_by_id = changed.size() > kRowsOfEstimate && last_id / kMostIdsForEachRow < changed.size();
+    const bool is_by_id =
+        last_id > 0 && changed.size() > kRowsOfEstimate && last_id / kMostIdsForEachRow < changed.size();
     std::vector<std::uint32_t> order;
-    order.reserve((is_by_id ? last_id : 0) + changed.size());
+    reserve_huge(order, (is_by_id ? last_id : 0) + changed.size());
     order.resize(is_by_id ? last_id : 0, kUnchanged);
     for (std::uint32_t i = 0; i < changed.size(); ++i) {
-      prefetch_line(changed[std::min<std::size_t>(i + 24, changed.size() - 1)]);
+      if (is_by_id) prefetch_line(changed[std::min<std::size_t>(i + 24, changed.size() - 1)]);
       if (changed[i] == nullptr) continue;
-      is_by_id&& changed[i]->id_ != 0 ? static_cast<void>(order[changed[i]->id_ - 1] = i) : order.push_back(i);
+      if (is_by_id && changed[i]->id_ != 0) {
+        order[changed[i]->id_ - 1] = i;
+      } else {
+        order.push_back(i);
+      }
     }
     std::erase(order, kUnchanged);
     return order;
   }
 
   // Writes the erased and changed rows. If write() throws, all rows stay changed, so that they keep their order.
-  void save(std::uint64_t group, SavesCall& call, absl::FunctionRef<void(SavedRow&)> write) {
+  [[gnu::flatten]] void save(std::uint64_t group, SavesCall& call, absl::FunctionRef<void(SavedRow&)> write) {
     NodeChanges& to = *call.changes;
-    to.rows.reserve(to.rows.size() + erased.size() + changed.size() - holes);
+    reserve_huge(to.rows, to.rows.size() + erased.size() + changed.size() - holes);
     free_ids.insert(free_ids.end(), erased.begin(), erased.end());
     // An erased row has the turn 0 and no value.
     for (const std::uint32_t id : erased) to.rows.push_back({group | id, 0, 0, 0});
@@ -127,6 +136,7 @@ struct RowChanges {
     const std::uint64_t first_turn = std::exchange(last_turn, last_turn + changed.size()) + 1;
     try {
       for (std::size_t i = 0; i < order.size(); ++i) {
+        prefetch_line(&changed[order[std::min(i + 32, order.size() - 1)]]);
         prefetch_row(changed[order[std::min(i + 12, order.size() - 1)]]);
         // The first rows show how much room the others need, so that the bytes are not copied while they grow.
         if (i == kRowsOfEstimate) reserve_like_first_rows(to.values.bytes, first_offset, order.size());
@@ -158,8 +168,8 @@ struct RowChanges {
       for (const LoadedRow& row : page) {
         const auto id = static_cast<std::uint32_t>(row.key);
         if (id == 0) throw Error("the saved state has an invalid key");
-        !used.empty() && used.back().last == id - 1 ? static_cast<void>(used.back().last = id)
-                                                    : used.push_back({id, id});
+        if (used.empty() || used.back().last != id - 1) used.push_back({id, id});
+        used.back().last = id;
       }
     };
     const auto visit = [&](const LoadedRow& row) { load_row(row, call, read, equal); };
@@ -245,8 +255,10 @@ SavedRows::SavedRows() = default;
 SavedRows::~SavedRows() = default;
 
 void SavedRow::note() {
-  changes_->changed.push_back(this);
-  change_ = static_cast<std::uint32_t>(changes_->changed.size());
+  std::vector<SavedRow*>& changed = changes_->changed;
+  if (changed.size() == changed.capacity()) reserve_huge(changed, 2 * changed.size());
+  changed.push_back(this);
+  change_ = static_cast<std::uint32_t>(changed.size());
   if (change_ % kRowsBetweenRequests == 0 && change_ - changes_->holes >= kMostUnsavedRows && changes_->link->hurry)
     changes_->link->hurry();
   // For the first few changed rows, remember by which hash the exchange has routed the present element.
@@ -261,7 +273,8 @@ void SavedRow::forget() {
     --changes.ids_in_use;
   }
   if (change_ == 0) return;
-  std::erase_if(changes.routed, [this](const RowChanges::Routed& each) { return each.row == this; });
+  if (!changes.routed.empty())
+    std::erase_if(changes.routed, [this](const RowChanges::Routed& each) { return each.row == this; });
   changes.changed[std::exchange(change_, 0) - 1] = nullptr;
   if (++changes.holes > changes.changed.size() / 2) changes.compact();
 }

@@ -219,7 +219,8 @@ void SavedState::watermark(detail::EventNanos& watermark) {
   watermark = smallest[index] = std::min(smallest[index], watermark);
 }
 
-std::uint64_t SavedState::number(std::uint64_t now) {
+// Most rows have several numbers. With all calls inlined, each is a single copy of eight bytes.
+[[gnu::flatten]] std::uint64_t SavedState::number(std::uint64_t now) {
   detail::transfer_plain(call_, now);
   return now;
 }
@@ -290,7 +291,8 @@ void SavedState::value(std::size_t slot, void* value) {
   const bool has_row_key = of.is_key && call_.state.placement;
   call_.has_values = true;
   if (of.encoded != nullptr) return of.encoded->transfer(value, *this, slot);
-  if (!is_loading()) {
+  if (call_.in == nullptr) {
+    if (!has_row_key && !call_.state.key_sample) return of.type.write(value, call_.out->bytes);
     const std::size_t begin = call_.out->bytes.size();
     of.type.write(value, call_.out->bytes);
     if (of.is_key) call_.note_key(std::string_view(call_.out->bytes).substr(begin));

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "penstock/detail/tables/prefetch.hpp"
 #include "runtime/files/checksum.hpp"
 
 namespace penstock::detail {
@@ -38,8 +37,7 @@ void fetch_pages(PieceTable& table, std::uint64_t first, std::uint64_t last,
 
 }  // namespace
 
-void StatePages::Page::set_size(std::size_t slot, std::size_t size) {
-  if (sizes.size() <= slot) sizes.resize(slot + 1);
+inline void StatePages::Page::set_size(std::size_t slot, std::size_t size) {
   present_bytes = present_bytes + size - std::exchange(sizes[slot], static_cast<std::uint32_t>(size));
 }
 
@@ -130,10 +128,7 @@ void StatePages::write_page(PieceTable& table, std::uint64_t number, const NodeC
     require_sound_pages(content.size() == page.present_bytes, "entries are missing");
   }
   if (!appends) clear(table, number);
-  for (std::size_t i = 0; i < rows.size(); ++i) {
-    // The values are in the order of their changes, so those of one page are scattered in memory.
-    prefetch_line(node.values.bytes.data() + rows[std::min(i + 8, rows.size() - 1)].offset);
-    const RowChange& row = rows[i];
+  for (const RowChange& row : rows) {
     if (row.turn != 0) page.set_size(row.key % kPageSlots, kEntryHeadBytes + row.size);
     // An erased row needs an entry only if its old entry stays in the page.
     if (row.turn != 0 || appends) add_page_entry(content, {row.key, row.turn, node.value_of(row)});

@@ -34,19 +34,19 @@ void require_sound_pages(bool is_sound, const char* what) {
   if (!is_sound) throw DamagedPages(what);
 }
 
-void add_page_entry(std::string& content, const LoadedRow& row) {
+[[gnu::flatten]] void add_page_entry(std::string& content, const LoadedRow& row) {
   const EntryHead head{static_cast<std::uint32_t>(row.key % kPageSlots), static_cast<std::uint32_t>(row.value.size()),
                        row.turn};
   content.append(reinterpret_cast<const char*>(&head), sizeof head).append(row.value);
 }
 
-std::vector<LoadedRow> present_rows(std::uint64_t page, std::string_view content) {
+[[gnu::flatten]] std::vector<LoadedRow> present_rows(std::uint64_t page, std::string_view content) {
   std::vector<LoadedRow> rows;
   rows.reserve(std::min<std::size_t>(kPageSlots, content.size() / sizeof(EntryHead)));
   for (EntryHead head{}; !content.empty(); content.remove_prefix(sizeof head + head.size)) {
-    require_sound_pages(content.size() >= sizeof head, "a page is incomplete");
+    if (content.size() < sizeof head) throw DamagedPages("a page is incomplete");
     std::memcpy(&head, content.data(), sizeof head);
-    require_sound_pages(head.slot < kPageSlots && head.size <= content.size() - sizeof head, "a page is incomplete");
+    if (head.slot >= kPageSlots || head.size > content.size() - sizeof head) throw DamagedPages("a page is incomplete");
     const LoadedRow row{page * kPageSlots + head.slot, head.turn, content.substr(sizeof head, head.size)};
     if (rows.size() < head.slot) rows.resize(head.slot);
     rows.size() == head.slot ? rows.push_back(row) : static_cast<void>(rows[head.slot] = row);
@@ -56,7 +56,7 @@ std::vector<LoadedRow> present_rows(std::uint64_t page, std::string_view content
 }
 
 // Adds the row to the figures of its page, and returns that page.
-StoredRows::Page& StoredRows::count(const LoadedRow& row) {
+inline StoredRows::Page& StoredRows::count(const LoadedRow& row) {
   if (pages_.empty() || pages_.back().number != row.key / kPageSlots) pages_.push_back({row.key / kPageSlots});
   Page& page = pages_.back();
   page.first_turn = std::min(page.first_turn, row.turn);

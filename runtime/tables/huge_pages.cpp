@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <new>
 
 namespace penstock::detail {
@@ -31,6 +32,11 @@ void* allocate_huge(std::size_t bytes) {
   if (before < kHugePageBytes) ::munmap(memory + kept, kHugePageBytes - before);
   ::madvise(memory, kept, MADV_HUGEPAGE);
   return memory;
+}
+
+void prefer_huge_pages(void* memory, std::size_t bytes) noexcept {
+  if (std::align(kHugePageBytes, kHugePageBytes, memory, bytes) != nullptr)
+    ::madvise(memory, bytes - bytes % kHugePageBytes, MADV_HUGEPAGE);
 }
 
 void free_huge(void* memory, std::size_t bytes) noexcept {

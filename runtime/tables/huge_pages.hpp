@@ -14,4 +14,19 @@ void* allocate_huge(std::size_t bytes);
 // `bytes` must be the size of the allocation.
 void free_huge(void* memory, std::size_t bytes) noexcept;
 
+// Asks for huge pages for those parts of an ordinary allocation that fill one.
+void prefer_huge_pages(void* memory, std::size_t bytes) noexcept;
+
+// Reserves room in a vector or a string that is about to be filled.
+template <class Container>
+void reserve_huge(Container& container, std::size_t size) {
+  if (size <= container.capacity()) return;
+  // The advice must come before the old elements are copied.
+  Container larger;
+  larger.reserve(size);
+  prefer_huge_pages(larger.data(), size * sizeof(typename Container::value_type));
+  larger.assign(container.data(), container.data() + container.size());
+  container.swap(larger);
+}
+
 }  // namespace penstock::detail
