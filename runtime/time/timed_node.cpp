@@ -76,9 +76,10 @@ void refuse_more(const NodeBase& node, const char* what, const char* option, std
   const char* const eviction =
       !can_evict ? ""
       : node.snapshotter() == nullptr
-          ? ". With persist(), old windows can leave the memory"
-          : ". The windows of all keys for one time must fit, and some others cannot leave the memory either: see "
-            "\"Evicted windows\" in the manual's limits";
+          ? ". With persist(), old windows can leave the memory, except with early_every, or if they overlap "
+            "and have a rounded aggregate such as variance()"
+          : ". The windows of all keys for one time must fit. With early_every, no window can leave the memory. "
+            "For further cases, see \"Evicted windows\" in the manual's limits";
   throw NodeIsFull(start +
                    ", because any_order of event_time() holds the watermark back until the input was read. Raise " +
                    option + ", or remove any_order if the input is sorted by time" + eviction);

@@ -111,6 +111,16 @@ TEST_F(Eviction, TheLimitStillAppliesToTheWindowsOfOneTime) {
   EXPECT_EQ(sums_of(history(100), {.windows = {.max_windows = 5}}), sums_of(history(100), {.state = ""}));
 }
 
+TEST_F(Eviction, TheAdviceAtTheLimitSaysThatEarlyResultsPreventIt) {
+  Job job{.windows = {.max_windows = 20}, .status = 1};
+  job.windows.early_every = 1s;
+  sums_of(history(100), job);
+  EXPECT_THAT(log.text, HasSubstr("With early_every, no window can leave the memory"));
+  job.state = "";
+  sums_of(history(100), job);
+  EXPECT_THAT(log.text, HasSubstr("With persist(), old windows can leave the memory, except with early_every"));
+}
+
 TEST_F(Eviction, AProgramThatEvictsNothingContinuesFromEvictedWindows) {
   const Lines expected = sums_of(history(400), {.state = ""});
   sums_of(history(300), {.windows = {.max_windows = 20}});
