@@ -27,6 +27,7 @@ penstock_public_library(penstock_persist
   nested_conversion.cpp
   node_snapshotter.cpp
   persist.cpp
+  piece_packing.cpp
   reshard/draining.cpp
   reshard/former_shards.cpp
   reshard/reshard_modes.cpp

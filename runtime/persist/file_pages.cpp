@@ -2,6 +2,7 @@
 #include "runtime/persist/file_pages.hpp"
 
 #include "runtime/files/checksum.hpp"
+#include "runtime/persist/piece_packing.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -21,21 +22,27 @@ void visit_entry_table(const Database& database, absl::FunctionRef<void(std::uin
 
 }  // namespace
 
-FilePieces::FilePieces(const Database& database)
-    : database_(database),
-      erase_(database.prepare("DELETE FROM piece WHERE page = ?")),
-      insert_(database.prepare("INSERT INTO piece VALUES(?, ?, ?, ?)")) {}
+FilePieces::FilePieces(const Database& database, bool is_format_2) : database_(database), is_format_2_(is_format_2) {}
 
 void FilePieces::select(std::uint64_t first, std::uint64_t last, Visit visit) {
-  Statement row =
-      database_.prepare("SELECT page, checksum, bytes FROM piece WHERE page BETWEEN ? AND ? ORDER BY page, piece");
-  for (row.add(first).add(last); row.next();) visit(row.number(0), row.number(1), row.bytes(2));
+  const std::string query = std::string("SELECT page, checksum, bytes, ") + (is_format_2_ ? "0" : "unpacked") +
+                            " FROM piece WHERE page BETWEEN ? AND ? ORDER BY page, piece";
+  Statement row = database_.prepare(query.c_str());
+  for (row.add(first).add(last); row.next();) {
+    const std::uint64_t unpacked = row.number(3);
+    visit(row.number(0), row.number(1), unpacked == 0 ? row.bytes(2) : unpack_piece(row.bytes(2), unpacked, buffer_));
+  }
 }
 
-void FilePieces::erase(std::uint64_t page) { erase_.add(page).run(); }
+void FilePieces::erase(std::uint64_t page) {
+  if (!erase_) erase_ = database_.prepare("DELETE FROM piece WHERE page = ?");
+  erase_->add(page).run();
+}
 
 void FilePieces::insert(std::uint64_t page, std::uint64_t piece, std::uint64_t checksum, std::string_view bytes) {
-  insert_.add(page).add(piece).add(checksum).add_bytes(bytes).run();
+  const std::optional<std::string_view> packed = pack_piece(bytes, buffer_);
+  if (!insert_) insert_ = database_.prepare("INSERT INTO piece VALUES(?, ?, ?, ?, ?)");
+  insert_->add(page).add(piece).add(checksum).add_bytes(packed.value_or(bytes)).add(packed ? bytes.size() : 0).run();
 }
 
 void read_entry_table(const Database& database, StoredState& state) {

@@ -49,11 +49,6 @@ std::uint32_t checksum_of_node(const FileNodeHeader& header, std::string_view po
   return sum.add(position).add(keys).add(watermarks).add(recorded).add(state).value();
 }
 
-// Reports the file as damaged unless `is_sound`. `what` describes the damage.
-void require_sound(bool is_sound, const std::string& what) {
-  if (!is_sound) throw DatabaseError(DatabaseError::Kind::kDamaged, what);
-}
-
 void write_node(Statement& put, const FileNodeHeader& header, const NodeChanges& node) {
   put.add(header.id)
       .add_text(header.name)
@@ -111,7 +106,7 @@ void StateFile::open() {
   is_new_ = application == 0 && format == 0 && database.number("SELECT count(*) FROM sqlite_master") == 0;
   database.roll_back();
   if (!is_new_ && application != kApplicationId) throw DatabaseError(DatabaseError::Kind::kForeign, "");
-  require_sound(is_new_ || format > 0, "it has no format");
+  if (!is_new_ && format == 0) throw DatabaseError(DatabaseError::Kind::kDamaged, "it has no format");
   if (!is_new_) format_ = format;
   if (format <= kStateFormat) return;
   throw Error("the state file '" + shown_ + "' has format " + std::to_string(format) +
@@ -157,12 +152,12 @@ StoredState StateFile::read_state(bool needs_all_rows) {
   explain_errors_of([&] {
     const std::string rows = format_ == 1 ? "'entry'" : "'piece'";
     const std::string count = "SELECT count(*) FROM sqlite_master WHERE name IN ('snapshot', 'node', " + rows + ")";
-    require_sound(database_->number(count.c_str()) == 3, "a table is missing");
+    require_sound_pages(database_->number(count.c_str()) == 3, "a table is missing");
     Statement check = database_->prepare("PRAGMA quick_check(1)");
     const bool is_sound = check.next() && check.bytes(0) == "ok";
     // The check reports a page that it cannot read as damage. An ordinary query fails with the true cause.
     read_nodes_and_rows(state, needs_all_rows ? SIZE_MAX : 0);
-    require_sound(is_sound, "its pages do not fit together");
+    require_sound_pages(is_sound, "its pages do not fit together");
     read_shard(state);
   });
   number_ = state.number;
@@ -172,7 +167,7 @@ StoredState StateFile::read_state(bool needs_all_rows) {
 std::string StateFile::fetch_page(std::uint64_t number) {
   std::string content;
   explain_errors_of([&] {
-    FilePieces table(*database_);
+    FilePieces table(*database_, format_ == 2);
     content = StatePages::read_page(table, number);
   });
   return content;
@@ -182,10 +177,10 @@ void StateFile::read_nodes_and_rows(StoredState& state, std::size_t kept_bytes) 
   knows_pages_ = false;
   const std::uint64_t pieces = read_nodes(state);
   if (format_ == 1) return read_entry_table(*database_, state);
-  FilePieces table(*database_);
+  FilePieces table(*database_, format_ == 2);
   pages_.read(table, state, kept_bytes,
               [](std::string_view /*page_zero*/) { throw DamagedPages("a node is missing"); });
-  require_sound(pages_.pieces() == pieces, "a page is missing");
+  require_sound_pages(pages_.pieces() == pieces, "a page is missing");
   knows_pages_ = true;
 }
 
@@ -193,10 +188,10 @@ std::uint64_t StateFile::read_nodes(StoredState& state) {
   Statement snapshot =
       database_->prepare(format_ == 1 ? "SELECT number, taken_at, nodes, checksum, 0 FROM snapshot"
                                       : "SELECT number, taken_at, nodes, checksum, pieces FROM snapshot");
-  require_sound(snapshot.next(), "its snapshot has a wrong checksum");
+  require_sound_pages(snapshot.next(), "its snapshot has a wrong checksum");
   Checksum sum = Checksum().add(snapshot.number(0)).add(snapshot.number(1)).add(snapshot.number(2));
   if (format_ > 1) sum.add(snapshot.number(4));
-  require_sound(snapshot.number(3) == sum.value(), "its snapshot has a wrong checksum");
+  require_sound_pages(snapshot.number(3) == sum.value(), "its snapshot has a wrong checksum");
   state.number = snapshot.number(0);
   state.taken_at =
       std::chrono::system_clock::time_point(std::chrono::nanoseconds(static_cast<std::int64_t>(snapshot.number(1))));
@@ -212,11 +207,11 @@ std::uint64_t StateFile::read_nodes(StoredState& state) {
     node.watermarks = text(9);
     node.recorded = text(10);
     node.state = text(11);
-    require_sound(row.number(8) == checksum_of_node(node.header, node.position, node.keys, node.watermarks,
-                                                    node.recorded, node.state),
-                  "a node has a wrong checksum");
+    require_sound_pages(row.number(8) == checksum_of_node(node.header, node.position, node.keys, node.watermarks,
+                                                          node.recorded, node.state),
+                        "a node has a wrong checksum");
   }
-  require_sound(state.nodes.size() == snapshot.number(2), "a node is missing");
+  require_sound_pages(state.nodes.size() == snapshot.number(2), "a node is missing");
   return snapshot.number(4);
 }
 
@@ -224,8 +219,8 @@ std::uint64_t StateFile::read_nodes(StoredState& state) {
 void StateFile::read_shard(StoredState& state) {
   if (database_->number("SELECT count(*) FROM sqlite_master WHERE name = 'shard'") == 0) return;
   Statement row = database_->prepare("SELECT shard, shards, checksum FROM shard");
-  require_sound(row.next() && row.number(2) == Checksum().add(row.number(0)).add(row.number(1)).value(),
-                "its shard has a wrong checksum");
+  require_sound_pages(row.next() && row.number(2) == Checksum().add(row.number(0)).add(row.number(1)).value(),
+                      "its shard has a wrong checksum");
   state.shard = {row.number(0), row.number(1)};
 }
 
@@ -292,6 +287,7 @@ void StateFile::write_all(const FileHeader& header, const SnapshotContent& snaps
     StoredState unused;
     read_nodes_and_rows(unused, 0);
   }
+  if (format_ == 2) database.run(set_format + FilePieces::kConvertFormat2);
   knows_pages_ = false;
   if (const std::size_t index = header.shard.index, count = header.shard.count; is_new_ && count > 1) {
     database.run("CREATE TABLE shard(shard INTEGER, shards INTEGER, checksum INTEGER)");

@@ -16,7 +16,7 @@
 
 namespace penstock::detail {
 
-inline constexpr std::uint64_t kStateFormat = 2;
+inline constexpr std::uint64_t kStateFormat = 3;
 
 // The store of a program without standbys: a SQLite file, which it locks for as long as it exists. Each snapshot is one
 // transaction, and each row has a checksum. The class is not thread-safe.

@@ -193,7 +193,7 @@ def lists_a_state_file_during_and_after_its_program(cluster):
     program, _ = start_persisted(cluster, "1\n2\n3\n1\n")
     folder = pathlib.Path(cluster.folder.name)
     path = folder / "state.db"
-    listing = (r"snapshot: \d+\ntaken: +20\S+Z, \d+ s ago\nformat: +2\nsize: +[\d.]+ KiB\n\nNODE +KIND +KEYS +SIZE +POSITION\n"
+    listing = (r"snapshot: \d+\ntaken: +20\S+Z, \d+ s ago\nformat: +3\nsize: +[\d.]+ KiB\n\nNODE +KIND +KEYS +SIZE +POSITION\n"
                r"s<b> +from_textfile +0 +\d+ B +.*/in.txt, byte 8\ncounts\\u001b\[2J\ufffd +keyed_accumulate +3 +\d+ B +-\n")
     wait_until(lambda: re.fullmatch(listing, ask(cluster, "state", path).stdout), "all keys")
     program.kill()

@@ -201,8 +201,8 @@ TEST_F(Changes, ForeignAndNewerFilesAreRefused) {
   EXPECT_THAT(refusal_without_change([] { add(1L); }), HasSubstr("is not a state file of Penstock"));
   folder.remove("state.db");
   add(1L);
-  run_sql("PRAGMA user_version = 3");
-  EXPECT_THAT(refusal_without_change([] { add(1L); }), HasSubstr("has format 3"));
+  run_sql("PRAGMA user_version = 4");
+  EXPECT_THAT(refusal_without_change([] { add(1L); }), HasSubstr("has format 4"));
   EXPECT_THAT(refusal_of([] { add(1L, "total", {}, "missing/state.db"); }),
               HasSubstr("cannot open the state file 'missing/state.db': No such file"));
 }

@@ -106,7 +106,8 @@ TEST_P(Format, ContinuesFromItsSample) {
               ::testing::AllOf(::testing::Gt(0), ::testing::Lt(whole)));
   EXPECT_EQ(finish(std::move(graph)), expected);
 }
-INSTANTIATE_TEST_SUITE_P(WithAndWithoutQueues, Format, ::testing::Combine(::testing::Values(1, 2), ::testing::Bool()));
+INSTANTIATE_TEST_SUITE_P(WithAndWithoutQueues, Format,
+                         ::testing::Combine(::testing::Values(1, 2, 3), ::testing::Bool()));
 
 TEST(FormatOfSamples, IsTheOneInTheirNames) {
   int samples = 0;
@@ -115,7 +116,7 @@ TEST(FormatOfSamples, IsTheOneInTheirNames) {
     EXPECT_THAT(entry.path().filename().string(), ::testing::StartsWith(start));
     ++samples;
   }
-  EXPECT_GE(samples, 17);
+  EXPECT_GE(samples, 20);
 }
 
 // It has the settings and appended parts that the first files of format 1 lack.

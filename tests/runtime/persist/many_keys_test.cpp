@@ -265,7 +265,7 @@ TEST_F(ManyKeysInAFile, TheConversionOfFormat1DropsARemovedNodeOnlyIfItIsForgott
   EXPECT_THAT(refusal_of([&] { without_counts({}); }), HasSubstr("keyed_process 'counts'"));
   EXPECT_TRUE(content_of("state.db") == sample);
   without_counts({.forget = {"counts"}});
-  EXPECT_EQ(detail::summary_of_state_file("state.db").format, 2U);
+  EXPECT_EQ(detail::summary_of_state_file("state.db").format, 3U);
 
   const Stream<char> in;
   const auto unseen = in.unique().named("seen").sink_to_vector();
@@ -278,7 +278,9 @@ TEST_F(ManyKeysInAFile, TheConversionOfFormat1DropsARemovedNodeOnlyIfItIsForgott
 }
 
 TEST_F(ManyKeysInAFile, DailyRunsThatChangeAllEvictedWindowsReuseTheSpaceOfTheFile) {
-  const auto text_of = [](const Event& event) { return std::string(1000, static_cast<char>('a' + event.value / 5)); };
+  const auto text_of = [](const Event& event) {
+    return unpackable_text(1000, static_cast<char>('a' + event.value / 5));
+  };
   const auto texts = [&](const Events& timed) {
     return timed.tumbling(10ms, {.max_windows = 20}).by(key_of).max(text_of);
   };
@@ -289,7 +291,7 @@ TEST_F(ManyKeysInAFile, DailyRunsThatChangeAllEvictedWindowsReuseTheSpaceOfTheFi
     run_of(texts).emit_and_save(sweep(0, 400, numbers_from(5 * day, 5)));
     EXPECT_LT(std::filesystem::file_size("state.db"), 3 * first_size) << day;
   }
-  EXPECT_TRUE(values_in(run_of(texts).results()) == std::vector<std::string>(200, std::string(1000, 'j')));
+  EXPECT_TRUE(values_in(run_of(texts).results()) == std::vector<std::string>(200, unpackable_text(1000, 'j')));
 }
 
 TEST_F(ManyKeysInAFile, TheFileShrinksIfScatteredKeysAreForgottenOverManySnapshots) {
@@ -299,7 +301,7 @@ TEST_F(ManyKeysInAFile, TheFileShrinksIfScatteredKeysAreForgottenOverManySnapsho
     const Stream<std::int64_t> in;
     const auto fill_or_forget = [](std::string& text, std::int64_t key, auto& context) {
       if (!text.empty()) context.forget();
-      text.assign(2000, 'x');
+      text = unpackable_text(2000);
       return key;
     };
     const auto texts = states_of<std::int64_t, std::string>(

@@ -1,4 +1,4 @@
-// Tests the pages of the state file: their contents, their damage, the conversion of format 1, and early snapshots.
+// Tests the pages of the state file: their contents, their damage, the conversion of formats, and early snapshots.
 #include <sqlite3.h>
 #include <sys/resource.h>
 
@@ -115,7 +115,8 @@ TEST_F(Pages, AMissingOrChangedPieceIsRefused) {
   for (const char* const sql :
        {"DELETE FROM piece", "DELETE FROM piece WHERE rowid = 1",
         "DELETE FROM piece WHERE rowid = (SELECT max(rowid) FROM piece)",
-        "UPDATE piece SET bytes = substr(bytes, 2) WHERE rowid = 1", "UPDATE snapshot SET pieces = pieces - 1"}) {
+        "UPDATE piece SET bytes = substr(bytes, 2) WHERE rowid = 1", "UPDATE piece SET unpacked = unpacked + 1",
+        "UPDATE snapshot SET pieces = pieces - 1"}) {
     folder.write("state.db", sound);
     sqlite3* database = nullptr;
     sqlite3_open("state.db", &database);
@@ -125,9 +126,11 @@ TEST_F(Pages, AMissingOrChangedPieceIsRefused) {
   }
 }
 
+struct OldPages : Pages, ::testing::WithParamInterface<std::uint64_t> {};
+
 // The limit on the size of files kills the child at a write, to the log or later to the file itself.
-TEST_F(Pages, AKillDuringTheConversionOfFormat1LeavesAllRows) {
-  const std::string sample = content_of(PERSIST_SAMPLES "/format_1_states.db");
+TEST_P(OldPages, AKillDuringTheConversionLeavesAllRows) {
+  const std::string sample = content_of(PERSIST_SAMPLES "/format_" + std::to_string(GetParam()) + "_states.db");
   folder.write("sample.db", sample);
   const Rows all = rows_in("sample.db");
   ASSERT_GT(all.size(), 20U);
@@ -147,11 +150,12 @@ TEST_F(Pages, AKillDuringTheConversionOfFormat1LeavesAllRows) {
     ASSERT_TRUE(rows_in(path) == all) << limit;
     write_again(path);
     ASSERT_TRUE(rows_in(path) == all) << limit;
-    ASSERT_EQ(detail::summary_of_state_file(path).format, 2U);
+    ASSERT_EQ(detail::summary_of_state_file(path).format, 3U);
     ASSERT_LT(limit, 10 * sample.size());
   }
-  EXPECT_EQ(formats_after_kills, (std::set<std::uint64_t>{1, 2}));
+  EXPECT_EQ(formats_after_kills, (std::set<std::uint64_t>{GetParam(), 3}));
 }
+INSTANTIATE_TEST_SUITE_P(EachFormat, OldPages, ::testing::Values(1, 2));
 
 TEST_F(Pages, ThousandsOfKeysKeepTheOrderOfTheirUse) {
   constexpr int kCount = 3000;

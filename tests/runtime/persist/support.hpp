@@ -9,6 +9,7 @@
 #include <functional>
 #include <iterator>
 #include <mutex>
+#include <random>
 #include <string>
 
 #include "absl/cleanup/cleanup.h"
@@ -24,6 +25,14 @@ using namespace std::chrono_literals;
 inline std::string content_of(const std::filesystem::path& path) {
   std::ifstream file(path, std::ios::binary);
   return {std::istreambuf_iterator<char>(file), {}};
+}
+
+// Returns a text that takes its full size in a state file. It begins with `first`.
+inline std::string unpackable_text(std::size_t size, char first = 'x') {
+  std::minstd_rand random(size);
+  std::string text(size, first);
+  for (std::size_t i = 1; i < size; ++i) text[i] = static_cast<char>(random());
+  return text;
 }
 
 // The message of the Error that `call` throws.

@@ -19,7 +19,7 @@ struct Upkeep : PersistCase {
   // Gives so many keys a state of 1000 bytes.
   static void add_keys(long count, const PersistOptions& options = {}) {
     const Stream<long> in;
-    in.keyed_accumulate([](long key) { return key; }, [](const std::string&, long) { return std::string(1000, 'x'); },
+    in.keyed_accumulate([](long key) { return key; }, [](const std::string&, long) { return unpackable_text(1000); },
                         std::string())
         .named("keys");
     const Persistence state = in.persist("state.db", options);
