@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
 #include <memory>
 #include <new>
 #include <utility>
@@ -35,6 +36,8 @@ class BufferedSqliteFile : public sqlite3_file {
   int write(const char* bytes, int size, sqlite3_int64 offset) {
     // Linux caches a file in larger units, which is cheaper, if each write fills an aligned block.
     constexpr int kBlockBytes = 64 << 10;
+    // SQLite may read and write each frame of the log in turn. Reading ahead would be in vain then.
+    end_of_read_ = INT64_MAX;
     while (size > 0) {
       const auto in_block = static_cast<int>(offset % kBlockBytes);
       if (unwritten_ == 0 || in_block == 0 || offset != start_ + unwritten_) {
@@ -48,7 +51,9 @@ class BufferedSqliteFile : public sqlite3_file {
       offset += part;
       size -= part;
     }
-    return SQLITE_OK;
+    // Without this property, SQLite pads a commit after its sync, so nothing would report the errors of those bytes.
+    const bool may_wait = (inner()->pMethods->xDeviceCharacteristics(inner()) & SQLITE_IOCAP_POWERSAFE_OVERWRITE) != 0;
+    return may_wait ? SQLITE_OK : flush();
   }
 
   int read(char* bytes, int size, sqlite3_int64 offset) {

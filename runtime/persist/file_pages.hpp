@@ -1,5 +1,6 @@
 // The statements with which the state file stores the rows of nodes. They are in pages, as in PostgreSQL.
-// Since format 3, a piece may be packed. Format 1 had a table row for each, and this file also reads and converts such a table.
+// Since format 3, a piece may be packed. Format 1 had a table row for each row of a node, and this file also reads and
+// converts such a table.
 #pragma once
 
 #include <cstdint>

@@ -234,11 +234,7 @@ TEST_F(Eviction, APaneThatIsLargerThanOneRowReturnsWhole) {
 
 TEST_F(Eviction, ContinuesFromTheSampleOfFormat2) {
   const Job job{.size = 30ms, .windows = {.max_windows = 100}};
-  if (const char* const to = std::getenv("PENSTOCK_WRITE_SAMPLE")) {
-    sums_of(history(600), job);
-    std::filesystem::copy_file("state.db", std::string(to) + "/format_2_evicted.db");
-    GTEST_SKIP() << "wrote the sample";
-  }
+  // The sample is the state after sums_of(history(600), job).
   std::filesystem::copy_file(PERSIST_SAMPLES "/format_2_evicted.db", "state.db");
   std::vector<Event> events = history(600);
   events.insert(events.end(), {{5, 1}, {305, 2}, {605, 3}});

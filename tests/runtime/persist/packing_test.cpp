@@ -109,6 +109,27 @@ TEST_F(Packing, ASnapshotOrASavepointSucceedsOnlyIfItsLastBytesFitOnTheDisk) {
   for (const char* const outcome : {"neither", "snapshot", "both"}) EXPECT_GT(outcomes[outcome], 0) << outcome;
 }
 
+TEST_F(Packing, ASnapshotThatExceedsTheCacheSucceedsWhenTheDiskHasRoomAgain) {
+  const std::string bytes = unpackable_text(6'000'000);
+  const std::string refusals = in_child([&] {
+    static detail::StateFile file("state.db");
+    const detail::FileHeader header{{{3, "node", "kind", "", "", 0}}, {}};
+    detail::SnapshotContent snapshot{std::vector<detail::NodeChanges>(1)};
+    file.write(header, snapshot);
+    std::signal(SIGXFSZ, SIG_IGN);
+    snapshot.nodes[0].state.bytes = bytes;
+    std::string failed;
+    for (const rlim_t limit : {rlim_t{1'000'000}, rlim_t{5'000'000}, RLIM_INFINITY}) {
+      const rlimit size{limit, RLIM_INFINITY};
+      setrlimit(RLIMIT_FSIZE, &size);
+      failed += refusal_of([&] { file.write(header, snapshot); }).starts_with("cannot write") ? 'y' : 'n';
+    }
+    return failed;
+  });
+  EXPECT_EQ(refusals, "yyn");
+  EXPECT_TRUE(detail::StateFile("state.db").read().nodes.at(0).state == bytes);
+}
+
 TEST_F(Packing, ABufferedFileReturnsItsLatestBytesAndHasThemAfterASync) {
   sqlite3* database = nullptr;
   const absl::Cleanup close = [&] { sqlite3_close(database); };
