@@ -226,7 +226,7 @@ void check_uploads_to(const std::string& path, bool may_replace) {
     object_store().check_upload(path, stop);
     // An object with a mark may be of an earlier run, which only the state can tell.
     const std::optional<ObjectInfo> present = may_replace ? std::nullopt : object_store().head(path, stop);
-    if (present && (present->mark.empty() || !may_persist())) refuse_existing_object(path);
+    if (present && (present->mark.empty() || &penstock_may_persist == nullptr)) refuse_existing_object(path);
   });
   try {
     if (call.wait_for(kPatienceForExtras)) call.get();
