@@ -1,4 +1,6 @@
 // Adds up the sales in the files of a folder for each shop and hour, on workers. After kill -9, the next run continues.
+// The README shows the following lines.
+// clang-format off
 #include <penstock/event_time.hpp>
 #include <penstock/formats.hpp>
 #include <penstock/penstock.hpp>
@@ -6,8 +8,6 @@
 
 using namespace std::chrono_literals;
 
-// The README shows the following lines.
-// clang-format off
 struct Sale { std::chrono::sys_seconds time; std::string shop; double price; };
 
 int main() {

@@ -43,7 +43,7 @@ row '`<vector> <string> <functional> <map> <chrono> <memory>`' "$work/standard.c
 row 'the same and `<asio/awaitable.hpp>`' "$work/asio.cpp"
 row '`<penstock/runtime.hpp>`' "$work/runtime.cpp"
 row '`<penstock/penstock.hpp>`' "$work/penstock.cpp"
-row "the README's first program" examples/first/main.cpp
+row "the manual's first program" examples/first/main.cpp
 row 'a program with twenty nodes' tests/bench/twenty_nodes.cpp
 row '41 small pipelines' tests/bench/many_pipelines.cpp
 row 'the first program with the precompiled header' -include "$work/precompiled.hpp" examples/first/main.cpp

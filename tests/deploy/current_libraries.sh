@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: tests/deploy/current_libraries.sh [RESTINIO_PREFIX]
 # Builds and installs Penstock with the newest compiler and libraries of conda-forge. Runs the tests of every
-# component and the README's first program, and prints the versions. The use of a deprecated name is an error. Needs
+# component and the manual's first program, and prints the versions. The use of a deprecated name is an error. Needs
 # micromamba, and the servers and Python packages that `./test.sh -L extended` installs.
 #
 # The cluster and the dashboard need RESTinio 0.7, which this script does not get from conda-forge. RESTINIO_PREFIX is
@@ -80,10 +80,10 @@ rm -rf "$work/penstock" "$work/first" "$work/consumer/CMakeCache.txt"
 cmake --install "$build" --prefix "$work/penstock" >/dev/null
 expect() { [ "$2" = "$3" ] || fail "$1 printed '$2', not '$3'"; }
 if [ $cluster = ON ]; then
-  python3 "$source/tests/install/readme_program.py" "$source/README.md" "$work/first"
-  # The README installs to ~/penstock.
-  (cd "$work/first" && HOME=$work sh build.sh >output) || { cat "$work/first/output"; fail "the README's commands"; }
-  expect "the README's first program" "$(tail -5 "$work/first/output" | xargs)" "17.3885 18.0816 18.4871 18.7748 18.9979"
+  python3 "$source/tests/install/first_program.py" "$source/docs/installing.md" "$work/first"
+  # The manual installs to ~/penstock.
+  (cd "$work/first" && HOME=$work sh build.sh >output) || { cat "$work/first/output"; fail "the manual's commands"; }
+  expect "the manual's first program" "$(tail -5 "$work/first/output" | xargs)" "17.3885 18.0816 18.4871 18.7748 18.9979"
   check_origins "$work/first/build"
 fi
 cmake -S "$source/tests/install/connectors" -B "$work/consumer" -DCMAKE_PREFIX_PATH="$work/penstock"
@@ -97,5 +97,5 @@ if [ $cluster = ON ]; then
   sed -n 's/^#define RESTINIO_VERSION_\(MAJOR\|MINOR\|PATCH\) \([0-9]*\).*/\2/p' \
     "$restinio/include/restinio/version.hpp" | paste -sd. | sed 's/^/  restinio /'
 else
-  echo "NOT TESTED: the cluster, the dashboard and the README's first program. They need RESTINIO_PREFIX."
+  echo "NOT TESTED: the cluster, the dashboard and the manual's first program. They need RESTINIO_PREFIX."
 fi

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: packages_test.sh BUILD_DIR SOURCE_DIR WORK_DIR IMAGE
-# Makes the Debian packages from a build, installs them into a clean Debian (the image), and builds and runs the README's
+# Makes the Debian packages from a build, installs them into a clean Debian (the image), and builds and runs the manual's
 # first program there. The exit code is 77 if there is no such image, or if the Docker engine does not answer.
 set -euo pipefail
 build=$1 source=$2 work=$3 image=$4
@@ -11,7 +11,7 @@ rm -rf "$work"
 mkdir -p "$work/packages"
 (cd "$build" && cpack -D CPACK_DEBIAN_COMPRESSION_TYPE=zstd -B "$work/packages") >"$work/log" 2>&1 || { cat "$work/log"; fail cpack; }
 rm -rf "$work/packages/_CPack_Packages"
-python3 "$source/tests/install/readme_program.py" "$source/README.md" "$work/first"
+python3 "$source/tests/install/first_program.py" "$source/docs/installing.md" "$work/first"
 cat >"$work/run.sh" <<'END'
 set -e
 if ! command -v cmake >/dev/null; then

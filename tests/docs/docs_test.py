@@ -178,10 +178,19 @@ def check_nothing_comes_from_outside(pages):
 
 
 def check_all_code_is_compiled():
+    first_program = (ROOT / "examples/first/main.cpp").read_text()  # install_test.sh builds it
     listed = (ROOT / "tests/docs/CMakeLists.txt").read_text()
     for page in sorted((ROOT / "docs").rglob("*.md")):
-        if "```cpp" in page.read_text() and f"{page.parent.name}/{page.stem}" not in re.split(r"[\s()]", listed):
+        blocks = set(re.findall(r"```cpp\n(.*?)```", page.read_text(), re.S)) - {first_program}
+        if blocks and f"{page.parent.name}/{page.stem}" not in re.split(r"[\s()]", listed):
             problems.append(f"{page.name} has code, but is not in the list of pages in tests/docs/CMakeLists.txt")
+
+
+def check_every_example_is_listed():
+    page = (ROOT / "docs/look-up/examples.md").read_text()
+    for path in sorted((ROOT / "examples").glob("*.cpp")) + sorted((ROOT / "examples").glob("*/main.cpp")):
+        if f"/{path.relative_to(ROOT)})" not in page:
+            problems.append(f"{path.relative_to(ROOT)} is not listed in docs/look-up/examples.md")
 
 
 def check_examples_in_headers_are_compiled():
@@ -246,6 +255,7 @@ def main():
     check_links(site, pages)
     check_nothing_comes_from_outside(pages)
     check_all_code_is_compiled()
+    check_every_example_is_listed()
     check_examples_in_headers_are_compiled()
     check_messages_of_the_compiler_are_tested()
     check_a_missing_package_is_named()

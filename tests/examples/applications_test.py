@@ -8,6 +8,8 @@ import math
 import os
 import pathlib
 import random
+import re
+import shutil
 import signal
 import statistics
 import subprocess
@@ -42,8 +44,22 @@ def trips(program, folder):
                        "event_time": {"pickup": "2219-03-23T19:00:00Z", "fare": 5, "tip": 0, "pickup_borough": "Bronx"}}, letters
 
 
+def check_readme(program, folder):
+    """Runs the commands below the README's program, and compares their output. The built program stands in for run.sh."""
+    root = pathlib.Path(__file__).resolve().parents[2]
+    (folder / "examples/in").mkdir(parents=True)
+    shutil.copy(root / "examples/in/1.csv", folder / "examples/in")
+    (folder / "run.sh").symlink_to(pathlib.Path(program).resolve())
+    lines = re.search(r"```console\n(.*?)```", (root / "README.md").read_text(), re.S)[1].splitlines()
+    commands = [line[2:] for line in lines if line.startswith("$ ")]
+    assert "../run.sh sales.cpp" in commands, commands
+    printed = subprocess.check_output(["sh", "-ec", "\n".join(commands)], cwd=folder, text=True, timeout=120)
+    assert printed.splitlines() == [line for line in lines if not line.startswith("$ ")], printed
+
+
 def sales(program, folder):
     """Runs the program of the README. Its second run has more files, and is killed when it has written new rows."""
+    check_readme(program, folder / "clone")
     rng = random.Random(1)
     expected, output = collections.Counter(), folder / "income.csv"
     (folder / "in").mkdir()

@@ -7,7 +7,7 @@ build=$1 source=$2 work=$3 cxx=$4
 # Keeps the consumers' build folder. Installing preserves modification times, so only changed programs are rebuilt.
 rm -rf "$work/prefix" "$work/penstock" "$work/first" "$work/build/CMakeCache.txt"
 mkdir -p "$work"
-ln -s prefix "$work/penstock"  # the README installs to ~/penstock
+ln -s prefix "$work/penstock"  # the manual installs to ~/penstock
 cmake --install "$build" --prefix "$work/prefix" >"$work.log" 2>&1 || { cat "$work.log"; exit 1; }
 for file in bin/penstock-scheduler bin/penstock-worker include/penstock/penstock.hpp; do
   [ -e "$work/prefix/$file" ] || { echo "not installed: $file"; exit 1; }
@@ -51,14 +51,14 @@ if [ -e "$work/prefix/include/penstock/persist.hpp" ]; then
     -DCMAKE_CXX_COMPILER="$cxx" -DCMAKE_DISABLE_FIND_PACKAGE_SQLite3=ON >"$work.log" 2>&1 || { cat "$work.log"; exit 1; }
 fi
 
-# Builds and runs the README's first program with the commands that the README shows.
-python3 "$source/tests/install/readme_program.py" "$source/README.md" "$work/first"
+# Builds and runs the manual's first program with the commands that the manual shows.
+python3 "$source/tests/install/first_program.py" "$source/docs/installing.md" "$work/first"
 if command -v ccache >/dev/null; then
   CCACHE_DIR=$(ccache --get-config cache_dir)  # because HOME changes
   export CCACHE_DIR CMAKE_CXX_COMPILER_LAUNCHER=ccache
 fi
 sums=$(cd "$work/first" && HOME=$work CXX=$cxx sh build.sh 2>"$work.log" | tail -5 | tr '\n' ' ') || { cat "$work.log"; exit 1; }
-expect "the README's first program" "$sums" "17.3885 18.0816 18.4871 18.7748 18.9979 "
+expect "the manual's first program" "$sums" "17.3885 18.0816 18.4871 18.7748 18.9979 "
 grep -q 'penstock/penstock.hpp' "$work/first/build/CMakeFiles/first.dir/cmake_pch.hxx"
 grep -q 'penstock/runtime.hpp' "$work/build/CMakeFiles/local_consumer.dir/cmake_pch.hxx"
 grep -qE 'fuse-ld=(mold|gold)' "$work/first/build/CMakeFiles/first.dir/link.txt"

@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
 include(versions.cmake)
 find_package(penstock ${PENSTOCK_VERSION} REQUIRED)
-# install_test.sh also builds the README's first program, which calls penstock_fast_rebuild().
+# install_test.sh also builds the manual's first program, which calls penstock_fast_rebuild().
 add_executable(precompiled_consumer main.cpp)
 target_link_libraries(precompiled_consumer PRIVATE penstock::penstock_pch)
 add_executable(local_consumer local.cpp)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Writes the files of the README's first program into FOLDER, and its build commands into FOLDER/build.sh.
+"""Writes the files of the manual's first program into FOLDER, and its build commands into FOLDER/build.sh.
 
-    readme_program.py README FOLDER
+    first_program.py PAGE FOLDER
 """
 
 import pathlib
@@ -9,7 +9,7 @@ import re
 import sys
 
 text, folder = pathlib.Path(sys.argv[1]).read_text(), pathlib.Path(sys.argv[2])
-section = text.split("\n## First program\n")[1].split("\n## ")[0]
+section = text.split("\n## A CMake project\n")[1].split("\n## ")[0]
 blocks = re.findall(r"```(\w+)\n(.*?)```", section, re.S)
 folder.mkdir(parents=True)
 (folder / "main.cpp").write_text(next(code for kind, code in blocks if kind == "cpp"))
