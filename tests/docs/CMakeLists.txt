@@ -46,7 +46,8 @@ set(postgres)
 if(persist AND connectors AND TARGET penstock_postgres)
   find_package(SQLite3 REQUIRED)
   set(postgres penstock::postgres ${penstock_sqlite})
-  list(APPEND pages learn/whole-program do/exactly-once operate/exchange operate/several-machines)
+  list(APPEND pages learn/whole-program do/exactly-once do/kafka do/reading-postgres do/writing-postgres
+                    operate/exchange operate/several-machines)
 endif()
 
 set(snippets)
