@@ -80,7 +80,7 @@ rm -rf "$work/penstock" "$work/first" "$work/consumer/CMakeCache.txt"
 cmake --install "$build" --prefix "$work/penstock" >/dev/null
 expect() { [ "$2" = "$3" ] || fail "$1 printed '$2', not '$3'"; }
 if [ $cluster = ON ]; then
-  python3 "$source/tests/install/first_program.py" "$source/docs/installing.md" "$work/first"
+  python3 "$source/tests/install/first_program.py" "$source/docs/operate/installing.md" "$work/first"
   # The manual installs to ~/penstock.
   (cd "$work/first" && HOME=$work sh build.sh >output) || { cat "$work/first/output"; fail "the manual's commands"; }
   expect "the manual's first program" "$(tail -5 "$work/first/output" | xargs)" "17.3885 18.0816 18.4871 18.7748 18.9979"

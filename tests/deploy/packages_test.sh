@@ -11,7 +11,7 @@ rm -rf "$work"
 mkdir -p "$work/packages"
 (cd "$build" && cpack -D CPACK_DEBIAN_COMPRESSION_TYPE=zstd -B "$work/packages") >"$work/log" 2>&1 || { cat "$work/log"; fail cpack; }
 rm -rf "$work/packages/_CPack_Packages"
-python3 "$source/tests/install/first_program.py" "$source/docs/installing.md" "$work/first"
+python3 "$source/tests/install/first_program.py" "$source/docs/operate/installing.md" "$work/first"
 cat >"$work/run.sh" <<'END'
 set -e
 if ! command -v cmake >/dev/null; then

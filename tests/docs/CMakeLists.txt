@@ -35,7 +35,7 @@ endif()
 set(persist)
 if(TARGET penstock_persist)
   set(persist penstock::persist)
-  list(APPEND pages learn/surviving-a-crash do/snapshots do/own-nodes)
+  list(APPEND pages learn/surviving-a-crash do/changing-a-persisted-program do/own-nodes)
 endif()
 
 if(formats AND persist)

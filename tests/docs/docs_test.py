@@ -220,13 +220,13 @@ def check_messages_of_the_compiler_are_tested():
     for case in (ROOT / "tests/compile_fail").glob("*.cpp"):
         found = re.match(r"// expect(?: only| warning)?: (.*)", case.read_text())
         expected |= {found[1]} if found else set()
-    page = (ROOT / "docs/compile-errors.md").read_text()
+    page = (ROOT / "docs/look-up/compile-errors.md").read_text()
     messages = re.findall(r"^\| .* \| (`+.*`+) \|$", page, re.M)
     if len(messages) < 10:
-        problems.append("the messages of docs/compile-errors.md were not found")
+        problems.append("the messages of docs/look-up/compile-errors.md were not found")
     for message in messages:
         if not any(text in message for text in expected):
-            problems.append(f"docs/compile-errors.md: no test expects {message}")
+            problems.append(f"docs/look-up/compile-errors.md: no test expects {message}")
 
 
 def check_a_missing_package_is_named():

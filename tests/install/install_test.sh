@@ -52,7 +52,7 @@ if [ -e "$work/prefix/include/penstock/persist.hpp" ]; then
 fi
 
 # Builds and runs the manual's first program with the commands that the manual shows.
-python3 "$source/tests/install/first_program.py" "$source/docs/installing.md" "$work/first"
+python3 "$source/tests/install/first_program.py" "$source/docs/operate/installing.md" "$work/first"
 if command -v ccache >/dev/null; then
   CCACHE_DIR=$(ccache --get-config cache_dir)  # because HOME changes
   export CCACHE_DIR CMAKE_CXX_COMPILER_LAUNCHER=ccache
