@@ -229,6 +229,12 @@ def check_messages_of_the_compiler_are_tested():
             problems.append(f"docs/look-up/compile-errors.md: no test expects {message}")
 
 
+def check_generated_tables_are_current():
+    run = subprocess.run([sys.executable, ROOT / "docs/tables.py", "--check"], capture_output=True, text=True)
+    if run.returncode != 0:
+        problems.append(run.stderr)
+
+
 def check_a_missing_package_is_named():
     code = ("import runpy, sys; sys.modules['markdown'] = None; "
             f"sys.path.insert(0, '{ROOT}/docs'); runpy.run_path('{ROOT}/docs/build.py', run_name='__main__')")
@@ -258,6 +264,7 @@ def main():
     check_every_example_is_listed()
     check_examples_in_headers_are_compiled()
     check_messages_of_the_compiler_are_tested()
+    check_generated_tables_are_current()
     check_a_missing_package_is_named()
     print("\n".join(problems) or f"{len(pages)} pages, all in order")
     sys.exit(1 if problems else 0)
