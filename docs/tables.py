@@ -21,7 +21,7 @@ PROGRAMS = ("scheduler/penstock-scheduler", "worker/penstock-worker", "scheduler
 
 # The variables that the library reads in a user's program. Unlike options, they have no help text in the sources.
 VARIABLES = {
-    "PENSTOCK_ACCESS": "The [access file](../../deploy/README.md#access-files) of a cluster with TLS, or its folder.",
+    "PENSTOCK_ACCESS": "The [access file](../operate/tls.md#access-files) of a cluster with TLS, or its folder.",
     "PENSTOCK_DEFAULT_SCHEDULER": "The address to try if the one in the access file does not answer. "
                                   "The worker's image sets it.",
     "PENSTOCK_LOG_LEVEL": "The lowest level of [the log](../operate/services.md#the-log). Default: `warn`.",
@@ -31,7 +31,7 @@ VARIABLES = {
                              "(../learn/surviving-a-crash.md#start-afresh).",
     "PENSTOCK_STATE_FOLDER": "The folder for state files with a relative path. A state file that exists only in the "
                              "working directory stays in use.",
-    "PENSTOCK_TOKEN": "The [secret](../../deploy/README.md#a-token-instead) of a cluster without TLS.",
+    "PENSTOCK_TOKEN": "The [secret](../operate/tls.md#a-token-instead) of a cluster without TLS.",
     "PENSTOCK_WORKERS": "With `threads`, `Client::local()` runs its workers as threads, "
                         "[for a debugger](../do/debugging.md#use-a-debugger).",
 }
