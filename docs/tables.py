@@ -69,6 +69,7 @@ def variables() -> str:
 def entries(help_text: str, heading: str) -> list[tuple[str, list[str]]]:
     """Returns the name and the lines of each entry in one section of --help."""
     section = help_text.partition(f"\n{heading}:\n")[2].partition("\n\n")[0]
+    section = re.sub(r"^(  --\S+ [A-Z]+) ", r"\1  ", section, flags=re.M)  # a long name may leave only one space
     found = [re.split(r"\s{2,}", entry.strip()) for entry in re.split(r"\n(?=  \S)", section) if entry]
     return [(name, lines) for name, *lines in found if name not in ("-h,--help", "--version")]
 
@@ -76,6 +77,8 @@ def entries(help_text: str, heading: str) -> list[tuple[str, list[str]]]:
 def option_row(name: str, lines: list[str]) -> list[str]:
     fields = dict(line.split(": ", 1) for line in lines if line.startswith(("Default: ", "Environment: ")))
     meaning = " ".join(line for line in lines if line.partition(": ")[0] not in fields).replace("*", r"\*")
+    if not meaning:
+        sys.exit(f"docs/tables.py finds no description in this line of --help: {name}")
     variable = f"`{fields['Environment']}`" if "Environment" in fields else ""
     return [f"`{name}`".replace(" | ", "`, `"), variable, fields.get("Default", ""), meaning + "."]
 

@@ -10,6 +10,11 @@ add_test(NAME docs
                  ${CMAKE_CURRENT_BINARY_DIR}/site)
 set_tests_properties(docs PROPERTIES LABELS unit)
 
+# The test docs checks the other generated tables, which need no programs.
+add_test(NAME docs_options COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/docs/tables.py --check ${PROJECT_BINARY_DIR})
+penstock_sanitized_test(docs_options)
+penstock_thorough(TESTS docs_options)
+
 # The examples on pages about connectors need all of these libraries.
 set(pages learn/streams learn/back-pressure learn/errors learn/windows learn/dashboard
           do/commits do/finite-jobs do/testing do/loops do/distributed-streams do/futures do/task-problems do/request-server do/graphs
