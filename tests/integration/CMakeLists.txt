@@ -325,6 +325,11 @@ if(TARGET penstock_persist)
   penstock_cluster_test(shows_a_stuck_snapshot_in_a_browser browser figures_test.py)
 endif()
 if(TARGET penstock_persist AND TARGET penstock_formats)
+  # Only pictures.py runs this program, so no tier builds it. Its crash and its profile need line numbers.
+  penstock_program(shop EXCLUDE_FROM_ALL shop.cpp)
+  target_compile_options(shop PRIVATE -O0 -g1)
+  target_link_libraries(shop PRIVATE penstock::penstock penstock_persist penstock_formats)
+
   penstock_test_program(counted_payments counted_payments.cpp)
   target_include_directories(counted_payments PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(counted_payments PRIVATE penstock::penstock penstock::dashboard penstock_persist penstock_formats)
