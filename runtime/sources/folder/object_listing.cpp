@@ -52,10 +52,11 @@ class ObjectLister {
   ObjectListing listing;
 
  private:
-  // Returns the text with which each matching name begins.
+  // Returns the text with which each matching name begins. MinIO refuses a prefix that ends with "/." or "/..".
   std::string fixed_start() const {
     const std::string& first = pattern_.parts().front();
-    return first.substr(0, first.find_first_of("*?[\\"));
+    const std::string start = first.substr(0, first.find_first_of("*?[\\"));
+    return start == "." || start == ".." ? "" : start;
   }
 
   bool has_objects_in(const std::string& folder) const {

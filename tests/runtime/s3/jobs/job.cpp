@@ -88,7 +88,7 @@ int main(int argc, char** argv) try {
     write_rows<Sale>(sales, argv[3]).named("out");
   }
   if (options.contains("state")) sales.persist(options["state"], {.every = 1ms * number("every", 50)});
-  if (penstock::Loop* const loop = sales.pin()->loop(); options.contains("ticks")) loop->post([loop] { tick(*loop); });
+  if (options.contains("ticks")) penstock::default_loop()->post([] { tick(*penstock::default_loop()); });
   return penstock::run(sales);
 } catch (const penstock::Error& error) {
   std::cerr << error.what() << '\n';

@@ -18,6 +18,10 @@ class Output(JobCase):
     def setUp(self):
         super().setUp()
         self.put_sales("in/a.csv", 0, 10)  # these are all of one day
+        self.earlier_uploads = set(self.server.uploads(self.bucket))  # MinIO also lists those of other buckets
+
+    def expect_no_open_uploads(self):
+        self.assertEqual(set(self.server.uploads(self.bucket)), self.earlier_uploads)
 
     def once(self, operation, action):
         """Calls the action before the first such request for an output."""
@@ -32,7 +36,7 @@ class Output(JobCase):
         self.assertEqual(self.run_job("income", "in", "out/day=%F/{part}.parquet", "state=state.db"), "")
         self.assertEqual(self.keys(), [f"out/day=2026-03-0{day}/000001.parquet" for day in (1, 2, 3)])
         self.expect_income(5000)
-        self.assertEqual(self.server.uploads(self.bucket), [])
+        self.expect_no_open_uploads()
         self.assertEqual(list(Path().glob(".penstock-*")), [])
         for secret in servers.KEY, servers.SECRET:
             self.assertNotIn(secret.encode(), b"".join(path.read_bytes() for path in Path().glob("state.db*")))
@@ -64,7 +68,7 @@ class Output(JobCase):
                 self.assertEqual(self.run_job("copy", "in", f"out{number}/{sink}.csv", f"state={number}{sink}.db"), "")
             self.assertEqual(self.keys(f"out{number}"), [f"out{number}/2026-03-01.csv", f"out{number}/a.csv"])
             self.expect_prices(self.prices(f"out{number}"), [*range(10)] * 2)
-        self.assertEqual(self.server.uploads(self.bucket), [])
+        self.expect_no_open_uploads()
 
     def test_a_storage_that_loses_each_upload_is_an_error(self):
         self.relay.hook = lambda request: request.operation == "parts" and self.abort_upload(request)
@@ -78,7 +82,7 @@ class Output(JobCase):
         self.run_job(*DATASET)
         self.assertEqual(self.keys(), [DAY, "out/2026-03-01.part000002.csv"])
         self.expect_prices(self.prices(), [99, *range(10)])
-        self.assertEqual(self.server.uploads(self.bucket), [])
+        self.expect_no_open_uploads()
 
     def test_a_completion_whose_answer_is_lost_counts_once(self):
         self.once("complete", lambda request: setattr(request, "drop_answer", True))
@@ -136,7 +140,7 @@ class Output(JobCase):
         self.expect_prices(self.prices(), [99, *range(10)])
 
     def test_the_sample_of_format_1_opens_and_its_old_upload_needs_a_decision(self):
-        """The job of the sample was killed as it sent the completion."""
+        """The job of the sample was killed as it sent the completion. Its clock was set to 2020."""
         self.bucket = "sample"
         self.server.client.create_bucket(Bucket=self.bucket)
         self.put("in/a.csv", b"time,shop,price\n2026-03-01 00:00:00,a,0\n2026-03-01 00:00:01,b,1\n")
