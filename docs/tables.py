@@ -25,6 +25,8 @@ VARIABLES = {
     "PENSTOCK_DEFAULT_SCHEDULER": "The address to try if the one in the access file does not answer. "
                                   "The worker's image sets it.",
     "PENSTOCK_LOG_LEVEL": "The lowest level of [the log](../operate/services.md#the-log). Default: `warn`.",
+    "PENSTOCK_S3_CREDENTIALS": "`anonymous` or `instance` chooses these [credentials for S3](s3.md#credentials).",
+    "PENSTOCK_SPOOL_DIR": "The local folder for [the rows of unfinished objects](s3.md#sinks).",
     "PENSTOCK_SCHEDULER": "The scheduler's address for `Client::from_environment()`, and for `Client::connect()` "
                           "without an address.",
     "PENSTOCK_START_AFRESH": "With `1`, `persist()` [drops the state and the output files]"

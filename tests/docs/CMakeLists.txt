@@ -47,6 +47,11 @@ if(formats AND persist)
   list(APPEND pages do/datasets do/folders)
 endif()
 
+if(formats AND persist AND TARGET penstock_s3)
+  list(APPEND formats penstock::s3)
+  list(APPEND pages do/s3)
+endif()
+
 set(postgres)
 if(persist AND connectors AND TARGET penstock_postgres)
   find_package(SQLite3 REQUIRED)
