@@ -78,8 +78,8 @@ class ObjectStore {
 // links penstock::s3.
 extern "C" [[gnu::weak]] ObjectStore* penstock_object_store();
 
-// Throws Error if the program lacks penstock::s3, or if the path has no valid bucket. The message begins with
-// `subject`.
+// Throws Error if the path of an object is mistyped, or the program lacks penstock::s3. It accepts each local path. The
+// message begins with `subject`.
 void check_object_path(const std::string& subject, const std::string& path);
 // Throws Error if the path is that of an object. `advice` ends the message.
 void refuse_object_path(const std::string& subject, const std::string& path, const char* advice);

@@ -16,6 +16,7 @@
 #include "runtime/graph/errors/error_log.hpp"
 #include "runtime/graph/errors/error_origins.hpp"
 #include "runtime/graph/errors/shard_replaced.hpp"
+#include "runtime/graph/node_files.hpp"
 #include "runtime/graph/unflushed.hpp"
 
 namespace penstock::detail {
@@ -264,6 +265,7 @@ void Graph::report(std::exception_ptr error) {
     if (!errors.first) {
       errors.first = error;
       errors.first_is_logged = remark.has_value();
+      note_unhandled_error(*this);
     }
   }
   if (remark && !is_shard_replaced(error))

@@ -152,4 +152,15 @@ void check_further_output(NodeBase& sink, const std::string& path) {
   for (const auto& input : inputs) refuse_if_read(*input, path, sink.name());
 }
 
+void note_unhandled_error(Graph& graph) {
+  for (NodeBase* const node : graph.borrowed_nodes()) {
+    if (node->files()) node->files()->has_seen_unhandled_error = true;
+  }
+}
+
+bool has_seen_unhandled_error(NodeBase& sink) {
+  const MutexLock lock(shape_mutex());
+  return sink.files()->has_seen_unhandled_error;
+}
+
 }  // namespace penstock::detail

@@ -40,11 +40,12 @@ struct NodeFiles {
   // file. An empty path stands for all files that no snapshot has recorded yet. Returns whether the source knows the
   // file. It may run on any thread.
   std::function<bool(const std::string& path)> keep_file = {};
-  // A sink uses the last three members. It has its own list of the inputs, because a dataset still publishes files
+  // A sink uses the last four members. It has its own list of the inputs, because a dataset still publishes files
   // while its graph is destroyed.
   std::string output = {};
   std::string glob = {};
   Inputs inputs_of_graph = {};
+  bool has_seen_unhandled_error = false;
 };
 
 // Declares the files of a source. A sink declares its file with declare_output().
@@ -72,5 +73,10 @@ void truncate_dead_letter_files(NodeBase& ended, NodeBase& letters);
 
 // Throws Error if a source would read this further file of a sink whose paths depend on its rows.
 void check_further_output(NodeBase& sink, const std::string& path);
+
+// The graph calls the first function when it reports an error, which makes run() fail. A sink that has declared its
+// output can then ask for that.
+void note_unhandled_error(Graph& graph) PENSTOCK_REQUIRES(shape_mutex());
+bool has_seen_unhandled_error(NodeBase& sink);
 
 }  // namespace penstock::detail

@@ -8,6 +8,7 @@
 #include <random>
 
 #include "penstock/detail/utf8.hpp"
+#include "penstock/log.hpp"
 #include "runtime/s3/credential_cache.hpp"
 #include "runtime/s3/settings.hpp"
 
@@ -15,6 +16,7 @@ namespace penstock::detail::s3 {
 namespace {
 
 constexpr std::chrono::seconds kRetryTime{30};
+constexpr std::chrono::seconds kQuietRetryTime{3};
 constexpr std::chrono::milliseconds kFirstBackoff{100};
 constexpr std::chrono::milliseconds kLongestBackoff{3000};
 constexpr std::size_t kMostBucketRegions = 1000;
@@ -49,12 +51,20 @@ class Service {
         if (settings_.max_attempts() == 0 ? now >= deadline : attempts == settings_.max_attempts()) {
           throw Unavailable(error.what() + (attempts == 1 ? "" : " (" + std::to_string(attempts) + " attempts)"));
         }
+        if (now >= deadline - kRetryTime + kQuietRetryTime) warn_of_retries(error, now);
       }
       pause_for(backoff * (50 + std::random_device()() % 51) / 100, stop);
     }
   }
 
  private:
+  // Many requests meet the same outage, so the process logs it only once a minute.
+  void warn_of_retries(const Unavailable& error, std::chrono::steady_clock::time_point now) {
+    auto due = next_warning_.load();
+    if (now >= due && next_warning_.compare_exchange_strong(due, now + std::chrono::minutes{1}))
+      log(LogLevel::kWarning, "s3", printable(std::string("a request is being retried: ") + error.what()));
+  }
+
   void attempt(const Call& call, const ObjectName& name, const std::stop_token& stop, Acceptor accept) {
     const auto credentials = credentials_.get(stop);
     std::string region = region_of(name.bucket);
@@ -120,6 +130,7 @@ class Service {
   const Settings settings_;
   Http http_{settings_.ca_bundle()};
   CredentialCache credentials_{settings_, http_};
+  std::atomic<std::chrono::steady_clock::time_point> next_warning_{};
   Mutex mutex_;
   std::map<std::string, std::string> regions_ PENSTOCK_GUARDED_BY(mutex_);
 };

@@ -73,7 +73,7 @@ std::string FileSetup::subject_of(const std::string& file) const { return std::s
 
 FileSource::FileSource(const NodeContext& context, FileSetup&& setup)
     : CoroutineNode(context, setup.kind, {setup.loop, !setup.tail && !setup.watch}), setup_(std::move(setup)) {
-  if (is_object_path(setup_.path)) check_object_path(setup_.subject(), setup_.path);
+  check_object_path(setup_.subject(), setup_.path);
   if (setup_.make_parser) setup_.make_parser();  // the parser checks the options
   FolderInput::check_options(setup_);
   setup_.poll_interval.positive(std::string(setup_.kind) + "(): poll_interval");

@@ -20,6 +20,7 @@
 #include "runtime/files/truncation.hpp"
 #include "runtime/formats/rolled/dataset.hpp"
 #include "runtime/graph/errors/shortage.hpp"
+#include "runtime/graph/node_files.hpp"
 #include "runtime/outbox/commit_driver.hpp"
 #include "runtime/state/snapshot_access.hpp"
 #include "runtime/state/state_spec.hpp"
@@ -71,6 +72,8 @@ class Output final : public RolledOutput, CommittingSink {
 
   void end(Delivery& delivery) override {
     if (has_lost_persist()) return;
+    if (is_single_object() && has_finite_input(node_) && has_seen_unhandled_error(node_))
+      return withhold_object("the job has had an error that no policy has handled");
     has_ended_ = true;
     // A single file replaces the older one only after a complete input, and then even if it has no rows.
     const InputEnd input = input_end_of(node_);
@@ -133,6 +136,7 @@ class Output final : public RolledOutput, CommittingSink {
   std::string title() const { return "'" + node_.name() + "'"; }
   // Whether persist() has begun to use this sink, but has then failed.
   bool has_lost_persist() const { return is_persisted_ && node_.snapshotter() == nullptr; }
+  bool is_single_object() const { return files_.target().is_whole_file && files_.is_of_objects(); }
   bool is_interrupted() const { return node_.life()->is_interrupted(); }
   bool has_work() const { return files_.has_work() || !tokens_.empty(); }
   // Whether emit() must wait. After a signal, only an outage makes it wait.
@@ -154,7 +158,7 @@ class Output final : public RolledOutput, CommittingSink {
   void take(Delivery& delivery, Add add) {
     check_room();
     if (!has_finite_input_) has_finite_input_ = has_finite_input(node_);
-    if (!*has_finite_input_ && files_.target().is_whole_file && files_.is_of_objects()) warn_if_endless();
+    if (!*has_finite_input_ && is_single_object()) warn_if_endless();
     // With persist(), the token waits in tokens_ for a snapshot. Without it, the row's file keeps the token.
     add(is_persisted_ ? Token() : delivery.token());
     if (is_persisted_ && delivery.token()) tokens_.emplace_back(phase().next_save(), delivery.token());
@@ -207,9 +211,15 @@ class Output final : public RolledOutput, CommittingSink {
   // the next run continues.
   void keep_old_file(InputEnd input) {
     if (!files_.target().is_whole_file || is_persisted_ || files_.open() == 0) return;
-    if (!files_.is_of_objects()) return warn_of_incomplete_output(title(), input, files_.publish_as_incomplete());
-    // A reader of the bucket could take an incomplete object for a result.
-    log(LogLevel::kWarning, "stream", title() + " writes no object, because " + text_of_end(input));
+    if (files_.is_of_objects()) return withhold_object(text_of_end(input));
+    warn_of_incomplete_output(title(), input, files_.publish_as_incomplete());
+  }
+
+  // A reader of the bucket could take the object of a failed job for a result. With persist(), its rows wait for the
+  // next run.
+  void withhold_object(const char* reason) {
+    log(LogLevel::kWarning, "stream", title() + " writes no object, because " + reason);
+    if (is_persisted_ || files_.open() == 0) return;
     for (const Token& token : files_.take_unpublished_tokens()) token.mark_not_done();
     files_.discard_open_file();
   }
@@ -222,6 +232,8 @@ class Output final : public RolledOutput, CommittingSink {
 
   void advance() override {
     if (has_ended_) files_.close_all();
+    // After a signal, the last attempt in an outage does not get the time for all of its retries.
+    if (files_.is_of_objects() && phase().is_in_outage() && driver_.is_call_overdue()) stop_.request_stop();
     if (driver_.may_call()) attempt([this] { begin_work(); });
   }
 

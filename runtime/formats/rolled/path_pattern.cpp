@@ -72,14 +72,14 @@ namespace rolling {
 PathPattern::PathPattern(const RolledTarget& target, const std::string& time_zone)
     : subject_(std::string(target.format.kind) + "('" + target.pattern.c_str() + "')"), pieces_(1) {
   const bool is_of_objects = is_object_path(target.pattern);
-  if (is_of_objects) check_object_path(subject_, target.pattern);
+  check_object_path(subject_, target.pattern);
   const std::string file = std::filesystem::path(target.pattern).filename();
   if (file.empty() || file == "." || file == ".." || target.pattern == "-" ||
       target.pattern.find('\0') != std::string::npos ||
       (is_of_objects && target.pattern.rfind('/') < kObjectScheme.size()))
     refuse("the path must end with the name of a file");
   if (!is_of_objects && target.pattern.find("://") != std::string::npos)
-    refuse("the path must not be such a URL. Write to a folder, or to a path with s3://");
+    refuse("a URL must begin with s3://. For another storage, write to a folder and upload its files");
   if (!time_zone.empty() && !absl::LoadTimeZone(time_zone, &zone_))
     refuse("the time zone " + quoted_start(time_zone) +
            " is unknown. Use a name such as Europe/Berlin, and install tzdata");

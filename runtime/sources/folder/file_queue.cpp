@@ -77,7 +77,8 @@ void FileQueue::fetch_ahead(std::uint64_t records) {
   for (std::size_t index = records > 0 ? 1 : 0; index <= kMostObjectsAhead && left > 0; ++index) {
     File* const file = file_at(index);
     if (file == nullptr || !file->splits.empty()) return;
-    if (file->opening) continue;  // its thread uses the object
+    // The thread of an opening uses its object. A known file may need none of its first bytes.
+    if (file->opening || (index > 0 && positions_.find(file->name) != nullptr)) continue;
     const std::uint64_t fetched = fetch_start(setup_, *object_of(*file), left);
     if (index > 0) left -= fetched;
   }

@@ -158,6 +158,12 @@ class Input(JobCase):
             self.expect_prices(local_prices(), range(20))
             self.assertEqual(Path("bad.jsonl").read_text(), "")
 
+    def test_the_log_tells_of_long_retries(self):
+        self.put_sales("in/a.csv", 0, 1)
+        self.relay.hook = lambda request: "is being retried" in self.log() or request.fail(503, "SlowDown")
+        self.run_job("copy", "in", "./out.csv")
+        self.expect_prices(local_prices(), [0])
+
     def test_a_watch_outlasts_an_outage_and_finds_earlier_names_of_the_same_second(self):
         self.put_sales("in/m.csv", 0, 1)
         self.start("copy", "in", "./out.csv", "watch", AWS_MAX_ATTEMPTS=1)
@@ -223,6 +229,7 @@ class Input(JobCase):
                                    ("s3://no-such-bucket/a.csv", "./a.csv", "NoSuchBucket"),
                                    ("in", "s3://no-such-bucket/a.csv", "NoSuchBucket"),
                                    ("s3://*/a.csv", "./a.csv", "name of one bucket"), ("in", "s3://bucket", "name of a file"),
+                                   ("s3:/bucket/in", "./a.csv", "begin with s3://"), ("in", "s3:/bucket/%F.csv", "begin with s3://"),
                                    ("**/*.csv", "out/%F.csv", "which is the output of"),
                                    (f"s3://{servers.KEY}:{servers.SECRET}@bucket/a", "./a.csv", "must not contain credentials")]:
             log = self.run_job("copy", source, sink, status=1)

@@ -50,6 +50,16 @@ class Output(JobCase):
                 self.assertEqual(self.server.get(self.bucket, key), b"old")
         self.assertEqual(self.keys(), ["out.csv", "out.parquet"])
 
+    def test_a_bad_row_without_a_policy_withholds_the_object_until_the_next_run(self):
+        self.put("in/b.csv", content_of(sales(10, 20), "a.csv") + b"2026-03-01 00:00:00,a,x\n")
+        for job, check in ("copy", lambda: self.expect_prices(self.prices(), range(20))), ("income", lambda: self.expect_income(20)):
+            self.put("out.csv", b"old")
+            for options in [], [f"state={job}.db"]:
+                self.assertIn("writes no object", self.run_job(job, "in", "out.csv", *options, status=1))
+                self.assertEqual(self.server.get(self.bucket, "out.csv"), b"old")
+            self.assertIn("the results lack 1", self.run_job(job, "in", "out.csv", f"state={job}.db"))
+            check()
+
     def test_an_object_of_another_job_is_replaced_only_with_truncate(self):
         self.run_job("copy", "in", "out.csv.gz", "keep")
         self.put_sales("in/b.csv", 10, 20)
@@ -111,8 +121,16 @@ class Output(JobCase):
         self.relay.hook = lambda request: request.operation == "complete" and request.fail(503, "SlowDown")
         self.start(*DATASET, AWS_MAX_ATTEMPTS=1)
         wait_until(lambda: "waits for the end of an outage" in self.log())
+        hangs = threading.Event()
+
+        def hang(request, process=self.process):
+            hangs.set()
+            process.wait()
+
+        self.relay.hook = hang
+        wait_until(hangs.is_set)
         self.process.send_signal(signal.SIGINT)
-        self.finish(1)
+        self.assertIn("was stopped", self.finish(1))
         self.relay.hook = None
         self.run_job(*DATASET)
         self.expect_prices(self.prices(), range(10))
