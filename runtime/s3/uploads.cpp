@@ -124,6 +124,29 @@ std::string part_list(const ObjectUpload& upload) {
   return text.str();
 }
 
+// MinIO cancels a completion if its connection closes, and that can destroy the upload without making the object. But
+// Go's HTTP server watches a connection only after the whole body was read, and MinIO stops reading at the end of the
+// XML. So spaces after the XML let a completion survive a kill of this program.
+Call completion_call(const ObjectUpload& upload) {
+  constexpr std::size_t kUnreadBytes = 16 << 10;
+  Call call = upload_call("POST", upload, "publish", "s3:PutObject");
+  call.request.body = part_list(upload) + std::string(kUnreadBytes, ' ');
+  call.request.headers = {"Content-Type: application/xml"};
+  return call;
+}
+
+// Tells whether an upload that lists no parts still exists. SeaweedFS lists none for a closed upload, and MinIO for one
+// whose completion was interrupted. A completion with a false ETag cannot succeed, and its error shows the difference.
+bool exists_without_parts(ObjectUpload upload, const std::stop_token& stop) {
+  upload.etags = {"00000000000000000000000000000000"};
+  bool exists = false;
+  perform(completion_call(upload), stop, [&](const Answer& answer) {
+    exists = answer.code() == "InvalidPart";
+    return exists || !answer.has_failed() || answer.code() == "NoSuchUpload";
+  });
+  return exists;
+}
+
 }  // namespace
 
 std::uint64_t part_size_for(std::uint64_t file_size) {
@@ -155,20 +178,17 @@ ObjectUpload Store::upload(const std::string& path, const DiskFile& content, con
 bool Store::is_open(const ObjectUpload& upload, const std::stop_token& stop) {
   Call call = upload_call("GET", upload, "check the upload to", "s3:ListMultipartUploadParts");
   call.query["max-parts"] = "1";
-  bool result = false;
+  std::optional<bool> has_parts;
   perform(call, stop, [&](const Answer& answer) {
     if (answer.has_failed()) return answer.code() == "NoSuchUpload";
-    // Each of our uploads has a part. For a closed upload, SeaweedFS lists no parts instead of failing.
-    result = !answer.result("ListPartsResult").child("Part").empty();
+    has_parts = !answer.result("ListPartsResult").child("Part").empty();
     return true;
   });
-  return result;
+  return has_parts.has_value() && (*has_parts || exists_without_parts(upload, stop));
 }
 
 Store::Completion Store::complete(const ObjectUpload& upload, bool replaces, const std::stop_token& stop) {
-  Call call = upload_call("POST", upload, "publish", "s3:PutObject");
-  call.request.body = part_list(upload);
-  call.request.headers = {"Content-Type: application/xml"};
+  Call call = completion_call(upload);
   if (!replaces) call.request.headers.emplace_back("If-None-Match: *");
   int sends = 0;
   call.request.sends = &sends;

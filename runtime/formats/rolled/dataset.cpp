@@ -256,7 +256,7 @@ DiskWork Dataset::next_work(absl::FunctionRef<bool(std::uint64_t)> is_durable, b
   for (const Part* const part : staged_) {
     if (!is_durable(part->save) || work.moves.size() == kMostMoves) break;
     work.moves.push_back({part->staged, path_of(*part), replaces(part->number), part->name, part->upload, part->former,
-                          part->uploaded_at});
+                          part->uploaded_at, part->last});
   }
   if (!work.empty() || !may_build) return work;
   std::uint64_t bytes = 0;

@@ -131,7 +131,7 @@ void DiskWork::run(const RolledFormat& format, const std::stop_token& stop) {
   std::set<std::filesystem::path> changed;
   std::exception_ptr error;
   try {
-    objects ? complete_moves(*this, stop) : move_all(*this, changed);
+    objects ? complete_moves(*this, format, stop) : move_all(*this, changed);
     objects ? upload_builds(*this, format, stop) : build_all(*this, format, stop);
     if (!builds.empty()) sync_folder(folder);
     has_built = true;

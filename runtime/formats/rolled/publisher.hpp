@@ -48,6 +48,7 @@ struct DiskWork {
     std::shared_ptr<const ObjectUpload> upload = {};
     std::shared_ptr<const ObjectUpload> former = {};
     std::int64_t uploaded_at = 0;
+    Chunk last = {};
   };
   // The facts about a sink whose files are objects.
   struct Objects {

@@ -103,11 +103,27 @@ void choose_numbers(DiskWork& work, const std::vector<std::size_t>& indexes, con
   }
 }
 
+// Writes the file of an object that may be lost beside the hidden folder, and returns its path.
+std::string keep_local_copy(const DiskWork& work, const DiskWork::Move& move, const RolledFormat& format,
+                            const std::stop_token& stop) {
+  DiskFile copy(work.folder.parent_path() / (".unconfirmed-" + random_id(16)), kCreating, S_IRUSR | S_IWUSR);
+  work.write({.last = move.last}, copy, format, stop);
+  copy.sync();
+  sync_folder(work.folder.parent_path());
+  return copy.path();
+}
+
 // Publishes one upload, or finds out that it was published before.
 class Completer {
  public:
-  Completer(const DiskWork& work, const DiskWork::Move& move, const std::stop_token& stop)
-      : work_(work), move_(move), upload_(*move.upload), stop_(stop), receipt_(path_in(work.folder, move.file)) {}
+  Completer(const DiskWork& work, const DiskWork::Move& move, absl::FunctionRef<std::string()> keep_copy,
+            const std::stop_token& stop)
+      : work_(work),
+        move_(move),
+        keep_copy_(keep_copy),
+        upload_(*move.upload),
+        stop_(stop),
+        receipt_(path_in(work.folder, move.file)) {}
 
   Moved run() {
     if (stage() == Stage::kPublished) return Moved::kDone;
@@ -173,7 +189,8 @@ class Completer {
                   receipt_.string() + "'. To write the object again, make that file empty");
     }
     log(LogLevel::kWarning, "stream",
-        doubt + "It counts as taken away by another program. If its upload was aborted instead, its rows are missing");
+        doubt + "It counts as taken away by another program. If no program does that, upload its copy '" +
+            keep_copy_() + "'");
     return Moved::kDone;
   }
 
@@ -202,6 +219,7 @@ class Completer {
 
   const DiskWork& work_;
   const DiskWork::Move& move_;
+  const absl::FunctionRef<std::string()> keep_copy_;
   const ObjectUpload& upload_;
   const std::stop_token& stop_;
   const std::filesystem::path receipt_;
@@ -267,11 +285,18 @@ void upload_builds(DiskWork& work, const RolledFormat& format, const std::stop_t
   }
 }
 
-void complete_moves(DiskWork& work, const std::stop_token& stop) {
+void complete_moves(DiskWork& work, const RolledFormat& format, const std::stop_token& stop) {
   std::vector<Moved> moved(work.moves.size());
+  Mutex encoding;  // The encoders of one format are not thread-safe.
   const auto names = indexes_by_name(work.moves);
   request_together(names.size(), work.may_start_threads, [&](std::size_t name) {
-    for (const std::size_t index : names[name]) moved[index] = Completer(work, work.moves[index], stop).run();
+    for (const std::size_t index : names[name]) {
+      const auto keep = [&] {
+        const MutexLock one_at_a_time(encoding);
+        return keep_local_copy(work, work.moves[index], format, stop);
+      };
+      moved[index] = Completer(work, work.moves[index], keep, stop).run();
+    }
   });
   work.moved = std::move(moved);
 }

@@ -28,7 +28,7 @@ void check_uploads_to(const std::string& path, bool may_replace);
 // Does the builds of the work: it chooses their numbers, and writes and uploads their files.
 void upload_builds(DiskWork& work, const RolledFormat& format, const std::stop_token& stop);
 // Does the moves of the work. After an error, all of them may be repeated.
-void complete_moves(DiskWork& work, const std::stop_token& stop);
+void complete_moves(DiskWork& work, const RolledFormat& format, const std::stop_token& stop);
 // Returns whether the object exists, and the sink with this ID has written it.
 bool is_object_of(const std::string& sink_id, const std::string& path);
 void remove_objects(const std::vector<std::string>& paths);

@@ -49,7 +49,7 @@ inline Files published() {
 // Empty if there is none.
 inline fs::path hidden_folder() {
   for (const auto& entry : fs::directory_iterator(storage::has_objects() ? "." : "out")) {
-    if (entry.path().filename().string().starts_with(".")) return entry.path();
+    if (entry.path().filename().string().starts_with(storage::has_objects() ? ".penstock-" : ".")) return entry.path();
   }
   return {};
 }

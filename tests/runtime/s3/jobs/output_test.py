@@ -1,13 +1,15 @@
 """Sinks that write objects."""
 
+import http.client
 import os
 import shutil
 import signal
 import threading
+import time
 import unittest
 from pathlib import Path
 
-from job_case import JobCase, content_of, sales, servers, wait_until
+from job_case import JobCase, content_of, prices_in, sales, servers, wait_until
 
 SAMPLE = Path(__file__).resolve().parent / "format_1"
 DATASET = "copy", "in", "out/%F.csv", "state=state.db"
@@ -107,6 +109,39 @@ class Output(JobCase):
         self.once("complete", lose_answer)
         self.assertIn("counts as taken away", self.run_job(*DATASET))
         self.assertEqual(self.keys(), [])
+        copy = Path(self.log().split("its copy '")[1].split("'")[0])
+        self.expect_prices(prices_in(DAY, copy.read_bytes()), range(10))
+
+    def test_a_completion_survives_the_end_of_its_connection(self):
+        """MinIO would cancel it, and could destroy the upload. The relay hangs up on the server after different times."""
+        self.put_sales("in/b.csv", 10, 60)
+        cut = set()
+
+        def hang_up(request):
+            if request.operation == "complete" and request.key not in cut:
+                cut.add(request.key)
+                connection = http.client.HTTPConnection("127.0.0.1", self.server.port)
+                connection.request("POST", request.target, request.body, request.headers)
+                time.sleep(len(cut) / 20_000)
+                connection.close()
+                wait_until(lambda: self.keys(request.key))
+                request.fail(500, "InternalError")
+
+        self.relay.hook = hang_up
+        self.run_job(*DATASET, "rows=1")
+        self.expect_prices(sorted(self.prices()), range(60))
+        self.assertEqual(sum(request.operation == "part" for request in self.relay.log), 60)
+
+    def test_an_upload_that_a_dying_server_has_left_without_parts_is_written_again(self):
+        self.once("complete", lambda request: (self.kill_job(), request.fail(500, "InternalError")))
+        self.run_job(*DATASET, status=-signal.SIGKILL)
+        # MinIO removes these files first when it completes an upload.
+        descriptions = list(self.server.folder.glob("data/.minio.sys/multipart/**/part.1.meta"))
+        self.assertTrue(descriptions)
+        for path in descriptions:
+            path.unlink()
+        self.assertEqual(self.run_job(*DATASET), "")
+        self.expect_prices(self.prices(), range(10))
 
     def test_the_sink_waits_for_the_end_of_an_outage(self):
         for operation in "part", "complete":
