@@ -333,7 +333,7 @@ FilePositions::Row* FilePositions::begin(const std::string& name, FollowedFile& 
 // Whether the file has records that were not read. Moves `known` back to the start if the file is another one. Throws
 // UnreadableFile if records would be repeated or lost.
 bool FilePositions::has_news(File& known, const FollowedFile& file) const {
-  const FileStamp now = file.status();
+  const FileStamp& now = file.status();
   const std::string subject = subject_of(known.name);
   const std::string records = std::to_string(known.records);
   // Case 1: the known bytes have changed. The file is read from its start, unless its old records are in a total, it is

@@ -15,6 +15,7 @@
 #include "penstock/log.hpp"
 #include "runtime/files/checksum.hpp"
 #include "runtime/files/disk_file.hpp"
+#include "runtime/files/object_store.hpp"
 #include "runtime/state/state_context.hpp"
 
 namespace penstock::detail {
@@ -102,7 +103,8 @@ void UnsavedFiles::committed(std::uint64_t number) {
     ::unlink(journal_path_.c_str());
     for (const File& file : files_) write_to_journal(file);
   }
-  if (journal_path_.empty()) warn_of_early_removal(saved);
+  // Checking an object would need a request, for which the snapshot must not wait.
+  if (journal_path_.empty() && !is_object_path(folder_.native())) warn_of_early_removal(saved);
   if (!disposal_.is_wanted()) return;
   std::set<std::filesystem::path> changed;
   for (const File& file : saved) {

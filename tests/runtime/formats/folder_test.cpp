@@ -322,6 +322,16 @@ TEST_F(ManyFiles, AReadGetsThePeekedBytesOnce) {
   EXPECT_EQ(file->read(), "ef");
 }
 
+// A state on a server has no journal, so the source checks its files after each snapshot.
+TEST_F(ManyFiles, AnObjectIsNotTakenForALocalFileThatWasDeletedEarly) {
+  for (const std::string root : {"s3://shop/in/", "missing/"}) {
+    detail::UnsavedFiles files(root, {}, {}, nullptr);
+    files.add({1, "a.csv"});
+    files.committed(1);
+    EXPECT_EQ(logged.empty(), root.starts_with("s3://")) << logged;
+  }
+}
+
 TEST_F(ManyFiles, ShardsDivideTheFiles) {
   for (int i = 100; i < 300; ++i) put(std::to_string(i / 10) + "/" + std::to_string(i), std::to_string(i));
   for (const bool by_folder : {false, true}) {
