@@ -297,26 +297,32 @@ std::pair<RemoteStream, Collected<RemoteElement>> RemoteStream::add_collect() co
   return {std::move(made), *std::move(collected)};
 }
 
-// A failed element has no number, so the node waits for the results of the functions before it.
-RemoteStream RemoteStream::add_slice(Size start, std::optional<Size> end, Size step) const {
-  if (in_client_ || life()->id() == gates_->first_scatter) return after(singles().slice(start, end, step).outlet());
+// `local` attaches a node that passes only some elements. A failed element must neither be dropped nor displace another
+// one, so the node waits for the results of the functions before it.
+template <class Local>
+RemoteStream RemoteStream::selected(const Local& local) const {
+  if (in_client_ || life()->id() == gates_->first_scatter) return after(local(singles()).outlet());
   auto& settled = make_node<RemoteSettledNode>(outlet().node().context(), form(true));
-  RemoteOutlet& sliced = Futures(hold_, &settled).slice(start, end, step).outlet();
-  settled.pass_errors_to(sliced);
+  RemoteOutlet& chosen = local(Futures(hold_, &settled)).outlet();
+  settled.pass_errors_to(chosen);
   connect_to(settled);
-  return after(sliced);
+  return after(chosen);
+}
+
+RemoteStream RemoteStream::add_slice(Size start, std::optional<Size> end, Size step) const {
+  return selected([&](const Futures& s) { return s.slice(start, end, step); });
 }
 RemoteStream RemoteStream::add_delay(Interval interval, const DelayOptions& options) const {
   return after(singles().delay(interval, options).outlet());
 }
 RemoteStream RemoteStream::add_latest(const TimeOptions& options) const {
-  return after(singles().latest(options).outlet());
+  return selected([&](const Futures& s) { return s.latest(options); });
 }
 RemoteStream RemoteStream::add_debounce(Interval interval, const TimeOptions& options) const {
-  return after(singles().debounce(interval, options).outlet());
+  return selected([&](const Futures& s) { return s.debounce(interval, options); });
 }
 RemoteStream RemoteStream::add_throttle(Interval interval, const TimeOptions& options) const {
-  return after(singles().throttle(interval, options).outlet());
+  return selected([&](const Futures& s) { return s.throttle(interval, options); });
 }
 RemoteStream RemoteStream::add_rate_limit(Interval interval, const TimeOptions& options) const {
   return after(singles().rate_limit(interval, options).outlet());

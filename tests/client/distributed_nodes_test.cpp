@@ -270,6 +270,17 @@ TEST_F(DistributedNodes, TheLastElementComesThroughLatestAndDebounce) {
   EXPECT_THAT(throttled.values(), ElementsAre(1));
 }
 
+TEST_F(DistributedNodes, AFailedElementDisplacesNoOtherInThrottleAndDebounce) {
+  const auto even = scattered.map([](int x) { return x % 2 == 0 ? x : throw std::runtime_error("odd"); });
+  auto throttled = even.throttle(1h).gather().on_error(ErrorPolicy::skip()).sink_to_vector();
+  auto debounced = even.debounce(1h).gather().on_error(ErrorPolicy::skip()).sink_to_vector();
+  emit(1, 5);
+  source.close();
+  source.drain();
+  EXPECT_THAT(throttled.values(), ElementsAre(2));
+  EXPECT_THAT(debounced.values(), ElementsAre(4));
+}
+
 TEST_F(DistributedNodes, CollectKeepsElementsUntilTheFlush) {
   auto collected = scattered.map(uneven).collect();
   auto out = collected.map([](const std::vector<int>& all) { return all.size(); }).gather().sink_to_vector();

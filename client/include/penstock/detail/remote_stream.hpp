@@ -173,6 +173,8 @@ class RemoteStream : public NodeHandle {
   RemoteStream assembled(const Local& local, bool hold_slots = false) const;
   template <class Local>
   RemoteStream assembled_by_key(const StageSpec& key, const Local& local, bool hold_slots = false) const;
+  template <class Local>
+  RemoteStream selected(const Local& local) const;
   // The input of local nodes that pass on single elements.
   Futures singles() const;
   ElementForm form(bool holds_slots) const;
