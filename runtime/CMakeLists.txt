@@ -142,6 +142,7 @@ penstock_public_library(penstock_runtime
   sources/emit_lines.cpp
   sources/file_source.cpp
   sources/filenames.cpp
+  sources/folder/changed_folder.cpp
   sources/folder/disk_discovery.cpp
   sources/folder/file_discovery.cpp
   sources/folder/bad_records.cpp

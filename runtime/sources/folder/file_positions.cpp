@@ -49,7 +49,7 @@ const FilePositions::File* FilePositions::find(const std::string& name) const {
 }
 
 void FilePositions::add_known(SeenFiles& seen) {
-  const std::uint64_t folder = stamp_of_target(pattern_.path_of("")).inode;
+  const std::uint64_t folder = id_of_folder(pattern_.path_of(""));
   // An empty folder with another inode is probably a mount point without its file system. Its files have not left.
   if (seen.empty() && folder != folder_) return;
   folder_ = folder;

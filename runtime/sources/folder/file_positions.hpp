@@ -79,6 +79,9 @@ class FilePositions {
   const File* find(const std::string& name) const;
   bool has_read_any() const { return begun_ > 0; }
 
+  // Warns, or throws UnreadableFile, if records could come twice because the pattern begins at another depth than in
+  // the last run. Call it with each complete listing, before the following functions.
+  void check_changed_folder(const SeenFiles& seen, Shard shard) const;
   // Adds the other known names to `seen`, which must have all files that match. It adds none if the folder seems not to
   // be mounted.
   void add_known(SeenFiles& seen);
@@ -87,8 +90,8 @@ class FilePositions {
   void follow(SeenFiles& seen);
   // Does the work of both functions for a complete listing of objects.
   void follow_objects(SeenFiles& seen);
-  // Whether the objects that were found last were in the present folder of the pattern.
-  bool has_read_prefix() const;
+  // Whether the files that were found last were in the present folder of the pattern.
+  bool has_read_prefix() const { return folder_ == id_of_folder(pattern_.path_of("")); }
 
   // Returns false if the file is certainly new.
   bool knows(const FileStamp& file) const { return names_.contains(file.inode); }
@@ -118,7 +121,8 @@ class FilePositions {
   void note_absence(File file);
   void warn_if_maybe_forgotten(const File& file);
   void follow_return(const std::string& name, const FileStamp& version);
-  std::uint64_t id_of_prefix() const;
+  std::uint64_t id_of_folder(const std::string& path) const;
+  bool is_former_folder(const std::string& path) const;
   void follow_changed_pattern(const SeenFiles& seen);
   void warn_of_moved_objects(const SeenFiles& seen) const;
   void follow_returned_object(const std::string& name, const FileStamp& version);
@@ -148,7 +152,7 @@ class FilePositions {
   std::unordered_map<std::uint64_t, std::set<std::string>> second_names_;  // by inode
   std::unordered_map<std::uint64_t, std::string> gone_names_;              // by digest
   std::uint64_t begun_ = 0;   // the number of files that were begun in all runs
-  std::uint64_t folder_ = 0;  // the inode of the folder when it last had files, or id_of_prefix()
+  std::uint64_t folder_ = 0;  // id_of_folder() of the folder when it last had files
   // This is the latest time of modification among the files that absent_ has evicted.
   std::optional<decltype(FileStamp::modified)> newest_forgotten_;
   bool has_warned_of_age_ = false;

@@ -52,6 +52,7 @@ void ObjectDiscovery::apply(ObjectListing listing) {
     note_no_match(pattern_.path_of(""));
   }
   std::erase_if(seen, [this](const auto& object) { return !is_own(object.first); });
+  positions_.check_changed_folder(seen, shard_);
   positions_.follow_objects(seen);
   for (const auto& [name, version] : seen) {
     note(name, version);

@@ -2,20 +2,15 @@
 // listing. The inode in the stamp of an object stands for its whole path and its ETag.
 #include <utility>
 
-#include "runtime/files/checksum.hpp"
 #include "runtime/sources/folder/file_positions.hpp"
 
 namespace penstock::detail {
-
-std::uint64_t FilePositions::id_of_prefix() const { return Checksum().add(pattern_.path_of("")).all_bits(); }
-
-bool FilePositions::has_read_prefix() const { return folder_ == id_of_prefix(); }
 
 void FilePositions::follow_objects(SeenFiles& seen) {
   warn_of_unsaved_files([&seen](const std::string& name) { return seen.contains(name); });
   // An empty folder that the source has never read is probably mistyped. The known objects have not left.
   if (seen.empty() && !has_read_prefix()) return;
-  folder_ = id_of_prefix();
+  folder_ = id_of_folder(pattern_.path_of(""));
   follow_changed_pattern(seen);
   // A listing says nothing about the objects that the pattern does not match.
   for (const auto& [name, row] : rows_) {

@@ -203,6 +203,31 @@ TEST_F(FolderState, AWiderPatternRepeatsNothing) {
   EXPECT_EQ(read_for(1min, {}, "in/*/*"), "2 1 ");
 }
 
+TEST_F(FolderState, ANarrowerPatternRepeatsNothingAndWarnsOfTheFilesThatItLeaves) {
+  shell("mkdir in/2025 in/2026");
+  put("2025/a", 1, 1);
+  put("2026/a", 2, 2);
+  EXPECT_EQ(read_for(1min), "1 2 ");
+  put("2026/b", 3, 3);
+  EXPECT_EQ(read_for(1min, {}, "in/2026/**"), "1 2 3 ");
+  EXPECT_THAT(problems.text, HasSubstr("If you widen the pattern again"));
+}
+
+TEST_F(FolderState, AShardRefusesAPatternThatWouldGiveItTheFilesOfOtherShards) {
+  shell("mkdir in/2026");
+  for (int id = 0; id < 20; ++id) put("2026/" + std::to_string(id), id, id);
+  for (const auto& [before, after] : {std::pair("in/2026/*", "in/*/*"), std::pair("in/*/*", "in/2026/*")}) {
+    shell("rm -f state.db*");
+    problems.text.clear();
+    const std::string share = read_for(1min, {.shard = {1, 2}}, before);
+    EXPECT_EQ(read_for(1min, {.shard = {1, 2}}, after), share);
+    EXPECT_THAT(problems.text, HasSubstr("Use the old folder"));
+    problems.text.clear();
+    EXPECT_EQ(read_for(1min, {.shard = {1, 2}}, before), share);
+    EXPECT_EQ(problems.text, "");
+  }
+}
+
 TEST_F(FolderState, ATableInOneFileIsReadAgainAndLosesItsDeletedRows) {
   const auto matches = [this](const std::string& name) {
     put(name, 1, 3);
