@@ -278,6 +278,7 @@ void Dataset::finish(const DiskWork& work, std::uint64_t next_save) {
   if (!work.has_synced) return;
   for (std::size_t i = 0; i < work.moved.size(); ++i) {
     Part& part = *staged_.front();
+    if (work.moved[i] == Moved::kNameIsTaken && !replaces(part.number)) part.has_lost_name = true;
     if (is_of_objects()) {
       finish_upload(part, work.moved[i], next_save);
     } else if (work.moved[i] == Moved::kNameIsTaken) {
@@ -305,12 +306,14 @@ void Dataset::finish(const DiskWork& work, std::uint64_t next_save) {
 // Forgets an object that was published, or else builds it again.
 void Dataset::finish_upload(Part& part, Moved moved, std::uint64_t save) {
   constexpr int kMostLostUploads = 10;
-  if (moved == Moved::kSourceIsMissing && ++part.lost_uploads >= kMostLostUploads)
+  // A single file keeps its name, so it would be uploaded without end if the storage refused each completion.
+  const bool keeps_name = moved == Moved::kSourceIsMissing || (moved == Moved::kNameIsTaken && replaces(part.number));
+  if (keeps_name && ++part.lost_uploads >= kMostLostUploads)
     throw Error("the storage loses each upload of '" + part.upload->path +
                 "'. Check which program or rule aborts uploads");
   unused_.emplace_back(save, part.staged);
   if (moved == Moved::kDone) return forget(part, save);
-  if (moved == Moved::kNameIsTaken && !replaces(part.number)) {
+  if (!keeps_name) {
     numbers_.note_used(part.name, time_of_name(part), part.number, part.number);
     part.number = 0;
   }
@@ -332,12 +335,12 @@ void Dataset::stage(Part& part, WorkFile file, std::uint64_t save) {
     numbers_.note_foreign(part.name);
     number = next();
   }
-  add_staged(part, file, number, number != wanted, save);
+  add_staged(part, file, number, number != wanted || part.has_lost_name, save);
 }
 
 void Dataset::stage_upload(Part& part, const DiskWork::Build& build, std::uint64_t save) {
   numbers_.note_used(part.name, time_of_name(part), build.number, build.foreign);
-  add_staged(part, build.file, build.number, build.foreign > 0, save);
+  add_staged(part, build.file, build.number, build.foreign > 0 || part.has_lost_name, save);
   part.upload = build.upload;
   part.uploaded_at = build.uploaded_at;
 }

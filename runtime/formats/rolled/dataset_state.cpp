@@ -124,9 +124,12 @@ bool Dataset::remove_published(SavedState& old) {
     if (error) throw Unavailable("cannot remove '" + path.string() + "': " + error.message());
   };
   const bool knows_all = numbers.each_own(remove);
-  // A single object with totals appears after the last snapshot, so only its mark tells whose it is.
-  if (is_of_objects() && target_.is_whole_file && is_object_of(spool.id(), pattern_.example()))
-    objects.push_back(pattern_.example());
+  if (is_of_objects() && target_.is_whole_file) {
+    // A single object stays until the new job has succeeded, if that job may replace it. Otherwise only its mark tells
+    // whose it is, because totals appear after the last snapshot.
+    std::erase(objects, pattern_.example().string());
+    if (!target_.may_replace && is_object_of(spool.id(), pattern_.example())) objects.push_back(pattern_.example());
+  }
   remove_objects(objects);
   // The reverse order removes inner folders before their parents.
   for (auto folder = folders.rbegin(); folder != folders.rend(); ++folder) {

@@ -24,7 +24,7 @@ namespace {
 constexpr std::size_t kMostRequestsAtOnce = 32;
 // This is the longest wait for requests that only help, and without which the sink also works.
 constexpr std::chrono::seconds kPatienceForExtras{3};
-// Rules that abort old uploads count in days. So a younger upload that has vanished was completed.
+// Rules that abort old uploads count in days. So no rule has ended a younger upload that has vanished.
 constexpr std::chrono::hours kShortestLifeOfUpload{23};
 
 // Calls `each` for all indexes below `count`, several at a time. After an error, it begins no further call.
@@ -64,13 +64,18 @@ std::vector<std::vector<std::size_t>> indexes_by_name(const std::vector<Step>& s
       "' exists, and nothing can be appended to an object. Set {.truncate = true} to replace it, or use rolled()");
 }
 
+// Returns whether the sink of a single file may overwrite the object that has its path.
+bool may_overwrite(const DiskWork::Objects& objects, const std::optional<ObjectInfo>& present) {
+  return objects.may_replace || (present && present->mark.starts_with(objects.sink_id));
+}
+
 // Returns whether the sink may write the part with this number.
 bool is_free_object(const DiskWork::Objects& objects, const std::string& name, std::uint64_t number,
                     const std::stop_token& stop) {
   const std::string path = objects.pattern.path_of(name, number);
   const std::optional<ObjectInfo> present = object_store().head(path, stop);
   if (!present || !objects.is_whole_file || number > 1) return !present;
-  if (objects.may_replace || present->mark.starts_with(objects.sink_id)) return true;
+  if (may_overwrite(objects, present)) return true;
   refuse_existing_object(path);
 }
 
@@ -143,20 +148,21 @@ class Completer {
     if (!store_.is_open(upload_, stop_)) return judge_vanished();
     // The program may have got another bucket or folder since the upload.
     if (upload_.path != move_.to.native()) return Moved::kSourceIsMissing;
+    const bool overwrites = move_.replaces && may_overwrite(*work_.objects, present);
     // The completion checks this too, but some servers ignore its condition.
-    if (present && !move_.replaces) return Moved::kNameIsTaken;
+    if (present && !overwrites) return Moved::kNameIsTaken;
     using enum ObjectStore::Completion;
-    const ObjectStore::Completion result = complete();
+    const ObjectStore::Completion result = complete(overwrites);
     if (result == kNoUpload) return judge_vanished();
     if (result == kDone || is_present(upload_)) return Moved::kDone;
     return result == kNameIsTaken ? Moved::kNameIsTaken : Moved::kSourceIsMissing;
   }
 
-  ObjectStore::Completion complete() {
+  ObjectStore::Completion complete(bool overwrites) {
     note(Stage::kCompleting);
     confirm_lease();
     try {
-      return store_.complete(upload_, move_.replaces, stop_);
+      return store_.complete(upload_, overwrites, stop_);
     } catch (const Error& error) {
       // After a refusal, the upload may expire before somebody restarts the job. That must leave no doubt.
       if (!error.is_outage() && store_.is_open(upload_, stop_)) note(Stage::kUploaded);

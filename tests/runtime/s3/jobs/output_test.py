@@ -70,6 +70,37 @@ class Output(JobCase):
         self.run_job("copy", "in", "out.csv.gz")
         self.expect_prices(self.prices(), range(20))
 
+    def test_without_truncate_an_object_that_appears_during_the_upload_is_kept(self):
+        for operation in "part", "complete":
+            job = "copy", "in", f"out-{operation}.csv"
+            self.once(operation, lambda request: self.put(request.key, b"foreign"))
+            self.assertIn("Set {.truncate = true}", self.run_job(*job, f"state={operation}.db", "keep", status=1))
+            self.assertEqual(self.server.get(self.bucket, job[2]), b"foreign")
+            self.run_job(*job, f"state={operation}.db")
+            self.expect_prices(self.prices(job[2]), range(10))
+
+    def test_a_fresh_start_that_fails_keeps_the_single_object(self):
+        for name in "copy", "income":
+            job = name, "in", "out.csv", f"state={name}.db"
+            self.run_job(*job)
+            old = self.server.get(self.bucket, "out.csv")
+            self.put("in/b.csv.gz", content_of(sales(10, 9000), "a.csv.gz")[:-100])
+            self.run_job(*job, status=1, PENSTOCK_START_AFRESH=1)
+            self.assertEqual(self.server.get(self.bucket, "out.csv"), old)
+            self.server.delete(self.bucket, "in/b.csv.gz")
+        self.put_sales("in/b.csv", 10, 20)
+        self.run_job(*job, PENSTOCK_START_AFRESH=1)
+        self.expect_income(20)
+
+    def test_a_restart_needs_the_folder_that_has_the_spool(self):
+        os.mkdir("spool")
+        self.relay.hook = lambda request: request.operation == "complete" and request.fail(403, "AccessDenied")
+        self.run_job(*DATASET, status=1, PENSTOCK_SPOOL_DIR="spool")
+        self.relay.hook = None
+        self.assertIn("set PENSTOCK_SPOOL_DIR", self.run_job(*DATASET, status=1))
+        self.run_job(*DATASET, PENSTOCK_SPOOL_DIR="spool")
+        self.expect_prices(self.prices(), range(10))
+
     def test_an_upload_that_is_aborted_or_damaged_is_written_again(self):
         faults = [("parts", self.abort_upload), ("complete", self.abort_upload),
                   ("complete", lambda request: request.fail(400, "InvalidPart"))]
@@ -91,7 +122,7 @@ class Output(JobCase):
 
     def test_a_name_that_is_taken_at_the_last_moment_is_not_overwritten(self):
         self.once("complete", lambda request: self.put_sales(DAY, 99, 100))
-        self.run_job(*DATASET)
+        self.assertIn("its rows are there twice", self.run_job(*DATASET))
         self.assertEqual(self.keys(), [DAY, "out/2026-03-01.part000002.csv"])
         self.expect_prices(self.prices(), [99, *range(10)])
         self.expect_no_open_uploads()
