@@ -56,6 +56,8 @@ InputFacts facts_of_input(const std::vector<NodeBase*>& nodes) PENSTOCK_REQUIRES
       has_open_inlet = has_open_inlet || inlet->from().empty();
     }
     const SourceControl* const source = node->as_source();
+    const bool stores = facts.elements == ElementUse::kStores || facts.elements == ElementUse::kUnknown;
+    if (!is_root && node->as_outlet() != nullptr && (stores || node->has_final_flush())) input.may_store = true;
     if (is_root) input.roots.push_back(node->life());
     if (is_root && source == nullptr) input.takes_emits = true;
     if (source != nullptr) input.sources.push_back(node->life());

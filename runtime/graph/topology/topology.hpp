@@ -32,6 +32,7 @@ struct InputFacts {
   bool is_finite = false;
   bool needs_whole_input = false;  // a total or an event_time() with any_order holds results back until the end
   bool has_total = false;          // a total is among these nodes
+  bool may_store = false;          // a node after the sources may keep elements back, as a batch or a window does
   bool borrows_origins = false;    // a node gives its results the origin of only one of their elements
 };
 InputFacts input_of(NodeBase& node, Without skipped = {});

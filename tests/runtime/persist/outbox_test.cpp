@@ -161,6 +161,18 @@ TEST_F(Outbox, WritesFlushedRowsOnceAndWarnsIfTheInputGrows) {
   EXPECT_THAT(log.text, HasSubstr("written in two parts"));
 }
 
+TEST_F(Outbox, DoesNotWarnOfFlushedRowsInAGraphWithoutBatchesOrWindows) {
+  for (const long count : {2, 3}) {
+    const VirtualLoop own;
+    const auto in = from_iterable(up_to(count), {.loop = own}).named("in");
+    write(in.map([](long x) { return 2 * x; }));
+    in.persist("state.db");
+    EXPECT_EQ(run(in), 0);
+  }
+  EXPECT_THAT(database.rows, ElementsAre(0, 2, 4));
+  EXPECT_EQ(log.text, "");
+}
+
 TEST_F(Outbox, LetsAnIdempotentSinkContinueAFlushedBatch) {
   EXPECT_EQ(run_sums(5, {.idempotent = true}), 0);
   EXPECT_EQ(run_sums(6, {.idempotent = true}), 0);
