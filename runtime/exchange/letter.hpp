@@ -4,8 +4,8 @@
 // position among the letters between the two shards.
 //
 // A record is the time and the encoding of an element. For a partial result, it is a key, the oldest and the newest
-// time, the number of elements, and the state of the aggregate. All numbers have 8 bytes. docs/state-file.md describes
-// this format too.
+// time, the number of elements, and the state of the aggregate. All numbers have 8 bytes. runtime/persist/state-file.md
+// describes this format too.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // The checksum that detects damage in a state file. Penstock also uses it wherever a hash must be the same in each run,
 // for example to recognise the content of a file, to check rows that wait on the disk, and to choose the shard of a
-// file. docs/state-file.md defines it, so it must not change.
+// file. runtime/persist/state-file.md defines it, so it must not change.
 #pragma once
 
 #include <cstdint>

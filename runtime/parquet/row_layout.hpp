@@ -2,7 +2,7 @@
 // continued after a crash, so the rows first wait in this encoding in the *spool*, a store on disk. When a file has all
 // its rows, a ColumnBuilder turns these bytes into columns.
 //
-// These bytes outlive the program, so their format is fixed: see docs/rolled-state.md.
+// These bytes outlive the program, so their format is fixed: see runtime/formats/rolled-state.md.
 #pragma once
 
 #include <cstddef>

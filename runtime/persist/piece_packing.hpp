@@ -1,7 +1,7 @@
 // The time of a large snapshot depends mostly on the bytes that pass through SQLite. The entries of a page usually have
 // one length, and most of their bytes equal those of the entry before. So the state file *packs* a piece: it stores
 // only the bytes that differ from the byte at a fixed *distance* before them. Unlike a general compressor, that needs
-// no search for each entry. docs/state-file.md defines the packed form.
+// no search for each entry. runtime/persist/state-file.md defines the packed form.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // Keeps the last snapshot of persist() in a SQLite file, and reads it after a restart. The command `penstock state`
-// reads such files too. docs/state-file.md describes the format.
+// reads such files too. runtime/persist/state-file.md describes the format.
 #pragma once
 
 #include <chrono>

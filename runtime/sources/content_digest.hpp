@@ -18,8 +18,8 @@ class NodeBase;
 // `as_table`, the rows that look_up() gives to other elements count too.
 bool feeds_totals(NodeBase& source, bool as_table = false);
 
-// Computes a checksum of the start of one file, and keeps its progress between calls. docs/state-file.md defines the
-// checksum, so it must not change. Not thread-safe.
+// Computes a checksum of the start of one file, and keeps its progress between calls. runtime/persist/state-file.md
+// defines the checksum, so it must not change. Not thread-safe.
 class ContentDigest {
  public:
   // A larger file would take too long to read twice.

@@ -53,7 +53,7 @@ def kills_processes_in_the_demo_script_and_loses_nothing(cluster):
 
 
 def keep_only_the_index(path, name):
-    """Gives a from_iterable() the state that commit ba47c402 saved. See docs/state-file.md."""
+    """Gives a from_iterable() the state that commit ba47c402 saved. See runtime/persist/state-file.md."""
     with contextlib.closing(sqlite3.connect(path)) as file, file:
         *row, state = file.execute("SELECT id, name, kind, signature, recorded_signature, flags, position, keys, watermarks, "
                                    "recorded, substr(state, 1, 8) FROM node WHERE name = ?", [name]).fetchone()

@@ -2,7 +2,8 @@
 // Journal (journal.hpp) appends each message here before it confirms it to the sender, and releases it once a snapshot
 // includes it.
 //
-// The messages are numbered from 0, and are in a folder beside the state file. docs/state-file.md describes the format.
+// The messages are numbered from 0, and are in a folder beside the state file. runtime/persist/state-file.md describes
+// the format.
 #pragma once
 
 #include <cstdint>

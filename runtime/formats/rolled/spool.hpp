@@ -1,7 +1,7 @@
 // Rolled output (penstock/formats/rolled.hpp) fills many files at once, and their rows must survive a crash. So the
 // rows of all unfinished files go to one log in the sink's hidden folder, the *spool*. One log needs one descriptor,
-// and one fsync() for each snapshot, however many files are incomplete. A Dataset owns it, and docs/rolled-state.md has
-// its format.
+// and one fsync() for each snapshot, however many files are incomplete. A Dataset owns it, and
+// runtime/formats/rolled-state.md has its format.
 //
 // In this file, a *run* is one start of the program. Each run has a number, and writes only files with that number. So
 // a copy that a standby has replaced cannot damage the data of its successor.

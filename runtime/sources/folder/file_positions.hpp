@@ -1,6 +1,6 @@
 // Remembers what the source of a folder has read, so that neither a restart nor a renamed file makes it repeat or lose
 // records. It saves one row for each file that the source has read or begun. Saving only the last name would not do,
-// because files may arrive with earlier names. docs/state-file.md has the format.
+// because files may arrive with earlier names. runtime/persist/state-file.md has the format.
 //
 // A row stays as long as its file exists, or its records are in a *total*: a result of the whole input that later runs
 // continue, such as a sum. A file that has left the folder is *lost* if it was not finished, *gone* if its records are

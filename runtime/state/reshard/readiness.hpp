@@ -35,7 +35,7 @@ struct Readiness {
     kPaused,
   };
 
-  // docs/state-file.md defines this text.
+  // runtime/persist/state-file.md defines this text.
   std::string text() const;
   static Readiness of_text(std::string_view text);
 

@@ -20,7 +20,7 @@ namespace {
 using detail::stable_hash;
 using ::testing::HasSubstr;
 
-// docs/state-file.md defines them.
+// runtime/persist/state-file.md defines them.
 TEST(StableHash, HasTheDocumentedValues) {
   EXPECT_EQ(stable_hash(42), 0x6BD6A3C644C2A0B0U);
   EXPECT_EQ(stable_hash(std::string("a long customer")), 0xD123A66607D6CADU);

@@ -1,5 +1,5 @@
 // Creates and checks the tables in which a database keeps the states of persist(), and has the SQL for their locks.
-// docs/state-file.md describes their format.
+// runtime/persist/state-file.md describes their format.
 //
 // The table penstock_states has a row for each shard of each state. The copy that runs a shard is its *holder*, and has
 // an advisory lock on the id of that row (lock.hpp). Format 1 has the tables for snapshots, and format 2 adds those for

@@ -17,7 +17,7 @@ PENSTOCK_EXPORT WideNumber* copy_wide_number(const WideNumber& number);
 PENSTOCK_EXPORT void free_wide_number(WideNumber* number) noexcept;
 
 // An encoded sum is two numbers. If these are NaN and this mark, a string with the real sum follows: see
-// docs/state-file.md.
+// runtime/persist/state-file.md.
 inline constexpr double kWideSumMark = 0x1.50656E73p+1000;
 
 // Adds numbers of the type R, which is double or long double, without rounding. The exact value is always sum_ + lost_

@@ -18,7 +18,8 @@ struct UnsignedSum {
   friend UnsignedSum operator+(UnsignedSum a, UnsignedSum b) { return {a.bits + b.bits}; }
 };
 
-// An encoded SignedSum is usually one number. If that is this mark, two further numbers follow: see docs/state-file.md.
+// An encoded SignedSum is usually one number. If that is this mark, two further numbers follow: see
+// runtime/persist/state-file.md.
 inline constexpr std::int64_t kLongSumMark = -0x7A50'656E'73C9'3B1D;
 
 // Adds signed integers exactly, so a partial sum may exceed 64 bits. The value is low_ + carries_ * 2^64.

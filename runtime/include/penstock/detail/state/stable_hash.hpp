@@ -1,6 +1,6 @@
 // The hash that assigns a key to a shard. exchange() routes elements by it, and a change of the number of shards
 // divides the saved rows by it. All processes and releases must agree on it, which std::hash does not promise.
-// docs/state-file.md defines it, so it must not change.
+// runtime/persist/state-file.md defines it, so it must not change.
 //
 // It depends only on the value: neither on the compiler, nor on the width of a number or the unit of a time. So the two
 // inputs of a join may have different types of keys.
