@@ -6,6 +6,7 @@ equal to it. A comment in the line before a block changes this:
 
     <!-- snippet: declarations -->   declarations for the blocks after it
     <!-- snippet: global -->         the same, outside of any namespace
+    <!-- snippet: program -->        a whole program, whose main() is run and must have a return statement
     <!-- snippet: continued -->      a part of the previous function
     <!-- snippet: compiled -->       not run, because it needs a server
     <!-- snippet: connectors -->     not run, and compiled only if the connectors are built
@@ -48,6 +49,9 @@ def generate(page):
             includes.append(code)
         elif group == "preamble" or found["kind"] == "declarations":
             out.append(code)
+        elif found["kind"] == "program":
+            functions.append({"line": text.count("\n", 0, found.start()) + 1, "code": ["main();\n"], "expected": None})
+            out += [code, functions[-1]]
         elif found["kind"] == "continued":
             functions[-1]["code"].append(code)
         elif found["kind"] in ("compiled", "connectors"):

@@ -19,6 +19,8 @@ penstock_thorough(TESTS docs_options)
 set(pages learn/streams learn/back-pressure learn/errors learn/windows learn/dashboard
           do/commits do/finite-jobs do/testing do/loops do/distributed-streams do/futures do/task-problems do/request-server do/graphs
           do/images-and-arrays do/detector-frames do/models-and-batches do/event-time do/keyed-state do/keys
+          learn/batches-and-totals do/top-keys do/retries-and-timeouts do/gpus-and-resources do/large-values
+          do/own-sinks look-up/extensions
           operate/services operate/compose operate/engines look-up/worker-process)
 set(connectors)
 if(PENSTOCK_BUILD_CONNECTORS)
@@ -40,7 +42,7 @@ endif()
 set(persist)
 if(TARGET penstock_persist)
   set(persist penstock::persist)
-  list(APPEND pages learn/surviving-a-crash do/changing-a-persisted-program do/own-nodes)
+  list(APPEND pages learn/surviving-a-crash do/changing-a-persisted-program do/own-nodes do/own-sources)
 endif()
 
 if(formats AND persist)
@@ -57,7 +59,7 @@ if(persist AND connectors AND TARGET penstock_postgres)
   find_package(SQLite3 REQUIRED)
   set(postgres penstock::postgres ${penstock_sqlite})
   list(APPEND pages learn/whole-program do/exactly-once do/kafka do/reading-postgres do/writing-postgres
-                    operate/exchange operate/several-machines)
+                    do/own-database operate/exchange operate/several-machines)
 endif()
 
 set(snippets)
