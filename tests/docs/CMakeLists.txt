@@ -31,7 +31,7 @@ endif()
 set(formats)
 if(TARGET penstock_formats)
   set(formats penstock::formats)
-  list(APPEND pages learn/files learn/workers do/records)
+  list(APPEND pages learn/files learn/workers do/records do/bad-rows-and-hot-keys)
 endif()
 
 if(TARGET penstock_parquet)
