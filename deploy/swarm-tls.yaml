@@ -1,4 +1,4 @@
-# Replaces the token of swarm.yaml with TLS. See docs/operate/engines.md.
+# Replaces the token of swarm.yaml with TLS. See docs/operate/cluster-managers.md.
 #
 #   penstock access create --access cluster --advertise scheduler
 #   for file in scheduler.json worker.json revoked.txt; do docker secret create penstock-$file-1 cluster/$file; done

@@ -1,4 +1,4 @@
-# A cluster on Docker Swarm, with a token. swarm-tls.yaml adds TLS. See docs/operate/engines.md.
+# A cluster on Docker Swarm, with a token. swarm-tls.yaml adds TLS. See docs/operate/cluster-managers.md.
 #
 #   echo "token = '$(openssl rand -hex 16)'" | docker secret create penstock -
 #   PENSTOCK_WORKER_IMAGE=myapp docker stack deploy -c deploy/swarm.yaml penstock

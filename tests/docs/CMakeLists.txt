@@ -21,7 +21,7 @@ set(pages learn/streams learn/back-pressure learn/errors learn/windows learn/das
           do/images-and-arrays do/detector-frames do/models-and-batches do/event-time do/keyed-state do/keys
           learn/batches-and-totals do/top-keys do/retries-and-timeouts do/gpus-and-resources do/large-values
           do/own-sinks look-up/extensions
-          operate/services operate/compose operate/engines look-up/worker-process)
+          operate/services operate/compose operate/cluster-managers look-up/worker-process)
 set(connectors)
 if(PENSTOCK_BUILD_CONNECTORS)
   set(connectors penstock::net penstock::kafka penstock::mqtt)

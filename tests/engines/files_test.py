@@ -132,7 +132,7 @@ def kubernetes_settings_make_a_cluster_with_tls(cluster):
 
 def systemd_settings_make_a_cluster_with_tls(cluster):
     run("mount -t tmpfs tmpfs /var/lib")
-    chapter = (SOURCE / "docs/operate/engines.md").read_text()
+    chapter = (SOURCE / "docs/operate/cluster-managers.md").read_text()
     services = []
     for name in ("scheduler", "worker"):
         unit = (SOURCE / f"deploy/systemd/penstock-{name}.service").read_text()
