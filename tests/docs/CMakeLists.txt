@@ -42,7 +42,7 @@ endif()
 set(persist)
 if(TARGET penstock_persist)
   set(persist penstock::persist)
-  list(APPEND pages learn/surviving-a-crash do/changing-a-persisted-program do/own-nodes do/own-sources)
+  list(APPEND pages learn/surviving-a-crash do/changing-a-persisted-program do/own-nodes do/own-sources look-up/snapshots)
 endif()
 
 if(formats AND persist)
