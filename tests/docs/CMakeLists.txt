@@ -19,7 +19,9 @@ penstock_thorough(TESTS docs_options)
 set(pages learn/streams learn/back-pressure learn/errors learn/windows learn/dashboard
           do/commits do/finite-jobs do/testing do/loops do/distributed-streams do/futures do/task-problems do/request-server do/graphs
           do/images-and-arrays do/detector-frames do/models-and-batches do/event-time do/keyed-state do/keys
-          operate/services operate/compose operate/engines look-up/worker-process)
+          learn/batches-and-totals do/top-keys do/retries-and-timeouts do/gpus-and-resources do/large-values
+          do/own-sinks look-up/extensions
+          operate/services operate/compose operate/cluster-managers look-up/worker-process)
 set(connectors)
 if(PENSTOCK_BUILD_CONNECTORS)
   set(connectors penstock::net penstock::kafka penstock::mqtt)
@@ -29,7 +31,7 @@ endif()
 set(formats)
 if(TARGET penstock_formats)
   set(formats penstock::formats)
-  list(APPEND pages learn/files learn/workers do/records)
+  list(APPEND pages learn/files learn/workers do/records do/bad-rows-and-hot-keys)
 endif()
 
 if(TARGET penstock_parquet)
@@ -40,7 +42,7 @@ endif()
 set(persist)
 if(TARGET penstock_persist)
   set(persist penstock::persist)
-  list(APPEND pages learn/surviving-a-crash do/changing-a-persisted-program do/own-nodes)
+  list(APPEND pages learn/surviving-a-crash do/changing-a-persisted-program do/own-nodes do/own-sources look-up/snapshots)
 endif()
 
 if(formats AND persist)
@@ -57,7 +59,7 @@ if(persist AND connectors AND TARGET penstock_postgres)
   find_package(SQLite3 REQUIRED)
   set(postgres penstock::postgres ${penstock_sqlite})
   list(APPEND pages learn/whole-program do/exactly-once do/kafka do/reading-postgres do/writing-postgres
-                    operate/exchange operate/several-machines)
+                    do/own-database operate/exchange operate/several-machines)
 endif()
 
 set(snippets)
