@@ -5,7 +5,7 @@
 #
 # The workers run the programs that you start on this machine with PENSTOCK_ACCESS=deploy/client.json.
 # With PENSTOCK_PROJECT=FOLDER, Compose builds that CMake project instead, and runs its program in a container.
-# deploy/README.md has all variables.
+# docs/look-up/deployment.md has all variables.
 set -euo pipefail
 deploy=$(dirname "$(realpath "$0")")
 usage() { sed -n '2,8s/^# \{0,1\}//p' "$0"; }

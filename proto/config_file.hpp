@@ -1,5 +1,5 @@
 // Reads the file that the option --config names, so that options such as the secret token need not be on the command
-// line. Each line has the form `name = value`, as in `grace = 1 min`. deploy/README.md describes the format, and
+// line. Each line has the form `name = value`, as in `grace = 1 min`. docs/look-up/deployment.md describes the format, and
 // command_line.cpp applies the settings.
 //
 // CLI11, the library that parses the command line, has its own reader. It is not used, because it cuts a value at a #

@@ -8,7 +8,6 @@
 #include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/log.hpp"
 #include "runtime/graph/errors/shortage.hpp"
-#include "runtime/graph/topology/topology.hpp"
 #include "runtime/loop/interrupts.hpp"
 #include "runtime/state/snapshot_access.hpp"
 
@@ -72,7 +71,6 @@ void CommitDriver::note_save(const SnapshotAccess& snapshot) {
 }
 
 void CommitDriver::warn_of_earlier_flush() const {
-  if (!input_of(node_).may_store) return;
   log(LogLevel::kWarning, "persist",
       "an earlier run has written its incomplete batches and windows to '" + node_.name() +
           "' at the end of its input. If the new elements belong to them, they are written in two parts");

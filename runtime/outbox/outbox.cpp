@@ -215,7 +215,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     driver_.step_soon();
     if (!std::exchange(warns_of_flush_, false)) return;
     has_saved_flush_ = false;
-    driver_.warn_of_earlier_flush();
+    if (input_of(node_).may_store) driver_.warn_of_earlier_flush();
   }
 
   // Drops the loaded batches that have arrived. A snapshot that was amended with a later marker still has them.

@@ -310,7 +310,7 @@ void Dataset::finish_upload(Part& part, Moved moved, std::uint64_t save) {
   const bool keeps_name = moved == Moved::kSourceIsMissing || (moved == Moved::kNameIsTaken && replaces(part.number));
   if (keeps_name && ++part.lost_uploads >= kMostLostUploads)
     throw Error("the storage loses each upload of '" + part.upload->path +
-                "'. Check which program or rule aborts uploads");
+                "'. Check which program or rule aborts uploads, or writes the same object");
   unused_.emplace_back(save, part.staged);
   if (moved == Moved::kDone) return forget(part, save);
   if (!keeps_name) {

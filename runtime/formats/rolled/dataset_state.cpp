@@ -125,10 +125,11 @@ bool Dataset::remove_published(SavedState& old) {
   };
   const bool knows_all = numbers.each_own(remove);
   if (is_of_objects() && target_.is_whole_file) {
-    // A single object stays until the new job has succeeded, if that job may replace it. Otherwise only its mark tells
-    // whose it is, because totals appear after the last snapshot.
+    // A single object stays until the new job has succeeded, if that job may replace it and it has no further parts.
+    // Otherwise only its mark tells whose it is, because totals appear after the last snapshot.
     std::erase(objects, pattern_.example().string());
-    if (!target_.may_replace && is_object_of(spool.id(), pattern_.example())) objects.push_back(pattern_.example());
+    const bool stays = target_.may_replace && objects.empty();
+    if (!stays && is_object_of(spool.id(), pattern_.example())) objects.push_back(pattern_.example());
   }
   remove_objects(objects);
   // The reverse order removes inner folders before their parents.

@@ -134,6 +134,8 @@ class Completer {
     if (stage() == Stage::kPublished) return Moved::kDone;
     const Moved moved = publish();
     note(moved == Moved::kDone ? Stage::kPublished : Stage::kUploaded);
+    // The sink of a single file now stops, so it cannot leave this upload to its next attempt.
+    if (moved == Moved::kNameIsTaken && move_.replaces) store_.abort(upload_, stop_);
     return moved;
   }
 

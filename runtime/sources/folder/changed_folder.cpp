@@ -22,12 +22,12 @@ bool FilePositions::is_former_folder(const std::string& path) const {
   return id_of_folder(path) == folder_ && (pattern_.is_of_objects() || std::ranges::any_of(rows_, is_there));
 }
 
-void FilePositions::check_changed_folder(const SeenFiles& seen, Shard shard) const {
-  if (rows_.empty() || seen.empty() || has_read_prefix()) return;
+void FilePositions::check_changed_folder(const std::vector<std::string>& names, Shard shard) const {
+  if (folder_ == 0 || names.empty() || has_read_prefix()) return;
   const std::string present =
       pattern_.is_of_objects() ? pattern_.path_of("") : (real_path(pattern_.path_of("")) / "").string();
   std::set<std::string> parents;
-  for (const auto& [name, version] : seen) {
+  for (const std::string& name : names) {
     std::string path = present + name;
     for (std::size_t slash = 0; (slash = path.rfind('/')) != std::string::npos; path.resize(slash)) {
       if (!parents.insert(path.substr(0, slash + 1)).second) break;
@@ -38,8 +38,8 @@ void FilePositions::check_changed_folder(const SeenFiles& seen, Shard shard) con
   const std::string change =
       setup_.subject() + ": in the last run, the pattern began at the folder '" + *former + "'. ";
   if (shard.count > 1) {
-    throw UnreadableFile(change + "Now its files would belong to other shards, which would read them again. " +
-                         "Use the old folder, or " + kStartAfresh);
+    throw UnreadableFile(change + "Now its files could belong to other shards, which would read them again. " +
+                         "Use the old folder or one beside it, or " + kStartAfresh);
   }
   // The files of a total are never forgotten.
   const auto is_outside = [&](const auto& row) { return !(*former + row.first).starts_with(present); };

@@ -68,7 +68,7 @@ std::vector<std::string> DiskDiscovery::list(SeenFiles& seen) {
     if (is_own(name)) seen.insert_or_assign(seen.end(), name, version_at(pattern_.path_of(name)));
   }
   if (shard_.count > 1) warn_of_links_in_other_shards(seen);
-  positions_.check_changed_folder(seen, shard_);
+  positions_.check_changed_folder(listed_, shard_);
   positions_.add_known(seen);
   settling_.forget_writers([&](const std::string& name) { return !seen.contains(name); });
   return std::exchange(listed_, {});

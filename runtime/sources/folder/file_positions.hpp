@@ -80,8 +80,8 @@ class FilePositions {
   bool has_read_any() const { return begun_ > 0; }
 
   // Warns, or throws UnreadableFile, if records could come twice because the pattern begins at another depth than in
-  // the last run. Call it with each complete listing, before the following functions.
-  void check_changed_folder(const SeenFiles& seen, Shard shard) const;
+  // the last run. Call it before the following functions, with the names of all shards, so that these decide alike.
+  void check_changed_folder(const std::vector<std::string>& names, Shard shard) const;
   // Adds the other known names to `seen`, which must have all files that match. It adds none if the folder seems not to
   // be mounted.
   void add_known(SeenFiles& seen);

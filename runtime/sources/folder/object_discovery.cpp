@@ -51,8 +51,12 @@ void ObjectDiscovery::apply(ObjectListing listing) {
                            ": no file matches, because there is no such object or folder. Check the path");
     note_no_match(pattern_.path_of(""));
   }
+  if (!positions_.has_read_prefix()) {
+    std::vector<std::string> names;
+    for (const auto& [name, version] : seen) names.push_back(name);
+    positions_.check_changed_folder(names, shard_);
+  }
   std::erase_if(seen, [this](const auto& object) { return !is_own(object.first); });
-  positions_.check_changed_folder(seen, shard_);
   positions_.follow_objects(seen);
   for (const auto& [name, version] : seen) {
     note(name, version);

@@ -228,6 +228,20 @@ TEST_F(FolderState, AShardRefusesAPatternThatWouldGiveItTheFilesOfOtherShards) {
   }
 }
 
+TEST_F(FolderState, AShardAlsoRefusesAWiderPatternIfTheOldFolderGoesToAnotherShard) {
+  for (int id = 0; id < 8; ++id) {
+    shell("mkdir -p in/2026/" + std::to_string(id));
+    put("2026/" + std::to_string(id) + "/a", id, id);
+  }
+  for (const std::size_t index : {0, 1}) {
+    shell("rm -f state.db*");
+    problems.text.clear();
+    for (const char* pattern : {"in/2026/*/*", "in/*/*/*"})
+      read_for(1min, {.shard = {index, 2}, .shard_by_folder = true}, pattern);
+    EXPECT_THAT(problems.text, HasSubstr("Use the old folder"));
+  }
+}
+
 TEST_F(FolderState, ATableInOneFileIsReadAgainAndLosesItsDeletedRows) {
   const auto matches = [this](const std::string& name) {
     put(name, 1, 3);

@@ -76,6 +76,7 @@ class Output(JobCase):
             self.once(operation, lambda request: self.put(request.key, b"foreign"))
             self.assertIn("Set {.truncate = true}", self.run_job(*job, f"state={operation}.db", "keep", status=1))
             self.assertEqual(self.server.get(self.bucket, job[2]), b"foreign")
+            self.expect_no_open_uploads()
             self.run_job(*job, f"state={operation}.db")
             self.expect_prices(self.prices(job[2]), range(10))
 
