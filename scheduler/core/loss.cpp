@@ -64,8 +64,9 @@ void Core::State::on(WorkerExited& event) {
 }
 
 void Core::State::lose_worker(Worker& worker, std::string_view why) {
-  const bool clean = worker.leaving && worker.assigned.empty() && worker.strays.empty();
   const std::optional<TimePoint> presumed_dead = worker.absence ? worker.absence->presumed_dead : std::nullopt;
+  // A launcher retires the worker of a command that has ended. That does not undo an earlier loss.
+  const bool clean = worker.leaving && !presumed_dead && worker.assigned.empty() && worker.strays.empty();
   if (!clean && !worker.is_alive) ++statistics.counters.workers_lost;
   if (clean) {
     log(Log::Level::kInfo, "worker " + in_quotes(worker.name) + " left");

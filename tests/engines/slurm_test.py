@@ -112,7 +112,9 @@ def blames_no_task_for_the_time_limit(cluster):
     launcher.wait_for_log("DUE TO TIME LIMIT", 120)
     launcher.wait_for_log(r"connected to the scheduler at \S+ as \S+-2 ")
     stop(stream)
-    assert cluster.metric("redispatches_total") >= 1 and cluster.metric('tasks_total{state="failed"}') == 0
+    # Slurm has killed the supervisor too, so the scheduler first waits for the worker to reconnect.
+    wait_until(lambda: cluster.metric("redispatches_total") >= 1, "the endless task to run again")
+    assert cluster.metric('tasks_total{state="failed"}') == 0
     assert endless.process.poll() is None
     endless.kill()
     stop(launcher)

@@ -104,6 +104,17 @@ TEST_F(Absences, OfAWorkerEndAtOnceWithTheReportOfItsDeath) {
   EXPECT_EQ(counters().workers_lost, 1U);
 }
 
+TEST_F(Absences, OfAWorkerCountAsALossAlthoughItIsRetiredAfterItsPresumedDeath) {
+  have_running_task();
+  add_worker(2);
+  actions();
+  cut_worker(2);
+  after(20s);
+  handle(WorkersRetired{ClientId{1}, 1, {"w2"}});
+  EXPECT_THAT(after(20s), ::testing::Contains(HasSubstr("close w2")));
+  EXPECT_EQ(counters().workers_lost, 1U);
+}
+
 TEST_F(Absences, OfAWorkerAreNoDeathsHoweverOftenItIsPresumedDead) {
   have_running_task();
   for (int cut = 0; cut < 5; ++cut) {
