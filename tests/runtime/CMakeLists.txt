@@ -69,6 +69,7 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
   target_link_libraries(persist_test PRIVATE ${penstock_both_storages})
   target_compile_definitions(persist_test PRIVATE PERSIST_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/persist/samples")
   set_tests_properties(persist_test PROPERTIES TIMEOUT 600 COST 100)  # it also has the simulations of shards
+  penstock_sanitized_test(persist_test)  # restores the longer timeout of a build with sanitizers
   if(EXISTS /dev/shm)  # so that the snapshots of the simulation do not wait for a disk
     set_property(TEST persist_test APPEND PROPERTY ENVIRONMENT TMPDIR=/dev/shm)
   endif()

@@ -150,6 +150,9 @@ TEST(Fork, LetsTheChildDestroyTheParentsObjects) {
 
 // Other threads take and release the shared locks all the time.
 TEST(Fork, NeverLeavesTheChildALockedLock) {
+#ifdef __SANITIZE_ADDRESS__
+  GTEST_SKIP() << "before LLVM 18, AddressSanitizer itself may leave the child a locked allocator";
+#endif
   std::atomic<bool> over{false};
   std::vector<std::thread> threads;
   for (int i = 0; i < 2; ++i) {

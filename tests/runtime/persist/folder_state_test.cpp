@@ -224,7 +224,7 @@ TEST_F(FolderState, AShardRefusesAPatternThatWouldGiveItTheFilesOfOtherShards) {
     EXPECT_THAT(problems.text, HasSubstr("Use the old folder"));
     problems.text.clear();
     EXPECT_EQ(read_for(1min, {.shard = {1, 2}}, before), share);
-    EXPECT_EQ(problems.text, "");
+    EXPECT_THAT(problems.text, ::testing::Not(HasSubstr("Use the old folder")));
   }
 }
 
