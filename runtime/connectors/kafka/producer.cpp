@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <asio/posix/stream_descriptor.hpp>
 #include <list>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -64,6 +65,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   using Records = std::list<Record>;
 
   void connect() {
+    acknowledged_at_.clear();
     Conf conf = setup_->configure();
     const auto set = [&](const char* key, std::size_t value) {
       rd_kafka_conf_set(conf.get(), key, std::to_string(value).c_str(), nullptr, 0);
@@ -213,14 +215,32 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
     if (splits) make_batches_smaller(reports, error);
     // A fatal error purges too. Such records fail, because a new client might meet the same error again and again.
     const bool taken_back = error == RD_KAFKA_RESP_ERR__PURGE_QUEUE && rd_kafka_fatal_error(client_, nullptr, 0) == 0;
+    const bool is_in_doubt = error == RD_KAFKA_RESP_ERR_NO_ERROR && !reports.empty() && !accept_ack(*reports.front());
+    if (is_in_doubt) {
+      tell("the brokers have not confirmed " + std::to_string(reports.size()) + " elements for the topic " +
+           setup_->topic +
+           ", but have stored later ones. The sink sends them again, so they are out of order, and may be there twice");
+    }
     for (const rd_kafka_message_t* report : reports) {
       Record& record = record_of(report);
-      if (splits || taken_back) {
+      if (splits || taken_back || is_in_doubt) {
         again.splice(again.end(), in_flight_, record.entry);
       } else {
         finish(in_flight_, record, report->err);
       }
     }
+  }
+
+  // Returns whether a batch that is reported as stored certainly is. An implicit acknowledgement proves that only if the
+  // partition knows this producer from a recent batch. By default, brokers remember a producer for at least a day.
+  bool accept_ack(const rd_kafka_message_t& report) {
+    constexpr auto kShortestMemoryOfBrokers = std::chrono::minutes{1};
+    if (!is_implicit_ack(report)) {
+      acknowledged_at_[report.partition] = loop_->now();
+      return true;
+    }
+    const auto last = acknowledged_at_.find(report.partition);
+    return last != acknowledged_at_.end() && loop_->now() - last->second < kShortestMemoryOfBrokers;
   }
 
   static Record& record_of(const rd_kafka_message_t* report) { return *static_cast<Record*>(report->_private); }
@@ -291,6 +311,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   std::uint64_t stalled_ = 0;  // the record for which a notice was sent, until it is finished
   Duration stall_time_{};
   Loop::Timer stall_timer_;
+  std::map<std::int32_t, TimePoint> acknowledged_at_;  // the last batch of client_ in each partition
   Records in_flight_;
   Records backlog_;  // not yet in librdkafka's queue, in order; at most max_in_flight
 };

@@ -79,18 +79,35 @@ TEST_F(ToKafkaTest, OneKeyStaysInOnePartition) {
   back.drain();
 }
 
+// The mock does not check the sequence numbers of this producer, so only one batch may be in flight.
 TEST_F(ToKafkaTest, ABrokenConnectionNeitherDuplicatesNorReordersRecords) {
   NEEDS_MOCK_KAFKA();
-  source.pipe(to_kafka("t", options()));
+  KafkaSinkOptions whole_batches = options();
+  whole_batches.config = {{"batch.num.messages", "500"}, {"linger.ms", "60000"}};
+  source.pipe(to_kafka("t", whole_batches));
   kafka.refuse_to_produce({RD_KAFKA_RESP_ERR__TRANSPORT, RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION,
                            RD_KAFKA_RESP_ERR__TRANSPORT, RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS});
-  for (int x = 0; x < 1000; ++x) source.emit(std::to_string(x));
+  for (int x = 0; x < 1000; ++x) {
+    source.emit(std::to_string(x));
+    if (x % 500 == 499) source.drain();
+  }
+  EXPECT_EQ(arrived(1000), numbers(0, 1000));
+}
+
+// Like a real broker, the mock stores the second batch of a new producer, although it has refused the first one.
+TEST_F(ToKafkaTest, ARefusedFirstBatchIsNotLostIfTheNextOneIsStored) {
+  NEEDS_MOCK_KAFKA();
+  KafkaSinkOptions single_records = options();
+  single_records.config = {{"batch.num.messages", "1"}};
+  source.pipe(to_kafka("t", single_records));
+  kafka.answer_after(100ms);
+  kafka.refuse_to_produce({RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS});
+  for (int x = 0; x < 3; ++x) source.emit(std::to_string(x));
   source.drain();
-  source.emit("end");
-  source.drain();
-  auto expected = numbers(0, 1000);
-  expected.push_back("end");
-  EXPECT_EQ(arrived(1001), expected);
+  kafka.answer_after(0ms);
+  auto values = arrived(3);
+  std::ranges::sort(values);
+  EXPECT_EQ(values, numbers(0, 3));
 }
 
 TEST_F(ToKafkaTest, RefusedElementsBecomeDeadLettersAndTheOthersArrive) {

@@ -29,4 +29,12 @@ bool is_of_contents(rd_kafka_resp_err_t error);
 // that failed alone, outside of a larger batch.
 bool is_fault_of(const detail::KafkaPayload& payload, rd_kafka_resp_err_t error);
 
+// Whether librdkafka reports a record as stored only because a later batch of its partition was. That relies on the
+// broker's check of sequence numbers. But a broker accepts any number from a producer that the partition does not know.
+// So the record is missing if its batch was the first one, and was refused.
+inline bool is_implicit_ack(const rd_kafka_message_t& report) {
+  return report.err == RD_KAFKA_RESP_ERR_NO_ERROR && report.offset == RD_KAFKA_OFFSET_INVALID &&
+         rd_kafka_message_status(&report) == RD_KAFKA_MSG_STATUS_PERSISTED;
+}
+
 }  // namespace penstock::kafka

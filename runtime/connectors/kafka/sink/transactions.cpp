@@ -207,6 +207,9 @@ class ClientTransactions final : public Transactions {
     auto error = RD_KAFKA_RESP_ERR_NO_ERROR;
     while (const rd_kafka_message_t* const report = rd_kafka_event_message_next(event)) {
       --sending.in_flight;
+      // Like a timeout, this aborts the transaction, and the next one has all of its records.
+      if (is_implicit_ack(*report))
+        fail("cannot write", RD_KAFKA_RESP_ERR__TIMED_OUT, "the brokers have not confirmed a batch of records");
       if (report->err == RD_KAFKA_RESP_ERR_NO_ERROR) continue;
       error = report->err;
       const auto* const record = static_cast<const detail::KafkaPayload*>(report->_private);
