@@ -44,9 +44,15 @@ constexpr std::int64_t sum_from(std::int64_t first) {
 }
 
 // The workers are threads of this process, so that tasks can see what other tasks did.
-std::array<std::atomic<int>, 2 * kThreads * kRounds> attempts;
+std::array<std::atomic<int>, kThreads * kRounds> attempts;
 int fails_once(int number) {
   if (attempts[static_cast<std::size_t>(number)]++ == 0) throw std::runtime_error("the first time");
+  return number;
+}
+// A task without retries may also run twice, as the trial of a worker on which several tasks have failed.
+std::array<std::atomic<bool>, kThreads * kRounds> is_repaired;
+int fails_until_repaired(int number) {
+  if (!is_repaired[static_cast<std::size_t>(number)]) throw std::runtime_error("not repaired");
   return number;
 }
 int slow(int x) {
@@ -65,7 +71,10 @@ bool is_value_or_cancelled(const Future<int>& future, int value) {
 }
 
 struct Hammer : testing::Test {
-  Hammer() { std::fill(attempts.begin(), attempts.end(), 0); }
+  Hammer() {
+    std::fill(attempts.begin(), attempts.end(), 0);
+    std::fill(is_repaired.begin(), is_repaired.end(), false);
+  }
 
   Client client =
       Client::local({.mode = LocalOptions::Workers::kThreads, .workers = 2, .threads = 2, .dashboard = false});
@@ -105,13 +114,13 @@ struct Hammer : testing::Test {
     }
   }
   void retry(int number) {
-    const auto failed = client.submit(fails_once, number);
+    const auto failed = client.submit(fails_until_repaired, number);
     EXPECT_THROW(failed.get(), TaskRaised);
+    is_repaired[static_cast<std::size_t>(number)] = true;
     EXPECT_EQ(failed.retry().get(), number);
   }
   void with_options(int number) {
-    const int other = number + kThreads * kRounds;
-    EXPECT_EQ(client.with({.retries = 1, .pause = 1ms}).submit(fails_once, other).get(), other);
+    EXPECT_EQ(client.with({.retries = 1, .pause = 1ms}).submit(fails_once, number).get(), number);
     EXPECT_EQ(client.with({.priority = number, .timeout = 60s}).submit(square, number).get(), number * number);
   }
   void as_completed(int number) {
