@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "penstock/detail/exchange/exchange_node.hpp"
+#include "runtime/exchange/exchange.hpp"
 #include "runtime/persist/copies/shards.hpp"
 
 namespace penstock::detail {
