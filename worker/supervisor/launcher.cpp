@@ -12,6 +12,8 @@
 
 #include "cluster.grpc.pb.h"
 #include "proto/descriptors.hpp"
+#include "proto/limits.hpp"
+#include "proto/link/channel.hpp"
 #include "proto/random.hpp"
 #include "worker/core/fleet.hpp"
 #include "worker/log.hpp"

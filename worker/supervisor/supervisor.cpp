@@ -18,6 +18,7 @@
 
 #include "cluster.grpc.pb.h"
 #include "proto/link/token.hpp"
+#include "proto/printable.hpp"
 #include "proto/resources.hpp"
 #include "worker/crash/crash_text.hpp"
 #include "worker/log.hpp"
