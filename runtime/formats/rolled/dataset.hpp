@@ -113,6 +113,7 @@ class Dataset {
   std::int64_t time_of_name(const Part& part) const;
   void stage(Part& part, WorkFile file, std::uint64_t save);
   void stage_upload(Part& part, const DiskWork::Build& build, std::uint64_t save);
+  void warn_once(const std::string& text);
   void add_staged(Part& part, WorkFile file, std::uint64_t number, bool has_met_foreign, std::uint64_t save);
   void finish_upload(Part& part, Moved moved, std::uint64_t save);
   // Whether the part with this number may overwrite an existing file.

@@ -45,7 +45,6 @@ struct Part {
   std::uint64_t bytes_before = 0;  // the bytes that the whole sink had got when the part was opened
   std::uint64_t save = 0;          // the snapshot that must be durable before the part is published
   bool is_renamed = false;         // the file is renamed, but its folders are not synced yet
-  bool has_lost_name = false;      // another program took its path after it was staged
   int lost_uploads = 0;
   std::optional<SavedTable<Part*>::Row> saved;  // its entry in the table of parts that snapshots save
 };
