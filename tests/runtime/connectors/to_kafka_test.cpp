@@ -85,13 +85,16 @@ TEST_F(ToKafkaTest, ABrokenConnectionNeitherDuplicatesNorReordersRecords) {
   KafkaSinkOptions whole_batches = options();
   whole_batches.config = {{"batch.num.messages", "500"}, {"linger.ms", "60000"}};
   source.pipe(to_kafka("t", whole_batches));
-  kafka.refuse_to_produce({RD_KAFKA_RESP_ERR__TRANSPORT, RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION,
-                           RD_KAFKA_RESP_ERR__TRANSPORT, RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS});
-  for (int x = 0; x < 1000; ++x) {
+  // The first two batches fail at first. A duplicate of either would displace the third.
+  for (int x = 0; x < 1500; ++x) {
+    if (x == 0 || x == 500) {
+      kafka.refuse_to_produce({RD_KAFKA_RESP_ERR__TRANSPORT, RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION,
+                               RD_KAFKA_RESP_ERR__TRANSPORT, RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS});
+    }
     source.emit(std::to_string(x));
     if (x % 500 == 499) source.drain();
   }
-  EXPECT_EQ(arrived(1000), numbers(0, 1000));
+  EXPECT_EQ(arrived(1500), numbers(0, 1500));
 }
 
 // Like a real broker, the mock stores the second batch of a new producer, although it has refused the first one.
@@ -99,15 +102,23 @@ TEST_F(ToKafkaTest, ARefusedFirstBatchIsNotLostIfTheNextOneIsStored) {
   NEEDS_MOCK_KAFKA();
   KafkaSinkOptions single_records = options();
   single_records.config = {{"batch.num.messages", "1"}};
+  const auto has_notice = std::make_shared<std::atomic<bool>>(false);
+  single_records.reconnect.on_notice = [has_notice](std::string_view text) {
+    if (text.find("they are out of order") != std::string_view::npos) *has_notice = true;
+  };
   source.pipe(to_kafka("t", single_records));
   kafka.answer_after(100ms);
   kafka.refuse_to_produce({RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS});
   for (int x = 0; x < 3; ++x) source.emit(std::to_string(x));
   source.drain();
   kafka.answer_after(0ms);
-  auto values = arrived(3);
+  source.emit("3");  // A duplicate would displace this record.
+  source.drain();
+  auto values = arrived(4);
+  // On a busy machine, the refusal may come before the second batch has left.
+  EXPECT_TRUE(*has_notice || std::ranges::is_sorted(values));
   std::ranges::sort(values);
-  EXPECT_EQ(values, numbers(0, 3));
+  EXPECT_EQ(values, numbers(0, 4));
 }
 
 TEST_F(ToKafkaTest, RefusedElementsBecomeDeadLettersAndTheOthersArrive) {

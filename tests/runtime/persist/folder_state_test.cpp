@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <random>
+#include <sstream>
 
 #include "penstock/formats.hpp"
 #include "runtime/persist/state_summary.hpp"
@@ -224,7 +225,9 @@ TEST_F(FolderState, AShardRefusesAPatternThatWouldGiveItTheFilesOfOtherShards) {
     EXPECT_THAT(problems.text, HasSubstr("Use the old folder"));
     problems.text.clear();
     EXPECT_EQ(read_for(1min, {.shard = {1, 2}}, before), share);
-    EXPECT_THAT(problems.text, ::testing::Not(HasSubstr("Use the old folder")));
+    // With a state in PostgreSQL, the shard rightly warns that the other one is vacant.
+    std::istringstream lines(problems.text);
+    for (std::string line; std::getline(lines, line);) EXPECT_THAT(line, HasSubstr("nobody runs shard"));
   }
 }
 
