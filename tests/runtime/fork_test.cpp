@@ -150,8 +150,9 @@ TEST(Fork, LetsTheChildDestroyTheParentsObjects) {
 
 // Other threads take and release the shared locks all the time.
 TEST(Fork, NeverLeavesTheChildALockedLock) {
-#ifdef __SANITIZE_ADDRESS__
-  GTEST_SKIP() << "before LLVM 18, AddressSanitizer itself may leave the child a locked allocator";
+#if defined(__SANITIZE_ADDRESS__) && (defined(__clang__) ? __clang_major__ < 18 : __GNUC__ < 15)
+  GTEST_SKIP() << "before LLVM 18, whose sanitizers GCC has from version 15 on, AddressSanitizer itself may leave the "
+                  "child a locked allocator";
 #endif
   std::atomic<bool> over{false};
   std::vector<std::thread> threads;
