@@ -68,14 +68,6 @@ add_later_tiers() {
   fi
 }
 
-# An upgraded package gives its headers old modification times. So Ninja keeps the precompiled header, which clang then refuses.
-drop_stale_header() {
-  local header=tests/CMakeFiles/test_header.dir/cmake_pch.hxx.gch used
-  [ -e "build/dev/$header" ] || return 0
-  mapfile -t used < <(ninja -C build/dev -t deps "$header" | sed -n 's|^ *\(/usr/.*\)|\1|p')
-  [ ${#used[@]} = 0 ] || [ -z "$(find "${used[@]}" -cnewer "build/dev/$header" -print -quit 2>&1)" ] || rm "build/dev/$header"
-}
-
 build() {
   local targets=(all)
   say "installing missing packages"
@@ -87,7 +79,7 @@ build() {
   else
     add_later_tiers
   fi
-  drop_stale_header
+  drop_stale_header build/dev
   say "building (dev)"
   # Huge pages save page faults. deploy/cmake/compile.sh asks for them too, but it does not start clang or the linker.
   GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build --preset dev --target "${targets[@]}"

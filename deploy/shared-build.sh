@@ -20,3 +20,12 @@ configure() {
 start_build() {
   [ -e "$1/build/dev/build.ninja" ] || configure -S "$1" --preset dev -DPENSTOCK_BUILD_{TESTS,BENCHMARKS,CONNECTORS}=OFF
 }
+
+# Usage: drop_stale_header BUILD
+# An upgraded package gives its headers old modification times. So Ninja keeps the precompiled header, which clang then refuses.
+drop_stale_header() {
+  local header=tests/CMakeFiles/test_header.dir/cmake_pch.hxx.gch used
+  [ -e "$1/$header" ] || return 0
+  mapfile -t used < <(ninja -C "$1" -t deps "$header" | sed -n 's|^ *\(/usr/.*\)|\1|p')
+  [ ${#used[@]} = 0 ] || [ -z "$(find "${used[@]}" -cnewer "$1/$header" -print -quit 2>&1)" ] || rm "$1/$header"
+}

@@ -26,6 +26,8 @@ deploy/install-arrow.sh --tests
 # CMake reads CXX only for an empty cache. The compiled files stay.
 CXX=${CXX:-clang++-16} cmake --preset "$preset" --fresh --log-level=WARNING -DPENSTOCK_TEST_CLANG=clang++-16 \
   -DPENSTOCK_TEST_UNITS_ONLY=$units_only -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_{FORMATS,PERSIST,POSTGRES,PARQUET,S3}=ON >/dev/null
+source deploy/shared-build.sh
+drop_stale_header "build/$preset"
 GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build "build/$preset" --parallel $(($(nproc) + 1)) --target "${targets[@]}"
 
 # The sanitizers of both compilers crash at random if the kernel puts more than 28 random bits into addresses.
