@@ -23,7 +23,7 @@ bool FilePositions::is_former_folder(const std::string& path) const {
 }
 
 void FilePositions::check_changed_folder(const std::vector<std::string>& names, Shard shard) const {
-  if (folder_ == 0 || names.empty() || has_read_prefix()) return;
+  if (folder_ == 0 || names.empty() || has_read_folder()) return;
   const std::string present =
       pattern_.is_of_objects() ? pattern_.path_of("") : (real_path(pattern_.path_of("")) / "").string();
   std::set<std::string> parents;

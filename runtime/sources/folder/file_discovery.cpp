@@ -6,6 +6,8 @@
 namespace penstock::detail {
 
 bool FileDiscovery::stays_ready(const std::string& name, const std::optional<FileStamp>& version) {
+  // The names of a first listing come in order, and need no search.
+  if (ready_.empty() || ready_.rbegin()->first < name) return false;
   const auto ready = ready_.find(name);
   if (ready == ready_.end()) return false;
   if (!version || ready->second == version) return true;  // confirm() reports a file that is gone

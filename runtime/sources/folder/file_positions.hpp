@@ -91,7 +91,7 @@ class FilePositions {
   // Does the work of both functions for a complete listing of objects.
   void follow_objects(SeenFiles& seen);
   // Whether the files that were found last were in the present folder of the pattern.
-  bool has_read_prefix() const { return folder_ == id_of_folder(pattern_.path_of("")); }
+  bool has_read_folder() const { return folder_ == id_of_folder(pattern_.path_of("")); }
 
   // Returns false if the file is certainly new.
   bool knows(const FileStamp& file) const { return names_.contains(file.inode); }

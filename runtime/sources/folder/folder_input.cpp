@@ -308,7 +308,7 @@ void FolderInput::saves(SavedState& saved) {
   positions_.saves(saved);
   // As with one local file, each run reads a table again, so that look_up() drops the rows that it has lost.
   if (saved.is_loading() && context_of(saved).may_read_again && !setup_.watch && !pattern_.possible_object().empty() &&
-      !positions_.has_read_prefix()) {
+      !positions_.has_read_folder()) {
     reads_table_again_ = true;
     announce_whole_table(source_);
   }

@@ -45,13 +45,13 @@ void ObjectDiscovery::apply(ObjectListing listing) {
   if (seen.empty() && is_first_look()) {
     // A folder may have been emptied since the last run, but a single object must be there.
     const bool is_one =
-        pattern_.is_one_file() || (!pattern_.possible_object().empty() && !positions_.has_read_prefix());
+        pattern_.is_one_file() || (!pattern_.possible_object().empty() && !positions_.has_read_folder());
     if (is_one && !setup_.watch)
       throw UnreadableFile(setup_.subject() +
                            ": no file matches, because there is no such object or folder. Check the path");
     note_no_match(pattern_.path_of(""));
   }
-  if (!positions_.has_read_prefix()) {
+  if (!positions_.has_read_folder()) {
     std::vector<std::string> names;
     for (const auto& [name, version] : seen) names.push_back(name);
     positions_.check_changed_folder(names, shard_);

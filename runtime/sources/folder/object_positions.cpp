@@ -9,7 +9,7 @@ namespace penstock::detail {
 void FilePositions::follow_objects(SeenFiles& seen) {
   warn_of_unsaved_files([&seen](const std::string& name) { return seen.contains(name); });
   // An empty folder that the source has never read is probably mistyped. The known objects have not left.
-  if (seen.empty() && !has_read_prefix()) return;
+  if (seen.empty() && !has_read_folder()) return;
   folder_ = id_of_folder(pattern_.path_of(""));
   follow_changed_pattern(seen);
   // A listing says nothing about the objects that the pattern does not match.
