@@ -40,4 +40,7 @@ foreach(component IN LISTS CPACK_COMPONENTS_ALL)
   install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/${CPACK_DEBIAN_${upper}_PACKAGE_NAME}
           RENAME copyright COMPONENT ${component} EXCLUDE_FROM_ALL)
 endforeach()
+# CPack also offers a source package, which must have neither builds nor the keys of a cluster.
+set(CPACK_SOURCE_IGNORE_FILES "/[.]git/" "/[.]env$" "/client[.]json" "/__pycache__/"
+    "^${PROJECT_SOURCE_DIR}/(build|build-[^/]*|[.]cache)/")
 include(CPack)
