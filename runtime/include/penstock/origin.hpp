@@ -5,7 +5,8 @@
 // The log, the dashboard and dead_letter_file() show it too. For an element of filenames(), it is only the path.
 //
 // Returns: an empty origin if it is not known:
-// - A node has combined several elements, as batches, joins and windows in event time do.
+// - A node has combined several elements, as batches, joins and windows in event time do. But a result of look_up()
+//   keeps the origin of its element.
 // - The element has passed a custom node that is not Stateless (own_node.hpp), or was loaded from a snapshot.
 // - The error is an outage, or several elements have failed with the same exception object.
 // - The node that failed has been destroyed, or 4,096 newer errors have origins. With your own exception types, 64 suffice.

@@ -23,7 +23,8 @@
 //
 // Errors: if the key function throws, the node's error policy applies (failure.hpp). With several shards, persist() throws
 // Error if the node has no name, is in a cycle or before event_time(), or if only one input of a join has an exchange. It
-// needs a state in PostgreSQL then, and at most 64 shards.
+// needs a state in PostgreSQL then, and at most 64 shards. As an exception, such a job may have an event_time() after
+// the node if that has any_order and a finite input.
 //
 // Thread safety: the key function runs on the graph's loop, and with several shards a graph without one gets default_loop().
 // emit() blocks while too much mail is unread. drain() does not wait for the mail, but close() and run() do.
