@@ -71,6 +71,7 @@ penstock_public_library(penstock_runtime
   graph/sequence/sequence_plan.cpp
   graph/sequence/sequence_tracker.cpp
   graph/sequence/sequencer.cpp
+  graph/sequence/sequencer_limits.cpp
   graph/shape.cpp
   graph/slow_path.cpp
   graph/source_throttle.cpp

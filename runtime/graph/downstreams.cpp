@@ -55,6 +55,7 @@ struct Downstreams::Several {
   Upstreams* only() const PENSTOCK_REQUIRES(shape_mutex());
 
   std::atomic<std::size_t> count{0};
+  std::atomic<Upstreams*> single{nullptr};  // the result of only(), for threads without the lock
   // Most graphs do not change after their first element. So the first list is never freed, and needs no count of walkers.
   std::unique_ptr<List> first_list PENSTOCK_GUARDED_BY(shape_mutex());
   std::atomic<const List*> first_if_current{nullptr};
@@ -91,11 +92,13 @@ class Downstreams::Walk {
 
 template <class Visit>
 void Downstreams::each(Visit visit) {
-  if (Upstreams* one = only()) {
+  Upstreams* one = only();
+  Several* const several = one == nullptr ? several_.load() : nullptr;
+  if (several != nullptr) one = several->single.load(std::memory_order_acquire);
+  if (one != nullptr) {
     if (!one->destroyed()) visit(*one, true, false);
     return;
   }
-  Several* const several = several_.load();
   if (several == nullptr) return;
   const Walk walk(*several);
   const auto& edges = walk.list().edges;
@@ -151,6 +154,7 @@ Downstreams::Several& Downstreams::need_several() {
   auto* const several = new Several;
   if (Upstreams* const only = only_.load()) several->add(only, only_counted_);
   several->count = several->edges->inlets.size();
+  several->single = several->only();
   several_.store(several);  // before only_ is cleared: a reader that finds no only_ must find this
   return *several;
 }
@@ -302,6 +306,7 @@ void Downstreams::Several::changed() {
     replaced.reset(old);
     any_replaced = true;
   }
+  single = only();
   if (any_replaced && walkers == 0) drop_all_replaced();
 }
 
@@ -355,7 +360,7 @@ void OutletBase::push_to_branches(void* value, Delivery& delivery, bool may_move
 }
 
 bool OutletBase::push_inspected(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery,
-                                EdgeUse use) {
+                                EdgeUse&& use) {
   NodeBase& from = node();
   use.is_recorded = downstreams_.is_recorded();
   bool has_run_long = false;

@@ -25,7 +25,7 @@ struct ElementOnEdge {
   void* value;
   bool may_move;  // otherwise the value is const
   const ElementCalls& calls;
-  EdgeUse use;
+  const EdgeUse& use;  // A copy would cause a store-forwarding stall for each element.
 };
 
 // Pushes the element into the inlet, and shows it to the node's meter if there is one.

@@ -32,12 +32,12 @@ void OutletBase::push_with_clock(void* value, bool may_move, const ElementCalls&
   const InWatchedGraph in_graph(meter);
   EdgeUse use{.is_measured = true, .is_shown = meter.is_shown(), .turn = meter.count_any()};
   if (use.turn.weight == 0) {
-    push_inspected(value, may_move, calls, delivery, use);
+    push_inspected(value, may_move, calls, delivery, EdgeUse(use));
     return;
   }
   ElementObserver* const samples = samples_of(node());
   use.is_shown = samples != nullptr && samples->emitted(*calls.type, value, use.turn, delivery);
-  const bool has_run_long = push_inspected(value, may_move, calls, delivery, use);
+  const bool has_run_long = push_inspected(value, may_move, calls, delivery, EdgeUse(use));
   meter.end_turn(use.turn, has_run_long, use.is_shown);
 }
 

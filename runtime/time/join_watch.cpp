@@ -10,6 +10,7 @@
 #include "penstock/detail/time/nanos.hpp"
 #include "penstock/log.hpp"
 #include "runtime/graph/topology/topology.hpp"
+#include "runtime/loop/turn.hpp"
 #include "runtime/time/clock_facts.hpp"
 
 namespace penstock::detail {
@@ -66,6 +67,11 @@ void JoinWatch::look(std::array<std::size_t, 2> stored, std::optional<std::size_
   const bool is_new = !stall_ || stall_->side != found->side || stall_->watermark != found->watermark;
   // The watermark follows its element, so an element of the slow input may be about to end the wait.
   if (!is_new && (stall_->is_logged || timer_ || side_of_element == stall_->side)) return;
+  // While an input catches up, each of its watermarks comes here. The timer looks again, so a coarse clock is enough.
+  if (timer_ && !join_.loop()->has_virtual_time()) {
+    stall_ = {found->side, found->watermark, TimePoint(LoopTurn::now())};
+    return;
+  }
   const TimePoint time = now();
   if (is_new) stall_ = {found->side, found->watermark, time};
 

@@ -24,7 +24,7 @@ if(TARGET penstock::persist AND TARGET penstock::formats)
   # A separate program, so that a deadlock ends no other test, and planted faults link it quickly. It needs g++, which
   # evaluates the arguments of a call from right to left.
   penstock_test(joins_test LABEL integration BUSY SAME_COMPILER COST 40
-                SOURCES join_order_test.cpp files_on_workers_test.cpp random_graphs/random_graphs_test.cpp ../support/cluster_main.cpp
+                SOURCES join_order_test.cpp join_changes_test.cpp files_on_workers_test.cpp random_graphs/random_graphs_test.cpp ../support/cluster_main.cpp
                 LIBRARIES penstock::penstock penstock::persist penstock::formats)
   target_compile_definitions(joins_test PRIVATE
     DISTRIBUTED_STREAM_HEADER="${PROJECT_SOURCE_DIR}/client/include/penstock/distributed_stream.hpp")

@@ -11,64 +11,15 @@
 #include <tuple>
 #include <vector>
 
-#include "tests/client/door.hpp"
-#include "tests/client/local_cluster_case.hpp"
+#include "tests/client/join_order_case.hpp"
 #include "tests/runtime/temp_folder.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock::join_order {
 namespace {
 
-using namespace std::chrono_literals;
-using matchers::ElementsAre;
-using Pair = std::tuple<int, int>;
-using Pairs = std::vector<Pair>;
-
-std::atomic<int> tasks_begun = 0;  // the workers are threads
-
-int counted_at_door(int x, const std::string& door) {
-  ++tasks_begun;
-  return when_open(x, door);
-}
 int unless_two(int x) { return x == 2 ? throw std::runtime_error("two is bad") : x; }
 int sum_of(int a, int b) { return a + b; }
-
-Pairs each_with_itself(int count) {
-  Pairs pairs;
-  for (int x = 0; x < count; ++x) pairs.emplace_back(x, x);
-  return pairs;
-}
-
-struct JoinOrder : testing::Test {
-  JoinOrder() {
-    tasks_begun = 0;
-    client.wait_for_workers(1);
-  }
-  ~JoinOrder() override { door.open(); }
-
-  DistributedStream<int> held(const DistributedStream<int>& numbers) const {
-    return numbers.map(counted_at_door, door.name());
-  }
-  static void emit(const Stream<int>& source, int count) {
-    for (int x = 0; x < count; ++x) source.emit(x);
-  }
-  // Returns when the source has emitted so many elements, or has had the time to emit far more.
-  static int emitted_at_most(const std::atomic<int>& emitted, int least) {
-    EXPECT_TRUE(becomes_true([&] { return emitted >= least; }));
-    int before = 0;
-    do {
-      before = emitted;
-      std::this_thread::sleep_for(50ms);
-    } while (emitted != before);
-    return before;
-  }
-
-  const Door door;
-  const Client client =
-      Client::local({.mode = Client::Workers::kThreads, .workers = 1, .threads = 4, .dashboard = false});
-  const Stream<int> frames, darks;
-  const CombineLatestOptions on_first{.emit_on = {0}}, on_second{.emit_on = {1}};
-};
 
 // ---- the order
 
@@ -412,50 +363,6 @@ TEST_F(JoinOrder, AFailedElementHasNoNumberInASlice) {
   emit(frames, 8);
   frames.drain();
   EXPECT_THAT(out.values(), ElementsAre(0, 1, 3, 4));
-}
-
-// ---- changes of the graph
-
-TEST_F(JoinOrder, AStreamThatIsDisconnectedStillDeliversItsWaitingElements) {
-  const auto all = held(frames.scatter()).gather().union_with(darks);
-  const auto out = all.sink_to_vector();
-  frames.emit(1);
-  darks.emit(2);
-  const std::future<void> closed = darks.async_close(asio::use_future);
-  frames.emit(3);  // the loop has taken the end before it
-  darks.disconnect(all);
-  door.open();
-  closed.wait();
-  frames.emit(4);
-  frames.drain();
-  EXPECT_THAT(out.values(), ElementsAre(1, 2, 3, 4));
-}
-
-TEST_F(JoinOrder, AGraphCanBeDestroyedWhileElementsWait) {
-  std::atomic<int> released = 0;
-  {
-    const Stream<int> source;
-    held(source.scatter()).gather().zip_latest(source).sink([](const Pair&) {});
-    for (int x = 0; x < 20; ++x) source.emit(x, Token([&released] { ++released; }));
-  }
-  door.open();
-  EXPECT_TRUE(becomes_true([&] { return released == 20; }));
-}
-
-TEST_F(JoinOrder, ADiamondInACycleKeepsItsOrderAndEnds) {
-  const Stream<int> again;
-  frames.connect(again);
-  const auto results = again.scatter({.max_in_flight = 2}).map(uneven).gather().combine_latest(again, on_second);
-  const auto out = results.sink_to_vector();
-  results.map([](const Pair& pair) { return std::get<0>(pair) + 100; })
-      .filter([](int x) { return x < 500; })
-      .connect(again);
-  emit(frames, 100);
-  frames.close();
-  frames.drain();
-  Pairs all = out.values();
-  std::ranges::sort(all);
-  EXPECT_EQ(all, each_with_itself(500));
 }
 
 // ---- handles

@@ -28,6 +28,8 @@ struct PlannedNode {
   bool joins_queues = false;             // its inputs come from different queues, so it needs a sequencer
   bool shares_queues = false;            // a queue before it also feeds another branch
   bool is_in_fork = false;
+  // A sequencer follows. Even one that is not needed compares numbers while the elements of a former input wait.
+  bool precedes_sequencer = false;
   std::vector<NodeBase*> fork;              // the nodes of the fork that begins with this node
   SequenceUse use = SequenceUse::kNothing;  // the use of the node's output by later sequencers
 };
@@ -142,6 +144,7 @@ class SequencePlanner {
       if (edge.has_dead_letters) use = std::min(use, SequenceUse::kDeadLetters);
       SequenceUse& before = planned_[&edge.from].use;
       before = std::max(before, use);
+      if (planned.precedes_sequencer || sequencer_of(node) != nullptr) planned_[&edge.from].precedes_sequencer = true;
     }
   }
 
@@ -163,7 +166,7 @@ class SequencePlanner {
                         .has_own_queue = has_own_queue(edge, planned.edges)});
     }
     const bool is_needed = planned.joins_queues && (open > 1 || planned.use == SequenceUse::kResults);
-    sequencer.plan(std::move(inputs), is_needed);
+    sequencer.plan(std::move(inputs), is_needed, !planned.precedes_sequencer);
     return is_needed;
   }
 

@@ -42,6 +42,8 @@ Shared<SequenceTracker> track_sequence(NodeBase& node, bool keeps_order) {
 
 // ---- tracker ------------------------------------------------------------------------------------
 
+constinit std::atomic<std::uint64_t> SequenceTracker::changes{0};
+
 SequenceTracker* SequenceTracker::earliest_of(const SequenceTrackers& trackers) {
   SequenceTracker* earliest = nullptr;
   for (const Shared<SequenceTracker>& each : trackers) {
@@ -52,6 +54,7 @@ SequenceTracker* SequenceTracker::earliest_of(const SequenceTrackers& trackers) 
 }
 
 void SequenceTracker::plan(Use use, UpstreamQueues upstream) {
+  note_change();
   use_ = use;
   upstream_ = std::move(upstream);
 }
@@ -81,6 +84,7 @@ void SequenceTracker::add_child_of(const SequenceTracker* owner, SequenceNumber&
 }
 
 Reservation SequenceTracker::reserve_locked(std::size_t count) {
+  note_change();
   const std::uint64_t first = first_ + numbers_.size();
   // If the elements are the run that this thread pushes, its RunScope numbers them. Otherwise they become children of
   // the earliest element upstream, or get new top-level numbers if there is none.
@@ -102,13 +106,20 @@ void SequenceTracker::release(std::uint64_t first, std::uint64_t end) {
     const MutexLock lock(sequence_mutex());
     for (std::uint64_t index = std::max(first, first_); index < end; ++index) at(index).clear();
     if (first > first_) return;
+    note_change();
     for (; !numbers_.empty() && numbers_.front().empty(); ++first_) numbers_.pop_front();
-    for (std::shared_ptr<SequenceWaiter>& waiter : waiters_) {
-      if (!std::exchange(waiter->is_woken, true)) woken.push_back(std::move(waiter));
-    }
-    waiters_.clear();
+    woken = take_waiters();
   }
   for (const auto& waiter : woken) waiter->wake();
+}
+
+std::vector<std::shared_ptr<SequenceWaiter>> SequenceTracker::take_waiters() {
+  std::vector<std::shared_ptr<SequenceWaiter>> woken;
+  for (std::shared_ptr<SequenceWaiter>& waiter : waiters_) {
+    if (!std::exchange(waiter->is_woken, true)) woken.push_back(std::move(waiter));
+  }
+  waiters_.clear();
+  return woken;
 }
 
 bool SequenceTracker::is_crowded() const {
@@ -137,6 +148,25 @@ void SequenceTracker::resume() {
 
 // ---- runs ---------------------------------------------------------------------------------------
 
+void Reservation::subdivide() {
+  if (!tracker_) return;
+  const MutexLock lock(sequence_mutex());
+  SequenceTracker::note_change();
+  tracker_->at(first_).push_back(0);
+}
+
+void Reservation::advance() {
+  if (!tracker_) return;
+  UniqueLock lock(sequence_mutex());
+  SequenceTracker::note_change();
+  SequenceNumber& number = tracker_->at(first_);
+  number.back() = 0;
+  ++number[number.size() - 2];
+  const auto woken = tracker_->take_waiters();
+  lock.unlock();
+  for (const auto& waiter : woken) waiter->wake();
+}
+
 RunScope::RunScope(std::size_t elements, Reservation reservation)
     : outer_(std::exchange(current_run, this)), elements_(elements), reservation_(std::move(reservation)) {}
 
@@ -146,6 +176,7 @@ RunScope::~RunScope() {
   current_run = outer_;
   if (!parent_tracker_) return;
   const MutexLock lock(sequence_mutex());
+  SequenceTracker::note_change();
   if (parent_index_ == parent_tracker_->first_) ++parent_tracker_->at(parent_index_).back();
 }
 

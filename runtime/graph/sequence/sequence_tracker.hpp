@@ -26,6 +26,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "penstock/detail/check.hpp"
+#include "penstock/detail/export.hpp"
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/shared.hpp"
@@ -71,12 +72,17 @@ class SequenceTracker : public Counted {
   // Returns the tracker with the earliest number, or null if all are empty.
   static SequenceTracker* earliest_of(const SequenceTrackers& trackers) PENSTOCK_REQUIRES(sequence_mutex());
 
+  // Counts the changes of all trackers. While it stays the same, an answer that was found with the lock still holds.
+  static std::uint64_t version() { return changes.load(std::memory_order_relaxed); }
+
   bool is_used() const { return use_.load(std::memory_order_relaxed) != Use::kNothing; }
   bool orders_watermarks() const { return use_.load(std::memory_order_relaxed) == Use::kResults; }
   // Sets the results of the planner (sequence_plan.hpp): the use of the numbers, and the queues before this one.
   void plan(Use use, UpstreamQueues upstream) PENSTOCK_REQUIRES(sequence_mutex());
   const SequenceTrackers& upstream() const PENSTOCK_REQUIRES(sequence_mutex()) { return upstream_.all; }
 
+  // Returns the tracker whose earliest number would be the parent of a new one, or null.
+  SequenceTracker* find_parent() const PENSTOCK_REQUIRES(sequence_mutex());
   // Gives numbers to so many elements or marks that enter the queue. The result is empty if the tracker is not used.
   Reservation reserve(std::size_t count);
   // Gives numbers like reserve(), but needs the lock, and also works if the tracker is not used.
@@ -111,13 +117,17 @@ class SequenceTracker : public Counted {
   friend class RunScope;
 
   SequenceNumber& at(std::uint64_t index) PENSTOCK_REQUIRES(sequence_mutex()) { return numbers_[index - first_]; }
-  // Returns the tracker whose earliest number is the parent of a new one, or null.
-  SequenceTracker* find_parent() const PENSTOCK_REQUIRES(sequence_mutex());
+  static void note_change() PENSTOCK_REQUIRES(sequence_mutex()) {
+    changes.store(version() + 1, std::memory_order_relaxed);
+  }
   // Appends the next child of `parent`, which is a number in the tracker `owner`.
   void add_child_of(const SequenceTracker* owner, SequenceNumber& parent) PENSTOCK_REQUIRES(sequence_mutex());
   void release(std::uint64_t first, std::uint64_t end);
+  // Returns the waiters that the caller must wake after it has released the lock.
+  std::vector<std::shared_ptr<SequenceWaiter>> take_waiters() PENSTOCK_REQUIRES(sequence_mutex());
   void hold(Delivery& delivery);
 
+  PENSTOCK_EXPORT static constinit std::atomic<std::uint64_t> changes;
   static inline std::atomic<std::uint16_t> last_label{0};
   const std::uint16_t label_ = ++last_label;
   std::atomic<Use> use_{Use::kNothing};
@@ -160,6 +170,10 @@ class Reservation {
     first_ += count;
     return {tracker_, first_ - count, first_};
   }
+  // These functions let a single number serve many elements. subdivide() turns 7.0 into 7.0.0. advance() then releases
+  // that number with its children, and takes the next one: 7.0.3 becomes 7.1.0.
+  void subdivide();
+  void advance();
   // Adds the next reservation of the same tracker.
   void append(Reservation later) {
     if (!later) return;

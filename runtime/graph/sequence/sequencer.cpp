@@ -1,103 +1,19 @@
 // Makes the elements and marks that come to a join wait until it is their turn, so that the join gets them in the order
-// of a local graph. It also limits how many may wait, by making their senders wait.
+// of a local graph.
 #include "runtime/graph/sequence/sequencer.hpp"
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <utility>
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
-#include "penstock/detail/graph/waiter.hpp"
 #include "runtime/graph/outcome_delivery.hpp"
 #include "runtime/graph/sequence/sequence_plan.hpp"
+#include "runtime/graph/sequence/sequencer_input.hpp"
 #include "runtime/graph/write_burst.hpp"
 
 namespace penstock::detail {
-namespace {
-
-// The limits of the entries that wait at one input. If a queue feeds only this input, a small limit is enough, because
-// further elements can stay in that queue. Any other sender also feeds the tasks for which the elements here wait. It
-// needs a large limit, so that it can start many tasks.
-constexpr std::size_t kMostWaitingAfterOwnQueue = 16;
-constexpr std::size_t kMostWaitingOtherwise = 1024;
-// If a watermark comes while more entries than this wait at its input, the queues at the start of the graph are paused.
-constexpr std::size_t kMostWaitingWithWatermarks = 65'536;
-
-std::size_t largest_capacity(const SequenceTrackers& trackers) {
-  std::size_t largest = 0;
-  for (const Shared<SequenceTracker>& each : trackers) largest = std::max(largest, each->capacity());
-  return largest;
-}
-
-// While it exists, emit() waits at the *first queues* before an input, which are those that have no queue before them.
-// Destroy it without sequence_mutex().
-class Pause {
- public:
-  // With a label, only the first queue with that label is paused. If none has it, as for an element of a timer, all are
-  // paused.
-  Pause(const Shared<SequenceTracker>& input, std::optional<std::uint16_t> label) PENSTOCK_REQUIRES(sequence_mutex())
-      : queues_(input->upstream().empty() ? SequenceTrackers{input} : input->upstream()) {
-    // The constructor keeps only the first queues, and of these only the ones with the label, if there are any.
-    const auto is_later = [](const Shared<SequenceTracker>& queue)
-                              PENSTOCK_REQUIRES(sequence_mutex()) { return !queue->upstream().empty(); };
-    const auto is_other = [label](const Shared<SequenceTracker>& queue) { return queue->label() != label; };
-    std::erase_if(queues_, is_later);
-    if (!std::ranges::all_of(queues_, is_other)) std::erase_if(queues_, is_other);
-    for (const Shared<SequenceTracker>& queue : queues_) queue->pause();
-  }
-  ~Pause() {
-    for (const Shared<SequenceTracker>& queue : queues_) queue->resume();
-  }
-  Pause(const Pause&) = delete;
-  Pause& operator=(const Pause&) = delete;
-
- private:
-  SequenceTrackers queues_;
-};
-
-// The elements of one first queue that wait in the node for a partner.
-struct Unpaired {
-  std::size_t elements = 0;
-  std::unique_ptr<Pause> pause;
-};
-
-}  // namespace
-
-// An element, mark or action that waits for its turn.
-struct Sequencer::Entry {
-  std::optional<Mark> mark = {};
-  bool is_row = false;  // it counts in waiting_elements()
-  Action pass = {};
-  Delivery delivery = {};  // the sender waits for an end or a barrier; otherwise it only has the stamp
-  Reservation reservation = {};
-  std::uint64_t arrival = 0;
-
-  // Whether the sender waits until the entry has passed.
-  bool keeps_sender() const { return mark && !mark->is_watermark(); }
-  bool is_end() const { return mark && mark->is_end(); }
-};
-
-// One edge that leads to the node, with the entries that wait on it in their order.
-struct Sequencer::Input {
-  Input(std::uint64_t its_from, const Upstreams& its_inlet) : from(its_from), inlet(&its_inlet) {}
-
-  const std::uint64_t from;  // the id of the sending node
-  const Upstreams* const inlet;
-  const Shared<SequenceTracker> tracker{new SequenceTracker};
-  std::atomic<bool> is_in_cycle{false};
-  std::atomic<bool> has_own_queue{false};
-  bool is_connected PENSTOCK_GUARDED_BY(sequence_mutex()) = true;
-  bool has_ended PENSTOCK_GUARDED_BY(sequence_mutex()) = false;
-  std::size_t waiting_ends PENSTOCK_GUARDED_BY(sequence_mutex()) = 0;  // a stream may be connected twice
-
-  std::deque<Entry> entries;
-  std::size_t unfinished = 0;                  // elements that have waited here, and now wait downstream
-  std::vector<Delivery> blocked;               // senders that wait for room
-  std::map<std::uint16_t, Unpaired> unpaired;  // by the label of their first queue
-  std::unique_ptr<Pause> pause_for_watermarks;
-};
 
 // An action of after_waiting(), which runs when the entries up to `last_arrival` have passed.
 struct Sequencer::PendingAction {
@@ -108,9 +24,11 @@ struct Sequencer::PendingAction {
 };
 
 Sequencer::Sequencer(NodeBase& node)
-    : node_(node), has_ports_(node.inlets().size() > 1), waiter_(std::make_shared<SequenceWaiter>()) {
+    : node_(node),
+      awaits_partners_(node.inlets().size() > 1 && !node.facts().uses_event_time),
+      waiter_(std::make_shared<SequenceWaiter>()) {
   shape_mutex().assume_held();
-  watch(node);  // the meter tells whether the node has emitted anything
+  if (awaits_partners_) watch(node);  // the meter tells whether the node has emitted anything
   // A tracker upstream calls this on any thread when its earliest element has left. Entries here may then have their
   // turn.
   waiter_->wake = [life = node.life(), this] {
@@ -163,7 +81,7 @@ bool Sequencer::has_ended(const GraphEdge& edge) {
   return need_input(edge)->has_ended;
 }
 
-void Sequencer::plan(std::vector<InputPlan> inputs, bool is_needed) {
+void Sequencer::plan(std::vector<InputPlan> inputs, bool is_needed, bool is_last) {
   using Use = SequenceTracker::Use;
   {
     const MutexLock lock(sequence_mutex());
@@ -187,6 +105,7 @@ void Sequencer::plan(std::vector<InputPlan> inputs, bool is_needed) {
     trackers_ = is_needed || has_former_input ? std::move(upstream) : SequenceTrackers();
     for (const InputPtr& input : inputs_) add_trackers(trackers_, {input->tracker});
     is_needed_ = is_needed;
+    may_lead_ = is_last && !awaits_partners_;  // deliver() needs the number of an element that waits for a partner.
   }
   if (waiting_ > 0) waiter_->wake();
 }
@@ -220,11 +139,42 @@ void Sequencer::note_end(const NodeBase& from, const Upstreams& inlet) {
 
 // ---- arrivals -----------------------------------------------------------------------------------
 
+// In a fork, the rank of the branch decides the turn, so no input leads.
+inline bool Sequencer::leads(const NodeBase& from, const Upstreams& inlet) {
+  if (is_passing_ || !may_lead_.load(std::memory_order_relaxed) || BranchScope::current_tracker() != nullptr)
+    return false;
+  const Input* const last = lead_.input.get();
+  const bool is_same = last != nullptr && last->inlet == &inlet && last->from == from.life()->id();
+  return (is_same && lead_.version == SequenceTracker::version()) || find_lead(from, inlet);
+}
+
+// The input leads if a new number would be the earliest. That is so if its parent is the earliest, or if all queues
+// are empty.
+bool Sequencer::find_lead(const NodeBase& from, const Upstreams& inlet) {
+  const Lead former = std::move(lead_);  // It is destroyed after the lock is released.
+  const MutexLock lock(sequence_mutex());
+  InputPtr input = find(from, inlet);
+  if (!input || !input->entries.empty() || input->tracker->find_parent() != SequenceTracker::earliest_of(trackers_))
+    return false;
+  lead_ = {std::move(input), SequenceTracker::version()};
+  return true;
+}
+
+template <class Now>
+void Sequencer::pass_leading(const Now& now, bool is_mark, Delivery& sender) {
+  is_passing_ = true;
+  now(sender);
+  hold_back(*lead_.input, is_mark, sender);
+  is_passing_ = false;
+  if (owes_pump_) pump();
+}
+
 void Sequencer::take_element(NodeBase& from, Upstreams& inlet, const ElementOnEdge& element, Delivery& delivery) {
   // `now` passes the element to the node at once. `later` stores the element in an action, for the case that it must
   // wait.
   const auto now = [&](Delivery& own) { enter_element(from, inlet, element, own); };
   if (is_idle()) return now(delivery);
+  if (leads(from, inlet)) return pass_leading(now, false, delivery);
   const ElementCalls& calls = element.calls;
   const auto later = [&]() -> Action {
     std::unique_ptr<void, void (*)(void*)> kept(calls.keep(element.value, element.may_move), calls.free);
@@ -241,6 +191,11 @@ void Sequencer::take_element(NodeBase& from, Upstreams& inlet, const ElementOnEd
 }
 
 void Sequencer::take_mark(NodeBase& from, Upstreams& inlet, Mark mark, bool has_dead_letters, Delivery& delivery) {
+  if (mark.is_watermark() && !has_dead_letters) {
+    const auto now = [&](Delivery& own) { inlet.pass(mark, from, own); };
+    if (is_idle()) return now(delivery);
+    if (leads(from, inlet)) return pass_leading(now, true, delivery);
+  }
   const auto pass = [this, life = from.life(), &inlet, mark, has_dead_letters](Delivery& own) {
     const NodePtr sender = life->pin();
     if (!sender) return;
@@ -286,9 +241,8 @@ void Sequencer::take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, ab
 
   if (is_next) {
     is_passing_ = true;
-    // Only an element at a node with several inlets may wait for a partner, and so needs the separate delivery of
-    // deliver().
-    is_mark || !has_ports_ ? now(sender) : deliver(input, sender.stamp(), &sender, now);
+    // Only an element that may wait for a partner needs the separate delivery of deliver().
+    is_mark || !awaits_partners_ ? now(sender) : deliver(input, sender.stamp(), &sender, now);
     reservation = {};
     is_passing_ = false;
   } else {
@@ -301,12 +255,7 @@ void Sequencer::take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, ab
     input->entries.push_back(std::move(entry));
   }
   pump();
-  // The rest applies back-pressure. The comparison with the smallest limit spares the lock in limit_of(). A sender in a
-  // cycle is not blocked.
-  const std::size_t stored = input->entries.size() + input->unfinished;
-  if (stored > kMostWaitingAfterOwnQueue && !input->is_in_cycle && stored > limit_of(*input))
-    input->blocked.push_back(sender.hold());
-  if (!is_mark) input->tracker->hold_if_paused(sender);
+  hold_back(*input, is_mark, sender);
   if (is_watermark && input->entries.size() > kMostWaitingWithWatermarks && !input->pause_for_watermarks) {
     const MutexLock again(sequence_mutex());
     input->pause_for_watermarks = std::make_unique<Pause>(input->tracker, std::nullopt);
@@ -318,6 +267,7 @@ void Sequencer::take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, ab
 // Passes all entries whose turn has come. It does not yield to the loop in between: once the table of a look_up() has
 // ended, a block passes that node directly, and would overtake entries that were left here.
 void Sequencer::pump() {
+  owes_pump_ = is_passing_;
   if (is_passing_ || waiting_ == 0) return;
   is_passing_ = true;
   while (const InputPtr input = next_input()) pass_first(input);
@@ -371,7 +321,7 @@ void Sequencer::pass_first(const InputPtr& input) {
 // delivery, so that its sender does not wait for a partner. `sender` is null if the entry has waited here.
 void Sequencer::deliver(const InputPtr& input, Stamp stamp, Delivery* sender, Pass pass) {
   Delivery own(std::move(stamp));
-  const std::uint64_t emitted = has_ports_ ? node_.meter()->emitted_so_far() : 0;
+  const std::uint64_t emitted = awaits_partners_ ? node_.meter()->emitted_so_far() : 0;
   {
     // Within an OutcomeDelivery, an emit() into scatter() does not wait for a slot (outcome_delivery.hpp). The new
     // delivery gets that right if the entry has waited here, or if its sender is a result or has gone round a cycle.
@@ -388,7 +338,7 @@ void Sequencer::deliver(const InputPtr& input, Stamp stamp, Delivery* sender, Pa
     return;
   }
   // If the join has held the element and emitted nothing, the element waits for a partner: it is *unpaired*.
-  const bool is_unpaired = has_ports_ && node_.meter()->emitted_so_far() == emitted;
+  const bool is_unpaired = awaits_partners_ && node_.meter()->emitted_so_far() == emitted;
   // Case 2: a node downstream holds the delivery, and the sender is still here, so the sender waits for that node.
   if (sender != nullptr && !is_unpaired && !input->is_in_cycle) {
     return std::move(own).finish([held = sender->hold()](std::exception_ptr error) mutable {
@@ -409,61 +359,6 @@ void Sequencer::deliver(const InputPtr& input, Stamp stamp, Delivery* sender, Pa
     --input->unfinished;
     regulate(*input);
   });
-}
-
-// ---- back-pressure ------------------------------------------------------------------------------
-
-std::size_t Sequencer::limit_of(const Input& input) const {
-  if (input.has_own_queue) return kMostWaitingAfterOwnQueue;
-  const MutexLock lock(sequence_mutex());
-  return std::max(kMostWaitingOtherwise, largest_capacity(trackers_));
-}
-
-void Sequencer::regulate(Input& input) const {
-  if (!input.blocked.empty() && input.entries.size() + input.unfinished <= limit_of(input) / 2)
-    std::exchange(input.blocked, {}).clear();
-  if (input.entries.size() <= kMostWaitingWithWatermarks / 2) input.pause_for_watermarks.reset();
-}
-
-// Counts an element that begins or ends to wait for a partner, and pauses its first queue if too many wait. A source
-// may be ahead of its partners by the in-flight limit, in addition to the limit of the node.
-void Sequencer::count_unpaired(Input& input, std::uint16_t first_queue, bool is_new) {
-  Unpaired& unpaired = input.unpaired[first_queue];
-  is_new ? ++unpaired.elements : --unpaired.elements;
-  std::unique_ptr<Pause> ended;  // destroyed after the lock is released
-  UniqueLock lock(sequence_mutex());
-  if (unpaired.elements <= largest_capacity(input.tracker->upstream())) {
-    ended = std::move(unpaired.pause);
-  } else if (!unpaired.pause) {
-    unpaired.pause = std::make_unique<Pause>(input.tracker, first_queue);
-    lock.unlock();
-    refuse_later();
-  }
-}
-
-// Sets a timer that looks for a deadlock. If the paused source is the only one, and none of its elements is in flight,
-// no partner can come. Then the waiting elements fail, as in a local graph.
-void Sequencer::refuse_later() {
-  Loop& loop = *node_.loop();
-  loop.cancel(refusal_);
-  const auto check = [this, emitted = node_.meter()->emitted_so_far()] {
-    {
-      const MutexLock lock(shape_mutex());
-      // `false` asks about the local graph, in which no element waits for a task.
-      if (!is_fed_by_one_source(node_, false)) return;
-    }
-    const auto is_paused = [](const InputPtr& input) {
-      return std::ranges::any_of(input->unpaired, [](const auto& each) { return each.second.pause != nullptr; });
-    };
-    UniqueLock lock(sequence_mutex());
-    if (std::ranges::none_of(inputs_, is_paused)) return;
-    const bool is_stuck = SequenceTracker::earliest_of(trackers_) == nullptr;
-    lock.unlock();
-    // If no queue has an element and the join has emitted nothing since the timer was set, the waiting emits fail.
-    if (is_stuck && node_.meter()->emitted_so_far() == emitted) node_.refuse_vain_waits();
-    refuse_later();
-  };
-  refusal_ = loop.call_at(loop.now() + patience.in_vain.load(), node_.while_alive(check));
 }
 
 }  // namespace penstock::detail

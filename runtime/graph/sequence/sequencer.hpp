@@ -5,6 +5,9 @@
 // none, so an idle input delays nothing. Otherwise the element waits here, and its emit() returns, so that further
 // tasks can start.
 //
+// Most elements of a large input come in long stretches from one queue. If that queue has the earliest number, and no
+// other sequencer follows, its input *leads*: the elements pass without a number or a lock until a tracker changes.
+//
 // These rules bound the memory, and cannot cause a deadlock:
 // - If too many elements of an input wait, the sender waits too. Its next elements are later than all that wait here.
 //   So the earliest element of the graph never depends on a later one.
@@ -56,8 +59,9 @@ class Sequencer {
   // Returns the tracker of the elements that wait at this edge. The first call creates it.
   Shared<SequenceTracker> tracker_of(const GraphEdge& edge) PENSTOCK_REQUIRES(shape_mutex());
   bool has_ended(const GraphEdge& edge) PENSTOCK_REQUIRES(shape_mutex());
-  // Replaces the inputs. A sequencer that is not needed lets everything pass at once.
-  void plan(std::vector<InputPlan> inputs, bool is_needed) PENSTOCK_REQUIRES(shape_mutex());
+  // Replaces the inputs. A sequencer that is not needed lets everything pass at once. `is_last` says that no
+  // other sequencer follows.
+  void plan(std::vector<InputPlan> inputs, bool is_needed, bool is_last) PENSTOCK_REQUIRES(shape_mutex());
   bool is_needed() const { return is_needed_.load(std::memory_order_relaxed); }
   // Whether the end of the stream `from` waits here.
   bool delays_end(const NodeBase& from, const Upstreams& inlet) const;
@@ -76,11 +80,18 @@ class Sequencer {
   void after_waiting(Action action, Delivery& delivery);
 
  private:
+  class Pause;
+  struct Unpaired;
   struct Entry;
   struct Input;
   struct PendingAction;
   using InputPtr = std::shared_ptr<Input>;
   using Pass = absl::FunctionRef<void(Delivery&)>;
+  // The input that leads while SequenceTracker::version() has this value.
+  struct Lead {
+    InputPtr input;
+    std::uint64_t version = 0;
+  };
 
   InputPtr find(const NodeBase& from, const Upstreams& inlet) const PENSTOCK_REQUIRES(sequence_mutex());
   // Returns the input of the edge, and creates it if there is none.
@@ -88,6 +99,11 @@ class Sequencer {
   // Whether everything may pass at once, without a number.
   bool is_idle() const { return !is_needed() && waiting_ == 0; }
 
+  // Whether an entry that comes along this edge now may pass without a number. If so, `lead_` has its input.
+  bool leads(const NodeBase& from, const Upstreams& inlet);
+  bool find_lead(const NodeBase& from, const Upstreams& inlet);
+  template <class Now>
+  void pass_leading(const Now& now, bool is_mark, Delivery& sender);
   void take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, absl::FunctionRef<Action()> later,
             Delivery& sender);
   // Passes all entries whose turn has come. An *entry* is an element, a mark or an action.
@@ -99,22 +115,28 @@ class Sequencer {
 
   // Returns how many elements of the input may wait before their sender must wait too.
   std::size_t limit_of(const Input& input) const;
+  // Makes the sender of an entry wait if the input has too many entries, or is paused.
+  void hold_back(Input& input, bool is_mark, Delivery& sender) const;
   // Lets the senders and the paused queues of the input continue if it has enough room again.
   void regulate(Input& input) const;
   void count_unpaired(Input& input, std::uint16_t first_queue, bool is_new);
   void refuse_later();
 
   NodeBase& node_;
-  // Whether the node has several inlets, as zip() has. Only such a node makes an element wait for a partner.
-  const bool has_ports_;
+  // Whether the node may make the emit() of an element wait for a partner, as zip() does. That needs several inlets. A
+  // join in event time pauses its sources instead.
+  const bool awaits_partners_;
   const std::shared_ptr<SequenceWaiter> waiter_;
   std::atomic<bool> is_needed_{false};
+  std::atomic<bool> may_lead_{false};
   std::atomic<std::size_t> waiting_{0};  // the elements and marks that wait
   std::atomic<std::size_t> waiting_elements_{0};
   std::vector<InputPtr> inputs_ PENSTOCK_GUARDED_BY(sequence_mutex());
   // The trackers of the inputs, and of all queues before them.
   SequenceTrackers trackers_ PENSTOCK_GUARDED_BY(sequence_mutex());
   std::vector<PendingAction> pending_actions_;
+  Lead lead_;
+  bool owes_pump_ = false;      // pump() was called while an entry was being passed
   std::uint64_t arrivals_ = 0;  // counts the entries that have had to wait
   bool is_passing_ = false;     // an entry is being passed to the node, so one that comes meanwhile must wait
   Loop::Timer refusal_;         // the timer of refuse_later(), which looks for a deadlock

@@ -137,6 +137,8 @@ FAULTS = [
           "if (has_elements_ && !is_plain)", "if (false)", BLOCKS),
     Fault("a join waits for the earlier elements of all queues", "runtime/graph/sequence/sequencer.cpp",
           "&& SequenceTracker::earliest_of(trackers_) == input->tracker.get()", "", GRAPHS),
+    Fault("an input leads only until a tracker changes", "runtime/graph/sequence/sequencer.cpp",
+          "&& lead_.version == SequenceTracker::version()", "", GRAPHS),
     Fault("each element of a run takes all branches before the next one", "runtime/graph/sequence/sequence_tracker.cpp",
           "if (count > 1 && current_run != nullptr && current_run->elements_ == count)", "if (false)", GRAPHS),
     Fault("scatter() and gather() keep the order of branches", "runtime/graph/sequence/branch_order.cpp",

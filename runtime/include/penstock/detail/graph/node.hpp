@@ -322,7 +322,7 @@ class OutletBase {
   [[gnu::noinline]] void push_with_clock(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery);
   // Serves all cases. Returns whether the element had a turn in which a downstream node has run long.
   [[gnu::noinline]] bool push_inspected(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery,
-                                        EdgeUse use);
+                                        EdgeUse&& use);
 
   virtual bool can_copy() const = 0;  // whether the elements can be copied
   virtual void on_close() {}          // called on the thread where elements pass
