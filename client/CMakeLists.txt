@@ -22,6 +22,7 @@ penstock_public_library(penstock_client
   blocks/block_output.cpp
   blocks/block_results.cpp
   blocks/block_run.cpp
+  blocks/block_values.cpp
   blocks/executor.cpp
   blocks/pipeline.cpp
   blocks/planner.cpp

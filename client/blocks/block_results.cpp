@@ -18,6 +18,14 @@ RemoteElement BlockResults::queued(const Ticket& output, Deliver deliver) {
   return std::make_shared<BlockResults>(std::move(deliver))->within(output, 1, {});
 }
 
+RemoteElement BlockResults::queued(const Ticket& output, std::unique_ptr<BlockValues> values, std::size_t bytes,
+                                   Duration each) {
+  output.block_results()->gate_->observe(each, bytes / values->left(), values->left());
+  const auto results = std::make_shared<BlockResults>();
+  results->values_ = std::move(values);
+  return results->within(output, 1, {});
+}
+
 RemoteElement BlockResults::run_of(const Ticket& output, std::vector<std::string_view> values, Origins origins,
                                    CellPtr owner, Duration each) {
   const std::size_t elements = values.size();
@@ -50,9 +58,9 @@ void BlockResults::leave() {
   }
 }
 
-// Only a run of single values, which has no deliver_, tells the gate what one element costs.
+// Only the outcome of a run of single values says what one element costs.
 void BlockResults::observe(Duration run, std::size_t result_bytes, std::size_t elements) {
-  if (!deliver_) gate_->observe(run, result_bytes, elements);
+  if (!deliver_ && !values_) gate_->observe(run, result_bytes, elements);
 }
 
 }  // namespace penstock::detail

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "client/blocks/block_values.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/remote_element.hpp"
 
@@ -33,6 +34,9 @@ class BlockResults final : public SlotOwner, public std::enable_shared_from_this
   // Returns an element that stands for the output in a queue. `output` is the ticket that has the output's slots, and
   // the element keeps these slots.
   static RemoteElement queued(const Ticket& output, Deliver deliver);
+  // Returns an element that stands for these values in the queue of a gather(). Each has taken the time `each`.
+  static RemoteElement queued(const Ticket& output, std::unique_ptr<BlockValues> values, std::size_t bytes,
+                              Duration each);
   // Returns an ordinary run of the values that a worker has sent back, which also keeps the slots of `output`. `owner`
   // keeps the values alive, and each value has taken the time `each`.
   static RemoteElement run_of(const Ticket& output, std::vector<std::string_view> values, Origins origins,
@@ -44,7 +48,7 @@ class BlockResults final : public SlotOwner, public std::enable_shared_from_this
   void leave() override;
   void observe(Duration run, std::size_t result_bytes, std::size_t elements) override;
   BlockResults* block_results() override { return deliver_ ? this : nullptr; }
-  bool has_plain_elements() const override { return true; }
+  BlockValues* block_values() override { return values_.get(); }
 
  private:
   // Makes an element that keeps the ticket `output` instead of having slots of its own.
@@ -52,6 +56,7 @@ class BlockResults final : public SlotOwner, public std::enable_shared_from_this
   RemoteElement element(std::size_t elements, EventNanos watermark, Outcome outcome, Origins origins = {});
 
   Deliver deliver_;
+  std::unique_ptr<BlockValues> values_;
   std::shared_ptr<SlotOwner> gate_;
   Ticket output_;  // This ticket is empty if the results have slots of their own.
   std::size_t slots_ = 0;

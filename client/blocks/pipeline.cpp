@@ -30,7 +30,19 @@ bool is_only_input(NodeBase& from, NodeBase& node) {
   return inlets.front()->feeders() == 1 && outlets.size() == 1 && &outlets.front()->node() == &from;
 }
 
-// Ends a branch before a node that needs its elements. It gives the node the encoded values of a part as one run.
+// Returns a debounce() or a latest() that the values of this node reach before gather(), or null. Such a node keeps a
+// value until the next one comes. But a value holds the slots of its whole part, which could keep the next part out.
+NodePtr sampler_after(NodeBase& node) {
+  const auto is_transparent = [](NodeBase& each) { return each.facts().is_transparent; };
+  if (is_transparent(node)) return nullptr;
+  for (NodePtr& each : nodes_after(node, kOnlyStreams, is_transparent)) {
+    if (each->facts().filters && each->facts().elements == ElementUse::kStores) return std::move(each);
+  }
+  return nullptr;
+}
+
+// Ends a branch before a node that needs its elements. It gives the node the encoded values of a part: a gather() gets
+// them as they are, and any other node as one run.
 class ValuesStep final : public BlockStep {
  public:
   ValuesStep(NodeBase& its_node, Inlet<RemoteElement>& inlet)
@@ -38,17 +50,31 @@ class ValuesStep final : public BlockStep {
 
   bool deliver(const Section& section, NodeBase& /*from*/, const OutputCursor& cursor,
                Delivery& delivery) const override {
+    if (section.bytes == 0) return false;
+    const BlockOutput::Block& block = cursor.output.block();
+    // A wrong count of 0 would skip the checks in read_batch().
+    const std::size_t count = std::max<std::size_t>(section.elements, 1);
+    auto reader = std::make_unique<BlockValues>(cursor.output.shared_from_this(), section.content, count);
+    if (node.facts().is_transparent) {
+      // A join pauses a source that is ahead, but must store all that the source has emitted by then. So the sender
+      // waits for these values, as in a local graph. The workers read further blocks meanwhile.
+      const SequenceTracker* const tracker = tracker_of(node);
+      if (tracker != nullptr && tracker->orders_watermarks()) reader->hold(delivery);
+      inlet_.push(BlockResults::queued(cursor.ticket, std::move(reader), section.bytes, block.each), delivery);
+      return false;
+    }
     std::vector<std::string_view> values;
     values.reserve(std::min(cursor.slots, cursor.bytes));
     std::vector<OriginId> origins;
     origins.reserve(values.capacity());
     guarded(node, delivery, [&] {
-      for (Decoder in(section.content); in.left() > 0;) {
-        origins.push_back(cursor.output.read_origin(in));
-        if (!in.view(values.emplace_back())) refuse_block_results(in);
+      while (reader->left() > 0) {
+        if (reader->needs_batch()) reader->read_batch();
+        const BlockValues::Taken value = reader->take();
+        values.push_back(value.bytes);
+        origins.push_back(value.origin);
       }
       const RunScope run(values.size());
-      const BlockOutput::Block& block = cursor.output.block();
       inlet_.push(BlockResults::run_of(cursor.ticket, std::move(values), origins, block.owner, block.each), delivery);
     });
     return false;
@@ -152,6 +178,8 @@ class PipelineFinder {
     steps_.resize(index);
     auto* const inlet = dynamic_cast<Inlet<RemoteElement>*>(&node);
     if (before.timestamps != nullptr || inlet == nullptr) return false;
+    if (const NodePtr sampler = sampler_after(node))
+      return refuse(shown_name(*sampler) + " needs each element alone. Move that node after gather()");
     // keeps_elements() says that a dead-letter stream needs the original record of each element whose task fails. The
     // values of a block lack these records. So only a transparent node, such as gather(), may take the values, because
     // no task can fail after it.

@@ -14,6 +14,7 @@
 #include "client/streams/unneeded.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/remote_stream.hpp"
+#include "runtime/graph/sequence/node_sequence.hpp"
 #include "runtime/graph/topology/topology.hpp"
 #include "runtime/graph/write_burst.hpp"
 
@@ -22,14 +23,6 @@ namespace {
 
 // The number of elements that a node delivers before other handlers of the loop get their turn.
 constexpr int kTurn = 256;
-
-// All of them exist already, because distributed streams are built from their source on.
-void each_scatter_before(NodeBase& last, absl::FunctionRef<void(Scatter&)> visit) {
-  const auto is_scatter = [](NodeBase& node) { return node.facts().is_scatter; };
-  for (const NodePtr& node : nodes_before(last, kOnlyStreams, is_scatter)) {
-    if (is_scatter(*node)) visit(static_cast<Scatter&>(*node));
-  }
-}
 
 // The result is equal for nodes whose errors arrive at one place. Each node has a sink of its own for a dead-letter file.
 std::string destination_of_errors(const NodeBase& node) {
@@ -48,13 +41,22 @@ std::string destination_of_errors(const NodeBase& node) {
 
 }  // namespace
 
+// All of them exist already, because distributed streams are built from their source on.
+void each_scatter_before(NodeBase& last, absl::FunctionRef<void(Scatter&)> visit) {
+  const auto is_scatter = [](NodeBase& node) { return node.facts().is_scatter; };
+  for (const NodePtr& node : nodes_before(last, kOnlyStreams, is_scatter)) {
+    if (is_scatter(*node)) visit(static_cast<Scatter&>(*node));
+  }
+}
+
 // The elements of the run that the node is delivering, or an element that waits for the watermark before it.
 struct InOrder::Rest {
-  bool is_within_plain_run() const { return run.first > 0 && run.ticket.size() > 1 && run.ticket.has_plain_elements(); }
-
   OrderedQueue::Item run;
   std::atomic<std::size_t> elements{0};
   FilteredRows filtered;
+  // While the run stands for the values of a block, this points to them. `decoded` is the result of decode_ahead().
+  BlockValues* values = nullptr;
+  std::size_t decoded = 0;
 };
 
 template class Receiver<InOrder, RemoteElement>;
@@ -101,8 +103,8 @@ void InOrder::pump() {
   const WriteBurst burst(loop());
   for (int turn = 0; turn < kTurn; ++turn) {
     if (rest_->run.cell) {
-      if (!passes_tickets_on() && !is_unneeded() && rest_->is_within_plain_run()) {
-        if (!deliver_plain_values()) return;
+      if (rest_->values != nullptr) {
+        if (!deliver_block_values()) return;
         break;
       }
       if (!deliver_of_run()) return;
@@ -134,6 +136,11 @@ bool InOrder::deliver_of_run() {
     if (!deliver_watermark(*before)) return false;
   }
   if (!run.is_run()) {
+    if ((rest_->values = run.ticket.block_values()) != nullptr) {
+      rest_->elements = rest_->values->left();
+      run.reservation.subdivide();
+      return true;
+    }
     OrderedQueue::Item one = std::exchange(run, {});
     if (BlockResults* const results = one.ticket.block_results())
       return deliver_one(one.ticket, [&](Delivery& d) { results->deliver(one.ticket, d); });
@@ -156,27 +163,35 @@ bool InOrder::deliver_of_run() {
   return deliver_one(ticket, [&](Delivery& d) { emit_values(ticket, values, last ? last : run.cell, d); });
 }
 
-// Takes one turn. The values of a block need no ticket each, and the last one stays to keep their slots.
-bool InOrder::deliver_plain_values() {
-  OrderedQueue::Item& run = rest_->run;
-  const Values left = run.values();
-  const std::size_t most = std::min<std::size_t>(left.size() - 1, kTurn);
-  std::size_t done = 0;
+// Delivers up to kTurn values, and returns false if the last delivery is not complete.
+//
+// The values share one sequence number, whose children are in the right order, except in a fork. There
+// the rank of the branch comes first in a child's number, so each value needs another parent.
+bool InOrder::deliver_block_values() {
+  BlockValues& values = *rest_->values;
+  Reservation& number = rest_->run.reservation;
+  const std::atomic<bool>& is_in_fork = sequence()->branch_order.is_ranked;
+  const auto emit = [&](Delivery& delivery) {
+    if (values.needs_batch()) rest_->decoded = decode_ahead(values.read_batch());
+    const BlockValues::Taken value = values.take();
+    const OutcomeDelivery scope(delivery);
+    delivery.set_origin(value.origin);
+    if (value.index < rest_->decoded) return emit_decoded(value.index, delivery);
+    emit_values({}, {&value.bytes, 1}, nullptr, delivery);
+  };
   bool goes_on = true;
-  for (const Ticket none; goes_on && done < most && !is_unneeded(); ++done) {
-    const Values one = left.subspan(done, 1);
-    const Reservation reservation = run.reservation.take(1);
-    const auto emit = [&](Delivery& delivery) {
-      const OutcomeDelivery scope(delivery);
-      delivery.set_origin(run.ticket.stamp(done).partition);
-      emit_values(none, one, run.cell, delivery);
-    };
-    if (one.front().empty()) rest_->filtered.add(1);
-    goes_on = one.front().empty() || deliver(*this, {}, emit, [this] { pump(); });
+  for (int turn = 0; goes_on && turn < kTurn && values.left() > 0 && !is_unneeded(); ++turn) {
+    goes_on = deliver(*this, {}, emit, [this] { pump(); });
+    if (is_in_fork.load(std::memory_order_relaxed)) number.advance();
   }
-  run.ticket.take(done);
-  run.first += done;
-  rest_->elements.store(left.size() - done, std::memory_order_relaxed);
+  rest_->elements.store(values.left(), std::memory_order_relaxed);
+  if (values.left() == 0) number = {};
+  // The slots stay taken until the last delivery is complete. deliver_of_run() drops values that are unneeded.
+  if (goes_on && (values.left() == 0 || is_unneeded())) {
+    decode_ahead({});
+    rest_->values = nullptr;
+    if (values.left() == 0) rest_->run = {};
+  }
   return goes_on;
 }
 

@@ -310,7 +310,7 @@ std::optional<OrderedQueue::Item> OrderedQueue::pop(std::size_t most) {
 
 std::size_t OrderedQueue::count(bool only_settled) const {
   const auto elements_of = [only_settled](const Item& item) -> std::size_t {
-    return item.cell != nullptr && (!only_settled || item.cell->settled()) ? item.ticket.size() : 0;
+    return item.cell != nullptr && (!only_settled || item.cell->settled()) ? item.ticket.rows() : 0;
   };
   std::size_t elements = 0;
   for (const Item& item : items_) elements += elements_of(item);

@@ -6,6 +6,7 @@
 
 #include "client/keyed/remote_accumulate.hpp"
 #include "client/keyed/remote_keyed_accumulate.hpp"
+#include "client/log.hpp"
 #include "client/streams/remote_batches.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/client.hpp"
@@ -319,7 +320,14 @@ RemoteStream RemoteStream::add_latest(const TimeOptions& options) const {
   return selected([&](const Futures& s) { return s.latest(options); });
 }
 RemoteStream RemoteStream::add_debounce(Interval interval, const TimeOptions& options) const {
-  return selected([&](const Futures& s) { return s.debounce(interval, options); });
+  RemoteStream made = selected([&](const Futures& s) { return s.debounce(interval, options); });
+  each_scatter_before(made.outlet().node(), [](Scatter& scatter) {
+    if (scatter.gate()->limit().capacity() > 1) return;
+    client::log().warn(
+        "debounce() will drop no element, because the one that it keeps fills the in-flight limit of 1. "
+        "Raise max_in_flight, or call debounce() before scatter() or after gather()");
+  });
+  return made;
 }
 RemoteStream RemoteStream::add_throttle(Interval interval, const TimeOptions& options) const {
   return selected([&](const Futures& s) { return s.throttle(interval, options); });

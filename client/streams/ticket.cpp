@@ -7,6 +7,7 @@
 #include <map>
 #include <span>
 
+#include "client/blocks/block_values.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 
@@ -94,7 +95,12 @@ const Ticket::Element& Ticket::element(std::size_t index) const {
 
 BlockResults* Ticket::block_results() const { return slots_ ? slots_->owner->block_results() : nullptr; }
 
-bool Ticket::has_plain_elements() const { return slots_ && slots_->owner->has_plain_elements(); }
+BlockValues* Ticket::block_values() const { return slots_ ? slots_->owner->block_values() : nullptr; }
+
+std::size_t Ticket::rows() const {
+  const BlockValues* const values = block_values();
+  return values != nullptr ? values->left() : size_;
+}
 
 void Ticket::when_unused(absl::AnyInvocable<void()> notice) const {
   if (!slots_) return;

@@ -39,7 +39,7 @@ bool submits_own_tasks(NodeBase& node) {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): it releases the ticket
 void drop_unneeded(const Cancellable& node, const PortPtr& port, Ticket ticket, CellPtr cell) {
   // The slots of a block do not tell the number of its rows.
-  if (ticket.block_results() == nullptr) note_dropped(dynamic_cast<const NodeBase&>(node), ticket.size());
+  if (ticket.block_results() == nullptr) note_dropped(dynamic_cast<const NodeBase&>(node), ticket.rows());
   // No other branch will handle these elements, so their source must not count them as done.
   if (node.has_stopped_source()) {
     for (std::size_t i = 0; i < ticket.size(); ++i) ticket.stamp(i).token.mark_not_done();

@@ -9,6 +9,24 @@
 #include "tests/client/block_case.hpp"
 
 namespace penstock::blocks {
+// Two of 500 ids cannot be decoded. One is refused, and the other makes the codec throw.
+struct FragileId {
+  int id = 0;
+};
+}  // namespace penstock::blocks
+
+template <>
+struct penstock::Codec<penstock::blocks::FragileId> {
+  static void encode(const blocks::FragileId& value, std::string& out) { penstock::encode(value.id, out); }
+  static bool decode(Decoder& in, blocks::FragileId& value) {
+    if (!in.read(value.id)) return false;
+    if (value.id % 500 == 0) throw std::runtime_error("thrown");
+    return value.id % 500 != 250 || in.fail("refused");
+  }
+  static std::string signature() { return signature_of<int>(); }
+};
+
+namespace penstock::blocks {
 namespace {
 
 struct Copied {
@@ -215,6 +233,85 @@ TEST_F(Blocks, TheirResultsFeedBranchesAndNodesWithAState) {
   EXPECT_EQ(last_sums.values().back(), std::pair(1, 100'000'000L));
   ASSERT_EQ(pairs.values().size(), 10'000U);
   EXPECT_EQ(pairs.values().back(), (std::vector{19'998, 19'999}));
+}
+
+// The direct branch leads for long stretches, until an element takes the way through the workers. The buffer makes the
+// first gather() wait in the middle of the values that it has decoded.
+TEST_F(Blocks, TheirValuesReachAJoinInTheOrderOfALocalStream) {
+  const auto sales = read_sales(write(plain_file(false)), false);
+  const auto ids = sales.scatter(client).map(&Sale::id).gather();
+  const auto rare = ids.filter([](int id) { return id % 97 == 1; }).scatter(client).map([](int id) { return -id; });
+  const auto all = rare.gather().union_with(ids).buffer(5).sink_to_vector();
+  made_here = 0;
+  sales.start();
+  sales.drain();
+  std::vector<int> expected;
+  for (int id = 0; id < 20'000; ++id) {
+    if (id % 97 == 1) expected.push_back(-id);
+    expected.push_back(id);
+  }
+  EXPECT_LT(made_here, 10'000U);
+  EXPECT_EQ(all.values(), expected);
+}
+
+// The branch in the middle makes the gather() a part of a fork, whose ranks are in the sequence numbers.
+TEST_F(Blocks, EachValueTakesAllBranchesOfAForkBeforeTheNextOne) {
+  const auto sales = read_sales(write(plain_file(false)), false);
+  const auto remote = sales.scatter(client).map(&Sale::id);
+  const auto ids = remote.gather();
+  const auto first = ids.map([](int id) { return 2 * id; });
+  const auto middle = remote.filter([](int id) { return id == 7; }).gather().sink_to_vector();
+  const auto all = first.union_with(ids.map([](int id) { return 2 * id + 1; })).sink_to_vector();
+  made_here = 0;
+  sales.start();
+  sales.drain();
+  EXPECT_LT(made_here, 10'000U);
+  EXPECT_EQ(middle.values().size(), 1U);
+  EXPECT_EQ(all.values().size(), 40'000U);
+  EXPECT_TRUE(std::ranges::is_sorted(all.values()));
+}
+
+TEST_F(Blocks, AValueThatCannotBeDecodedFailsAloneAndInItsTurn) {
+  const auto sales = read_sales(write(plain_file(false)), false);
+  std::vector<int> seen;
+  sales.scatter(client)
+      .map([](const Sale& sale) { return FragileId{sale.id}; })
+      .gather()
+      .sink([&seen](const FragileId& value) { seen.push_back(value.id); });
+  sales.set_error_handler([&seen](const std::exception_ptr& /*error*/) { seen.push_back(-1); });
+  made_here = 0;
+  sales.start();
+  EXPECT_ANY_THROW(sales.drain());
+  std::vector<int> expected(20'000);
+  for (int id = 0; id < 20'000; ++id) expected[id] = id % 250 == 0 ? -1 : id;
+  EXPECT_LT(made_here, 10'000U);
+  EXPECT_EQ(seen, expected);
+}
+
+// With one thread and results of this size, the in-flight limit is little more than one part of a block.
+TEST_F(Blocks, DebounceEmitsOnlyTheLastRowOfAFile) {
+  use_blocks_of(200'000, 400'000);
+  const Client small = Client::local({.workers = 1, .threads = 1, .dashboard = false});
+  const auto sales = read_sales(write(plain_file(false, 10'000)), false);
+  const auto padded =
+      sales.scatter(small).map([](const Sale& sale) { return std::pair(sale.id, std::string(3500, ' ')); });
+  const auto last = padded.debounce(std::chrono::hours(1)).gather().sink_to_vector();
+  sales.start();
+  sales.drain();
+  ASSERT_EQ(last.values().size(), 1U);
+  EXPECT_EQ(last.values().front().first, 9999);
+}
+
+TEST_F(Blocks, DebounceWarnsOfAnInFlightLimitThatItsOwnElementFills) {
+  const auto warnings = std::make_shared<std::atomic<int>>(0);
+  set_log_handler([warnings](LogLevel /*level*/, std::string_view line) {
+    if (line.find("debounce() will drop no element") != std::string_view::npos) ++*warnings;
+  });
+  const Stream<int> source;
+  source.scatter(client, {.max_in_flight = 2}).debounce(Millis(1));
+  EXPECT_EQ(*warnings, 0);
+  source.scatter(client, {.max_in_flight = 1}).debounce(Millis(1));
+  EXPECT_EQ(*warnings, 1);
 }
 
 TEST_F(Blocks, AFunctionWithATimeoutGetsEachRecordAsBefore) {

@@ -116,8 +116,7 @@ class ShapeDrawer {
   // The element that debounce() keeps has a slot, so the next one needs another.
   void add_clock_step(std::size_t input) {
     const std::string_view node = one_of(kClockNodes);
-    const bool drops = node == "throttle" || node == "debounce" || node == "latest";
-    add(drops && shape_.max_in_flight == 1 ? "delay" : node, {input});
+    add(node == "debounce" && shape_.max_in_flight == 1 ? "delay" : node, {input});
     // Otherwise it would get default_loop(), which cannot meet the loop of a gather() in a join.
     if (!shape_.steps.empty() && !shape_.steps.back().is_on_workers) shape_.has_loop = true;
   }

@@ -231,6 +231,7 @@ template <class T>
 class GatherNode : public Gather, public Outlet<T> {
  public:
   using Gather::Gather;
+  ~GatherNode() override { delete[] decoded_; }
   NodeBase& node() override { return *this; }
 
  private:
@@ -239,6 +240,26 @@ class GatherNode : public Gather, public Outlet<T> {
   }
   void emit_values(const Ticket& ticket, Values values, const CellPtr&, Delivery& delivery) override {
     emit(ticket, nullptr, values.front(), delivery);
+  }
+
+  std::size_t decode_ahead(Values values) override {
+    std::size_t count = 0;
+    delete[] std::exchange(decoded_, nullptr);
+    if (values.empty()) return 0;
+    try {
+      decoded_ = new Decoded[values.size()];
+      for (; count < values.size(); ++count) {
+        Decoder in(values[count]);
+        in.read(decoded_[count].value);
+        if (!in.has_read_all()) break;
+      }
+    } catch (...) {  // emit() decodes this value again in its turn, and reports the error.
+    }
+    if (count > 1) this->prefetch_down({decoded_, count});
+    return count;
+  }
+  void emit_decoded(std::size_t index, Delivery& delivery) override {
+    this->push_down(std::move(decoded_[index].value), delivery);
   }
 
   [[gnu::noinline]] void emit(const Ticket& ticket, const Cell* cell, std::string_view bytes, Delivery& delivery) {
@@ -252,6 +273,11 @@ class GatherNode : public Gather, public Outlet<T> {
     const typename ResultPlace<T>::Filled until_the_end{place};
     this->push_down(std::move(place.result), delivery);
   }
+
+  struct Decoded {
+    T value{};
+  };
+  Decoded* decoded_ = nullptr;  // This array is owned. A std::unique_ptr for each T would slow the compiler down.
 };
 
 // The gather() of elements that are in the client already.

@@ -19,6 +19,7 @@
 namespace penstock::detail {
 
 class OrderedQueue;
+class Scatter;
 class ScatterGate;
 
 using RemoteOutlet = Outlet<RemoteElement>;
@@ -44,7 +45,10 @@ class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement>, public
   using Values = std::span<const std::string_view>;
   virtual void emit_values(const Ticket& ticket, Values values, const CellPtr& owner, Delivery& delivery);
   virtual std::size_t at_once(Values) const { return 1; }
-  virtual bool passes_tickets_on() const { return true; }
+  // A gather() decodes a batch of a block's values together, and shows it as a hint (upcoming.hpp). The batch replaces
+  // the previous one. decode_ahead() stops at the first invalid value, and returns how many values it has decoded.
+  virtual std::size_t decode_ahead(Values) { return 0; }
+  virtual void emit_decoded(std::size_t /*index*/, Delivery&) {}
 
   std::size_t in_flight() const;
 
@@ -53,7 +57,7 @@ class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement>, public
   void cancel_work() override;
   void pump();
   bool deliver_of_run();
-  bool deliver_plain_values();
+  bool deliver_block_values();
   bool deliver_watermark(Mark mark);
   bool deliver_one(Ticket& ticket, absl::FunctionRef<void(Delivery&)> emit);
 
@@ -91,11 +95,12 @@ class Gather : public InOrder, public Offload {
   void fail(const Ticket& ticket, Delivery& delivery);
 
  private:
-  bool passes_tickets_on() const override { return false; }
-
   std::atomic<bool> is_inner_{false};
   std::atomic<std::int64_t> repeated_errors_{0};
 };
+
+// Visits the nearest scatter() on each way that leads to this node.
+void each_scatter_before(NodeBase& last, absl::FunctionRef<void(Scatter&)> visit);
 
 // Returns the local nodes of a distributed stream that lead to this node, and the inner Gather before them.
 std::vector<NodePtr> local_nodes_before(NodeBase& node);

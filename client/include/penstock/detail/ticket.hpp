@@ -28,6 +28,7 @@ struct Origin {
 };
 
 class BlockResults;
+class BlockValues;
 
 // The interface through which tickets give their slots back, and report the costs of their tasks. Thread-safe.
 class SlotOwner {
@@ -41,9 +42,8 @@ class SlotOwner {
   virtual void observe(Duration run, std::size_t result_bytes, std::size_t elements) = 0;
   // Returns null unless the slots belong to the results that a worker has made of a block of a file.
   virtual BlockResults* block_results() { return nullptr; }
-  // Returns whether the elements have no tokens or event times, and all have the same Origin, without an `element`.
-  // That holds for the values from a block.
-  virtual bool has_plain_elements() const { return false; }
+  // Returns null unless the slots belong to the values of a block that wait in a gather().
+  virtual BlockValues* block_values() { return nullptr; }
 };
 
 // Refers to the slot of one element, or to those of a run. Everything that was made of an element has a copy. The last
@@ -85,7 +85,9 @@ class Ticket {
 
   // Returns null unless the ticket stands for the results that a worker has made of a block of a file.
   BlockResults* block_results() const;
-  bool has_plain_elements() const;
+  BlockValues* block_values() const;
+  // Returns the number of elements for reports. Unlike size(), it counts each of the block_values() that are left.
+  std::size_t rows() const;
 
   // Tells the owner how long the task ran and how large its result is, so that it can adapt its limit. If the task has
   // failed with an outage, an error that is not the element's fault, it also marks the token as not done. That must
