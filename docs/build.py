@@ -77,7 +77,7 @@ class Page:
         self.text = (ROOT / path).read_text()
         header = self.path.suffix == ".hpp" and group != "Files"
         self.title = title or (self.path.stem if header else str(self.path))
-        self.file = (self.path.stem if header else str(self.path).replace("/", "-")) + ".html"
+        self.file = (self.path.stem if header else str(self.path).replace("/", "-").lstrip(".")) + ".html"
         if self.path.parent.name == "event_time" and (ROOT / RUNTIME / "nodes" / self.path.name).exists():
             self.file = "event_time-" + self.file
         self.body, self.summary = "", ""
@@ -249,8 +249,9 @@ class Site:
 
     def references(self, text):
         """Turns the names of headers into links to their pages."""
-        files = {page.path.name: page.file for page in self.pages.values() if page.group != "Files"}
-        return re.sub(r"(?:(?:nodes|sources)/)?(\w+\.hpp)", lambda found: (
+        files = {name: page.file for page in self.pages.values() if page.group != "Files"
+                 for name in (page.path.name, "/".join(page.path.parts[-2:]))}
+        return re.sub(r"((?:nodes/|sources/)?\w+\.hpp)", lambda found: (
             f'<a href="{files[found[1]]}">{found[0]}</a>' if found[1] in files else found[0]), text)
 
     def picture(self, page, block):
