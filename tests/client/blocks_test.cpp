@@ -288,18 +288,14 @@ TEST_F(Blocks, AValueThatCannotBeDecodedFailsAloneAndInItsTurn) {
   EXPECT_EQ(seen, expected);
 }
 
-// With one thread and results of this size, the in-flight limit is little more than one part of a block.
+// The fixed limit stands for an adaptive one that has shrunk below the size of a block's part.
 TEST_F(Blocks, DebounceEmitsOnlyTheLastRowOfAFile) {
-  use_blocks_of(200'000, 400'000);
-  const Client small = Client::local({.workers = 1, .threads = 1, .dashboard = false});
-  const auto sales = read_sales(write(plain_file(false, 10'000)), false);
-  const auto padded =
-      sales.scatter(small).map([](const Sale& sale) { return std::pair(sale.id, std::string(3500, ' ')); });
-  const auto last = padded.debounce(std::chrono::hours(1)).gather().sink_to_vector();
+  const auto sales = read_sales(write(plain_file(false, 5000)), false);
+  const auto ids = sales.scatter(client, {.max_in_flight = 16}).map(&Sale::id);
+  const auto last = ids.debounce(std::chrono::hours(1)).gather().sink_to_vector();
   sales.start();
   sales.drain();
-  ASSERT_EQ(last.values().size(), 1U);
-  EXPECT_EQ(last.values().front().first, 9999);
+  EXPECT_EQ(last.values(), std::vector{4999});
 }
 
 TEST_F(Blocks, DebounceWarnsOfAnInFlightLimitThatItsOwnElementFills) {
