@@ -23,6 +23,9 @@ using detail::KafkaSinkSetup;
 constexpr auto kPurgeTimeout = std::chrono::seconds{5};
 // A record that is in flight for this time, in addition to linger.ms, causes a notice.
 constexpr auto kStallTime = std::chrono::seconds{5};
+// librdkafka reports the batch that has caused an implicit acknowledgement right after it. Only a broker's answer
+// "duplicate" looks the same and has no such batch, so the loop rarely waits this long.
+constexpr int kWaitForLaterBatchMs = 100;
 
 // The settings of a client cannot change. So if a broker refuses a batch, the producer takes back all records that
 // have not been sent, waits for the others, and continues with a new client that makes smaller batches.
@@ -63,9 +66,14 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
     std::list<Record>::iterator entry = {};  // stays valid when the record moves to another list
   };
   using Records = std::list<Record>;
+  // The last batch that a partition has acknowledged with its offsets.
+  struct LastBatch {
+    TimePoint acknowledged_at;
+    std::int64_t end_offset;
+  };
 
   void connect() {
-    acknowledged_at_.clear();
+    last_batches_.clear();
     Conf conf = setup_->configure();
     const auto set = [&](const char* key, std::size_t value) {
       rd_kafka_conf_set(conf.get(), key, std::to_string(value).c_str(), nullptr, 0);
@@ -162,13 +170,14 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
     brokers_.look();
     producing_ = true;  // records that come meanwhile must wait for those that are sent again
     Records again;
-    while (const Event event{rd_kafka_queue_poll(events_.get(), 0)}) {
+    while (const Event event{rd_kafka_queue_poll(events_.get(), unconfirmed_.empty() ? 0 : kWaitForLaterBatchMs)}) {
       if (rd_kafka_event_type(event.get()) == RD_KAFKA_EVENT_DR) {
         take_reports(event.get(), again);
       } else if (rd_kafka_event_type(event.get()) == RD_KAFKA_EVENT_ERROR) {
         take_error(event.get());
       }
     }
+    while (!unconfirmed_.empty()) settle_unconfirmed(unconfirmed_.begin()->first, RD_KAFKA_OFFSET_INVALID, again);
     const auto is_earlier = [](const Record& a, const Record& b) { return a.number < b.number; };
     again.sort(is_earlier);
     backlog_.merge(again, is_earlier);
@@ -215,15 +224,18 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
     if (splits) make_batches_smaller(reports, error);
     // A fatal error purges too. Such records fail, because a new client might meet the same error again and again.
     const bool taken_back = error == RD_KAFKA_RESP_ERR__PURGE_QUEUE && rd_kafka_fatal_error(client_, nullptr, 0) == 0;
-    const bool is_in_doubt = error == RD_KAFKA_RESP_ERR_NO_ERROR && !reports.empty() && !accept_ack(*reports.front());
-    if (is_in_doubt) {
-      tell("the brokers have not confirmed " + std::to_string(reports.size()) + " elements for the topic " +
-           setup_->topic +
-           ", but have stored later ones. The sink sends them again, so they are out of order, and may be there twice");
+    if (error == RD_KAFKA_RESP_ERR_NO_ERROR && !reports.empty()) {
+      const rd_kafka_message_t& first = *reports.front();
+      if (is_implicit_ack(first)) {
+        for (const rd_kafka_message_t* report : reports) unconfirmed_[first.partition].push_back(&record_of(report));
+        return;
+      }
+      settle_unconfirmed(first.partition, first.offset, again);
+      last_batches_[first.partition] = {loop_->now(), reports.back()->offset + 1};
     }
     for (const rd_kafka_message_t* report : reports) {
       Record& record = record_of(report);
-      if (splits || taken_back || is_in_doubt) {
+      if (splits || taken_back) {
         again.splice(again.end(), in_flight_, record.entry);
       } else {
         finish(in_flight_, record, report->err);
@@ -231,16 +243,30 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
     }
   }
 
-  // Returns whether a batch that is reported as stored certainly is. An implicit acknowledgement proves that only if the
-  // partition knows this producer from a recent batch. By default, brokers remember a producer for at least a day.
-  bool accept_ack(const rd_kafka_message_t& report) {
-    constexpr auto kShortestMemoryOfBrokers = std::chrono::minutes{1};
-    if (!is_implicit_ack(report)) {
-      acknowledged_at_[report.partition] = loop_->now();
-      return true;
+  // Finishes the records of a partition that have only an implicit acknowledgement, or adds them to `again`.
+  // `next_offset` is the offset at which the partition has stored the batch after them.
+  void settle_unconfirmed(std::int32_t partition, std::int64_t next_offset, Records& again) {
+    const auto entry = unconfirmed_.extract(partition);
+    if (entry.empty()) return;
+    const std::vector<Record*>& records = entry.mapped();
+    if (has_stored(partition, std::ssize(records), next_offset)) {
+      for (Record* const record : records) finish(in_flight_, *record, RD_KAFKA_RESP_ERR_NO_ERROR);
+      return;
     }
-    const auto last = acknowledged_at_.find(report.partition);
-    return last != acknowledged_at_.end() && loop_->now() - last->second < kShortestMemoryOfBrokers;
+    tell("the brokers have not confirmed " + std::to_string(records.size()) + " elements for the topic " +
+         setup_->topic +
+         ", but have stored later ones. The sink sends them again, so they are out of order, and may be there twice");
+    for (const Record* const record : records) again.splice(again.end(), in_flight_, record->entry);
+  }
+
+  // Returns whether an implicit acknowledgement of `count` records can be trusted. The partition must know this
+  // producer from a recent batch; by default, brokers remember a producer for at least a day. The offsets since that
+  // batch must also leave room for the records, which they do not if the topic was created again.
+  bool has_stored(std::int32_t partition, std::int64_t count, std::int64_t next_offset) const {
+    constexpr auto kShortestMemoryOfBrokers = std::chrono::minutes{1};
+    const auto last = last_batches_.find(partition);
+    return last != last_batches_.end() && loop_->now() - last->second.acknowledged_at < kShortestMemoryOfBrokers &&
+           next_offset >= last->second.end_offset + count;
   }
 
   static Record& record_of(const rd_kafka_message_t* report) { return *static_cast<Record*>(report->_private); }
@@ -311,7 +337,9 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   std::uint64_t stalled_ = 0;  // the record for which a notice was sent, until it is finished
   Duration stall_time_{};
   Loop::Timer stall_timer_;
-  std::map<std::int32_t, TimePoint> acknowledged_at_;  // the last batch of client_ in each partition
+  std::map<std::int32_t, LastBatch> last_batches_;  // of client_, by partition
+  // The records in flight that have only an implicit acknowledgement, by partition. It is empty outside of serve().
+  std::map<std::int32_t, std::vector<Record*>> unconfirmed_;
   Records in_flight_;
   Records backlog_;  // not yet in librdkafka's queue, in order; at most max_in_flight
 };

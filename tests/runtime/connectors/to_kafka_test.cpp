@@ -97,8 +97,12 @@ TEST_F(ToKafkaTest, ABrokenConnectionNeitherDuplicatesNorReordersRecords) {
   EXPECT_EQ(arrived(1500), numbers(0, 1500));
 }
 
-// Like a real broker, the mock stores the second batch of a new producer, although it has refused the first one.
-TEST_F(ToKafkaTest, ARefusedFirstBatchIsNotLostIfTheNextOneIsStored) {
+// The mock stores a batch although it has refused the one before it. A real broker does that for a new producer, and
+// after the topic was created again. The parameter is the number of records that were stored before the refusal.
+struct RefusedKafkaBatch : ToKafkaTest, ::testing::WithParamInterface<int> {};
+INSTANTIATE_TEST_SUITE_P(AfterRecords, RefusedKafkaBatch, ::testing::Values(0, 5));
+
+TEST_P(RefusedKafkaBatch, IsNotLostIfTheNextOneIsStored) {
   NEEDS_MOCK_KAFKA();
   KafkaSinkOptions single_records = options();
   single_records.config = {{"batch.num.messages", "1"}};
@@ -107,18 +111,22 @@ TEST_F(ToKafkaTest, ARefusedFirstBatchIsNotLostIfTheNextOneIsStored) {
     if (text.find("they are out of order") != std::string_view::npos) *has_notice = true;
   };
   source.pipe(to_kafka("t", single_records));
+  int count = 0;
+  const auto store = [&](int records) {
+    for (int i = 0; i < records; ++i) source.emit(std::to_string(count++));
+    source.drain();
+  };
+  store(GetParam());
   kafka.answer_after(100ms);
   kafka.refuse_to_produce({RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS});
-  for (int x = 0; x < 3; ++x) source.emit(std::to_string(x));
-  source.drain();
+  store(3);
   kafka.answer_after(0ms);
-  source.emit("3");  // A duplicate would displace this record.
-  source.drain();
-  auto values = arrived(4);
+  store(1);  // A duplicate would displace this record.
+  auto values = arrived(static_cast<std::size_t>(count));
   // On a busy machine, the refusal may come before the second batch has left.
   EXPECT_TRUE(*has_notice || std::ranges::is_sorted(values));
   std::ranges::sort(values);
-  EXPECT_EQ(values, numbers(0, 4));
+  EXPECT_EQ(values, numbers(0, count));
 }
 
 TEST_F(ToKafkaTest, RefusedElementsBecomeDeadLettersAndTheOthersArrive) {
