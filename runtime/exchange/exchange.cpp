@@ -89,18 +89,22 @@ void Exchange::find_neighbours() {
 
 SnapshotCoordinator& Exchange::snapshots() const { return node_.snapshotter()->coordinator(); }
 
-bool Exchange::is_draining() const { return snapshots().is_draining(); }
+// The node has no snapshotter yet while persist() takes the first snapshot.
+bool Exchange::is_draining() const { return node_.snapshotter() != nullptr && snapshots().is_draining(); }
 
 bool Exchange::is_stopping() const { return node_.life()->is_interrupted() || snapshots().is_cut_short(); }
 
 void Exchange::saves(SavedState& saved) {
-  if (saved.is_saving()) seal_everything();
+  if (saved.is_saving()) {
+    seal_everything();
+    announce_passed_watermark();
+  }
   saved.text(channel_);
   saved.require(saved.number(node_.shards_) == node_.shards_);
   saved.watermark(node_.watermark_);
   saved.watermark(passed_);
   outgoing_.saves(saved);
-  incoming_.saves(saved);
+  incoming_.saves(saved, passed_);
   // The rest applies only to saving. It gives the snapshot the letters to commit, and the positions of the delivered
   // ones.
   if (!saved.is_saving()) return;
@@ -109,7 +113,7 @@ void Exchange::saves(SavedState& saved) {
   const SnapshotAccess snapshot = snapshot_of(saved);
   if (is_pushing_) snapshot.abort("it has begun while '" + node_.name() + "' delivered an element");
   if (!has_ended_ && incoming_.watermark() > passed_) delay_reshard(saved, "has a watermark to pass on");
-  snapshot.set_mail({channel_, {outgoing_.sent(), incoming_.taken()}, outgoing_.uncommitted()});
+  snapshot.set_mail({channel_, {outgoing_.sent(), incoming_.taken()}, outgoing_.uncommitted(), passed_});
   snapshot.when_over([this, sent = outgoing_.sent(), is_first = snapshot.is_first()](SnapshotResult result) {
     if (result == SnapshotResult::kDurable) outgoing_.note_committed(sent);
     // The first snapshot of the run starts the timer.

@@ -115,6 +115,7 @@ class Exchange {
   // These functions are defined in sending.cpp.
   SenderStatus status() const;
   void seal_everything();
+  void announce_passed_watermark();
   void limit_input();
   void let_barrier_in();
 
@@ -166,6 +167,8 @@ class Exchange {
   MailPositions peers_;
   // The last watermark that the exchange has passed downstream.
   EventNanos passed_ = kUntimed;
+  // The last value of passed_ that this run has told the other shards.
+  EventNanos announced_ = kUntimed;
   // The number of exchanges directly downstream that are full. No mail is delivered while there is one.
   int full_successors_ = 0;
   // Whether the graph has started to run, so that mail may be delivered.

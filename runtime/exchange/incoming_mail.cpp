@@ -76,7 +76,11 @@ void IncomingMail::advance(std::size_t sender, std::size_t bytes) {
   unsaved_ += bytes;
   if (channel.offset < records_of(letter).size()) return;
   if (channel.offset > 0) channel.ahead.emplace_back(envelope.status.watermark, letter.position);
-  channel.status = envelope.status;
+  if (envelope.status.has(SenderStatus::kHasPassed)) {
+    passed_elsewhere_ = std::max(passed_elsewhere_, envelope.status.watermark);
+  } else {
+    channel.status = envelope.status;
+  }
   channel.taken = letter.end();
   channel.offset = 0;
   channel.letters.pop_front();
@@ -94,7 +98,16 @@ std::optional<std::size_t> IncomingMail::slowest() const {
 
 EventNanos IncomingMail::watermark() const {
   const std::optional<std::size_t> sender = slowest();
-  return sender ? channels_[*sender].status.watermark : highest_watermark();
+  const EventNanos own = sender ? channels_[*sender].status.watermark : highest_watermark();
+  // Mail that waits here may have elements from before the watermark of the other shard. Later mail has none, because
+  // a sender commits its letters to all shards together.
+  return passed_elsewhere_ > own && waiting() == 0 ? passed_elsewhere_ : own;
+}
+
+EventNanos IncomingMail::lowest_watermark() const {
+  EventNanos lowest = kEndOfTime;
+  for (const Channel& channel : channels_) lowest = std::min(lowest, channel.status.watermark);
+  return lowest;
 }
 
 EventNanos IncomingMail::highest_watermark() const {
@@ -122,7 +135,7 @@ std::uint64_t IncomingMail::waiting() const {
   return bytes;
 }
 
-void IncomingMail::saves(SavedState& saved) {
+void IncomingMail::saves(SavedState& saved, EventNanos passed) {
   for (Channel& channel : channels_) {
     saved.numbers(channel.taken, channel.offset, channel.status.watermark, channel.status.flags);
     if (!saved.is_loading()) continue;
@@ -130,6 +143,8 @@ void IncomingMail::saves(SavedState& saved) {
     // The restore may reject a saved watermark that is too far ahead.
     channel.status.watermark = restore_of(saved).unless_too_late(channel.status.watermark);
   }
+  // The last field is optional. It is saved only until the exchange has passed that watermark too.
+  if (saved.is_loading() ? saved.has_more() : passed_elsewhere_ > passed) saved.watermark(passed_elsewhere_);
   unsaved_ = 0;
 }
 

@@ -60,8 +60,11 @@ class IncomingMail {
   // Notes that so many bytes of the sender's first letter were delivered. Finishes the letter if no record is left.
   void advance(std::size_t sender, std::size_t bytes);
 
-  // Returns the watermark of the slowest sender, or the highest one if no sender counts any more.
+  // Returns the watermark of the slowest sender, or the highest one if no sender counts any more. While no mail waits,
+  // the result is at least the watermark that another shard is known to have passed.
   EventNanos watermark() const;
+  // These two functions count all senders, even those that have ended.
+  EventNanos lowest_watermark() const;
   EventNanos highest_watermark() const;
   // Returns the sender that holds the watermark back.
   std::optional<std::size_t> slowest() const;
@@ -78,7 +81,8 @@ class IncomingMail {
   std::uint64_t waiting() const;
   std::uint64_t unsaved() const { return unsaved_; }
 
-  void saves(SavedState& saved);
+  // `passed` is the last watermark that the exchange has passed downstream.
+  void saves(SavedState& saved, EventNanos passed);
 
  private:
   struct Channel {
@@ -103,6 +107,7 @@ class IncomingMail {
   const MailLimits limits_ = mail_limits();
   std::vector<Channel> channels_;
   std::uint64_t unsaved_ = 0;
+  EventNanos passed_elsewhere_ = kUntimed;  // the highest watermark in a letter with the flag kHasPassed
   bool is_finite_ = false;
 };
 

@@ -23,6 +23,9 @@ struct SenderStatus {
   static constexpr std::uint64_t kHasEnded = 1;  // the sender's input has ended
   static constexpr std::uint64_t kHasLeft = 2;   // its exchange has ended too, so its next letter is from another run
   static constexpr std::uint64_t kIsFull = 4;    // another exchange of the sender has paused its input
+  // The letter has no records, and does not change the sender's status. Its watermark is the one that the sender's
+  // exchange has passed downstream.
+  static constexpr std::uint64_t kHasPassed = 8;
 
   bool has(std::uint64_t flag) const { return (flags & flag) != 0; }
   bool operator==(const SenderStatus&) const = default;

@@ -15,7 +15,13 @@ void OutgoingMail::seal(std::size_t target, const Envelope& envelope) {
   // full channel gets no empty letter for a watermark alone.
   const bool has_room = channel.unread() < limits_.unread / channels_.size();
   if (!has_records && !has_room && envelope.status.flags == channel.status.flags) return;
+  add_letter(target, envelope);
+  channel.status = envelope.status;
+  if (has_records) channel.end_of_records = channel.sent;
+}
 
+void OutgoingMail::add_letter(std::size_t target, const Envelope& envelope) {
+  Channel& channel = channels_[target];
   const auto letter = std::make_shared<Letter>(Letter{target, channel.sent, {}});
   letter->bytes.reserve(channel.records.size() + Letter::kOverhead);
   letter->bytes = channel.records;
@@ -23,15 +29,19 @@ void OutgoingMail::seal(std::size_t target, const Envelope& envelope) {
   letters_.push_back(letter);
 
   channel.records.clear();
-  channel.status = envelope.status;
   channel.sent = letter->end();
-  if (has_records) channel.end_of_records = channel.sent;
   uncommitted_ += letter->bytes.size();
   unsaved_ += letter->bytes.size();
 }
 
 void OutgoingMail::seal_all(const Envelope& envelope) {
   for (std::size_t target = 0; target < channels_.size(); ++target) seal(target, envelope);
+}
+
+// Version 0.2.0 takes such a letter for a new status, so the letter repeats the present flags.
+void OutgoingMail::announce_passed(EventNanos watermark) {
+  for (std::size_t target = 0; target < channels_.size(); ++target)
+    add_letter(target, {{watermark, channels_[target].status.flags | SenderStatus::kHasPassed}});
 }
 
 std::vector<std::uint64_t> OutgoingMail::sent() const {

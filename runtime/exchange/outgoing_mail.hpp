@@ -29,6 +29,8 @@ class OutgoingMail {
   // Makes a letter of the records, if there are any or the status has changed.
   void seal(std::size_t target, const Envelope& envelope);
   void seal_all(const Envelope& envelope);
+  // Tells each shard that this one has passed the watermark downstream. Call it right after seal_all().
+  void announce_passed(EventNanos watermark);
 
   // Returns the position after the last sealed letter, for each target.
   std::vector<std::uint64_t> sent() const;
@@ -60,6 +62,8 @@ class OutgoingMail {
     std::uint64_t end_of_records = 0;
     std::uint64_t taken = 0;
   };
+
+  void add_letter(std::size_t target, const Envelope& envelope);
 
   const MailLimits limits_ = mail_limits();
   std::vector<Channel> channels_;

@@ -67,6 +67,14 @@ void Exchange::seal_everything() {
   }
 }
 
+// The number of shards can change only when all shards have passed the same watermark. The senders' watermarks usually
+// lead to that. But this shard may have left out a sender whose input had ended, which counts again after its restart.
+// The other shards then need this announcement to catch up.
+void Exchange::announce_passed_watermark() {
+  if ((is_draining() || has_left_) && passed_ > std::max(announced_, incoming_.lowest_watermark()))
+    outgoing_.announce_passed(announced_ = passed_);
+}
+
 // Pauses or resumes the sources, emits and earlier exchanges when the outgoing mail becomes full or has room again.
 void Exchange::limit_input() {
   const bool is_full = outgoing_.is_full() && !has_input_ended_ && !has_ended_ && !is_stopping();

@@ -45,6 +45,8 @@ struct MailChanges {
   std::string node;
   MailPositions positions;
   std::vector<std::shared_ptr<const Letter>> letters;
+  // The last watermark that the exchange has passed downstream, for the Readiness of the snapshot.
+  std::int64_t watermark = 0;
 };
 
 // Reads the committed mail of one shard. Its functions block, and throw Unavailable in an outage. Only cancel() is

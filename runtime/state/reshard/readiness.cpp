@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
+#include <map>
 #include <sstream>
 #include <utility>
 
@@ -38,11 +40,47 @@ std::string delay_of_shard(const ShardStanding& shard) {
   return "";
 }
 
+std::vector<std::int64_t> watermarks_of_exchanges(const SnapshotContent& snapshot) {
+  std::map<std::string_view, std::int64_t> by_name;
+  for (const NodeChanges& node : snapshot.nodes) {
+    if (node.mail) by_name[node.mail->node] = node.mail->watermark;
+  }
+  std::vector<std::int64_t> watermarks;
+  watermarks.reserve(by_name.size());
+  for (const auto& [name, watermark] : by_name) watermarks.push_back(watermark);
+  return watermarks;
+}
+
+bool is_behind(const Readiness& one, const Readiness& other) {
+  return one.watermarks.size() == other.watermarks.size() &&
+         !std::ranges::equal(one.watermarks, other.watermarks, std::greater_equal());
+}
+
+// Returns the delay if a shard is behind another one in event time, or an empty text. A node of a new shard has only
+// one watermark for the keys of all former shards. So it would emit windows again that one of them has emitted.
+std::string delay_of_watermarks(const std::vector<ShardStanding>& shards) {
+  std::string delay;
+  for (std::size_t slow = 0; slow < shards.size(); ++slow) {
+    for (std::size_t fast = 0; fast < shards.size(); ++fast) {
+      if (!is_behind(shards[slow].readiness, shards[fast].readiness)) continue;
+      delay = "shard " + std::to_string(slow) + " has not reached the watermark of shard " + std::to_string(fast);
+      for (const std::size_t each : {slow, fast}) {
+        if (!shards[each].is_running)
+          return delay + ", but nobody runs shard " + std::to_string(each) + ". Start its copy";
+      }
+      // An exchange that has ended passes no watermark before its next run.
+      delay += ". If that lasts, restart the copy of shard " + std::to_string(slow);
+    }
+  }
+  return delay;
+}
+
 }  // namespace
 
 std::string Readiness::text() const {
   std::string shown = valid_utf8(detail);
   std::ranges::replace(shown, '\0', ' ');
+  for (const std::int64_t watermark : watermarks) shown += " " + std::to_string(watermark);
   return std::string(kWordsOfReadiness.at(static_cast<std::size_t>(kind))) + " " + std::to_string(most_shards) + " " +
          shown;
 }
@@ -54,6 +92,11 @@ Readiness Readiness::of_text(std::string_view text) {
   std::getline(in >> word >> readiness.most_shards >> std::ws, readiness.detail, '\0');
   const auto* const found = std::ranges::find(kWordsOfReadiness, word);
   if (found != kWordsOfReadiness.end()) readiness.kind = static_cast<Kind>(found - kWordsOfReadiness.begin());
+  if (readiness.kind == Kind::kReady || readiness.kind == Kind::kPaused) {
+    std::istringstream numbers(readiness.detail);
+    numbers >> readiness.detail;
+    for (std::int64_t watermark = 0; numbers >> watermark;) readiness.watermarks.push_back(watermark);
+  }
   return readiness;
 }
 
@@ -79,7 +122,7 @@ std::function<Readiness()> readiness_of(const FileHeader& header, const Snapshot
   }
   // `best` is the answer once all temporary obstacles have ended.
   Readiness best{snapshot.is_draining || snapshot.is_at_end ? Readiness::Kind::kPaused : Readiness::Kind::kReady,
-                 header.most_shards, checksum_of_nodes(header)};
+                 header.most_shards, checksum_of_nodes(header), watermarks_of_exchanges(snapshot)};
   if (!refusal.empty()) best = {Readiness::Kind::kRefused, header.most_shards, refusal.substr(1)};
   return [best, delays = std::move(delays)] {
     const auto lasts = [](const ReshardObstacle& each) { return !each.is_over || !each.is_over(); };
@@ -108,6 +151,7 @@ ReshardVerdict judge_shards(const std::vector<ShardStanding>& shards, std::size_
   const auto differs = [&](const ShardStanding& each) { return each.readiness.detail != shards[0].readiness.detail; };
   if (verdict.delay.empty() && std::ranges::any_of(shards, differs))
     verdict.delay = "the shards have different nodes or types. Run the same program on all of them";
+  if (verdict.delay.empty()) verdict.delay = delay_of_watermarks(shards);
   return verdict;
 }
 

@@ -4,8 +4,8 @@
 //
 // Mail, the elements that exchange() sends between shards, leaves and arrives in the transactions of snapshots. So
 // while there is no mail, the last snapshots of all shards are one consistent state, whatever their copies do next. If
-// no node in them holds elements, new shards can continue from them. The copies pause their sources only to reach that
-// moment, so each of them may die at any time.
+// no node in them holds elements, and their exchanges have passed the same watermarks, new shards can continue from
+// them. The copies pause their sources only to reach that moment, so each of them may die at any time.
 #pragma once
 
 #include <chrono>
@@ -43,6 +43,9 @@ struct Readiness {
   std::size_t most_shards = 0;  // The job can have at most this many shards.
   // The detail is the reason for a refusal or a wait, and otherwise a checksum of the nodes.
   std::string detail = {};
+  // A snapshot that is ready has the watermark that each of its exchanges has passed, in the order of their names.
+  // Those of version 0.2.0 have none.
+  std::vector<std::int64_t> watermarks = {};
 };
 
 // Judges a snapshot. The result is a function, because the answer can improve later, when the rows of the snapshot's

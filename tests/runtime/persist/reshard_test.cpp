@@ -208,6 +208,50 @@ TEST_F(Resharding, StopsWatermarksThatFollowTheClock) {
   EXPECT_EQ(job->rows().size(), 2U);
 }
 
+// Shard 1 reads only one early element. Shard 0 stops counting it at its end, but shard 1 counts itself after its restart.
+TEST_F(Resharding, EmitsNoWindowAgainThatAShardHasClosedAheadOfTheOthers) {
+  input = {.entries = {{1, parcel_at(0, 0)}}};
+  for (std::int64_t time = 0; time < 2000; ++time) input.entries.push_back({0, parcel_at(time, time % 20)});
+  const auto program = [this](ShardCopy& copy) {
+    const auto timed = exchanged_parcels(timed_parcels(copy.read(input)));
+    copy.write(sums_by_key(timed.hopping(200ms, 100ms, {.allowed_lateness = 1h})));
+  };
+  job.emplace(1, program).start_all();
+  ASSERT_TRUE(job->advance(10s));
+  const std::vector<std::string> expected = job->rows();
+
+  job.emplace(2, program).start_all();
+  job->advance(300ms);
+  job->copies[1].reset();
+  job->advance(1s);
+  job->server.reshard("", {"job", 3});
+  job->advance(100ms);
+  // This stands for a source that is paused before it finds its end again.
+  input.entries.push_back({1, parcel_at(0, 0)});
+  job->start(1, 1h);
+  reshard(3);
+  input.entries.pop_back();
+  job->start_all();
+  ASSERT_TRUE(job->advance(10s));
+  EXPECT_EQ(job->rows(), expected);
+}
+
+TEST(ReshardVerdict, WaitsForEqualWatermarksAndNamesTheShardToStart) {
+  const auto delay = [](const char* first, const char* second, bool runs_first, bool runs_second) {
+    using detail::Readiness;
+    return detail::judge_shards({{Readiness::of_text(first), runs_first}, {Readiness::of_text(second), runs_second}}, 3)
+        .delay;
+  };
+  const char* const ahead = "paused 64 77 -9223372036854775808 20";
+  const char* const behind = "paused 64 77 -9223372036854775808 10";
+  EXPECT_EQ(detail::Readiness::of_text(ahead).text(), ahead);
+  EXPECT_EQ(delay(ahead, ahead, true, false), "");
+  EXPECT_EQ(delay(ahead, "ready 64 77", true, false), "") << "Version 0.2.0 saved no watermarks.";
+  EXPECT_THAT(delay(ahead, behind, true, true), HasSubstr("shard 1 has not reached the watermark of shard 0"));
+  EXPECT_THAT(delay(ahead, behind, false, false), HasSubstr("nobody runs shard 1"));
+  EXPECT_THAT(delay(ahead, behind, false, true), HasSubstr("nobody runs shard 0"));
+}
+
 TEST_F(Resharding, AFileThatAFasterShardHasBegunWaitsForEarlierFiles) {
   std::filesystem::create_directory("in");
   for (int number = 100, written = 0; written < 4; ++number) {

@@ -2,8 +2,10 @@
 // one undisturbed shard. PENSTOCK_SHARD_SEEDS sets the number of seeds, and PENSTOCK_CRASH_FIRST the first one.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <iostream>
+#include <iterator>
 #include <random>
 
 #include "tests/runtime/persist/sharded_job.hpp"
@@ -91,6 +93,10 @@ constexpr std::array kReshardPrograms = {
   PROGRAM("delays") {
     const Parcels delayed = timed_parcels(in).delay(70ms).named("delay");
     return sums_by_key(exchanged_parcels(delayed).tumbling(40ms, {.allowed_lateness = 100ms})); }},
+  PROGRAM("hopping windows with lateness") {
+    return sums_by_key(exchanged_parcels(timed_parcels(in)).hopping(60ms, 20ms, {.allowed_lateness = 300ms})); }},
+  PROGRAM("sessions with lateness") {
+    return sums_by_key(exchanged_parcels(timed_parcels(in)).session(30ms, {.allowed_lateness = 300ms})); }},
   PROGRAM("union") {
     const Parcels right = exchanged_parcels(timed_parcels(copy.read(other)), "right");
     return sums_by_key(queued_parcels(exchanged_parcels(timed_parcels(in))).union_with(right).named("union").tumbling(40ms)); }},
@@ -102,6 +108,27 @@ constexpr std::array kReshardPrograms = {
 };
 #undef PROGRAM
 // clang-format on
+
+// Returns a clock that depends only on the seed. It may be behind the virtual time of a former copy, or ahead of it.
+auto shard_clock(std::uint64_t seed) {
+  std::mt19937_64 random(seed);
+  const std::uint64_t longest_step = 100U << random() % 12;
+  return [random, longest_step, now = std::chrono::system_clock::time_point(24h * 365 * 50)]() mutable {
+    return now += std::chrono::microseconds(random() % longest_step);
+  };
+}
+
+// Shows only the rows that differ, because GoogleTest would print only the first 32.
+void expect_shard_rows(const ShardedJob& job, const std::vector<std::string>& expected, const std::string& log) {
+  const std::vector<std::string> rows = job.rows();
+  std::vector<std::string> missing;
+  std::vector<std::string> surplus;
+  std::ranges::set_difference(expected, rows, std::back_inserter(missing));
+  std::ranges::set_difference(rows, expected, std::back_inserter(surplus));
+  EXPECT_TRUE(rows == expected) << "missing: " << ::testing::PrintToString(missing)
+                                << "\nsurplus: " << ::testing::PrintToString(surplus) << '\n'
+                                << log;
+}
 
 // Returns the number of kills. A copy that has ended may start again too, as a standby would.
 int disturb_shards(ShardedJob& job, std::mt19937_64& random) {
@@ -157,6 +184,7 @@ TEST(ShardSimulation, RowsAreThoseOfOneUndisturbedShard) {
     }
 
     ShardedJob job(2 + random() % 3, program);
+    job.wall_time = shard_clock(seed);
     job.options.every = std::chrono::milliseconds(20 + random() % 60);
     if (random() % 3 != 0) {
       detail::mail_limits() = {.letter = 30 + random() % 150,
@@ -168,7 +196,7 @@ TEST(ShardSimulation, RowsAreThoseOfOneUndisturbedShard) {
     }
     kills += disturb_shards(job, random);
     EXPECT_TRUE(job.advance(20s)) << log.text;
-    EXPECT_EQ(job.rows(), expected) << log.text;
+    expect_shard_rows(job, expected, log.text);
   }
   std::cout << seeds << " seeds, " << kills << " kills\n";
   EXPECT_GT(kills, 0);
@@ -222,6 +250,7 @@ TEST(ShardSimulation, RowsStayTheSameWhenTheNumberOfShardsChanges) {
     const std::vector<std::string> expected = job->rows();
 
     job.emplace(1 + random() % 4, program);
+    job->wall_time = shard_clock(seed);
     job->options.every = std::chrono::milliseconds(20 + random() % 60);
     if (random() % 2 == 0)
       detail::mail_limits() = {
@@ -233,7 +262,7 @@ TEST(ShardSimulation, RowsStayTheSameWhenTheNumberOfShardsChanges) {
     }
     job->start_all();
     EXPECT_TRUE(job->advance(20s)) << log.text;
-    EXPECT_EQ(job->rows(), expected) << log.text;
+    expect_shard_rows(*job, expected, log.text);
   }
   std::cout << seeds << " seeds, " << changes << " changes\n";
   EXPECT_GE(changes, seeds / 2);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
@@ -165,7 +166,7 @@ class ShardedJob {
   void start(std::size_t shard, Duration pace = 1ms) {
     copies[shard].reset();
     auto copy = std::make_unique<ShardCopy>(table, pace);
-    copy->loop.set_wall_time(std::chrono::system_clock::now());  // so that the parcels are old data
+    copy->loop.set_wall_time(wall_time());
     program(*copy);
     copy->sources.front().pin()->graph()->set_error_handler([&errors = copy->errors](std::exception_ptr error) {
       errors += Failure{std::move(error), ""}.text() + "\n";
@@ -213,6 +214,8 @@ class ShardedJob {
   ParcelTable table;
   PersistOptions options{.every = 100ms, .name = "job", .takeover_after = 300ms, .shared_files = true};
   std::function<void(ShardCopy&)> program;
+  // Returns the time at which a copy starts. The parcels are much older.
+  std::function<std::chrono::system_clock::time_point()> wall_time = std::chrono::system_clock::now;
   std::vector<std::unique_ptr<ShardCopy>> copies;
 
  private:
