@@ -48,6 +48,7 @@ class BlockValues {
   const std::shared_ptr<const BlockOutput> output_;
   Delivery sender_;
   std::string_view unread_;
+  std::size_t prefetched_ = 0;  // This many of the unread bytes were prefetched.
   std::size_t left_;
   // The current batch has `size_` values, and take() has returned the first `taken_` of them.
   std::array<std::string_view, Upcoming::kMost> values_;

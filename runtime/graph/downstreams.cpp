@@ -108,6 +108,11 @@ void Downstreams::each(Visit visit) {
   }
 }
 
+Upstreams* Downstreams::single() const {
+  const Several* const several = several_.load(std::memory_order_acquire);
+  return several != nullptr ? several->single.load(std::memory_order_acquire) : only();
+}
+
 std::size_t Downstreams::count() const {
   const Several* several = several_.load(std::memory_order_acquire);
   return several != nullptr ? several->count.load(std::memory_order_relaxed) : only() != nullptr ? 1 : 0;
@@ -344,8 +349,11 @@ void Downstreams::Several::drop_all_replaced() {
 }
 
 void OutletBase::push_to_all(void* value, Delivery& delivery, bool may_move, const ElementCalls& calls) {
-  if (downstreams_.watched()) return push_watched(value, delivery, may_move, calls);
-  if (!downstreams_.is_inspected()) return push_to_branches(value, delivery, may_move, calls, false);
+  if (!downstreams_.is_inspected()) {
+    return downstreams_.watched() ? push_watched(value, delivery, may_move, calls)
+                                  : push_to_branches(value, delivery, may_move, calls, false);
+  }
+  if (downstreams_.watched()) return push_to_sequencer(value, delivery, may_move, calls);
   push_inspected(value, may_move, calls, delivery, {});
 }
 

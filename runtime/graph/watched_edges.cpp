@@ -8,6 +8,8 @@
 #include "penstock/detail/graph/outlet_meter.hpp"
 #include "runtime/graph/edge.hpp"
 #include "runtime/graph/handled_element.hpp"
+#include "runtime/graph/sequence/node_sequence.hpp"
+#include "runtime/graph/sequence/sequencer_input.hpp"
 
 namespace penstock::detail {
 
@@ -24,6 +26,26 @@ void OutletBase::push_watched(void* value, Delivery& delivery, bool may_move, co
   } else {
     push_to_branches(value, delivery, may_move, calls, true);
   }
+}
+
+// Nearly all elements between gather() and a join go along one edge, and only need to be counted. For these, the general
+// path would cost as much as the workers have saved by parsing them. All other elements continue in push_watched().
+void OutletBase::push_to_sequencer(void* value, Delivery& delivery, bool may_move, const ElementCalls& calls) {
+  OutletMeter& meter = *downstreams_.meter();
+  Upstreams* const inlet = downstreams_.single();
+  NodeBase& from = node();
+  const NodeBase* const to = inlet != nullptr && !inlet->destroyed() ? &inlet->node() : nullptr;
+  Sequencer* const sequencer = to != nullptr ? sequencer_of(*to) : nullptr;
+  if (sequencer == nullptr || is_in_fork(from) || meter.is_shown() || downstreams_.is_recorded() ||
+      !meter.count_untimed(false))
+    return push_watched(value, delivery, may_move, calls);
+  const InWatchedGraph in_graph(meter);
+  const auto enter = [&](Delivery& own) {
+    if (NodeMeter* const next = to->meter()) next->taken(1);
+    calls.push(*inlet, value, may_move, own);
+  };
+  if (!sequencer->pass_at_once(from, *inlet, enter, false, delivery))
+    sequencer->take_element(from, *inlet, {value, may_move, calls, {.is_measured = true}}, delivery);
 }
 
 void OutletBase::push_with_clock(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) {

@@ -38,6 +38,12 @@ inline SequenceTracker* tracker_of(const NodeBase& node) {
   return sequence != nullptr ? sequence->tracker.get() : nullptr;
 }
 
+// Whether the node is part of a fork that leads to a join, so that its branches have ranks.
+inline bool is_in_fork(const NodeBase& node) {
+  const NodeSequence* const sequence = node.sequence();
+  return sequence != nullptr && sequence->branch_order.is_ranked.load(std::memory_order_acquire);
+}
+
 // Whether the end of `from` has left that node, but still waits in the sequencer before this inlet.
 inline bool is_end_delayed(const NodeBase& from, Upstreams& inlet) {
   const Sequencer* const sequencer = sequencer_of(inlet.node());

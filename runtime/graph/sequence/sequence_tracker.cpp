@@ -14,9 +14,8 @@ namespace {
 // A tracker with more numbers than this is crowded: see is_crowded().
 constexpr std::size_t kMostSequenceNumbers = 65'536;
 
-// The innermost scopes of this thread, or null.
+// The innermost RunScope of this thread, or null.
 constinit thread_local RunScope* current_run = nullptr;
-constinit thread_local BranchScope* current_branch = nullptr;
 
 // Returns the first part of a number for an element that has no queue before it, or only empty ones. Its low 16 bits
 // are the label of the queue, for label_of_first_queue().
@@ -75,8 +74,8 @@ void SequenceTracker::add_child_of(const SequenceTracker* owner, SequenceNumber&
   // In a fork, the rank of the branch becomes a part of the number. Rank 0 means that this queue belongs to the fork
   // itself, so the element keeps its number.
   if (owner == BranchScope::current_tracker()) {
-    if (current_branch->rank_ == 0) return;
-    number.insert(number.end() - 1, current_branch->rank_);
+    if (BranchScope::current->rank_ == 0) return;
+    number.insert(number.end() - 1, BranchScope::current->rank_);
   }
   number.push_back(0);
   // The parent counts this child, so that its next child gets a later number.
@@ -205,12 +204,10 @@ void RunScope::number_branch(SequenceTracker& branch) {
 
 // ---- forks --------------------------------------------------------------------------------------
 
-BranchScope::BranchScope(SequenceTracker* tracker) : outer_(std::exchange(current_branch, this)), tracker_(tracker) {}
+constinit thread_local BranchScope* BranchScope::current = nullptr;
 
-BranchScope::~BranchScope() { current_branch = outer_; }
+BranchScope::BranchScope(SequenceTracker* tracker) : outer_(std::exchange(current, this)), tracker_(tracker) {}
 
-SequenceTracker* BranchScope::current_tracker() {
-  return current_branch != nullptr ? current_branch->tracker_ : nullptr;
-}
+BranchScope::~BranchScope() { current = outer_; }
 
 }  // namespace penstock::detail

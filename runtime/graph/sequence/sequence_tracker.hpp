@@ -240,13 +240,16 @@ class BranchScope {
   BranchScope& operator=(const BranchScope&) = delete;
 
   // Returns null if this thread is in no fork.
-  static SequenceTracker* current_tracker();
+  static SequenceTracker* current_tracker() { return current != nullptr ? current->tracker_ : nullptr; }
   // The children of the element get this rank. With 0, the next queue is a part of the fork, and gets the element's own
   // number.
   void set_rank(std::uint64_t rank) { rank_ = rank; }
 
  private:
   friend class SequenceTracker;
+
+  // The innermost scope of this thread, or null.
+  PENSTOCK_EXPORT static constinit thread_local BranchScope* current;
 
   BranchScope* const outer_;
   SequenceTracker* const tracker_;

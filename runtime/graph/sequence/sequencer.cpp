@@ -139,15 +139,6 @@ void Sequencer::note_end(const NodeBase& from, const Upstreams& inlet) {
 
 // ---- arrivals -----------------------------------------------------------------------------------
 
-// In a fork, the rank of the branch decides the turn, so no input leads.
-inline bool Sequencer::leads(const NodeBase& from, const Upstreams& inlet) {
-  if (is_passing_ || !may_lead_.load(std::memory_order_relaxed) || BranchScope::current_tracker() != nullptr)
-    return false;
-  const Input* const last = lead_.input.get();
-  const bool is_same = last != nullptr && last->inlet == &inlet && last->from == from.life()->id();
-  return (is_same && lead_.version == SequenceTracker::version()) || find_lead(from, inlet);
-}
-
 // The input leads if a new number would be the earliest. That is so if its parent is the earliest, or if all queues
 // are empty.
 bool Sequencer::find_lead(const NodeBase& from, const Upstreams& inlet) {
@@ -160,21 +151,11 @@ bool Sequencer::find_lead(const NodeBase& from, const Upstreams& inlet) {
   return true;
 }
 
-template <class Now>
-void Sequencer::pass_leading(const Now& now, bool is_mark, Delivery& sender) {
-  is_passing_ = true;
-  now(sender);
-  hold_back(*lead_.input, is_mark, sender);
-  is_passing_ = false;
-  if (owes_pump_) pump();
-}
-
 void Sequencer::take_element(NodeBase& from, Upstreams& inlet, const ElementOnEdge& element, Delivery& delivery) {
   // `now` passes the element to the node at once. `later` stores the element in an action, for the case that it must
   // wait.
   const auto now = [&](Delivery& own) { enter_element(from, inlet, element, own); };
-  if (is_idle()) return now(delivery);
-  if (leads(from, inlet)) return pass_leading(now, false, delivery);
+  if (pass_at_once(from, inlet, now, false, delivery)) return;
   const ElementCalls& calls = element.calls;
   const auto later = [&]() -> Action {
     std::unique_ptr<void, void (*)(void*)> kept(calls.keep(element.value, element.may_move), calls.free);
@@ -191,11 +172,13 @@ void Sequencer::take_element(NodeBase& from, Upstreams& inlet, const ElementOnEd
 }
 
 void Sequencer::take_mark(NodeBase& from, Upstreams& inlet, Mark mark, bool has_dead_letters, Delivery& delivery) {
-  if (mark.is_watermark() && !has_dead_letters) {
-    const auto now = [&](Delivery& own) { inlet.pass(mark, from, own); };
-    if (is_idle()) return now(delivery);
-    if (leads(from, inlet)) return pass_leading(now, true, delivery);
-  }
+  const auto now = [&](Delivery& own) { inlet.pass(mark, from, own); };
+  if (!mark.is_watermark() || has_dead_letters || !pass_at_once(from, inlet, now, true, delivery))
+    take_mark_in_turn(from, inlet, mark, has_dead_letters, delivery);
+}
+
+void Sequencer::take_mark_in_turn(NodeBase& from, Upstreams& inlet, Mark mark, bool has_dead_letters,
+                                  Delivery& delivery) {
   const auto pass = [this, life = from.life(), &inlet, mark, has_dead_letters](Delivery& own) {
     const NodePtr sender = life->pin();
     if (!sender) return;

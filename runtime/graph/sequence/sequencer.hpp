@@ -72,6 +72,10 @@ class Sequencer {
 
   // ---- These functions take the elements and marks that come along an edge.
 
+  // Calls now(sender) if the element or watermark needs no number, and otherwise returns false. sequencer_input.hpp
+  // defines this function.
+  template <class Now>
+  bool pass_at_once(const NodeBase& from, const Upstreams& inlet, const Now& now, bool is_mark, Delivery& sender);
   void take_element(NodeBase& from, Upstreams& inlet, const ElementOnEdge& element, Delivery& delivery);
   void take_mark(NodeBase& from, Upstreams& inlet, Mark mark, bool has_dead_letters, Delivery& delivery);
   // Calls the action in the turn that an element would have now.
@@ -102,8 +106,8 @@ class Sequencer {
   // Whether an entry that comes along this edge now may pass without a number. If so, `lead_` has its input.
   bool leads(const NodeBase& from, const Upstreams& inlet);
   bool find_lead(const NodeBase& from, const Upstreams& inlet);
-  template <class Now>
-  void pass_leading(const Now& now, bool is_mark, Delivery& sender);
+  [[gnu::noinline]] void take_mark_in_turn(NodeBase& from, Upstreams& inlet, Mark mark, bool has_dead_letters,
+                                           Delivery& delivery);
   void take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, absl::FunctionRef<Action()> later,
             Delivery& sender);
   // Passes all entries whose turn has come. An *entry* is an element, a mark or an action.

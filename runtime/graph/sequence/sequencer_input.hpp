@@ -1,4 +1,5 @@
-// The data that a Sequencer keeps for each edge that leads to its node. Only the sequencer's sources include this file.
+// The data that a Sequencer keeps for each edge that leads to its node, and the inline functions that use it for each
+// element. Only sources of the layer graph include this file.
 #pragma once
 
 #include <algorithm>
@@ -83,12 +84,38 @@ struct Sequencer::Input {
   std::unique_ptr<Pause> pause_for_watermarks;
 };
 
-// The comparison with the smallest limit spares the lock in limit_of(). A sender in a cycle is not blocked.
+// The size of a deque is slow to compute, and the comparison with the smallest limit spares the lock in limit_of().
+// A sender in a cycle is not blocked.
 [[gnu::always_inline]] inline void Sequencer::hold_back(Input& input, bool is_mark, Delivery& sender) const {
-  const std::size_t stored = input.entries.size() + input.unfinished;
+  const std::size_t stored = (input.entries.empty() ? 0 : input.entries.size()) + input.unfinished;
   if (stored > kMostWaitingAfterOwnQueue && !input.is_in_cycle && stored > limit_of(input)) [[unlikely]]
     input.blocked.push_back(sender.hold());
   if (!is_mark) input.tracker->hold_if_paused(sender);
+}
+
+// In a fork, the rank of the branch decides the turn, so no input leads.
+[[gnu::always_inline]] inline bool Sequencer::leads(const NodeBase& from, const Upstreams& inlet) {
+  if (is_passing_ || !may_lead_.load(std::memory_order_relaxed) || BranchScope::current_tracker() != nullptr)
+    return false;
+  const Input* const last = lead_.input.get();
+  const bool is_same = last != nullptr && last->inlet == &inlet && last->from == from.life()->id();
+  return (is_same && lead_.version == SequenceTracker::version()) || find_lead(from, inlet);
+}
+
+template <class Now>
+[[gnu::always_inline]] inline bool Sequencer::pass_at_once(const NodeBase& from, const Upstreams& inlet, const Now& now,
+                                                           bool is_mark, Delivery& sender) {
+  if (is_idle()) {
+    now(sender);
+    return true;
+  }
+  if (!leads(from, inlet)) return false;
+  is_passing_ = true;
+  now(sender);
+  hold_back(*lead_.input, is_mark, sender);
+  is_passing_ = false;
+  if (owes_pump_) pump();
+  return true;
 }
 
 }  // namespace penstock::detail

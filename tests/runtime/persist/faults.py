@@ -137,7 +137,7 @@ FAULTS = [
           "if (has_elements_ && !is_plain)", "if (false)", BLOCKS),
     Fault("a join waits for the earlier elements of all queues", "runtime/graph/sequence/sequencer.cpp",
           "&& SequenceTracker::earliest_of(trackers_) == input->tracker.get()", "", GRAPHS),
-    Fault("an input leads only until a tracker changes", "runtime/graph/sequence/sequencer.cpp",
+    Fault("an input leads only until a tracker changes", "runtime/graph/sequence/sequencer_input.hpp",
           "&& lead_.version == SequenceTracker::version()", "", GRAPHS),
     Fault("each element of a run takes all branches before the next one", "runtime/graph/sequence/sequence_tracker.cpp",
           "if (count > 1 && current_run != nullptr && current_run->elements_ == count)", "if (false)", GRAPHS),
@@ -168,10 +168,21 @@ def link_command(build, program, patched, output):
     return [words[0], str(patched), "-Wl,--allow-multiple-definition", *words[1:]]
 
 
+def sources_of(file):
+    """Returns the file itself, or the sources of the runtime that include this header directly."""
+    if file.endswith(".cpp"):
+        return [ROOT / file]
+    return sorted(path for path in ROOT.glob("runtime/**/*.cpp") if f'#include "{file}"' in path.read_text())
+
+
 def is_noticed(build, fault, work, timeout):
-    source = ROOT / fault.file
-    (work / "patched.cpp").write_text(source.read_text().replace(fault.old, fault.new))
-    subprocess.run([*compile_command(build, source), "-c", "patched.cpp"], cwd=work, check=True,
+    # The compiler looks in `work` first, and finds the patched file there.
+    patched = work / fault.file
+    patched.parent.mkdir(parents=True)
+    patched.write_text((ROOT / fault.file).read_text().replace(fault.old, fault.new))
+    sources = sources_of(fault.file)
+    (work / "patched.cpp").write_text("".join(f'#include "{source.relative_to(ROOT)}"\n' for source in sources))
+    subprocess.run([*compile_command(build, sources[0]), "-iquote", work, "-c", "patched.cpp"], cwd=work, check=True,
                    env=os.environ | {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"})  # as in test.sh
     subprocess.run(link_command(build, fault.test[0], work / "patched.o", work / "test"), cwd=build, check=True)
     try:

@@ -34,6 +34,9 @@ class Downstreams {
   // path.
   Upstreams* only() const { return only_.load(std::memory_order_acquire); }
 
+  // Works like only(), but also for a stream that is watched or inspected.
+  Upstreams* single() const;
+
   // Returns meter() if the only edge is its direct one, and the stream is not inspected. This is the fast path of a
   // watched stream.
   [[gnu::always_inline]] OutletMeter* direct() const { return direct_.load(std::memory_order_acquire); }

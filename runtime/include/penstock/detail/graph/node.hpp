@@ -319,6 +319,7 @@ class OutletBase {
   [[gnu::noinline]] void push_to_branches(void* value, Delivery& delivery, bool may_move, const ElementCalls& calls,
                                           bool counts);
   [[gnu::noinline]] void push_watched(void* value, Delivery& delivery, bool may_move, const ElementCalls& calls);
+  [[gnu::noinline]] void push_to_sequencer(void* value, Delivery& delivery, bool may_move, const ElementCalls& calls);
   [[gnu::noinline]] void push_with_clock(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery);
   // Serves all cases. Returns whether the element had a turn in which a downstream node has run long.
   [[gnu::noinline]] bool push_inspected(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery,
