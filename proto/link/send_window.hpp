@@ -53,11 +53,12 @@ class SendWindow {
   // The time for which the bytes in flight should wait in the buffers of the link.
   static constexpr Duration kWantedQueue = std::chrono::milliseconds(250);
   static constexpr Duration kLongestPiece = std::chrono::milliseconds(500);  // the time that one piece may take
-  // The smallest, the initial and the largest window, and then the size of the largest piece.
+  // The smallest, the initial and the largest window, and then the size of the largest piece. On a fast link, a usual
+  // batch of a little more than 4 MiB is one piece, because each further piece wakes the threads of both ends.
   static constexpr std::size_t kLeastBytes = std::size_t{4} << 10;
   static constexpr std::size_t kFirstBytes = std::size_t{16} << 10;
-  static constexpr std::size_t kMostBytes = std::size_t{16} << 20;
-  static constexpr std::size_t kLargestPiece = std::size_t{1} << 20;
+  static constexpr std::size_t kMostBytes = std::size_t{20} << 20;
+  static constexpr std::size_t kLargestPiece = std::size_t{5} << 20;
   // The window holds at least kPieces pieces. It grows by at most the same factor, so that no piece is larger than an
   // amount that the link has already carried.
   static constexpr std::size_t kPieces = 4;

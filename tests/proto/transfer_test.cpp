@@ -111,6 +111,18 @@ TEST_F(TransferOnALink, FillsEachLinkAndKeepsItsQueueShort) {
   }
 }
 
+TEST_F(TransferOnALink, SendsAUsualBatchInOnePieceOnlyIfTheLinkIsFast) {
+  for (const double bits : {100e6, 10e9}) {
+    ends_ = {};
+    connect(bits, 1ms);
+    ends_[0].transfer.add(1, 100'000'000);
+    run(1);
+    ends_[0].transfer.add(2, (4U << 20U) + 1000);
+    const auto next = ends_[0].transfer.next_piece({});
+    EXPECT_EQ(next && next->piece.ends_batch, bits > 1e9);
+  }
+}
+
 TEST_F(TransferOnALink, FillsBothDirectionsIfOneBeginsLater) {
   connect(10e6, 20ms);
   ends_[0].transfer.add(1, 125'000'000);
