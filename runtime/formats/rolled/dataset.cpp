@@ -279,8 +279,9 @@ void Dataset::finish(const DiskWork& work, std::uint64_t next_save) {
   for (std::size_t i = 0; i < work.moved.size(); ++i) {
     Part& part = *staged_.front();
     if (work.moved[i] == Moved::kNameIsTaken && !replaces(part.number)) {
-      warn_once("the rows go to a further part, because another run has written '" + work.moves[i].to.string() +
-                "'. If that run had the same input, its rows are there twice");
+      warn_once(has_warned_of_other_run_, "the rows go to a further part, because another run has written '" +
+                                              work.moves[i].to.string() +
+                                              "'. If that run had the same input, its rows are there twice");
     }
     if (is_of_objects()) {
       finish_upload(part, work.moved[i], next_save);
@@ -348,19 +349,20 @@ void Dataset::stage_upload(Part& part, const DiskWork::Build& build, std::uint64
   part.uploaded_at = build.uploaded_at;
 }
 
-void Dataset::warn_once(const std::string& text) {
-  if (!std::exchange(has_warned_, true))
+void Dataset::warn_once(bool& has_warned, const std::string& text) const {
+  if (!std::exchange(has_warned, true))
     log(LogLevel::kWarning, "stream", std::string(target_.format.kind) + "(): " + text);
 }
 
 void Dataset::add_staged(Part& part, WorkFile file, std::uint64_t number, bool has_met_foreign, std::uint64_t save) {
   check_further_output(sink_, pattern_.path_of(part.name, number));
   if (has_met_foreign || (target_.is_whole_file && number > 1)) {
-    warn_once("further rows go to '" + pattern_.path_of(part.name, number).string() + "', because " +
-              (!has_met_foreign
-                   ? "a published file never changes"
-                   : "another run has written the part before it. If that run had the same input, its rows "
-                     "are there twice"));
+    warn_once(
+        has_met_foreign ? has_warned_of_other_run_ : has_warned_of_own_file_,
+        "further rows go to '" + pattern_.path_of(part.name, number).string() + "', because " +
+            (!has_met_foreign ? "a published file never changes"
+                              : "another run has written the part before it. If that run had the same input, its rows "
+                                "are there twice"));
   }
   part.saved->change();
   staged_.push_back(&part);

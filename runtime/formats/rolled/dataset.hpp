@@ -113,7 +113,8 @@ class Dataset {
   std::int64_t time_of_name(const Part& part) const;
   void stage(Part& part, WorkFile file, std::uint64_t save);
   void stage_upload(Part& part, const DiskWork::Build& build, std::uint64_t save);
-  void warn_once(const std::string& text);
+  // Logs the warning unless `has_warned` is set, and sets it.
+  void warn_once(bool& has_warned, const std::string& text) const;
   void add_staged(Part& part, WorkFile file, std::uint64_t number, bool has_met_foreign, std::uint64_t save);
   void finish_upload(Part& part, Moved moved, std::uint64_t save);
   // Whether the part with this number may overwrite an existing file.
@@ -149,8 +150,11 @@ class Dataset {
   std::uint64_t closed_bytes_ = 0;
   std::size_t buffered_bytes_ = 0;
   std::size_t open_tokens_ = 0;  // the number of tokens in open parts
-  bool has_warned_ = false;      // the warning about rows in a further part was logged
-  bool is_incomplete_ = false;   // is set by publish_as_incomplete()
+  // Rows may go to a further part because another run has written the part before it, or because this job has. Each
+  // case has its own warning, because only the first can duplicate rows.
+  bool has_warned_of_other_run_ = false;
+  bool has_warned_of_own_file_ = false;
+  bool is_incomplete_ = false;  // is set by publish_as_incomplete()
 };
 
 }  // namespace penstock::detail::rolling

@@ -128,6 +128,16 @@ class Output(JobCase):
         self.expect_prices(self.prices(), [99, *range(10)])
         self.expect_no_open_uploads()
 
+    def test_the_warning_of_a_further_part_does_not_hide_that_of_a_taken_name(self):
+        job = "copy", "in", "out/a.csv", "state=state.db"
+        self.run_job(*job)
+        self.put_sales("in/b.csv", 10, 20)
+        self.once("complete", lambda request: self.put_sales("out/a.part000002.csv", 99, 100))
+        log = self.run_job(*job)
+        self.assertIn("a published file never changes", log)
+        self.assertIn("its rows are there twice", log)
+        self.expect_prices(self.prices(), [99, *range(20)])
+
     def test_a_completion_whose_answer_is_lost_counts_once(self):
         self.once("complete", lambda request: setattr(request, "drop_answer", True))
         self.assertEqual(self.run_job(*DATASET), "")
