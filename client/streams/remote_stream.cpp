@@ -6,8 +6,8 @@
 
 #include "client/keyed/remote_accumulate.hpp"
 #include "client/keyed/remote_keyed_accumulate.hpp"
-#include "client/log.hpp"
 #include "client/streams/remote_batches.hpp"
+#include "client/streams/remote_debounce.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/client.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
@@ -320,14 +320,10 @@ RemoteStream RemoteStream::add_latest(const TimeOptions& options) const {
   return selected([&](const Futures& s) { return s.latest(options); });
 }
 RemoteStream RemoteStream::add_debounce(Interval interval, const TimeOptions& options) const {
-  RemoteStream made = selected([&](const Futures& s) { return s.debounce(interval, options); });
-  each_scatter_before(made.outlet().node(), [](Scatter& scatter) {
-    if (scatter.gate()->limit().capacity() > 1) return;
-    client::log().warn(
-        "debounce() will drop no element, because the one that it keeps fills the in-flight limit of 1. "
-        "Raise max_in_flight, or call debounce() before scatter() or after gather()");
+  const Duration quiet = interval.not_negative("debounce(): the interval");
+  return selected([&](const Futures& s) {
+    return s.handle(s.attach<RemoteDebounceNode>(quiet, options.loop, dynamic_cast<const InOrder*>(s.pin().get())));
   });
-  return made;
 }
 RemoteStream RemoteStream::add_throttle(Interval interval, const TimeOptions& options) const {
   return selected([&](const Futures& s) { return s.throttle(interval, options); });

@@ -157,6 +157,11 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
     return core_.in_flight().elements() - freed_ - freed_admitted_;
   }
 
+  bool holds_back() const override {
+    const MutexLock lock(mutex_);
+    return std::ranges::any_of(waiting_, [](const Entry& entry) { return !entry.mark; });
+  }
+
   client::InFlight limit() const override {
     const MutexLock lock(mutex_);
     return core_.in_flight();

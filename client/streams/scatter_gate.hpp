@@ -84,6 +84,8 @@ class ScatterGate : public SlotOwner {
   // Empty before keep_pace().
   virtual std::optional<Pacer::Terms> pace() const = 0;
   virtual std::size_t in_flight() const = 0;
+  // Whether an element waits for a slot.
+  virtual bool holds_back() const = 0;
   virtual InFlightReport report() = 0;
   virtual client::InFlight limit() const = 0;
   virtual const std::shared_ptr<Loop>& loop() const = 0;

@@ -298,18 +298,6 @@ TEST_F(Blocks, DebounceEmitsOnlyTheLastRowOfAFile) {
   EXPECT_EQ(last.values(), std::vector{4999});
 }
 
-TEST_F(Blocks, DebounceWarnsOfAnInFlightLimitThatItsOwnElementFills) {
-  const auto warnings = std::make_shared<std::atomic<int>>(0);
-  set_log_handler([warnings](LogLevel /*level*/, std::string_view line) {
-    if (line.find("debounce() will drop no element") != std::string_view::npos) ++*warnings;
-  });
-  const Stream<int> source;
-  source.scatter(client, {.max_in_flight = 2}).debounce(Millis(1));
-  EXPECT_EQ(*warnings, 0);
-  source.scatter(client, {.max_in_flight = 1}).debounce(Millis(1));
-  EXPECT_EQ(*warnings, 1);
-}
-
 TEST_F(Blocks, AFunctionWithATimeoutGetsEachRecordAsBefore) {
   const auto sales = read_sales(write(plain_file(false, 5000)), false);
   const auto ids =

@@ -35,6 +35,8 @@ class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement>, public
   void receive(RemoteElement element, Delivery& delivery);
   void report(NodeReport& report) const override;
   std::int64_t filtered_rows() const;
+  // Returns the number of elements that wait in this node.
+  std::size_t in_flight() const;
 
  protected:
   void mark_now(Mark mark, Delivery& delivery) override;
@@ -49,8 +51,6 @@ class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement>, public
   // the previous one. decode_ahead() stops at the first invalid value, and returns how many values it has decoded.
   virtual std::size_t decode_ahead(Values) { return 0; }
   virtual void emit_decoded(std::size_t /*index*/, Delivery&) {}
-
-  std::size_t in_flight() const;
 
  private:
   struct Rest;

@@ -65,6 +65,9 @@ class DebounceNode : public Operator<DebounceNode<T>, T, T> {
   }
 
  private:
+  // A derived node learns here that the newest element is about to leave.
+  virtual void before_emit() {}
+
   // One timer serves a whole burst. When it fires, `due_` may be later than at its start.
   void arm() {
     armed_ = true;
@@ -74,6 +77,7 @@ class DebounceNode : public Operator<DebounceNode<T>, T, T> {
   void pump() {
     armed_ = false;
     const auto push = [this](Delivery& delivery) {
+      before_emit();
       note_unwritten(*this, 0);
       this->push_down(newest_.take(), delivery);
     };
