@@ -214,7 +214,7 @@ void Exchange::input_ends(Delivery& delivery) {
 bool Exchange::is_complete() const {
   // The four lines check in turn that nothing is pending here, that all mail to this shard is delivered, that all
   // shards have taken the elements of this one, and that no absent shard may still start.
-  if (!has_input_ended_ || awaits_barrier_ || is_delivering_ || incoming_.watermark() > passed_) return false;
+  if (!has_input_ended_ || awaits_barrier_ || is_delivering_ || due_watermark() > passed_) return false;
   if (incoming_.open_sender() || incoming_.taken()[shard_] < outgoing_.sent()[shard_]) return false;
   if (outgoing_.slowest_reader()) return false;
   return !incoming_.has_absent_sender() || node_.loop()->now() >= awaits_absent_until_;

@@ -127,6 +127,8 @@ class Exchange {
   [[noreturn]] void refuse_channel(std::size_t shard) const;
   bool is_listening() const;
   void skip_empty_letters();
+  // Returns the watermark that the exchange may pass downstream now.
+  EventNanos due_watermark() const;
   bool may_deliver();
   bool deliver_next();
   void deliver_records(const IncomingMail::Reading& reading);

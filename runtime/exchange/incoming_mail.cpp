@@ -98,11 +98,12 @@ std::optional<std::size_t> IncomingMail::slowest() const {
 
 EventNanos IncomingMail::watermark() const {
   const std::optional<std::size_t> sender = slowest();
-  const EventNanos own = sender ? channels_[*sender].status.watermark : highest_watermark();
-  // Mail that waits here may have elements from before the watermark of the other shard. Later mail has none, because
-  // a sender commits its letters to all shards together.
-  return passed_elsewhere_ > own && waiting() == 0 ? passed_elsewhere_ : own;
+  return sender ? channels_[*sender].status.watermark : highest_watermark();
 }
+
+// Mail that waits here may have elements from before that watermark. Later mail has them only if they are late in the
+// other shard too, because a sender commits its letters to all shards together.
+EventNanos IncomingMail::passed_elsewhere() const { return waiting() == 0 ? passed_elsewhere_ : kUntimed; }
 
 EventNanos IncomingMail::lowest_watermark() const {
   EventNanos lowest = kEndOfTime;

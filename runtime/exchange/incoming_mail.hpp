@@ -60,9 +60,10 @@ class IncomingMail {
   // Notes that so many bytes of the sender's first letter were delivered. Finishes the letter if no record is left.
   void advance(std::size_t sender, std::size_t bytes);
 
-  // Returns the watermark of the slowest sender, or the highest one if no sender counts any more. While no mail waits,
-  // the result is at least the watermark that another shard is known to have passed.
+  // Returns the watermark of the slowest sender, or the highest one if no sender counts any more.
   EventNanos watermark() const;
+  // Returns the highest watermark that a shard is known to have passed downstream, or kUntimed while mail waits.
+  EventNanos passed_elsewhere() const;
   // These two functions count all senders, even those that have ended.
   EventNanos lowest_watermark() const;
   EventNanos highest_watermark() const;

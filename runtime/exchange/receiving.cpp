@@ -102,6 +102,11 @@ void Exchange::refuse_channel(std::size_t shard) const {
               ".name");
 }
 
+// Only a change of the number of shards needs equal watermarks. At other times, the exchange waits for its senders.
+EventNanos Exchange::due_watermark() const {
+  return std::max(incoming_.watermark(), is_draining() ? incoming_.passed_elsewhere() : kUntimed);
+}
+
 // Returns whether the stream can take mail now. A join pauses the sources of an input that it cannot use yet. The mail
 // brings the same input from other shards, so it also waits while all sources before the exchange are paused. That does
 // not apply if an exchange has too much outgoing mail, and so may have paused the sources itself.
@@ -118,7 +123,7 @@ bool Exchange::may_deliver() {
 // now.
 bool Exchange::deliver_next() {
   if (!may_deliver()) return false;
-  if (const EventNanos watermark = incoming_.watermark(); watermark > passed_) {
+  if (const EventNanos watermark = due_watermark(); watermark > passed_) {
     passed_ = watermark;
     Delivery delivery;
     node_.pass_down(Mark::watermark(watermark), delivery);

@@ -71,7 +71,7 @@ void Exchange::seal_everything() {
 // lead to that. But this shard may have left out a sender whose input had ended, which counts again after its restart.
 // The other shards then need this announcement to catch up.
 void Exchange::announce_passed_watermark() {
-  if ((is_draining() || has_left_) && passed_ > std::max(announced_, incoming_.lowest_watermark()))
+  if (is_draining() && passed_ > std::max(announced_, incoming_.lowest_watermark()))
     outgoing_.announce_passed(announced_ = passed_);
 }
 

@@ -64,6 +64,9 @@ std::string delay_of_watermarks(const std::vector<ShardStanding>& shards) {
     for (std::size_t fast = 0; fast < shards.size(); ++fast) {
       if (!is_behind(shards[slow].readiness, shards[fast].readiness)) continue;
       delay = "shard " + std::to_string(slow) + " has not reached the watermark of shard " + std::to_string(fast);
+      // The fast shard must run to announce its watermark, and the slow one to pass it.
+      if (!shards[slow].is_running && !shards[fast].is_running)
+        return delay + ", but nobody runs these shards. Start their copies";
       for (const std::size_t each : {slow, fast}) {
         if (!shards[each].is_running)
           return delay + ", but nobody runs shard " + std::to_string(each) + ". Start its copy";

@@ -236,6 +236,28 @@ TEST_F(Resharding, EmitsNoWindowAgainThatAShardHasClosedAheadOfTheOthers) {
   EXPECT_EQ(job->rows(), expected);
 }
 
+// The key 42 belongs to shard 1. Shard 0 is down when the others end, and after its restart it counts shard 2 again.
+TEST_F(Resharding, NamesTheShardsToStartIfAJobHasEndedAtDifferentWatermarks) {
+  input = {.entries = {{0, parcel_at(0, 42)}, {2, parcel_at(0, 42)}}};
+  for (std::int64_t time = 0; time < 1000; ++time) input.entries.push_back({1, parcel_at(time, 42)});
+  run(3, [](const Parcels& in) {
+    return sums_by_key(exchanged_parcels(timed_parcels(in)).tumbling(500ms, {.allowed_lateness = 1h}));
+  });
+  job->copies[0].reset();
+  ASSERT_TRUE(job->advance(10s));
+  job->start(0);
+  ASSERT_TRUE(job->advance(10s));
+
+  job->server.reshard("", {"job", 2});
+  EXPECT_THAT(job->server.judge(2).delay, HasSubstr("shard 0 has not reached the watermark of shard 1, but nobody"));
+  job->start(0);
+  job->start(1);
+  reshard(2);
+  job->start_all();
+  ASSERT_TRUE(job->advance(10s));
+  EXPECT_EQ(job->rows(), (std::vector<std::string>{"1000 42 500", "500 42 502"}));
+}
+
 TEST(ReshardVerdict, WaitsForEqualWatermarksAndNamesTheShardToStart) {
   const auto delay = [](const char* first, const char* second, bool runs_first, bool runs_second) {
     using detail::Readiness;
@@ -248,7 +270,8 @@ TEST(ReshardVerdict, WaitsForEqualWatermarksAndNamesTheShardToStart) {
   EXPECT_EQ(delay(ahead, ahead, true, false), "");
   EXPECT_EQ(delay(ahead, "ready 64 77", true, false), "") << "Version 0.2.0 saved no watermarks.";
   EXPECT_THAT(delay(ahead, behind, true, true), HasSubstr("shard 1 has not reached the watermark of shard 0"));
-  EXPECT_THAT(delay(ahead, behind, false, false), HasSubstr("nobody runs shard 1"));
+  EXPECT_THAT(delay(ahead, behind, false, false), HasSubstr("nobody runs these shards"));
+  EXPECT_THAT(delay(ahead, behind, true, false), HasSubstr("nobody runs shard 1"));
   EXPECT_THAT(delay(ahead, behind, false, true), HasSubstr("nobody runs shard 0"));
 }
 
