@@ -23,8 +23,8 @@ using detail::KafkaSinkSetup;
 constexpr auto kPurgeTimeout = std::chrono::seconds{5};
 // A record that is in flight for this time, in addition to linger.ms, causes a notice.
 constexpr auto kStallTime = std::chrono::seconds{5};
-// librdkafka reports the batch that has caused an implicit acknowledgement right after it. Only a broker's answer
-// "duplicate" looks the same and has no such batch, so the loop rarely waits this long.
+// librdkafka's thread reports the batch that has caused an implicit acknowledgement right after it. The loop waits at
+// most this long for that report, and otherwise sends the records again.
 constexpr int kWaitForLaterBatchMs = 100;
 
 // The settings of a client cannot change. So if a broker refuses a batch, the producer takes back all records that
@@ -231,7 +231,9 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
         return;
       }
       settle_unconfirmed(first.partition, first.offset, again);
-      last_batches_[first.partition] = {loop_->now(), reports.back()->offset + 1};
+      // A broker that recognises a duplicate may answer without an offset.
+      last_batches_.erase(first.partition);
+      if (first.offset >= 0) last_batches_[first.partition] = {loop_->now(), reports.back()->offset + 1};
     }
     for (const rd_kafka_message_t* report : reports) {
       Record& record = record_of(report);
