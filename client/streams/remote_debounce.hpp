@@ -3,30 +3,41 @@
 // burst, so more elements pass than in a local stream. This node notices that, and warns.
 #pragma once
 
-#include <utility>
+#include <algorithm>
+#include <vector>
 
 #include "client/log.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/in_order.hpp"
 #include "penstock/detail/remote_stream.hpp"
 #include "penstock/nodes/debounce.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
 
 // Works like the local node, and logs one warning if the in-flight limit has caused a quiet interval.
 class RemoteDebounceNode final : public DebounceNode<RemoteElement> {
  public:
-  // `results` is the queue in which the elements wait for the functions before this node, or null if there is none.
-  RemoteDebounceNode(NodeContext context, Duration interval, const LoopRef& loop, const InOrder* results)
-      : DebounceNode(std::move(context), interval, loop), results_(results) {}
+  using DebounceNode::DebounceNode;
 
  private:
+  // Returns whether only the limit keeps the next element away. While a function is still working on an element, a
+  // local stream would be quiet too.
+  bool is_held_back() {
+    const auto is_scatter = [](NodeBase& each) { return each.facts().is_scatter; };
+    const std::vector<NodePtr> before = nodes_before(node(), kOnlyStreams, is_scatter);
+    const auto has_full_gate = [&](const NodePtr& each) {
+      return is_scatter(*each) && static_cast<Scatter&>(*each).gate()->holds_back();
+    };
+    const auto awaits_results = [](const NodePtr& each) {
+      const auto* const queue = dynamic_cast<const InOrder*>(each.get());
+      return queue != nullptr && queue->in_flight() > 0;
+    };
+    return std::ranges::any_of(before, has_full_gate) && std::ranges::none_of(before, awaits_results);
+  }
+
   void before_emit() override {
-    if (has_warned_) return;
-    bool is_held_back = false;
-    each_scatter_before(*this, [&](Scatter& scatter) { is_held_back = is_held_back || scatter.gate()->holds_back(); });
-    // While a function is still working on the next element, a local stream would be quiet too.
-    if (!is_held_back || (results_ != nullptr && results_->in_flight() > 0)) return;
+    if (has_warned_ || !is_held_back()) return;
     has_warned_ = true;
     client::log().warn(
         "'{}' emits an element although the next one has arrived, because that one waits at the in-flight limit. "
@@ -34,7 +45,6 @@ class RemoteDebounceNode final : public DebounceNode<RemoteElement> {
         name());
   }
 
-  const InOrder* const results_;
   bool has_warned_ = false;
 };
 

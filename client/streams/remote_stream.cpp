@@ -321,9 +321,7 @@ RemoteStream RemoteStream::add_latest(const TimeOptions& options) const {
 }
 RemoteStream RemoteStream::add_debounce(Interval interval, const TimeOptions& options) const {
   const Duration quiet = interval.not_negative("debounce(): the interval");
-  return selected([&](const Futures& s) {
-    return s.handle(s.attach<RemoteDebounceNode>(quiet, options.loop, dynamic_cast<const InOrder*>(s.pin().get())));
-  });
+  return selected([&](const Futures& s) { return s.handle(s.attach<RemoteDebounceNode>(quiet, options.loop)); });
 }
 RemoteStream RemoteStream::add_throttle(Interval interval, const TimeOptions& options) const {
   return selected([&](const Futures& s) { return s.throttle(interval, options); });

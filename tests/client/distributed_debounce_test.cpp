@@ -53,7 +53,7 @@ TEST_F(DistributedDebounce, DoesNotWarnIfASlowFunctionEndsTheBurst) {
   const Door door;
   const auto slow_after_first = [](int x, const std::string& name) { return x == 0 ? x : when_open(x, name); };
   const auto results = bursts.scatter(client, {.max_in_flight = 3}).map(slow_after_first, door.name());
-  const auto last = results.debounce(10 * kQuiet).gather().sink_to_vector();
+  const auto last = results.slice(0).debounce(10 * kQuiet).gather().sink_to_vector();
   // The fourth element gets its slot only after the first has left the debounce().
   for (int x = 0; x < 4; ++x) bursts.emit(x);
   door.open();
