@@ -1,7 +1,7 @@
 // Usage: networks_bench broadcast|send|echo BYTES SECONDS
 //
 // Prints how many values per second reach a worker of the cluster in PENSTOCK_SCHEDULER. `send` and `echo` run a stream for
-// about SECONDS, and `echo` gets each element back. No value travels through shared memory.
+// about SECONDS, and `echo` gets each element back. Only large results travel through shared memory.
 #include <chrono>
 #include <cstddef>
 #include <exception>
