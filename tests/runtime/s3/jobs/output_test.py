@@ -136,7 +136,7 @@ class Output(JobCase):
         log = self.run_job(*job)
         self.assertIn("a published file never changes", log)
         self.assertIn("its rows are there twice", log)
-        self.expect_prices(self.prices(), [99, *range(20)])
+        self.expect_prices(self.prices(), [*range(10), 99, *range(10, 20)])
 
     def test_a_completion_whose_answer_is_lost_counts_once(self):
         self.once("complete", lambda request: setattr(request, "drop_answer", True))
