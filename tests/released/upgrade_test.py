@@ -77,12 +77,13 @@ def expect_profiles():
         return subprocess.run([WORK / "new/bin/penstock", "--dashboard", f"127.0.0.1:{DASHBOARD}", *arguments],
                               capture_output=True, text=True, timeout=DEADLINE, check=False)
 
-    def last_stream_of_each_client():
-        return {one["client"]["id"]: one["id"] for one in json.loads(ask("streams", "--json").stdout)}.values()
+    def busiest_stream_of_each_client():
+        streams = sorted(json.loads(ask("streams", "--json").stdout), key=lambda one: one["total_in"])
+        return {one["client"]["id"]: one["id"] for one in streams if one["total_in"] > 0}.values()
 
-    wait_until("both clients report their streams", lambda: len(last_stream_of_each_client()) == 2)
+    wait_until("both clients report their streams", lambda: len(busiest_stream_of_each_client()) == 2)
     # These streams have the named task, so workers of both versions take part in each profile.
-    profiles = [ask("profile", stream, "--seconds", "1") for stream in last_stream_of_each_client()]
+    profiles = [ask("profile", stream, "--seconds", "1") for stream in busiest_stream_of_each_client()]
     assert [one.returncode for one in profiles] == [0, 0], profiles
     too_old = re.findall(r"(program|worker) '.*' could not be profiled: its version of Penstock is too old",
                          "".join(one.stderr for one in profiles))

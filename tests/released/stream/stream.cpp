@@ -39,8 +39,6 @@ int main(int, char** argv) try {
   penstock::init();
   const auto client = penstock::Client::connect(argv[1], {.connect_timeout = std::chrono::seconds(60)});
   std::signal(SIGTERM, [](int) { stopped = true; });
-  const std::vector<penstock::Stream<int>> idle(std::stoul(argv[2]));
-  for (const auto& stream : idle) stream.scatter().gather();
 
   int emitted = 0;
   int delivered = 0;
@@ -61,6 +59,10 @@ int main(int, char** argv) try {
         if (short_done % 1000 == 3) ++short_done;
         if (doubled != 2 * short_done++) ++wrong;
       });
+  // These come last, because older releases report only their first 200 streams.
+  const std::vector<penstock::Stream<int>> idle(std::stoul(argv[2]));
+  for (const auto& stream : idle) stream.scatter().gather();
+
   while (!stopped) {
     numbers.emit(emitted++);
     for (int i = 0; i < kShortForEachSlow; ++i) short_ones.emit(short_emitted++);
