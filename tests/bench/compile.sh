@@ -21,7 +21,7 @@ trap 'rm -rf "$work"' EXIT
 compile=("${CXX:-g++}" -std=c++20 -O0 -DASIO_STANDALONE -DASIO_SEPARATE_COMPILATION
   -DASIO_DISABLE_STD_ALIGNED_ALLOC
   -Iruntime/include -Iclient/include)
-if "${compile[0]}" --version | grep -q clang; then compile+=(-DASIO_HAS_CO_AWAIT); fi
+if [[ $("${compile[0]}" --version) == *clang* ]]; then compile+=(-DASIO_HAS_CO_AWAIT); fi
 
 standard='<vector> <string> <functional> <map> <chrono> <memory>'
 # program FILE HEADER...: writes a program that only includes the headers.

@@ -21,7 +21,7 @@ finish() {
   rm -rf --one-file-system "$root"
 }
 trap finish EXIT
-mirror=$(apt-get indextargets --format '$(SITE)' 'Identifier: Packages' 'Origin: Debian' 'Component: main' | head -1)
+mirror=$(apt-get indextargets --format '$(SITE)' 'Identifier: Packages' 'Origin: Debian' 'Component: main' | sed -n 1p)
 /usr/sbin/debootstrap --variant=minbase "$suite" "$root" "$mirror" >"$root.log" 2>&1 || { tail "$root.log"; exit 1; }
 rm -f "$root.log"
 cp /etc/apt/apt.conf.d/*proxy* "$root/etc/apt/apt.conf.d/" 2>/dev/null || true
@@ -35,7 +35,7 @@ chroot "$root" /bin/bash -euc '
   cd /source
   deploy/install-packages.sh local $KIND
   [ $KIND = local ] || apt-get install -y -q --no-install-recommends python3-markdown >/dev/null
-  g++ --version | head -1
+  g++ --version | sed -n 1p
   cmake --preset dev -DPENSTOCK_BUILD_CLUSTER=$CLUSTER -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_COMPILE_WARNING_AS_ERROR=ON
   cmake --build --preset dev --target all thorough -- -k 0
   ctest --preset dev -L "$LABELS" -LE "$OTHERS" -E "^(tidy|release|prometheus_rules)$"'

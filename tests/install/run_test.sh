@@ -33,7 +33,11 @@ echo 'not C++' >main.cpp
 expect "a compiler error, after a program with the same name" "$(run main.cpp)" "status 1"
 
 compiled() { grep -c "Building CXX.*$1" log || true; }
-linker_of() { readelf --wide --sections --string-dump .comment "$PENSTOCK_BUILD/programs/$1" | grep -om1 'mold\|gold' || echo other; }
+linker_of() {
+  local sections
+  sections=$(readelf --wide --sections --string-dump .comment "$PENSTOCK_BUILD/programs/$1")
+  grep -om1 'mold\|gold' <<<"$sections" || echo other
+}
 mkdir 'shop #1 $é' && cd 'shop #1 $é'
 echo 'constexpr int kPrice = 1;' >price.hpp
 echo 'int tax() { return 0; }' >tax.cpp

@@ -97,7 +97,7 @@ until_true() {
 # The mirror from which apt gets this suite. If there is none, mmdebstrap uses its own default.
 mirror() {
   apt-get indextargets --format '$(SITE)' 'Identifier: Packages' 'Origin: Debian' \
-    "Codename: $suite" 'Component: main' 2>/dev/null | head -1
+    "Codename: $suite" 'Component: main' 2>/dev/null | sed -n 1p
 }
 
 make_base() {
@@ -180,7 +180,7 @@ scheduler() { "${compose[@]}" ps -q scheduler; }
 
 # dashboard PATH EXPRESSION: evaluates a jq expression on the answer.
 dashboard() {
-  fetch "$scheme://$(docker port "$scheduler" 8787/tcp | head -1)$1" | jq "$2"
+  fetch "$scheme://$(docker port "$scheduler" 8787/tcp | sed -n 1p)$1" | jq "$2"
 }
 scheme=https
 fetch() {
@@ -188,7 +188,7 @@ fetch() {
 }
 log_in() {
   docker exec "$scheduler" cat /var/lib/penstock/access/authority.pem >"$scratch/authority.pem"
-  fetch "$(docker exec "$scheduler" penstock dashboard --dashboard "$(docker port "$scheduler" 8787/tcp | head -1)")"
+  fetch "$(docker exec "$scheduler" penstock dashboard --dashboard "$(docker port "$scheduler" 8787/tcp | sed -n 1p)")"
 }
 has_workers() { [ "$(dashboard /health .workers)" = "$1" ]; }
 newest_worker() { dashboard /api/v1/status '[.workers[].id] | max'; }
