@@ -77,7 +77,7 @@ void IncomingMail::advance(std::size_t sender, std::size_t bytes) {
   if (channel.offset < records_of(letter).size()) return;
   if (channel.offset > 0) channel.ahead.emplace_back(envelope.status.watermark, letter.position);
   if (envelope.status.has(SenderStatus::kHasPassed)) {
-    passed_elsewhere_ = std::max(passed_elsewhere_, envelope.status.watermark);
+    channel.passed = envelope.status.watermark;
   } else {
     channel.status = envelope.status;
   }
@@ -103,7 +103,16 @@ EventNanos IncomingMail::watermark() const {
 
 // Mail that waits here may have elements from before that watermark. Later mail has them only if they are late in the
 // other shard too, because a sender commits its letters to all shards together.
-EventNanos IncomingMail::passed_elsewhere() const { return waiting() == 0 ? passed_elsewhere_ : kUntimed; }
+EventNanos IncomingMail::passed_elsewhere() const {
+  if (waiting() > 0) return kUntimed;
+  // A shard passes only the watermarks of senders. One beyond all of them was dropped since, because of max_ahead.
+  const EventNanos highest = highest_watermark();
+  EventNanos passed = kUntimed;
+  for (const Channel& channel : channels_) {
+    if (channel.passed <= highest) passed = std::max(passed, channel.passed);
+  }
+  return passed;
+}
 
 EventNanos IncomingMail::lowest_watermark() const {
   EventNanos lowest = kEndOfTime;
@@ -144,8 +153,11 @@ void IncomingMail::saves(SavedState& saved, EventNanos passed) {
     // The restore may reject a saved watermark that is too far ahead.
     channel.status.watermark = restore_of(saved).unless_too_late(channel.status.watermark);
   }
-  // The last field is optional. It is saved only until the exchange has passed that watermark too.
-  if (saved.is_loading() ? saved.has_more() : passed_elsewhere_ > passed) saved.watermark(passed_elsewhere_);
+  // The last fields are optional. They are saved only until the exchange has passed those watermarks too.
+  const auto is_ahead = [passed](const Channel& channel) { return channel.passed > passed; };
+  if (saved.is_loading() ? saved.has_more() : std::ranges::any_of(channels_, is_ahead)) {
+    for (Channel& channel : channels_) saved.watermark(channel.passed);
+  }
   unsaved_ = 0;
 }
 

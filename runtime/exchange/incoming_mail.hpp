@@ -91,6 +91,8 @@ class IncomingMail {
     bool is_absent() const { return status.has(SenderStatus::kHasLeft) && taken <= sent_at_start; }
 
     SenderStatus status;
+    // The watermark in the last letter with the flag kHasPassed.
+    EventNanos passed = kUntimed;
     std::uint64_t taken = 0;
     std::uint64_t offset = 0;  // the delivered bytes of the records of the letter at `taken`
     std::uint64_t fetched = 0;
@@ -108,7 +110,6 @@ class IncomingMail {
   const MailLimits limits_ = mail_limits();
   std::vector<Channel> channels_;
   std::uint64_t unsaved_ = 0;
-  EventNanos passed_elsewhere_ = kUntimed;  // the highest watermark in a letter with the flag kHasPassed
   bool is_finite_ = false;
 };
 

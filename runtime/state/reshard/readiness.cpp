@@ -78,6 +78,17 @@ std::string delay_of_watermarks(const std::vector<ShardStanding>& shards) {
   return delay;
 }
 
+// Returns a warning if the snapshots do not tell whether a shard is behind another one, or an empty text.
+std::string warning_of_watermarks(const std::vector<ShardStanding>& shards) {
+  const auto hides_watermarks = [](const ShardStanding& each) {
+    return each.has_exchange && each.readiness.kind != Readiness::Kind::kWaiting && each.readiness.watermarks.empty();
+  };
+  if (shards.size() == 1 || std::ranges::none_of(shards, hides_watermarks)) return "";
+  return "a snapshot is from version 0.2.0, and does not tell its watermarks. If the shards have different ones, "
+         "windows that are hopping or have an allowed_lateness may count twice after this change. To rule that out, "
+         "run each shard with a later version first";
+}
+
 }  // namespace
 
 std::string Readiness::text() const {
@@ -155,6 +166,7 @@ ReshardVerdict judge_shards(const std::vector<ShardStanding>& shards, std::size_
   if (verdict.delay.empty() && std::ranges::any_of(shards, differs))
     verdict.delay = "the shards have different nodes or types. Run the same program on all of them";
   if (verdict.delay.empty()) verdict.delay = delay_of_watermarks(shards);
+  verdict.warning = warning_of_watermarks(shards);
   return verdict;
 }
 

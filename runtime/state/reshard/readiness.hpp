@@ -61,12 +61,14 @@ struct ShardStanding {
   bool is_running = false;
   // The shard has mail that it has not read.
   bool has_mail = false;
+  bool has_exchange = false;
 };
 // The decision about all shards. A refusal says why the change is impossible, and a delay says why it must wait. The
-// change can happen now if both texts are empty.
+// change can happen now if both texts are empty. A warning says what could not be checked.
 struct ReshardVerdict {
   std::string refusal = {};
   std::string delay = {};
+  std::string warning = {};
 };
 ReshardVerdict judge_shards(const std::vector<ShardStanding>& shards, std::size_t wanted);
 

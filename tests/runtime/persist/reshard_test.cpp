@@ -11,6 +11,7 @@
 #include <unordered_set>
 #include <variant>
 
+#include "runtime/exchange/incoming_mail.hpp"
 #include "runtime/files/file_pattern.hpp"
 #include "tests/runtime/persist/sharded_job.hpp"
 
@@ -273,6 +274,38 @@ TEST(ReshardVerdict, WaitsForEqualWatermarksAndNamesTheShardToStart) {
   EXPECT_THAT(delay(ahead, behind, false, false), HasSubstr("nobody runs these shards"));
   EXPECT_THAT(delay(ahead, behind, true, false), HasSubstr("nobody runs shard 1"));
   EXPECT_THAT(delay(ahead, behind, false, true), HasSubstr("nobody runs shard 0"));
+}
+
+TEST(ReshardVerdict, WarnsOfAnExchangeWhoseSnapshotHasNoWatermarks) {
+  const auto warning = [](const char* text, bool has_exchange, std::size_t shards) {
+    const detail::ShardStanding each{.readiness = detail::Readiness::of_text(text), .has_exchange = has_exchange};
+    return detail::judge_shards(std::vector(shards, each), 3).warning;
+  };
+  EXPECT_THAT(warning("ready 64 77", true, 2), HasSubstr("version 0.2.0"));
+  EXPECT_EQ(warning("ready 64 77", true, 1), "");
+  EXPECT_EQ(warning("ready 64 77", false, 2), "");
+  EXPECT_EQ(warning("ready 64 77 20", true, 2), "");
+  EXPECT_EQ(warning("waiting 64 'rows' has rows to commit", true, 2), "");
+}
+
+// Shard 1 announces a watermark in the future, and then restarts with a max_ahead that drops it.
+TEST(AnnouncedWatermark, CountsOnlyWhileASenderHasReachedIt) {
+  detail::IncomingMail incoming(2);
+  std::array<std::uint64_t, 2> sent{};
+  const auto receive = [&](std::size_t sender, detail::SenderStatus status) {
+    detail::Letter letter{sender, sent.at(sender), {}};
+    detail::seal_letter(letter, {status});
+    ASSERT_TRUE(incoming.note_sent(sender, sent.at(sender) = letter.end()) && incoming.add(letter));
+    incoming.advance(sender, 0);
+  };
+  receive(0, {10});
+  receive(1, {9000});
+  receive(1, {9000, detail::SenderStatus::kHasPassed});
+  EXPECT_EQ(incoming.passed_elsewhere(), 9000);
+  receive(1, {20});
+  EXPECT_EQ(incoming.passed_elsewhere(), detail::kUntimed);
+  receive(0, {20, detail::SenderStatus::kHasPassed});
+  EXPECT_EQ(incoming.passed_elsewhere(), 20);
 }
 
 TEST_F(Resharding, AFileThatAFasterShardHasBegunWaitsForEarlierFiles) {

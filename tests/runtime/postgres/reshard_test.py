@@ -109,6 +109,15 @@ class Reshard(WithSales):
         self.has("select count(*) from penstock_states", 1)
         self.state("copy", self.db, self.input / "state.db")
 
+    def test_snapshots_without_watermarks_cause_a_warning(self):
+        self.feed()
+        for copy in [self.shard(2, "tables", "once") for _ in range(2)]:
+            self.assertEqual(copy.wait(60), 0, copy.log())
+        self.assertNotIn("0.2.0", self.reshard("--shards", 3, "--timeout", 0))
+        self.reshard("--cancel")
+        self.sql(r"update penstock_states set key_sample = regexp_replace(key_sample, '(reshard: \w+ \d+ \d+).*', '\1')")
+        self.assertIn("a snapshot is from version 0.2.0", self.reshard("--shards", 3, "--timeout", 0))
+
     def test_a_state_with_other_keys_is_refused_before_anything_changes(self):
         self.feed()
         for _ in range(2):  # the second run gets no element

@@ -28,6 +28,7 @@ constexpr const char* kHasMail =
     "EXISTS (SELECT FROM penstock_mail m JOIN penstock_states ON id = state WHERE name = s.name AND target = s.shard "
     "AND (length(bytes) > 32 OR NOT EXISTS (SELECT FROM penstock_mail WHERE state = s.id AND node = m.node AND "
     "target = s.shard AND CASE WHEN length(bytes) = 32 THEN get_byte(bytes, 8) & 2 > 0 END)))";
+constexpr const char* kHasExchange = "EXISTS (SELECT FROM penstock_exchanges WHERE state = s.id)";
 // This query locks the rows of the present shards, so that none of them can write a snapshot.
 constexpr const char* kLockShards = "SELECT FROM penstock_states WHERE name = $1 AND shard >= 0 ORDER BY id FOR UPDATE";
 
@@ -41,14 +42,14 @@ detail::Readiness readiness_in(std::string_view key_sample) {
 
 // Decides from the rows of all shards whether they can be replaced by `wanted` shards now, later or not at all.
 detail::ReshardVerdict judge_state(StateSession& session, const std::string& name, std::size_t wanted) {
-  const std::string has_mail = has_format_2(session) ? kHasMail : "false";
-  const Result rows = session.ask("SELECT key_sample, " + present_holder() + ", " + has_mail +
+  const std::string exchanges = has_format_2(session) ? std::string(kHasMail) + ", " + kHasExchange : "false, false";
+  const Result rows = session.ask("SELECT key_sample, " + present_holder() + ", " + exchanges +
                                       " FROM penstock_states s WHERE name = $1 AND shard >= 0 ORDER BY shard",
                                   {name});
   std::vector<detail::ShardStanding> shards;
   for (int row = 0; row < PQntuples(rows.get()); ++row)
-    shards.push_back(
-        {readiness_in(cell_of(rows, row, 0)), !cell_of(rows, row, 1).empty(), cell_of(rows, row, 2) == "t"});
+    shards.push_back({readiness_in(cell_of(rows, row, 0)), !cell_of(rows, row, 1).empty(), cell_of(rows, row, 2) == "t",
+                      cell_of(rows, row, 3) == "t"});
   if (shards.size() != generations_of(session, name).shards) return {"The state of a shard was deleted"};
   return detail::judge_shards(shards, wanted);
 }
@@ -175,7 +176,8 @@ class ReshardCommand {
     }
     if (!is_done()) leave_new_shards();
     if (is_done()) return false;
-    check_is_divisible();
+    if (const std::string warning = check_is_divisible().warning; !warning.empty())
+      detail::log(LogLevel::kWarning, "persist", "'" + name_ + "': " + warning);
     use_format_2(session_);
     session_.ask("INSERT INTO penstock_reshards SELECT id, $2 FROM penstock_states WHERE name = $1 AND shard = 0",
                  {name_, std::to_string(request_.shards)});
@@ -191,12 +193,12 @@ class ReshardCommand {
     }
   }
 
-  // Throws Error if the number of shards cannot change. Otherwise it returns why the change must wait, if it must.
-  std::string check_is_divisible() {
-    const detail::ReshardVerdict verdict = judge_state(session_, name_, request_.shards);
+  // Throws Error if the number of shards cannot change, and otherwise returns the verdict.
+  detail::ReshardVerdict check_is_divisible() {
+    detail::ReshardVerdict verdict = judge_state(session_, name_, request_.shards);
     if (!verdict.refusal.empty())
       throw Error("the number of shards of '" + name_ + "' cannot change.\n" + verdict.refusal);
-    return verdict.delay;
+    return verdict;
   }
 
   // Returns the id of the row of shard 0, which changes when the shards are replaced.
