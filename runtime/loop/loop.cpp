@@ -318,10 +318,19 @@ class ThreadLoop : public Loop {
       loop_of_this_thread = loop;
       while (!io.stopped()) {
         if (run_posted() || !posted.fall_asleep()) {
-          io.poll();
+          run_handlers();
         } else {
           io.run_one();
         }
+      }
+    }
+
+    // Runs the handlers of timers and sockets that are ready, for one turn. Asio's poll() would never return while they
+    // keep making each other ready, and no posted callback would run any more.
+    void run_handlers() {
+      const detail::LoopTurn turn;
+      for (int count = 0; count < kInARow; ++count) {
+        if (io.poll_one() == 0 || turn.is_over()) return;
       }
     }
 

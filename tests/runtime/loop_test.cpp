@@ -1,7 +1,10 @@
 #include "penstock/loop.hpp"
 
+#include <asio/post.hpp>
 #include <asio/strand.hpp>
+#include <atomic>
 #include <condition_variable>
+#include <functional>
 #include <map>
 #include <random>
 #include <thread>
@@ -98,6 +101,29 @@ TEST(LoopThread, RunsATimerNotBeforeItsTime) {
   });
   ASSERT_TRUE(arrives(future));
   EXPECT_GE(future.get(), 0ns);
+}
+
+// The handlers stand for those of a socket that always has data, or of a periodic timer that is always late.
+TEST(LoopThread, RunsCallbacksAlthoughAHandlerIsAlwaysReady) {
+  for (const bool is_timer : {false, true}) {
+    std::atomic<int> calls = 0;
+    std::atomic<bool> is_over = false;
+    std::function<void()> busy;
+    const LoopThread thread;
+    busy = [&, loop = thread.loop().get()] {
+      if (is_over) return;
+      is_timer ? static_cast<void>(loop->call_at(loop->now(), busy)) : asio::post(loop->executor(), busy);
+      std::this_thread::sleep_for(200us);
+      ++calls;
+    };
+    thread.loop()->post(busy);
+    while (calls < 3) std::this_thread::yield();
+    // The loop must return to these callbacks after each pause that it makes for the handlers.
+    for (int i = 0; i < 200; ++i) thread.loop()->post([] {});
+    on(thread.loop(), [] {});
+    is_over = true;
+    on(thread.loop(), [] {});
+  }
 }
 
 TEST(Loop, EqualExecutorsShareOne) {
