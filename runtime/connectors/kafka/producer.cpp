@@ -262,13 +262,14 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   }
 
   // Returns whether an implicit acknowledgement of `count` records can be trusted. The partition must know this
-  // producer from a recent batch; by default, brokers remember a producer for at least a day. The offsets since that
-  // batch must also leave room for the records, which they do not if the topic was created again.
+  // producer from a recent batch; by default, brokers remember a producer for at least a day. The records must
+  // also fill the offsets since that batch exactly. A larger gap proves nothing, because other producers may have
+  // written all of it.
   bool has_stored(std::int32_t partition, std::int64_t count, std::int64_t next_offset) const {
     constexpr auto kShortestMemoryOfBrokers = std::chrono::minutes{1};
     const auto last = last_batches_.find(partition);
     return last != last_batches_.end() && loop_->now() - last->second.acknowledged_at < kShortestMemoryOfBrokers &&
-           next_offset >= last->second.end_offset + count;
+           next_offset == last->second.end_offset + count;
   }
 
   static Record& record_of(const rd_kafka_message_t* report) { return *static_cast<Record*>(report->_private); }

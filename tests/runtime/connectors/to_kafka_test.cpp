@@ -98,9 +98,11 @@ TEST_F(ToKafkaTest, ABrokenConnectionNeitherDuplicatesNorReordersRecords) {
 }
 
 // The mock stores a batch although it has refused the one before it. A real broker does that for a new producer, and
-// after the topic was created again. The parameter is the number of records that were stored before the refusal.
-struct RefusedKafkaBatch : ToKafkaTest, ::testing::WithParamInterface<int> {};
-INSTANTIATE_TEST_SUITE_P(AfterRecords, RefusedKafkaBatch, ::testing::Values(0, 5));
+// after the topic was created again. The parameters are the numbers of records that the sink, and then another
+// producer, have stored before the refusal.
+struct RefusedKafkaBatch : ToKafkaTest, ::testing::WithParamInterface<std::pair<int, int>> {};
+INSTANTIATE_TEST_SUITE_P(AfterRecords, RefusedKafkaBatch,
+                         ::testing::Values(std::pair(0, 0), std::pair(5, 0), std::pair(2, 3)));
 
 TEST_P(RefusedKafkaBatch, IsNotLostIfTheNextOneIsStored) {
   NEEDS_MOCK_KAFKA();
@@ -116,7 +118,10 @@ TEST_P(RefusedKafkaBatch, IsNotLostIfTheNextOneIsStored) {
     for (int i = 0; i < records; ++i) source.emit(std::to_string(count++));
     source.drain();
   };
-  store(GetParam());
+  const auto [own, foreign] = GetParam();
+  store(own);
+  if (foreign > 0) kafka.fill("t", 0, foreign, count);
+  count += foreign;
   kafka.answer_after(100ms);
   kafka.refuse_to_produce({RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS});
   store(3);

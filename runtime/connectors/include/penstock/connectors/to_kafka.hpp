@@ -11,8 +11,8 @@
 // the stream wait for all elements.
 //
 // The sink is idempotent by default (enable.idempotence): when librdkafka resends elements, they are neither duplicated
-// nor reordered. After a crash, a program does write the results of uncommitted messages again. Brokers cannot check the
-// order of the first batches for a partition. If one of them fails and the next succeeds, the sink resends it with a notice.
+// nor reordered. After a crash, a program does write the results of uncommitted messages again. If a batch fails and
+// the next one succeeds, the sink resends the first with a notice, unless the offsets prove that the brokers have it.
 //
 // Exactly once: with .exactly_once = true, persist() and named(), the elements wait in the snapshots. After each
 // snapshot, one transaction writes them, as in transactional_sink.hpp. Readers need isolation.level=read_committed, which
