@@ -48,6 +48,15 @@ TEST_F(DistributedDebounce, WarnsIfALaterBufferHasLoweredTheLimit) {
   expect_one_warning();
 }
 
+TEST_F(DistributedDebounce, DoesNotWarnIfTheLimitHasRoomForTheBurst) {
+  const LoggedProblems log;
+  const auto last = bursts.scatter(client, {.max_in_flight = 2}).debounce(kQuiet).gather().sink_to_vector();
+  for (int x = 0; x < 2; ++x) bursts.emit(x);
+  bursts.drain();
+  EXPECT_EQ(last.values().back(), 1);
+  EXPECT_EQ(log.text, "");
+}
+
 TEST_F(DistributedDebounce, DoesNotWarnIfASlowFunctionEndsTheBurst) {
   const LoggedProblems log;
   const Door door;
