@@ -80,6 +80,9 @@ constexpr std::chrono::seconds kPatience{10};
 // Users do not start workers for a local cluster, so waiting longer for one would not help the tasks.
 constexpr std::chrono::seconds kNoWorkerTimeout{60};
 
+// The scheduler is in this process, so it answers late only while the whole process is slow, as under a sanitizer.
+constexpr std::chrono::milliseconds kLeastConnectTimeout = std::chrono::minutes{1};
+
 // Workers on other machines exit after this time if this program was killed.
 constexpr std::chrono::seconds kOrphanTimeout{10};
 
@@ -279,6 +282,7 @@ Client Client::local(LocalOptions options) {
   connection.address = "127.0.0.1:" + std::to_string(cluster->server->port());
   connection.channel = cluster->server->in_process_channel();
   connection.has_own_workers = true;
+  connection.connect_timeout = std::max(connection.connect_timeout, kLeastConnectTimeout);
   auto client = detail::connect_client(std::move(connection), cluster);
   while (has_engine && client.workers() == 0) {
     const auto end = cluster->launcher->wait_for(std::chrono::milliseconds(20));
