@@ -32,8 +32,9 @@ std::string variable(const char* name) {
 void pause_for(int milliseconds) { std::this_thread::sleep_for(std::chrono::milliseconds(milliseconds)); }
 void note(const std::string& text) { std::ofstream(variable("NOTES") + "/notes", std::ios::app) << text + "\n"; }
 void make_file(const std::string& name) { const std::ofstream file(variable("NOTES") + "/" + name); }
+bool has_file(const std::string& name) { return std::filesystem::exists(variable("NOTES") + "/" + name); }
 void await(const std::string& file) {
-  while (!std::filesystem::exists(variable("NOTES") + "/" + file)) pause_for(10);
+  while (!has_file(file)) pause_for(10);
 }
 
 // Runs until a file with this name exists. Like most functions, it never looks at its stop token.
@@ -155,6 +156,7 @@ void keep_streaming(const Client& client, const std::string& kind) {
 }
 
 // Workers do not wait for a program that a busy machine delays. So every fourth load waits until the program has caught up.
+// These loads may begin in any order, because a worker returns its queue after slow tasks while later ones are in flight.
 void reduce_tree(const Client& client) {
   std::vector<std::string> names(128);
   for (std::size_t i = 0; i < names.size(); i += 4) names[i] = "load " + std::to_string(i);
@@ -165,11 +167,16 @@ void reduce_tree(const Client& client) {
     level = std::move(next);
   }
   std::erase(names, "");
-  for (const std::string& name : names) {
-    await(name + " begun");
+  while (!names.empty()) {
+    const auto begun = std::ranges::find_if(names, [](const std::string& name) { return has_file(name + " begun"); });
+    if (begun == names.end()) {
+      pause_for(10);
+      continue;
+    }
     client.list_workers();  // the results so far have arrived
     client.list_workers();  // the scheduler has the tasks that use them
-    make_file(name);
+    make_file(*begun);
+    names.erase(begun);
   }
   std::cout << level.front().get().size() << '\n';
 }
