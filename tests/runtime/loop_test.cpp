@@ -113,7 +113,6 @@ TEST(LoopThread, RunsCallbacksAlthoughAHandlerIsAlwaysReady) {
     busy = [&, loop = thread.loop().get()] {
       if (is_over) return;
       is_timer ? static_cast<void>(loop->call_at(loop->now(), busy)) : asio::post(loop->executor(), busy);
-      std::this_thread::sleep_for(200us);
       ++calls;
     };
     thread.loop()->post(busy);
