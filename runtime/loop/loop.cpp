@@ -326,11 +326,12 @@ class ThreadLoop : public Loop {
     }
 
     // Runs the handlers of timers and sockets that are ready, for one turn. Asio's poll() would never return while they
-    // keep making each other ready, and no posted callback would run any more.
+    // keep making each other ready, and no posted callback would run any more. Their number is not limited, because one
+    // callback may cause many of them.
     void run_handlers() {
       const detail::LoopTurn turn;
-      for (int count = 0; count < kInARow; ++count) {
-        if (io.poll_one() == 0 || turn.is_over()) return;
+      while (io.poll_one() > 0) {
+        if (turn.is_over()) return;
       }
     }
 

@@ -108,10 +108,12 @@ TEST(LoopThread, RunsCallbacksAlthoughAHandlerIsAlwaysReady) {
   for (const bool is_timer : {false, true}) {
     std::atomic<int> calls = 0;
     std::atomic<bool> is_over = false;
+    std::promise<void> has_ended;
+    auto end = has_ended.get_future();
     std::function<void()> busy;
     const LoopThread thread;
     busy = [&, loop = thread.loop().get()] {
-      if (is_over) return;
+      if (is_over) return has_ended.set_value();
       is_timer ? static_cast<void>(loop->call_at(loop->now(), busy)) : asio::post(loop->executor(), busy);
       ++calls;
     };
@@ -121,6 +123,7 @@ TEST(LoopThread, RunsCallbacksAlthoughAHandlerIsAlwaysReady) {
     for (int i = 0; i < 200; ++i) thread.loop()->post([] {});
     on(thread.loop(), [] {});
     is_over = true;
+    ASSERT_TRUE(arrives(end));
     on(thread.loop(), [] {});
   }
 }
