@@ -86,7 +86,7 @@ std::string warning_of_watermarks(const std::vector<ShardStanding>& shards) {
   if (shards.size() == 1 || std::ranges::none_of(shards, hides_watermarks)) return "";
   return "a snapshot is from version 0.2.0, and does not tell its watermarks. If the shards have different ones, "
          "windows that are hopping or have an allowed_lateness may count twice after this change. To rule that out, "
-         "run each shard with a later version first";
+         "use --cancel before you start the new shards, and run each former shard with a later version first";
 }
 
 }  // namespace
