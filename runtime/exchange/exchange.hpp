@@ -111,6 +111,7 @@ class Exchange {
   void pass_end();
   std::optional<Wait> find_wait() const;
   void watch_wait();
+  void drop_foreign_future(SavedState& saved);
 
   // These functions are defined in sending.cpp.
   SenderStatus status() const;

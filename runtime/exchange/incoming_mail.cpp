@@ -69,6 +69,11 @@ std::optional<IncomingMail::Reading> IncomingMail::next(bool takes_all) {
   return Reading{*chosen, envelope.signature, records_of(letter).substr(channels_[*chosen].offset)};
 }
 
+// Returns a watermark from before this run, or kUntimed if max_ahead rejects its time now.
+EventNanos IncomingMail::unless_rejected(EventNanos watermark) const {
+  return watermark > latest_accepted_ && watermark != kEndOfTime ? kUntimed : watermark;
+}
+
 void IncomingMail::advance(std::size_t sender, std::size_t bytes) {
   Channel& channel = channels_[sender];
   const auto& [letter, envelope] = channel.letters.front();
@@ -76,10 +81,12 @@ void IncomingMail::advance(std::size_t sender, std::size_t bytes) {
   unsaved_ += bytes;
   if (channel.offset < records_of(letter).size()) return;
   if (channel.offset > 0) channel.ahead.emplace_back(envelope.status.watermark, letter.position);
-  if (envelope.status.has(SenderStatus::kHasPassed)) {
-    channel.passed = envelope.status.watermark;
+  SenderStatus status = envelope.status;
+  if (letter.position < channel.sent_at_start) status.watermark = unless_rejected(status.watermark);
+  if (status.has(SenderStatus::kHasPassed)) {
+    channel.passed = status.watermark;
   } else {
-    channel.status = envelope.status;
+    channel.status = status;
   }
   channel.taken = letter.end();
   channel.offset = 0;
@@ -146,12 +153,13 @@ std::uint64_t IncomingMail::waiting() const {
 }
 
 void IncomingMail::saves(SavedState& saved, EventNanos passed) {
+  if (saved.is_loading()) latest_accepted_ = restore_of(saved).latest_accepted_time();
   for (Channel& channel : channels_) {
     saved.numbers(channel.taken, channel.offset, channel.status.watermark, channel.status.flags);
     if (!saved.is_loading()) continue;
     channel.sent = channel.fetched = channel.taken;
     // The restore may reject a saved watermark that is too far ahead.
-    channel.status.watermark = restore_of(saved).unless_too_late(channel.status.watermark);
+    channel.status.watermark = unless_rejected(restore_of(saved).unless_too_late(channel.status.watermark));
   }
   // The last fields are optional. They are saved only until the exchange has passed those watermarks too.
   const auto is_ahead = [passed](const Channel& channel) { return channel.passed > passed; };

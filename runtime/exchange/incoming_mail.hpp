@@ -21,8 +21,8 @@
 namespace penstock::detail {
 
 // Has one channel from each shard. In each channel, the position that was taken (delivered) is never beyond the one
-// that was fetched from the store. Only the taken position and the sender's status are saved, so a restart fetches the
-// rest again. The class has no clock, thread or node, and is not thread-safe.
+// that was fetched from the store. Only the taken position and the sender's watermarks and flags are saved, so a
+// restart fetches the rest again. The class has no clock, thread or node, and is not thread-safe.
 class IncomingMail {
  public:
   explicit IncomingMail(std::size_t shards) : channels_(shards) {}
@@ -63,6 +63,7 @@ class IncomingMail {
   // Returns the watermark of the slowest sender, or the highest one if no sender counts any more.
   EventNanos watermark() const;
   // Returns the highest watermark that a shard is known to have passed downstream, or kUntimed while mail waits.
+  // A watermark that no sender has reached does not count.
   EventNanos passed_elsewhere() const;
   // These two functions count all senders, even those that have ended.
   EventNanos lowest_watermark() const;
@@ -106,10 +107,13 @@ class IncomingMail {
 
   // Returns the part of a limit that each channel gets.
   std::uint64_t share_of(std::size_t limit) const { return limit / channels_.size() + 1; }
+  EventNanos unless_rejected(EventNanos watermark) const;
 
   const MailLimits limits_ = mail_limits();
   std::vector<Channel> channels_;
   std::uint64_t unsaved_ = 0;
+  // The limit that max_ahead had when the state was loaded.
+  EventNanos latest_accepted_ = kEndOfTime;
   bool is_finite_ = false;
 };
 

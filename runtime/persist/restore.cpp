@@ -301,10 +301,13 @@ void Restoration::load(bool (*is_wanted)(const NodePlan&)) {
     NodeState& state = plans_[i].state;
     states[plans_[i].node] = &state;
     // If a node has declared its saved watermarks after some time wrong, the nodes after it drop theirs too.
+    EventNanos accepted = kUntimed;
     for (const NodePlan::Edge& edge : plans_[i].edges) {
-      if (!edge.closes_cycle)
-        state.latest_watermark = std::min(state.latest_watermark, states.at(edge.from)->latest_watermark);
+      if (edge.closes_cycle) continue;
+      state.latest_watermark = std::min(state.latest_watermark, states.at(edge.from)->latest_watermark);
+      accepted = std::max(accepted, states.at(edge.from)->latest_accepted);
     }
+    if (accepted != kUntimed) state.latest_accepted = accepted;
     if (chosen_[i] == nullptr || (is_wanted != nullptr && !is_wanted(plans_[i]))) continue;
     plans_[i].node->life()->set_half_loaded();
     try {

@@ -35,6 +35,9 @@ class RestoreAccess {
   void drop_watermarks_after(EventNanos limit) const;
   // Returns a loaded watermark, or kUntimed if it is dropped. SavedState::watermark() does that by itself.
   EventNanos unless_too_late(EventNanos watermark) const;
+  // Declares that this node passes no element with a time after `limit`. The nodes after it can ask for that limit.
+  void accept_times_until(EventNanos limit) const;
+  EventNanos latest_accepted_time() const;
 
   // After the number of shards has changed, saves() may run once for the state of each former shard: see is_merging().
   // Returns whether this is the last of these calls. Requires is_merging().

@@ -78,6 +78,8 @@ struct NodeState {
   std::optional<Duration> clock_offset;
   // A saved watermark after this time is not loaded.
   EventNanos latest_watermark = kEndOfTime;
+  // No input of the node accepts a later event time now, because of max_ahead.
+  EventNanos latest_accepted = kEndOfTime;
 };
 
 // After the number of shards has changed, a node loads the states of the former shards. This struct has its progress.

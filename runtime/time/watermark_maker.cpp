@@ -118,6 +118,7 @@ void WatermarkMaker::saves(SavedState& saved) {
 void WatermarkMaker::drop_saved_future(SavedState& saved) {
   const EventNanos limit = time_plus(std::max(wall_time(), nanos_of(std::chrono::system_clock::now())),
                                      options_.max_ahead.value_or(kSuspiciouslyAhead).count());
+  restore_of(saved).accept_times_until(options_.max_ahead ? limit : kEndOfTime);
   if (newest_ <= limit) return;
   const std::string start = "the saved state of '" + name() + "' has the time " + text_of_time(newest_);
   if (!options_.max_ahead) {

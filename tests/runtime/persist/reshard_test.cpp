@@ -308,6 +308,24 @@ TEST(AnnouncedWatermark, CountsOnlyWhileASenderHasReachedIt) {
   EXPECT_EQ(incoming.passed_elsewhere(), 20);
 }
 
+// The key 42 belongs to shard 0, but only shard 1 reads the time in the future. At the end, both pass its watermark.
+TEST_F(Resharding, MaxAheadRepairsTheWatermarkOfAllShards) {
+  const auto windows = [](const EventTimeOptions& options) {
+    return [options](const Parcels& in) {
+      return sums_by_key(exchanged_parcels(in.event_time(&Parcel::time, options)).tumbling(500ms));
+    };
+  };
+  input = {.entries = {{1, parcel_at(6'000'000'000'000, 7)}, {0, parcel_at(0, 42)}}};
+  run(2, windows({}));
+  ASSERT_TRUE(job->advance(10s));
+  job->program = [&](ShardCopy& copy) { copy.write(windows({.max_ahead = 1h})(copy.read(input))); };
+  input.entries.push_back({0, parcel_at(1000, 42)});
+  job->start_all();
+  ASSERT_TRUE(job->advance(10s));
+  EXPECT_THAT(job->rows(), ::testing::Contains("1500 42 1"));
+  reshard(3);
+}
+
 TEST_F(Resharding, AFileThatAFasterShardHasBegunWaitsForEarlierFiles) {
   std::filesystem::create_directory("in");
   for (int number = 100, written = 0; written < 4; ++number) {
