@@ -146,7 +146,12 @@ def shows_a_broken_worker_and_an_abandoned_task_in_a_browser(cluster):
 
 def reduces_a_tree_depth_first(cluster):
     shared = Shared(cluster)
-    shared.run("tree")
+    try:
+        shared.run("tree")
+    except AssertionError as error:
+        gates = sorted(path.name for path in shared.folder.glob("load *"))
+        error.add_note(f"{gates}\n{shared.notes()}\n{shared.scheduler.log()}{shared.workers[0].log()}")
+        raise
     values = list(itertools.accumulate({"load": 1, "merge": -1}.get(note, 0) for note in shared.notes()))
     assert values[-1] == 1 and max(values) <= 32, values
 
