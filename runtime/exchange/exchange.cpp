@@ -98,15 +98,13 @@ bool Exchange::is_stopping() const { return node_.life()->is_interrupted() || sn
 // The event_time() of this shard drops only the times that it has seen itself. The saved watermark of the exchange may be
 // from another shard, and the nodes after it must drop that too.
 void Exchange::drop_foreign_future(SavedState& saved) {
-  const EventNanos limit = restore_of(saved).latest_accepted_time();
-  if (passed_ <= limit || passed_ == kEndOfTime) return;
-  restore_of(saved).drop_watermarks_after(limit);
+  if (incoming_.unless_rejected(passed_) == passed_) return;
+  restore_of(saved).drop_watermarks_after(restore_of(saved).latest_accepted_time());
   passed_ = kUntimed;
   log(LogLevel::kWarning, "persist",
       "the saved watermark of '" + node_.name() +
           "' is from another shard, and exceeds max_ahead. It is dropped, so new elements count again. A window that "
-          "it "
-          "has closed too early can get a second result");
+          "it has closed too early can get a second result");
 }
 
 void Exchange::saves(SavedState& saved) {
@@ -118,9 +116,9 @@ void Exchange::saves(SavedState& saved) {
   saved.require(saved.number(node_.shards_) == node_.shards_);
   saved.watermark(node_.watermark_);
   saved.watermark(passed_);
-  if (saved.is_loading()) drop_foreign_future(saved);
   outgoing_.saves(saved);
   incoming_.saves(saved, passed_);
+  if (saved.is_loading()) drop_foreign_future(saved);
   // The rest applies only to saving. It gives the snapshot the letters to commit, and the positions of the delivered
   // ones.
   if (!saved.is_saving()) return;

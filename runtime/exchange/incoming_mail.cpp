@@ -69,7 +69,6 @@ std::optional<IncomingMail::Reading> IncomingMail::next(bool takes_all) {
   return Reading{*chosen, envelope.signature, records_of(letter).substr(channels_[*chosen].offset)};
 }
 
-// Returns a watermark from before this run, or kUntimed if max_ahead rejects its time now.
 EventNanos IncomingMail::unless_rejected(EventNanos watermark) const {
   return watermark > latest_accepted_ && watermark != kEndOfTime ? kUntimed : watermark;
 }
@@ -164,7 +163,10 @@ void IncomingMail::saves(SavedState& saved, EventNanos passed) {
   // The last fields are optional. They are saved only until the exchange has passed those watermarks too.
   const auto is_ahead = [passed](const Channel& channel) { return channel.passed > passed; };
   if (saved.is_loading() ? saved.has_more() : std::ranges::any_of(channels_, is_ahead)) {
-    for (Channel& channel : channels_) saved.watermark(channel.passed);
+    for (Channel& channel : channels_) {
+      saved.watermark(channel.passed);
+      if (saved.is_loading()) channel.passed = unless_rejected(channel.passed);
+    }
   }
   unsaved_ = 0;
 }

@@ -85,6 +85,8 @@ class IncomingMail {
 
   // `passed` is the last watermark that the exchange has passed downstream.
   void saves(SavedState& saved, EventNanos passed);
+  // Returns a watermark from before this run, or kUntimed if max_ahead rejects its time now. Call it after loading.
+  EventNanos unless_rejected(EventNanos watermark) const;
 
  private:
   struct Channel {
@@ -107,7 +109,6 @@ class IncomingMail {
 
   // Returns the part of a limit that each channel gets.
   std::uint64_t share_of(std::size_t limit) const { return limit / channels_.size() + 1; }
-  EventNanos unless_rejected(EventNanos watermark) const;
 
   const MailLimits limits_ = mail_limits();
   std::vector<Channel> channels_;
