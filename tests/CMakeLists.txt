@@ -14,6 +14,7 @@ include(tiers.cmake)
 
 # Suppresses reports of sanitizers about code outside of Penstock. That needs a long history of stacks.
 # ThreadSanitizer reads only one file, so the tests of the cluster get one that has both lists.
+# It ignores threads that were not joined, because a worker process ends with _exit() while they run.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS tsan.supp tsan_grpc_tls.supp)
 file(READ tsan.supp for_all)
 file(READ tsan_grpc_tls.supp for_grpc)
@@ -27,13 +28,19 @@ function(penstock_sanitized_test name)
   if(folder MATCHES "^(proto|client|scheduler|worker|integration|engines|jobs)$")
     set(tsan ${PROJECT_BINARY_DIR}/tests/tsan_cluster.supp)
   endif()
-  set(variables TSAN_OPTIONS=suppressions=${tsan}:die_after_fork=0:history_size=7
+  set(variables TSAN_OPTIONS=suppressions=${tsan}:die_after_fork=0:history_size=7:report_thread_leaks=0
                 LSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/lsan.supp:print_suppressions=0)
   set_tests_properties(${name} PROPERTIES TIMEOUT 1800 ENVIRONMENT "${variables}")
 endfunction()
 
 if(PENSTOCK_SANITIZE STREQUAL "thread" AND TARGET penstock_kafka)
   target_sources(penstock_kafka INTERFACE $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/support/c11_threads.cpp>)
+endif()
+if(PENSTOCK_SANITIZE STREQUAL "thread" AND TARGET penstock_transport)
+  add_library(tsan_grpc_order OBJECT support/tsan_grpc_order.cpp)
+  set_target_properties(tsan_grpc_order PROPERTIES POSITION_INDEPENDENT_CODE ON)
+  target_link_libraries(tsan_grpc_order PRIVATE gRPC::grpc++)
+  target_link_libraries(penstock_transport INTERFACE $<BUILD_INTERFACE:$<TARGET_OBJECTS:tsan_grpc_order>>)
 endif()
 
 # The compiler needs up to 4 GB for a test program. This limits how many of them Ninja compiles at the same time.
