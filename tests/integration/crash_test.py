@@ -73,10 +73,10 @@ def finds_the_lines_of_a_crash_in_a_debug_file(cluster):
 
 def ends_a_worker_whose_crash_handler_hangs(cluster):
     cluster.scheduler(env={"PENSTOCK_MAX_LOST_WORKERS": "1"})
-    cluster.worker("worker", app=program_of(cluster))
+    worker = cluster.worker("worker", app=program_of(cluster))
     cluster.wait_for_workers(1)
     process = cluster.start("crashes", [program_of(cluster), "locked", cluster.address])
-    assert process.wait(60) == 0 and "Crash in crash" in process.out(), process.out()
+    assert process.wait(60) == 0 and "Crash in crash" in process.out(), process.out() + worker.log()
 
 
 def shows_a_crash_in_the_dashboard_and_a_terminal(cluster):

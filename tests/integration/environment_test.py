@@ -66,6 +66,9 @@ def lets_clients_in_when_strangers_hold_more_connections_than_it_has_descriptors
     for _ in range(900):
         strangers.append(socket.create_connection((host, int(port))))
         strangers[-1].sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0]))  # no settings
+    # A slow scheduler may need longer for this backlog than a client waits for its answer.
+    strangers[-1].settimeout(cluster_test.DEADLINE)
+    assert strangers[-1].recv(1), "the scheduler has dropped the newest connection"
     for n in (1, 2):
         cluster.worker(f"worker-{n}")
     words = Words(cluster.folder.name, 20)
