@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <memory>
 
 #include "absl/strings/ascii.h"
 
@@ -30,6 +31,7 @@ class Transfer {
   Transfer& operator=(const Transfer&) = delete;
 
   HttpResponse run(const std::stop_token& stop) {
+    set_url();
     set_connection();
     set_headers();
     set_bodies();
@@ -47,9 +49,18 @@ class Transfer {
       throw Error("libcurl refuses option " + std::to_string(option) + ": " + curl_easy_strerror(code));
   }
 
+  // A key may contain "..", which must stay in the path. Newer versions of libcurl refuse to sign a request with
+  // CURLOPT_PATH_AS_IS, but they leave the path of a parsed URL unchanged.
+  void set_url() {
+    if (!url_) throw std::bad_alloc();
+    const CURLUcode code =
+        curl_url_set(url_.get(), CURLUPART_URL, request_.url.c_str(), CURLU_PATH_AS_IS | CURLU_GUESS_SCHEME);
+    if (code == CURLUE_OUT_OF_MEMORY) throw std::bad_alloc();
+    if (code != CURLUE_OK) fail(code == CURLUE_UNSUPPORTED_SCHEME ? CURLE_UNSUPPORTED_PROTOCOL : CURLE_URL_MALFORMAT);
+    set(CURLOPT_CURLU, url_.get());
+  }
+
   void set_connection() {
-    set(CURLOPT_URL, request_.url.c_str());
-    set(CURLOPT_PATH_AS_IS, 1L);
     set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_QUICK_EXIT, 1L);  // Otherwise a stop would wait for the thread that resolves the host.
@@ -207,6 +218,7 @@ class Transfer {
   CURLM* const multi_;
   CURL* const easy_;
   const HttpRequest& request_;
+  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> url_{curl_url(), curl_url_cleanup};
   curl_slist* headers_ = nullptr;
   HttpResponse response_;
   std::uint64_t sent_ = 0;
