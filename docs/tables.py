@@ -86,7 +86,10 @@ def option_row(name: str, lines: list[str]) -> list[str]:
 
 
 def help_of(program: Path, words: list[str]) -> str:
-    return subprocess.check_output([str(program), *words, "--help"], text=True)
+    text = subprocess.check_output([str(program), *words, "--help"], text=True)
+    if "\nOptions:\n" not in text:
+        sys.exit(f"docs/tables.py: the help of {program} has an unknown layout. Build it with the CLI11 of Debian 12")
+    return text
 
 
 def option_rows(help_text: str) -> list[list[str]]:

@@ -13,6 +13,9 @@ namespace {
 
 constexpr long kTransferBufferBytes = 256 << 10;
 constexpr long kConnectionsPerHandle = 3;
+// This is CURLMOPT_QUICK_EXIT, which older headers lack. Older versions of libcurl ignore it.
+// NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange)
+constexpr auto kQuickExitOfMulti = static_cast<CURLMoption>(21);
 
 curl_socket_t open_private_socket(void*, curlsocktype, curl_sockaddr* address) {
   return ::socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
@@ -261,6 +264,8 @@ std::unique_ptr<Http::Handle> Http::take_handle() {
   auto handle = std::make_unique<Handle>();
   if (!handle->multi || !handle->easy) throw Unavailable("libcurl lacks memory or file descriptors");
   curl_multi_setopt(handle->multi.get(), CURLMOPT_MAXCONNECTS, kConnectionsPerHandle);
+  // In newer versions of libcurl, the threads that resolve hosts belong to this handle. A stop must not wait for them.
+  curl_multi_setopt(handle->multi.get(), kQuickExitOfMulti, 1L);
   return handle;
 }
 

@@ -65,15 +65,16 @@ cmake -S "$source" -B "$build" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=
 targets=(unit_tests thorough runtime/all tests/runtime/{connectors,parquet,postgres}/all kafka_exactly_once_test s3_tool)
 tests='connectors_test_.*|durable_sources_test|kafka_exactly_once_test|parquet_.*|simdjson_.*|postgres_test|s3_store_.*'
 if [ $cluster = ON ]; then
-  targets+=({proto,scheduler,worker,client}/all listener_test scheduler_server_test checked_stream uploader)
+  targets+=({proto,scheduler,worker,client}/all penstock-demo listener_test scheduler_server_test checked_stream uploader)
   tests+='|listener_test|scheduler_server_test|tls\..*|access\..*'
 fi
 cmake --build "$build" --parallel "$(nproc)" --target "${targets[@]}" -- -k 0
 check_origins "$build"
 
 run_tests() { ctest --test-dir "$build" --parallel "$(nproc)" --output-on-failure --no-tests=error "$@"; }
-# The excluded tests use the system's tools and none of these libraries.
-run_tests -L 'unit|thorough' -LE 'lint|rebuilds|integration' -E '^(tidy|release|docs|locks_.*)$'
+# The excluded tests use the system's tools and none of these libraries. docs_options reads the layout that --help
+# has with Debian's CLI11.
+run_tests -L 'unit|thorough' -LE 'lint|rebuilds|integration' -E '^(tidy|release|docs|docs_options|locks_.*)$'
 run_tests -R "^($tests)\$"
 
 rm -rf "$work/penstock" "$work/first" "$work/consumer/CMakeCache.txt"

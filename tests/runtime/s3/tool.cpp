@@ -3,6 +3,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <future>
 #include <iostream>
 #include <nlohmann/json.hpp>
@@ -11,9 +12,10 @@
 #include "runtime/s3/credential_services.hpp"
 #include "runtime/s3/store.hpp"
 
-// This replaces the resolver, so no name reaches DNS. It tells the test about the call, and never answers.
+// This replaces the resolver, so no name reaches DNS. It tells the test about the first call, and never answers.
 extern "C" [[gnu::visibility("default")]] int getaddrinfo(const char*, const char*, const addrinfo*, addrinfo**) {
-  std::cout << "{\"result\": \"resolving\"}" << std::endl;
+  static std::atomic_flag was_called;
+  if (!was_called.test_and_set()) std::cout << "{\"result\": \"resolving\"}" << std::endl;
   for (;;) ::pause();
 }
 
