@@ -79,7 +79,7 @@ def the_ready_port_opens_when_the_workers_have_connected_and_stays_open(cluster)
     app = ["--app", cluster.app]
     for options, workers in (([*app, "--workers", 2], 2), ([*app, "--workers", "1..2"], 1), (["--accept-uploads"], 0)):
         worker = cluster.start("worker", [*command, *options])
-        worker.wait_for_log("cannot (connect|report) to the scheduler")
+        worker.wait_for_log("Connection refused")
         assert not is_ready()
         scheduler = cluster.scheduler(port=8786)
         wait_until(is_ready, "the port")
