@@ -69,6 +69,14 @@ def the_default_serves_a_container_with_a_token(cluster):
     assert cluster.stream(1, 100).wait() == 0
 
 
+def a_launcher_logs_each_cause_of_an_outage_once(cluster):
+    with socket.create_server((BRIDGE, 8786)):
+        launcher = cluster.launcher("1..2", "", "--scheduler", BRIDGE, "--reconnect-timeout", 15)
+        launcher.wait_for_log("Deadline Exceeded")
+    assert launcher.wait() != 0
+    assert launcher.log().count("Deadline Exceeded") == 1 and launcher.log().count("Connection refused") == 1
+
+
 def is_ready() -> bool:
     with socket.socket() as probe:
         return probe.connect_ex((BRIDGE, READY_PORT)) == 0

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 #include <map>
+#include <set>
 #include <utility>
 
 #include <spdlog/fmt/fmt.h>
@@ -27,6 +28,7 @@ namespace {
 constexpr std::chrono::milliseconds kRound{200};
 constexpr std::chrono::seconds kOrdersTimeout{2};
 constexpr std::chrono::seconds kWarnAfter{30};
+constexpr std::size_t kMaxLoggedCauses = 8;  // of one outage
 
 // Returns the options in the form that another machine needs.
 SupervisorOptions portable(SupervisorOptions worker) {
@@ -121,6 +123,7 @@ class Launcher::Thread {
     }
     stub_.note_success(context);
     alone_since_.reset();
+    logged_causes_.clear();
     warn_of_late_workers(orders);
     if (addresses_.empty()) find_addresses();
     return fleet::Answered{{orders.connected().begin(), orders.connected().end()},
@@ -151,13 +154,16 @@ class Launcher::Thread {
       stop_because(is_distrusted
                        ? fmt::format("{}{}: {}", proto_channel::kCannotJoin, worker_.settings.scheduler, why)
                        : fmt::format("the scheduler at {} refused the workers: {}", worker_.settings.scheduler, why));
-    } else if (!alone_since_) {
-      alone_since_ = Clock::now();
-      log().warn("cannot connect to the scheduler at {}: {}. No worker starts until it answers",
-                 worker_.settings.scheduler, why);
-    } else if (timeout.count() > 0 && Clock::now() - *alone_since_ >= timeout) {
+    } else if (alone_since_ && timeout.count() > 0 && Clock::now() - *alone_since_ >= timeout) {
       stop_because(
           fmt::format("could not reach the scheduler at {} for {} s", worker_.settings.scheduler, timeout.count()));
+    } else {
+      if (!alone_since_) alone_since_ = Clock::now();
+      // A slow first attempt reports only its timeout, so each new cause is logged too.
+      if (logged_causes_.size() < kMaxLoggedCauses && logged_causes_.insert(why).second) {
+        log().warn("cannot connect to the scheduler at {}: {}. No worker starts until it answers",
+                   worker_.settings.scheduler, why);
+      }
     }
   }
 
@@ -276,6 +282,7 @@ class Launcher::Thread {
   std::map<std::string, Command> commands_;  // by worker
   SchedulerStub stub_{worker_};
   std::optional<Clock::time_point> alone_since_;  // without an answer of the scheduler
+  std::set<std::string> logged_causes_;           // since `alone_since_`
   std::string addresses_;                         // of the scheduler, for workers; known after its first answer
   SupervisorEnd end_;
 };
