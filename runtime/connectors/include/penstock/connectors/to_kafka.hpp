@@ -13,7 +13,8 @@
 // The sink is idempotent by default (enable.idempotence): when librdkafka resends elements, they are neither duplicated
 // nor reordered. After a crash, a program does write the results of uncommitted messages again. If a batch fails and
 // the next one succeeds, the sink resends the first with a notice, unless the offsets prove that the brokers have it.
-// They prove nothing if other producers write to the partition, so the batch may then be stored twice.
+// They prove nothing for a partition's first batch in a minute, or if other producers write to that partition. Such a
+// batch may be stored twice.
 //
 // Exactly once: with .exactly_once = true, persist() and named(), the elements wait in the snapshots. After each
 // snapshot, one transaction writes them, as in transactional_sink.hpp. Readers need isolation.level=read_committed, which
