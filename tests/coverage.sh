@@ -6,7 +6,7 @@
 #   --jobs N  compile N files and run N tests in parallel (default: 2)
 #
 # Installs missing packages and builds Penstock first. Writes index.html, summary.txt and files.txt into
-# build/coverage/report/. Takes about ten minutes on two cores, or two minutes after the first build.
+# build/coverage/report/. Allow an hour on two cores, half of it for the first build.
 set -eu
 cd "$(dirname "$0")/.."
 least=95
