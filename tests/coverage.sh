@@ -6,7 +6,7 @@
 #   --jobs N  compile N files and run N tests in parallel (default: 2)
 #
 # Installs missing packages and builds Penstock first. Writes index.html, summary.txt and files.txt into
-# build/coverage/report/. Allow an hour on two cores, half of it for the first build.
+# build/coverage/report/. Allow an hour on two cores, of which the first build takes half.
 set -eu
 cd "$(dirname "$0")/.."
 least=95
@@ -35,9 +35,10 @@ tests/s3_servers.sh
 say "building (coverage)"
 # ccache does not help, because Debian's version does not cache files that are compiled with -fprofile-update=atomic.
 cmake --preset coverage -DPENSTOCK_BUILD_PARQUET=ON -DPENSTOCK_BUILD_S3=ON >/dev/null
-# Builds and runs all tests of the folders, so that a new test needs no change here.
+# The target of a folder has only the programs of the first tier, so the others are named.
 folders='runtime'
-targets='tests/runtime/all tests/runtime/s3/all kafka_exactly_once_test nexmark_answers docs_snippets'
+targets='tests/runtime/all kafka_exactly_once_test nexmark_answers docs_snippets blocks_test joins_test
+         parquet_tool parquet_seek parquet_on_workers s3_tool s3_job s3_with_parquet_first s3_with_s3_first'
 if [ -n "$all" ]; then
   folders='runtime runtime/connectors client worker scheduler proto'
   targets='all thorough'
@@ -45,15 +46,23 @@ fi
 # shellcheck disable=SC2086 # a list of names
 cmake --build --preset coverage --parallel "$jobs" --target $targets
 
+# Usage: run_tests FOLDER [CTEST OPTIONS...]
+run_tests() {
+  tests=$build/tests/$1
+  shift
+  ctest --test-dir "$tests" --parallel "$jobs" --output-on-failure --no-tests=error --label-exclude rebuilds "$@"
+}
+
 say "testing"
 find $build -name '*.gcda' -delete  # the counters of earlier runs
 if [ -n "$all" ]; then
   ctest --preset coverage --parallel "$jobs"
 else
-  for tests in runtime runtime/s3 docs; do
-    ctest --test-dir "$build/tests/$tests" --parallel "$jobs" --output-on-failure --no-tests=error \
-          --exclude-regex '^docs$' --label-exclude rebuilds
-  done
+  run_tests runtime
+  run_tests runtime/s3
+  run_tests docs -R '^docs_snippets$'
+  run_tests runtime/parquet -R '^parquet_' -E any_order
+  run_tests client -R '^(blocks|joins)_test$'  # they run the parts of the runtime that serve scatter()
 fi
 
 say "counting"
