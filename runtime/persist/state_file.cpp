@@ -329,6 +329,8 @@ void StateFile::copy_to(const std::string& path) {
 void StateFile::replace(const std::string& path, const std::function<void(const std::string&)>& write) {
   const std::string partial = std::filesystem::absolute(path + ".partial");
   std::error_code error;
+  // SQLite takes a device such as /dev/null for an empty database, and root could replace it.
+  if (std::filesystem::is_other(path, error)) throw Error("cannot write '" + path + "': it is not a regular file");
   // Opening an existing file refuses it unless it is a state file that is not in use.
   if (std::filesystem::exists(path, error)) static_cast<void>(StateFile(path));
   std::filesystem::remove(partial, error);
