@@ -8,7 +8,7 @@ trap 'rm -rf "$clone"' EXIT
 fail() { echo "FAILED: $*" >&2; exit 1; }
 
 # The settings of this user, such as signed commits, do not apply here.
-export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_SYSTEM=/dev/null
+export GIT_CONFIG_GLOBAL=/nonexistent GIT_CONFIG_NOSYSTEM=1
 export GIT_AUTHOR_NAME=test GIT_AUTHOR_EMAIL=test GIT_COMMITTER_NAME=test GIT_COMMITTER_EMAIL=test
 
 # Copies the files instead of calling `git clone`, because they may come from an archive or not be committed yet.

@@ -26,7 +26,7 @@ cmake --install "$work/whole" --prefix "$work/nothing" >"$work/log" 2>&1 || { ca
 # A new repository with the files as they are. So the sources may be a shallow clone or an archive, or have uncommitted
 # changes. Ignored files are missing, as in every clone.
 for variable in $(git rev-parse --local-env-vars); do unset "$variable"; done  # set if a git hook runs the tests
-export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
+export GIT_CONFIG_GLOBAL=/nonexistent GIT_CONFIG_NOSYSTEM=1
 repository=$work/penstock.git
 git init --quiet --bare --initial-branch=main "$repository"
 git -C "$source" --git-dir="$repository" --work-tree=. add CMakeLists.txt LICENSE client deploy proto runtime scheduler worker

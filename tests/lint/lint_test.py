@@ -191,5 +191,5 @@ class Lint(unittest.TestCase):
 if __name__ == "__main__":
     for program in ["git", *(program for _, program, _, _ in lint.CHECKS.values())]:
         tools.find(program)
-    os.environ["GIT_CONFIG_GLOBAL"] = os.devnull
+    os.environ["GIT_CONFIG_GLOBAL"] = "/nonexistent"
     unittest.main()

@@ -38,7 +38,7 @@ RESERVED_PORTS = []
 for variable in list(os.environ):
     if variable.startswith(("AWS_", "MINIO_", "WEED_", "PENSTOCK_S3_CREDENTIALS")) or variable.lower().endswith("_proxy"):
         del os.environ[variable]
-os.environ.update(AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull, AWS_EC2_METADATA_DISABLED="true")
+os.environ.update(AWS_CONFIG_FILE="/nonexistent", AWS_SHARED_CREDENTIALS_FILE="/nonexistent", AWS_EC2_METADATA_DISABLED="true")
 
 
 def require_servers():
