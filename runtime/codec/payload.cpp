@@ -15,12 +15,13 @@ namespace {
 
 std::atomic<SharedAllocator> allocator{nullptr};
 
-// Another core has read this memory before, and will read it next. Writing past the caches saves fetching it from there.
+// Another core has read this memory before, and will read it next. On AMD's processors, writing past the caches saves
+// fetching it from there. On an Intel Xeon, memcpy() is faster.
 void copy_to_shared(char* to, std::string_view from) {
 #ifdef __SSE2__
   constexpr std::size_t kLeastUncached = std::size_t{128} << 10;
   constexpr std::size_t kStep = sizeof(__m128i);
-  if (from.size() >= kLeastUncached && reinterpret_cast<std::uintptr_t>(to) % kStep == 0) {
+  if (from.size() >= kLeastUncached && reinterpret_cast<std::uintptr_t>(to) % kStep == 0 && __builtin_cpu_is("amd")) {
     for (; from.size() >= kStep; from.remove_prefix(kStep), to += kStep) {
       _mm_stream_si128(reinterpret_cast<__m128i*>(to), _mm_loadu_si128(reinterpret_cast<const __m128i*>(from.data())));
     }
