@@ -191,7 +191,8 @@ def the_dashboard_shows_takeovers_split_keys_and_vacant_shards(cluster):
         site.wait_for_dashboard(4, 1)
         shows(".copies", f"from machine{first}:", "takeover")
         penstock = f"'{cluster.scheduler_bin.parent}/penstock' {{}} --dashboard {cluster.dashboard}"
-        assert re.search(r"billing +2 +machine\S+ +.* ago\n.*\nbilling +standby", run(penstock.format("streams")))
+        streams = run(penstock.format("streams"))
+        assert re.search(r"billing +2 +machine\S+ +.* ago\n.*\nbilling +standby", streams), streams
         own_dashboard = f"nsenter --net --target {site.copies[site.holder(2)].pid} curl -s --noproxy '*' 127.0.0.1:8787/api/v2/overview"
         wait_until(lambda: f'"previous":"machine{first}:' in run(own_dashboard), "the takeover on the copy's own dashboard")
 
