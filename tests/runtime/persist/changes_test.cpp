@@ -146,7 +146,7 @@ TEST_F(Changes, ASavepointOpensLikeTheFile) {
     EXPECT_THAT(refusal_of([&] { state.copy_to("notes.txt"); }), HasSubstr("is not a state file"));
     EXPECT_THAT(refusal_of([&] { state.copy_to("./state.db"); }), HasSubstr("is the state file itself"));
     EXPECT_THAT(refusal_of([&] { state.copy_to("missing/a.db"); }), HasSubstr("cannot write 'missing/a.db'"));
-    std::filesystem::create_symlink("/dev/null", "device");
+    std::filesystem::create_symlink("/dev/full", "device");
     EXPECT_THAT(refusal_of([&] { state.copy_to("device"); }), HasSubstr("'device': it is not a regular file"));
     EXPECT_TRUE(std::filesystem::is_character_file("device"));
   }
