@@ -134,17 +134,19 @@ start_demo() {
   pids+=("$demo")
 }
 start_demo
-files=0 counted=0 seconds=0
+files=0 counted=0 seconds=0 is_saved=
 while IFS= read -r line <&"$report"; do
   printf '%s\n' "$line" >&"$report_to"
   [ -n "$kill" ] || continue
   if [[ $line =~ ^"counting the words of "([0-9]+) ]]; then files=${BASH_REMATCH[1]}; fi
+  if [ "$line" = "a snapshot with results is on the disk" ]; then is_saved=1; fi
   if [[ $line =~ ^\ *([0-9]+)" files/s " ]]; then
     counted=$((counted + BASH_REMATCH[1])) seconds=$((seconds + 1))
     [ "$counted" -lt "$files" ] || continue  # too late: this was the last file
     [ "$seconds" -ne 1 ] || kill_and_restart
     # The second line may be from before the restart. The third one shows that the program has survived it.
-    if [ "$seconds" -eq 3 ] && kill -0 "$demo" 2>/dev/null; then
+    # On a slow machine, the first snapshot takes longer. Without it, the program would begin again.
+    if [ "$seconds" -ge 3 ] && [ -n "$is_saved" ] && kill -0 "$demo" 2>/dev/null; then
       kill=
       say "killing the program"
       kill_process "$demo"

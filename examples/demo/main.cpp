@@ -19,7 +19,9 @@
 #include <penstock/penstock.hpp>
 #include <penstock/progress.hpp>
 #include <thread>
+#include <type_traits>
 #include <unordered_map>
+#include <utility>
 
 #include "examples/demo/word_count.hpp"
 #include "proto/command_line.hpp"
@@ -81,6 +83,12 @@ void print_progress(const std::vector<Counted>& window) {
       window.back().words_so_far);
 }
 
+// Says once that a restart would continue the job. demo.sh waits for this line before it kills the program.
+void announce_snapshot() {
+  static bool is_announced = false;
+  if (!std::exchange(is_announced, true)) say("a snapshot with results is on the disk");
+}
+
 // A sink that adds each element to a variable. persist() saves that variable, and loads it after a restart.
 template <class T, class State>
 class Tally : public penstock::Operator<Tally<T, State>, T, penstock::Nothing> {
@@ -89,7 +97,12 @@ class Tally : public penstock::Operator<Tally<T, State>, T, penstock::Nothing> {
       : penstock::Operator<Tally, T, penstock::Nothing>(std::move(context), "tally"), state_(*state), add_(add) {}
 
   void receive(const T& value, penstock::Delivery&) { add_(state_, value); }
-  void saves(penstock::SavedState& saved) override { saved.keep(state_); }
+  void saves(penstock::SavedState& saved) override {
+    saved.keep(state_);
+    if constexpr (std::is_same_v<State, Totals>) {
+      if (state_.files > 0) saved.when_durable(announce_snapshot);
+    }
+  }
 
  private:
   State& state_;
