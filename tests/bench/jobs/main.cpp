@@ -82,9 +82,13 @@ int measure(const std::string& name, bool has_workers, bool persists) {
 
 // The cluster may end on another thread, and getrusage() counts only the children that it has collected.
 void wait_for_children() {
-#ifndef __SANITIZE_THREAD__  // it may keep a child that names functions
-  for (siginfo_t child{}; waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0;) std::this_thread::sleep_for(1ms);
+  for (siginfo_t child{}; waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0;) {
+#ifdef __SANITIZE_THREAD__
+    // ThreadSanitizer may keep a child that names functions, so one collected child has to be enough.
+    if (cpu_seconds(RUSAGE_CHILDREN) > 0) return;
 #endif
+    std::this_thread::sleep_for(1ms);
+  }
 }
 
 }  // namespace
@@ -98,7 +102,7 @@ int main(int count, char** arguments) {
     return 2;
   }
   const int status = measure(words[0], words[1] == "workers", persists);
-  wait_for_children();
+  if (words[1] == "workers") wait_for_children();
   std::printf("\"workers_cpu\": %f, \"worker_peak\": %ld}\n", cpu_seconds(RUSAGE_CHILDREN),
               usage_of(RUSAGE_CHILDREN).ru_maxrss);
   return status;
