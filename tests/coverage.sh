@@ -76,19 +76,21 @@ for folder in $folders; do set -- "$@" --filter "$(files_in "$folder")"; done
 # Each program has its own copy of an inline function. A line counts if at least one of the programs ran it.
 gcovr --root . --object-directory $build -j "$jobs" "$@" --exclude-throw-branches $build \
       --json $report/lines.json
+# gcovr deletes its output file before it writes it. For root, it would even delete the null device.
+unused=$build/unused.txt
 count() { gcovr --root . --add-tracefile $report/lines.json "$@"; }
 count --html-details $report/index.html --html-title 'Penstock: lines that the tests run'
 {
   printf 'lines that the tests run\n\n'
   for folder in $folders; do
-    printf '%-20s%s\n' "$folder" "$(count --filter "$(files_in "$folder")" --print-summary --output /dev/null |
+    printf '%-20s%s\n' "$folder" "$(count --filter "$(files_in "$folder")" --print-summary --output $unused |
                                       sed -n 's/^lines: //p')"
   done
 } | tee $report/summary.txt
 count --sort-percentage --output $report/files.txt
 say "the pages: $report/index.html; the files, the least covered last: $report/files.txt"
 
-count --filter "$(files_in runtime)" --fail-under-line $least --output /dev/null || {
+count --filter "$(files_in runtime)" --fail-under-line $least --output $unused || {
   echo "tests/coverage.sh: the tests run less than $least % of the lines of runtime/" >&2
   exit 1
 }
