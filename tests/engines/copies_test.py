@@ -191,9 +191,8 @@ def the_dashboard_shows_takeovers_split_keys_and_vacant_shards(cluster):
         site.wait_for_dashboard(4, 1)
         shows(".copies", f"from machine{first}:", "takeover")
         penstock = f"'{cluster.scheduler_bin.parent}/penstock' {{}} --dashboard {cluster.dashboard}"
-        # A report that was delayed can bring an older view of the shards back until the next one arrives.
-        takeover = r"billing +2 +machine\S+ +.* ago\n.*\nbilling +standby"
-        wait_until(lambda: re.search(takeover, run(penstock.format("streams"))), "the takeover in `penstock streams`")
+        streams = run(penstock.format("streams"))
+        assert re.search(r"billing +2 +machine\S+ +.* ago\n.*\nbilling +standby", streams), streams
         own_dashboard = f"nsenter --net --target {site.copies[site.holder(2)].pid} curl -s --noproxy '*' 127.0.0.1:8787/api/v2/overview"
         wait_until(lambda: f'"previous":"machine{first}:' in run(own_dashboard), "the takeover on the copy's own dashboard")
 
@@ -203,8 +202,7 @@ def the_dashboard_shows_takeovers_split_keys_and_vacant_shards(cluster):
         active = [site.holder(shard) for shard in range(4)]
         stop(*(copy for number, copy in site.copies.items() if number not in (first, *active)), site.copies[active[1]])
         shows(".news .bad", "No copy runs shard 1 of billing", "vacant")
-        output_of_failure = f'output=$({penstock.format("status")}) || echo "$output"'
-        wait_until(lambda: "No copy runs shard 1" in run(output_of_failure), "`penstock status` to fail")
+        assert "No copy runs shard 1" in run("! " + penstock.format("status"))
         browser.evaluate("document.querySelector('.copies a').click()")
         shows(".stream-head h1", "orders, shard 0")
         shows(".copies", "no copy", "shard")
