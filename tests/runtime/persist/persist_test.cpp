@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <csignal>
+#include <memory>
 #include <thread>
 #include <utility>
 
@@ -314,6 +315,32 @@ TEST_F(Persist, ReportsTheLastTenSnapshotsAlsoIfTheyFail) {
   EXPECT_EQ(recent[8].problem, "");
   EXPECT_THAT(recent[9].problem, HasSubstr("cannot write"));
   EXPECT_LT(recent[8].began, recent[9].began);
+}
+
+TEST_F(Persist, ReportsNoFailedSnapshotAfterCloseAndDrain) {
+  LoopThread thread;
+  const auto errors = std::make_shared<std::atomic<int>>(0);
+  int errors_at_end = 0;
+  std::optional<FullDisk> full;
+  {
+    const auto ones = from_periodic([] { return 1L; }, 1ms, {.loop = thread.loop()}).named("ones");
+    ones.set_error_handler([errors](const std::exception_ptr&) { ++*errors; });
+    ones.accumulate(std::plus<>(), 0L).named("total").sink([](long) {});
+    const Persistence state = ones.persist("state.db", {.every = 1ms});
+    set_log_handler([](LogLevel, std::string_view) {});
+    full.emplace();
+    ones.start();
+    EXPECT_THROW(ones.close(), Unavailable);
+    EXPECT_THROW(ones.drain(), Unavailable);
+    errors_at_end = *errors;
+  }
+  // The graph releases its error handler when it is destroyed.
+  const bool is_destroyed = becomes_true([&] { return errors.use_count() == 1; });
+  full.reset();
+  set_log_handler(nullptr);
+  EXPECT_TRUE(is_destroyed);
+  EXPECT_GT(errors_at_end, 0);
+  EXPECT_EQ(*errors, errors_at_end);
 }
 
 TEST_F(Persist, AFullDiskLosesNothingAndTheStreamGoesOn) {
