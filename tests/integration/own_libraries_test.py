@@ -4,6 +4,7 @@
 import gzip
 import os
 import pathlib
+import re
 import signal
 import subprocess
 
@@ -103,7 +104,10 @@ def sales_tell_why_their_upload_does_not_run(cluster):
     scheduler = cluster.scheduler("--code-timeout", "1")
     host(cluster, LD_LIBRARY_PATH=str(system))
     scheduler.wait_for_log("accepts programs")
-    (system / "libc.so.6").touch()
+    # With ThreadSanitizer, the host starts a symbolizer at any time, and hangs if that cannot load the C library.
+    code = (cluster.build / "examples/example_sales").read_bytes()
+    broken = re.search(rb"libprotobuf\.so[.\d]*", code).group().decode() if b"__tsan_init" in code else "libc.so.6"
+    (system / broken).touch()
     program = start_sales(cluster, ENDLESS)
     program.wait_for_log("parses its files itself: .*PENSTOCK_PROJECT=FOLDER deploy/compose.sh up")
     program.kill()
