@@ -12,11 +12,14 @@ using ::testing::Each;
 
 struct FromKafkaBatched : KafkaCase {};
 
-TEST_F(FromKafkaBatched, BatchesAreFullOrAsOldAsThePollInterval) {
+TEST_F(FromKafkaBatched, BatchesAreFullBeforeThePollIntervalHasPassed) {
   kafka.create("t", 1);
-  kafka.fill("t", 0, 25);
+  // The mock sends these groups separately, so the first batch must wait for its further messages.
+  kafka.fill("t", 0, 3);
+  kafka.fill("t", 0, 27, 3);
   auto small = options();
   small.max_batch = 10;
+  small.poll_interval = 1h;
   const auto source = from_kafka_batched({"t"}, small);
   Inbox<std::size_t> sizes;
   source.sink([&](const std::vector<KafkaMessage>& batch) -> asio::awaitable<void> {
@@ -28,9 +31,26 @@ TEST_F(FromKafkaBatched, BatchesAreFullOrAsOldAsThePollInterval) {
   ASSERT_TRUE(eventually([&] { return sizes.size() == 2 && committed() == 10; }));
   EXPECT_TRUE(stays([&] { return sizes.size() == 2 && committed() == 10; }));
   valve.open();
-  ASSERT_TRUE(eventually([&] { return committed() == 25; }));
+  ASSERT_TRUE(eventually([&] { return committed() == 30; }));
+  EXPECT_EQ(seen.values(), numbers(0, 30));
+  EXPECT_THAT(sizes.values(), Each(10u));
+  source.stop();
+  source.drain();
+}
+
+TEST_F(FromKafkaBatched, AnIncompleteBatchGoesOutAfterThePollInterval) {
+  kafka.create("t", 1);
+  kafka.fill("t", 0, 25);
+  auto small = options();
+  small.max_batch = 10;
+  const auto source = from_kafka_batched({"t"}, small);
+  source.sink([&](const std::vector<KafkaMessage>& batch) {
+    EXPECT_LE(batch.size(), 10u);
+    for (const auto& message : batch) seen.add(message.value);
+  });
+  source.start();
+  EXPECT_TRUE(eventually([&] { return committed() == 25; }));
   EXPECT_EQ(seen.values(), numbers(0, 25));
-  EXPECT_THAT(sizes.values(), Each(::testing::Le(10u)));
   source.stop();
   source.drain();
 }
@@ -125,6 +145,7 @@ TEST_F(FromKafkaBatched, StopCommitsTheBatchInTheSinkWhenItIsDone) {
   auto small = options();
   small.close_timeout = 1min;
   small.max_batch = 10;
+  small.poll_interval = 1h;
   const auto source = from_kafka_batched({"t"}, small);
   source.sink([&](const std::vector<KafkaMessage>& batch) -> asio::awaitable<void> {
     for (const auto& message : batch) seen.add(message.value);
