@@ -45,6 +45,7 @@ struct KafkaBacklog : KafkaCase {
   }
   void TearDown() override {
     stop();
+    KafkaCase::TearDown();
     set_log_handler(nullptr);
     detail::patience.until_log = usual_patience;
   }

@@ -22,7 +22,10 @@ struct KafkaShards : KafkaCase {
   using Values = std::multiset<std::string>;
 
   KafkaShards() { kafka.create("t", 5); }
-  void TearDown() override { stop_all(); }
+  void TearDown() override {
+    stop_all();
+    KafkaCase::TearDown();
+  }
 
   Stream<KafkaMessage> source_of(Shard shard, const std::string& topic = "t") {
     KafkaSourceOptions given = options();
