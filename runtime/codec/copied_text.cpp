@@ -19,6 +19,14 @@ struct LastingTexts {
 
 }  // namespace
 
+PrintedLetters::PrintedLetters(std::string_view text) {
+  constexpr std::string_view kMessage = "... (too long for printf(): pass key.c_str())";
+  constexpr std::size_t kMost = sizeof letters_ - 1;
+  std::size_t size = text.copy(letters_, text.size() <= kMost ? kMost : kMost - kMessage.size());
+  if (size < text.size()) size += kMessage.copy(letters_ + size, kMessage.size());
+  letters_[size] = '\0';
+}
+
 const std::string& lasting_text(const std::string& text) {
   static auto& texts = *new LastingTexts;
   const MutexLock lock(texts.mutex);

@@ -83,7 +83,7 @@ Refusal read_lone_cell(std::string_view text, const Shape& shape, void* to, cons
 void write_cell(const Shape& shape, const void* from, std::string& out) {
   switch (shape.kind) {
     case Shape::Kind::kString:
-      out += *static_cast<const std::string*>(from);
+      out += shape.string_in(from);
       return;
     case Shape::Kind::kChar:
       out += *static_cast<const char*>(from);

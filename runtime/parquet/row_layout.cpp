@@ -126,8 +126,7 @@ class RowBytes {
       case Type::kTimestamp:
         return add_time(layout, value);
       case Type::kText:
-        if (layout.shape->kind == Shape::Kind::kString)
-          return add_text(layout, *static_cast<const std::string*>(value));
+        if (layout.shape->kind == Shape::Kind::kString) return add_text(layout, layout.shape->string_in(value));
         if (layout.shape->kind == Shape::Kind::kChar) return add_text(layout, {static_cast<const char*>(value), 1});
         return add_text(layout, layout.shape->text(value));
       case Type::kList:

@@ -1,9 +1,9 @@
-// expect only: a struct in it must have no views or references
+// expect only: a struct in it must have no spans, references or const views
 #include <penstock/runtime.hpp>
 
 struct Key {
-  std::string_view name;
-  auto operator<=>(const Key&) const = default;
+  std::span<const char> name;
+  bool operator<(const Key& other) const { return name.size() < other.name.size(); }
 };
 
 int main() {

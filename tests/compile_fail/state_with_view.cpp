@@ -2,6 +2,6 @@
 #include <penstock/runtime.hpp>
 
 int main() {
-  using Words = std::vector<std::string_view>;
+  using Words = std::vector<std::span<const char>>;
   penstock::Stream<std::string>().accumulate([](Words& all, const std::string& word) { all.push_back(word); }, Words());
 }

@@ -54,7 +54,7 @@ class ValueWriter {
       case Form::kCell:
         return detail::write_cell(shape, value, out_);
       case Form::kString:
-        if (shape.kind == Is::kString) return write_text(how, *static_cast<const std::string*>(value));
+        if (shape.kind == Is::kString) return write_text(how, shape.string_in(value));
         if (shape.kind == Is::kChar) return write_text(how, {static_cast<const char*>(value), 1});
         return write_text(how, shape.text(value));
       case Form::kJson:

@@ -112,8 +112,7 @@ class CsvWriter {
   }
 
   void write_value(const Shape& shape, const void* value, bool is_optional, std::string& line) const {
-    if (shape.kind == Shape::Kind::kString)
-      return write_string(*static_cast<const std::string*>(value), is_optional, line);
+    if (shape.kind == Shape::Kind::kString) return write_string(shape.string_in(value), is_optional, line);
     // With the usual options, a number, bool or time needs no change and goes directly into the line.
     if (options_.separator == ',' && options_.decimal == '.' && !options_.keep_text && !is_text(shape))
       return write_cell(shape, value, line);

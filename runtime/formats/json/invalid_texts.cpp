@@ -8,8 +8,7 @@ void find_invalid_texts(const Shape& shape, const void* value, const std::string
                         absl::FunctionRef<void(const std::string& path, std::string_view bytes)> found) {
   using Is = Shape::Kind;
   if (shape.kind == Is::kString || shape.kind == Is::kText) {
-    const std::string text =
-        shape.kind == Is::kString ? *static_cast<const std::string*>(value) : std::string(shape.text(value));
+    const std::string text = shape.kind == Is::kString ? shape.string_in(value) : std::string(shape.text(value));
     if (!is_utf8(text)) found(path, text);
     return;
   }

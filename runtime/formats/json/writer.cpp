@@ -19,7 +19,7 @@ namespace penstock::detail {
 namespace {
 
 void write_as_string(const Shape& shape, const void* value, std::string& out) {
-  if (shape.kind == Shape::Kind::kString) return write_json_string(*static_cast<const std::string*>(value), out);
+  if (shape.kind == Shape::Kind::kString) return write_json_string(shape.string_in(value), out);
   if (shape.kind == Shape::Kind::kTime) {
     write_cell(shape, value, out += '"');
     out += '"';
@@ -82,7 +82,7 @@ void write_until_long(const Shape& shape, const void* value, std::string& out) {
   const std::size_t before = out.size();
   if (before > kLongestShownJson) throw JsonIsLong();
   if (shape.kind == Is::kString) {
-    write_json_string(static_cast<const std::string*>(value)->substr(0, kLongestShownJson), out);
+    write_json_string(shape.string_in(value).substr(0, kLongestShownJson), out);
   } else if (kHidesViews && shape.kind == Is::kText && shape.size == sizeof(std::string_view)) {  // not a path
     out += kHiddenView;
   } else if (shape.kind == Is::kOptional) {

@@ -13,22 +13,55 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/export.hpp"
+
 namespace penstock::detail {
 
 // Returns a copy that lasts until the program exits. Equal texts share one copy. If the copies have reached their
 // limit, it returns `text` itself. Thread-safe.
 const std::string& lasting_text(const std::string& text);
 
+// A program may pass a key of the type const char* to printf(), where no conversion takes place. g++ passes the address of
+// a copy of the object instead, so that copy begins with its letters. clang refuses such a call.
+class PENSTOCK_EXPORT PrintedLetters {
+ protected:
+  PrintedLetters() { letters_[0] = '\0'; }
+  // If the text is too long, its end is replaced with a message.
+  explicit PrintedLetters(std::string_view text);
+
+ private:
+  char letters_[128];
+};
+
+struct NoLetters {
+  NoLetters() = default;
+  explicit NoLetters(std::string_view /*text*/) {}
+};
+
+template <class View>
+using LettersOf = std::conditional_t<std::is_pointer_v<View>, PrintedLetters, NoLetters>;
+
 // A std::string that converts back to View, the type that the function returned. If the function returns literals, the
 // program may rightly keep that view for longer than this string exists. So the conversion uses lasting_text().
 template <class View>
-class CopiedText : public std::string {
+class CopiedText : private LettersOf<View>, public std::string {
  public:
+  // The position of the string within this object, for code that has only its address.
+  static constexpr std::size_t kStringOffset = std::is_pointer_v<View> ? sizeof(PrintedLetters) : 0;
+
   CopiedText() = default;
+  // The letters of `other` are stale if its string has changed.
+  CopiedText(const CopiedText& other)
+      : LettersOf<View>(std::string_view(other.data(), other.size())), std::string(other) {}
+  CopiedText(CopiedText&& other) noexcept
+      : LettersOf<View>(std::string_view(other.data(), other.size())), std::string(std::move(other)) {}
+  CopiedText& operator=(const CopiedText& other) = default;
+  CopiedText& operator=(CopiedText&& other) noexcept = default;
+  ~CopiedText() = default;
   // NOLINTBEGIN(google-explicit-constructor): it stands in for these types
-  CopiedText(std::string text) : std::string(std::move(text)) {}
-  CopiedText(std::string_view text) : std::string(text) {}
-  CopiedText(const char* text) : std::string(text_of(text)) {}
+  CopiedText(std::string text) : LettersOf<View>(text), std::string(std::move(text)) {}
+  CopiedText(std::string_view text) : LettersOf<View>(text), std::string(text) {}
+  CopiedText(const char* text) : CopiedText(text_of(text)) {}
 
   operator std::string_view() const { return lasting_text(*this); }
   operator View() const

@@ -24,6 +24,7 @@ class OneWindow {
  public:
   using Out = typename SlidingAggregate<A, V>::Result;
   using Partial = typename SlidingAggregate<A, V>::Partial;
+  static constexpr bool kViewsLast = GetsLastingViews<A, P, T>;
 
   OneWindow(const WindowBounds& bounds, A aggregate, P projection)
       : bounds_(bounds), aggregate_(std::move(aggregate)), projection_(std::move(projection)) {}
@@ -70,6 +71,7 @@ class WindowOfEachKey {
  public:
   using Out = std::pair<Key, Result>;
   using Partial = typename SlidingAggregate<A, V>::Partial;
+  static constexpr bool kViewsLast = GetsLastingViews<A, P, T>;
 
   WindowOfEachKey(const WindowBounds& bounds, K key, std::size_t max_keys, A aggregate, P projection)
       : bounds_(bounds),
@@ -194,7 +196,8 @@ class WindowNode : public Operator<WindowNode<T, Windows>, T, Out> {
  public:
   template <class... Arguments>
   WindowNode(NodeContext context, const LoopRef& loop, const WindowBounds& bounds, Arguments... arguments)
-      : Operator<WindowNode, T, Out>(std::move(context), "window", window_facts<typename Windows::Partial, T>()),
+      : Operator<WindowNode, T, Out>(std::move(context), "window",
+                                     window_facts<typename Windows::Partial, T, Windows::kViewsLast>()),
         windows_(bounds, std::move(arguments)...) {
     if (bounds.interval) this->need_loop(loop);
   }

@@ -74,9 +74,14 @@ struct Shape {
     return {first_member(), member_count};
   }
 
+  // Returns the string within a value of the kind kString.
+  const std::string& string_in(const void* value) const {
+    return *reinterpret_cast<const std::string*>(static_cast<const char*>(value) + count);
+  }
+
   Kind kind = Kind::kOther;
   std::size_t size = 0;    // in bytes: of a number, of the ticks of a time, or of an item of an array
-  std::int64_t count = 0;  // the nanoseconds of a tick, or the items of an array
+  std::int64_t count = 0;  // the nanoseconds of a tick, the items of an array, or the offset of a string
   ShapeOf item = nullptr;  // the shape of the values in an optional, a list, an array or a map
   ShapeOf key = nullptr;   // the shape of the keys of a map
   const MemberShape* (*first_member)() = nullptr;
@@ -247,6 +252,10 @@ consteval Shape make_shape() {
     constexpr std::int64_t kSecond = std::nano::den;
     if constexpr (kSecond % T::period::den == 0 && T::period::num <= INT64_MAX / kSecond)
       shape.unit = kSecond / T::period::den * T::period::num;
+  } else if constexpr (kIsCopiedText<T>) {
+    static_assert(kUse != ShapeUse::kRead || T::kStringOffset == 0,
+                  "a key that a node has copied cannot be read: use std::string");
+    shape.count = T::kStringOffset;
   } else if constexpr (kKind == Is::kTime) {
     shape.count = std::ratio_divide<typename T::period, std::nano>::num;
   } else if constexpr (kKind == Is::kArray) {
