@@ -21,9 +21,16 @@ penstock_public_library(penstock_runtime
   utf8.cpp
   calls/batch_result.cpp
   calls/lambda_location.cpp
+  calls/lasting_views.cpp
+  codec/class_layout.cpp
+  codec/class_registry.cpp
+  codec/container_settings.cpp
   codec/copied_text.cpp
   codec/decoder.cpp
+  codec/exception_codec.cpp
   codec/payload.cpp
+  codec/shared_objects.cpp
+  codec/standard_errors.cpp
   exchange/exchange.cpp
   exchange/exchange_node.cpp
   exchange/incoming_mail.cpp

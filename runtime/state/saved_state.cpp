@@ -170,9 +170,11 @@ std::size_t SavedState::declare(const detail::StoredType& type, detail::Upstream
       type.is_encoded && inlet != nullptr ? detail::encoded_elements_before(*inlet) : nullptr;
   if (encoded == nullptr) {
     if (call_.state.spec.refusal.empty()) {
+      const std::string cause = type.loss != detail::Loss::kNone
+                                    ? std::string(": ") + detail::text_of_loss(type.loss)
+                                    : ". Use plain structs and standard containers, or see codec.hpp";
       call_.state.spec.refusal =
-          "stores values of type " + detail::name_of_class(*type.info, "") +
-          ", which cannot be encoded. Use plain structs and standard containers, or see codec.hpp";
+          "stores values of type " + detail::name_of_class(*type.info, "") + ", which cannot be encoded" + cause;
     }
     return detail::add_slot(call_, {"?", type});
   }

@@ -23,6 +23,24 @@ const void* decode_code(Decoder& in) {
   return code;
 }
 
+void encode_function_pointer(const void* code, std::string& out) {
+  encode(code != nullptr, out);
+  if (code != nullptr) encode_code(code, out);
+}
+
+bool decode_function_pointer(Decoder& in, const void*& code) {
+  bool is_set = false;
+  CodeReference reference;
+  code = nullptr;
+  if (!in.read(is_set)) return false;
+  if (!is_set) return true;
+  if (!read(in, reference)) return false;
+  code = find_code(reference);
+  return code != nullptr || in.fail(
+                                "a pointer to a function belongs to another build, or to a library that is not loaded "
+                                "here: in a state, store an enum instead");
+}
+
 std::string name_of_encoded_code(std::string_view encoded) {
   Decoder in(encoded);
   CodeReference reference;

@@ -158,6 +158,11 @@ std::string WorkerObject::name() const {
   return std::string(kind_.per_thread ? "per_thread<" : "per_worker<") + name_of_class(*kind_.type, "") + ">()";
 }
 
+std::uint64_t next_handle_number() {
+  static std::atomic<std::uint64_t> last{0};
+  return ++last;
+}
+
 ObjectHandle::ObjectHandle(const ObjectKind& kind, const std::string* arguments)
     : object_(arguments != nullptr ? find_or_add(kind, *arguments) : std::make_shared<WorkerObject>(kind, "")) {}
 

@@ -31,6 +31,7 @@
 #include <utility>
 
 #include "penstock/codec.hpp"
+#include "penstock/detail/codec/storable.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/tasks/shared_values.hpp"
 
@@ -92,6 +93,7 @@ class Broadcast {
 // Only the name of the value is sent with a task.
 template <class T>
 struct Codec<Broadcast<T>> {
+  static_assert(detail::explain<detail::first_loss<T>()>());
   static_assert(Encodable<T>, "this type cannot be encoded, so it cannot be sent to workers: see penstock/codec.hpp");
   static void encode(const Broadcast<T>& value, std::string& out) { penstock::encode(value.name(), out); }
   static bool decode(Decoder& in, Broadcast<T>& out) { return in.read(out.state_->name); }

@@ -1,22 +1,47 @@
 // encode(value, bytes) and decode(bytes, value): convert values to bytes and back.
 //
-// Most types need no extra code: numbers, bool, enums, std::string, all standard containers, optional, variant, tuple,
-// pair, array, bitset, chrono durations, time points and dates (year_month_day), filesystem paths, unique_ptr, complex
-// and protobuf messages. So do aggregates of these types, including recursive ones.
+// A value arrives whole, or is refused. The same rules hold for tasks, states and exchanges.
 //
-// A class with private members needs a static function that lists them:
+// Most types need no extra code: numbers, bool, enums with a fixed type, std::string, all standard containers, optional,
+// variant, tuple, pair, array, bitset, chrono durations, time points and dates (year_month_day), filesystem paths,
+// unique_ptr, shared_ptr, complex, random engines and distributions, pointers to functions and protobuf messages. So do
+// aggregates of these types, including recursive ones.
+//
+// Any other class needs one line in its body, which lists its own members:
+//
+//   PENSTOCK_CLASS(Sphere, centre_, radius_);
+//
+// - The line may be private. It adds no data and no constructor. A class within a function cannot have it.
+// - A base class with members needs its own line. A standard container or exception as a base needs none. Of several
+//   bases with members, only one may have the line: list the members of the others in the derived class.
+// - An object behind a shared_ptr<Base> or a unique_ptr<Base> keeps its class, if that class has the line. So does an
+//   exception that a task throws.
+// - Without a default constructor, the receiver moves the object out of memory that has only its members. So add one if
+//   the class has a virtual base, cannot be moved, or has a copy or move constructor of its own. It may be private. The
+//   state of a node needs a public one, unless it is behind a pointer or in a container.
+//
+// To leave members out, such as a mutex or a cache, list the others in a static function. The class then needs a default
+// constructor, and PENSTOCK_CLASS(Name) only if it is behind a pointer to its base.
 //
 //   static auto penstock_fields(auto& t) { return std::tie(t.sensor_, t.value_); }
 //
-// A derived class inherits this function, so it needs its own. For types that you cannot edit, specialise
-// penstock::Codec: see detail/codec/codec_kind.hpp. There are ready ones in codecs/opencv.hpp, codecs/eigen.hpp and
-// codecs/nlohmann_json.hpp.
+// For types that you cannot edit, specialise penstock::Codec: see detail/codec/shapes.hpp. There are ready ones in
+// codecs/opencv.hpp, codecs/eigen.hpp and codecs/nlohmann_json.hpp.
 //
-// The encoding has no versions and no field names. Types with equal signature_of<T>() can read each other's bytes.
+// Objects that several shared_ptr point to stay shared within one value, and among the arguments of one call. A set or a
+// map keeps the state of its comparator. A container class of your own is encoded as its elements.
 //
-// Errors: decode() returns an error status if the bytes do not fit the type. encode() throws std::invalid_argument
-// if containers, optionals, variants and pointers are nested deeper than 500 levels. A type that cannot be encoded does
-// not compile.
+// The encoding has no versions and no field names. Types with equal signature_of<T>() can read each other's bytes. An
+// object behind a pointer to its base also needs the same names of its class and its members. A pointer to a function
+// can be read only by the same build.
+//
+// Errors: a type that cannot be encoded does not compile. decode() returns an error status if the bytes do not fit the
+// type. encode() throws std::invalid_argument if:
+//
+// - containers, optionals, variants and pointers are nested deeper than 500 levels, or pointers form a cycle,
+// - a derived class behind a pointer has no PENSTOCK_CLASS, or that line lacks a member,
+// - the value is a reference to the polymorphic base of an object, or
+// - a container has a further member, such as a capacity, or a comparator whose state cannot be encoded.
 //
 // Thread safety: all functions are thread-safe.
 //

@@ -34,18 +34,41 @@
 //   images.scatter().map(label, penstock::per_worker<Model>("model.bin")).gather();
 #pragma once
 
+#include <cstdint>
+#include <exception>
 #include <memory>
+#include <stdexcept>
 #include <string>
 #include <tuple>
 #include <type_traits>
 #include <utility>
 
-#include "penstock/detail/codec/encoding.hpp"
+#include "penstock/detail/codec/storable.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/tasks/worker_object.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock {
+namespace detail {
+
+// A local stream accepts a std::shared_ptr to any type, so the test of its type must never be a compiler error.
+template <class A>
+consteval bool is_encodable_argument() {
+  if constexpr (kIs<A, std::shared_ptr>) {
+    return is_storable<A>();
+  } else {
+    return Encodable<A>;
+  }
+}
+
+template <class... Arguments>
+concept AnyPolymorphic = (std::is_polymorphic_v<std::remove_cvref_t<Arguments>> || ...);
+
+// Returns a handle. Throws std::invalid_argument if an argument is only the base of an object.
+template <class T, bool kPerThread, class... Arguments>
+auto object_with(Arguments&&... arguments);
+
+}  // namespace detail
 
 // The result of per_worker() and per_thread(). Cheap to copy.
 template <class T, bool kPerThread, class... Arguments>
@@ -54,15 +77,7 @@ class PerWorker {
   // An empty handle. Using it throws Error.
   PerWorker() = default;
   // Keeps the arguments of T's constructor, and also their encoding if they have one.
-  explicit PerWorker(std::tuple<Arguments...> arguments) {
-    if constexpr ((Encodable<Arguments> && ...)) {
-      std::string encoded;
-      encode(arguments, encoded);
-      state_ = std::make_shared<State>(&encoded, std::move(arguments));
-    } else {
-      state_ = std::make_shared<State>(nullptr, std::move(arguments));
-    }
-  }
+  explicit PerWorker(std::tuple<Arguments...> arguments) : PerWorker(std::move(arguments), 0) {}
 
   // The object of this process or thread. Makes it if it does not exist.
   T& operator*() const {
@@ -81,6 +96,28 @@ class PerWorker {
   std::shared_ptr<detail::ObjectHandle> object_handle() const { return state(); }
 
  private:
+  friend struct Codec<PerWorker>;
+
+  // Equal objects behind pointers are different arguments, so such a handle gets a number of its own. 0 asks for a new one.
+  PerWorker(std::tuple<Arguments...> arguments, [[maybe_unused]] std::uint64_t number) {
+    std::string encoded;
+    std::exception_ptr refusal;
+    constexpr bool kIsEncodable = (detail::is_encodable_argument<Arguments>() && ...);
+    if constexpr (kIsEncodable) {
+      try {
+        detail::SharedObjects objects(detail::SharedObjects::kFirstOfHandles);
+        const detail::Sharing sharing(encoded, objects);
+        encode(arguments, encoded);
+        if constexpr (has_pointers()) encode(number != 0 ? number : detail::next_handle_number(), encoded);
+      } catch (const std::invalid_argument&) {
+        refusal = std::current_exception();  // A local stream does not need the encoding.
+      }
+    }
+    state_ = std::make_shared<State>(kIsEncodable && !refusal ? &encoded : nullptr, std::move(arguments));
+    state_->refusal = refusal;
+  }
+  static consteval bool has_pointers() { return (detail::has_part<detail::HasObjects, Arguments>() || ...); }
+
   // Constructs a T from the arguments.
   struct Make {
     std::remove_const_t<T>* operator()(const Arguments&... arguments) const {
@@ -101,6 +138,7 @@ class PerWorker {
     State(const std::string* encoded, std::tuple<Arguments...> given)
         : ObjectHandle(kind, encoded), values(std::move(given)) {}
     const std::tuple<Arguments...> values;
+    std::exception_ptr refusal;  // why the arguments cannot be encoded
   };
   const std::shared_ptr<State>& state() const {
     if (!state_) throw Error("this handle is empty: assign the result of per_worker() or per_thread() to it");
@@ -110,29 +148,52 @@ class PerWorker {
   std::shared_ptr<State> state_;
 };
 
+template <class T, bool kPerThread, class... Arguments>
+auto detail::object_with(Arguments&&... arguments) {
+  (static_cast<void>(detail::unsliced(arguments)), ...);
+  using Values = std::tuple<Stored<Arguments>...>;
+  return PerWorker<T, kPerThread, Stored<Arguments>...>(Values(std::forward<Arguments>(arguments)...));
+}
+
 // Returns an extra argument that stands for one T(arguments...) in each worker process.
 template <class T, class... Arguments>
+  requires(!detail::AnyPolymorphic<Arguments...>)
 auto per_worker(Arguments... arguments) {
-  using Values = std::tuple<detail::Stored<Arguments>...>;
-  return PerWorker<T, false, detail::Stored<Arguments>...>(Values(std::move(arguments)...));
+  return detail::object_with<T, false>(std::move(arguments)...);
+}
+// The same for polymorphic arguments, which a copy could slice.
+template <class T, class... Arguments>
+  requires detail::AnyPolymorphic<Arguments...>
+auto per_worker(Arguments&&... arguments) {
+  return detail::object_with<T, false>(std::forward<Arguments>(arguments)...);
 }
 
 // Returns an extra argument that stands for one T(arguments...) in each thread.
 template <class T, class... Arguments>
+  requires(!detail::AnyPolymorphic<Arguments...>)
 auto per_thread(Arguments... arguments) {
-  using Values = std::tuple<detail::Stored<Arguments>...>;
-  return PerWorker<T, true, detail::Stored<Arguments>...>(Values(std::move(arguments)...));
+  return detail::object_with<T, true>(std::move(arguments)...);
+}
+// The same for polymorphic arguments, which a copy could slice.
+template <class T, class... Arguments>
+  requires detail::AnyPolymorphic<Arguments...>
+auto per_thread(Arguments&&... arguments) {
+  return detail::object_with<T, true>(std::forward<Arguments>(arguments)...);
 }
 
 // Only the arguments are sent.
 template <class T, bool kPerThread, class... Arguments>
 struct Codec<PerWorker<T, kPerThread, Arguments...>> {
   using Handle = PerWorker<T, kPerThread, Arguments...>;
-  static void encode(const Handle& handle, std::string& out) { out += handle.object_handle()->arguments(); }
+  static void encode(const Handle& handle, std::string& out) {
+    if (handle.state()->refusal) std::rethrow_exception(handle.state()->refusal);
+    out += handle.object_handle()->arguments();
+  }
   static bool decode(Decoder& in, Handle& out) {
-    std::tuple<Arguments...> arguments;
-    if (!in.read(arguments)) return false;
-    out = Handle(std::move(arguments));
+    auto arguments = detail::blank<std::tuple<Arguments...>>();
+    std::uint64_t number = 0;
+    if (!in.read(arguments) || (Handle::has_pointers() && !in.read(number))) return false;
+    out = Handle(std::move(arguments), number);
     return true;
   }
   static std::string signature() { return "object" + signature_of<std::tuple<Arguments...>>(); }

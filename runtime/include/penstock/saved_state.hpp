@@ -54,7 +54,7 @@ class SavedState {
   // Saves these members, or loads them.
   template <class... T>
   void keep(T&... members) {
-    (value(declare(detail::stored_type<T>(), nullptr), std::addressof(members)), ...);
+    (value(declare(detail::stored_member_type<T>(), nullptr), std::addressof(members)), ...);
   }
   // Returns whether keep() loads.
   bool is_loading() const;
@@ -103,7 +103,7 @@ class SavedState {
   // result.
   template <class K>
   detail::SavedValues<K> keys() {
-    const std::size_t slot = declare(detail::stored_type<K>(), nullptr);
+    const std::size_t slot = declare(detail::stored_key_type<K>(), nullptr);
     if (!std::is_empty_v<K>) declare_keys(slot, &detail::hash_key_at<K>);
     return {*this, slot};
   }

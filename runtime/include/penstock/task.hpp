@@ -6,7 +6,11 @@
 //
 // A function must not contain pointers or references, because they mean nothing in another process. Pass strings and
 // containers that a lambda needs as extra arguments: map(function, extra...). They are sent once for each node, not
-// with each element.
+// with each element. Pass an object of a class with constructors in the same way, or wrap a lambda that captures it in
+// trusted(), if it has no pointers.
+//
+// A worker has copies of the arguments, so a function must return its result instead of writing to a reference. Pass a
+// polymorphic object as a std::shared_ptr to its base: see codec.hpp.
 //
 // Client and workers must be the same build. To call functions that your program does not contain, see named_task.hpp.
 //
@@ -52,16 +56,27 @@ PENSTOCK_EXPORT std::string error_of(const Decoder& in, bool ok);
 // Takes the ownership of an object. It compiles much faster than std::make_shared() for each type.
 PENSTOCK_EXPORT std::shared_ptr<const void> share_object(const void* object, void (*destroy)(const void*));
 
+// Lets `value` hold the object into which a T is decoded.
+template <class T>
+T& emplace_blank(Value& value) {
+  if constexpr (HasDefault<T>) {
+    return value.emplace<T>();
+  } else {
+    return value.emplace<T>(detail::blank<T>());
+  }
+}
+
 // The function and the extra arguments of a stage, which are sent with it.
 template <class F, class... Extra>
 struct [[gnu::visibility("hidden")]] Bound {
+  static_assert((explain_abstract<Extra>() && ...));
   Kept<F> function;
-  std::tuple<Extra...> extra;
+  std::tuple<Extra...> extra = blank<std::tuple<Extra...>>();
 
   static std::string constants(const F& given, const Extra&... values) {
     std::string out;
     FunctionCodec<F>::encode(given, out);
-    (penstock::encode(values, out), ...);
+    detail::encode_together(out, values...);
     return out;
   }
 
@@ -101,7 +116,7 @@ struct [[gnu::visibility("hidden")]] TaskType : Registered<Self> {
   static_assert(!AwaitableResult<Result>, "a function that runs on a worker must be blocking; return a value");
 
   static std::string function(std::string_view constants) { return FunctionCodec<F>::name(constants); }
-  static void decode(Decoder& input, Value& value) { input.read(value.emplace<Argument>()); }
+  static void decode(Decoder& input, Value& value) { input.read(emplace_blank<Argument>(value)); }
   static void encode(const Value& value, std::string& output) { penstock::encode(value.get<Result>(), output); }
 };
 
@@ -111,6 +126,7 @@ struct [[gnu::visibility("hidden")]] MapTask
     : TaskType<MapTask<F, T, Extra...>, F, T, typename ElementCall<F, T, Extra...>::Result> {
   using Call = ElementCall<F, T, Extra...>;
   using Result = typename Call::Result;
+  static_assert((explain_abstract<Extra>() && ...));
 
   static std::string constants(const F& function, const Extra&... extra) {
     return Bound<F, Extra...>::constants(function, extra...);
@@ -132,7 +148,7 @@ struct [[gnu::visibility("hidden")]] MapTask
 
   // A view of the encoded element, if the function takes one. Otherwise T.
   using First = typename FirstArgumentFor<F, T, Extra...>::Type;
-  static void decode(Decoder& input, Value& value) { read_argument(input, value.template emplace<First>()); }
+  static void decode(Decoder& input, Value& value) { read_argument(input, emplace_blank<First>(value)); }
   static void call_first(const void* bound, Value& value)
     requires(!std::is_same_v<First, T>)
   {
@@ -215,7 +231,7 @@ struct [[gnu::visibility("hidden")]] FlattenTask : Registered<FlattenTask<T>> {
   static std::string function(std::string_view) { return "flatten"; }
   static std::string signature() { return "flatten" + signature_of<T>(); }
   static std::shared_ptr<const void> bind(std::string_view, std::string&) { return nullptr; }
-  static void decode(Decoder& input, Value& value) { input.read(value.emplace<T>()); }
+  static void decode(Decoder& input, Value& value) { input.read(emplace_blank<T>(value)); }
   static void call(const void*, Value& value) {
     FlattenOutput output;
     for (const auto& item : value.get<T>()) {
@@ -256,8 +272,9 @@ struct [[gnu::visibility("hidden")]] KeyTask : TaskType<KeyTask<F, T>, F, T, Key
 // The input of a CallTask. A function pointer is in the constants instead, so that the plan has a name.
 template <class F, class... Args>
 struct [[gnu::visibility("hidden")]] CallInput {
+  using Arguments = typename ArgumentsFor<F, Args...>::Type;
   Kept<F> function;
-  typename ArgumentsFor<F, Args...>::Type args;
+  Arguments args = blank<Arguments>();
 };
 
 // The constants of a call with per_worker() among its arguments. They repeat these arguments, so that the plan keeps the
@@ -295,6 +312,7 @@ struct [[gnu::visibility("hidden")]] CallTask
   using Call = PlainCall<F, Args...>;
   using Result = typename Call::Result;
   using Input = CallInput<F, Args...>;
+  static_assert((explain_abstract<Args>() && ...));
   static constexpr bool kPointer = FunctionPointer<F>;
 
   static std::string constants(const F& function) { return kPointer ? Bound<F>::constants(function) : std::string(); }
@@ -305,7 +323,7 @@ struct [[gnu::visibility("hidden")]] CallTask
   }
   static std::string input(const F& function, const Args&... args) {
     std::string out = prefix(function);
-    (penstock::encode(args, out), ...);
+    detail::encode_together(out, args...);
     return out;
   }
   static std::string signature() { return task_signature<F, Args...>(signature_of<Result>()); }

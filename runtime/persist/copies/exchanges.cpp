@@ -48,6 +48,8 @@ std::string problem_of_exchange(ExchangeNode& node, const SnapshotPlan& graph_pl
   if (!node.life()->is_named()) return "keeps its mail under its name. Add .named(\"...\") to it";
   const auto is_namesake = [&](const NodePlan& other) { return other.node != &node && other.name == node.name(); };
   if (std::ranges::any_of(graph_plan.nodes, is_namesake)) return "is the name of several nodes. Give each its own";
+  if (const char* const loss = text_of_loss(node.element_loss()))
+    return std::string("has elements that cannot be encoded: ") + loss;
   if (node.element_signature() == "?")
     return "has elements that cannot be encoded. Use plain structs and standard containers, or see codec.hpp";
   if (is_in_cycle(node)) return "is in a cycle, which could never end. Move it before the cycle";

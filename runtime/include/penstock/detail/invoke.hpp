@@ -130,6 +130,16 @@ consteval bool takes_parts() {
   }
 }
 
+// Whether a call has failed only because F has an output parameter.
+template <bool kHasFailed, class F, class... Args>
+consteval bool writes_arguments() {
+  if constexpr (kHasFailed) {
+    return Invocable<const F&, Args&...>;
+  } else {
+    return false;
+  }
+}
+
 // Explains why a call does not compile. It is not a member of ElementCall, because clang hides the members of a class
 // with a failed static_assert.
 template <Fit kFit, class F, class T, class... Extra>
@@ -138,7 +148,11 @@ consteval bool check_call() {
   static_assert(!kWantsParts,
                 "this function takes the parts of the element one by one: use starmap(), or take the "
                 "element itself.");
-  static_assert(kFit != Fit::kNone || kWantsParts || !Known<T>,
+  constexpr bool kWrites = !kWantsParts && writes_arguments < Known<T> && kFit == Fit::kNone, F, T, Extra... > ();
+  static_assert(!kWrites,
+                "this function takes the element or an extra argument as a non-const reference, and changes would be "
+                "lost: take it by value or as a const reference, and return the result.");
+  static_assert(kFit != Fit::kNone || kWantsParts || kWrites || !Known<T>,
                 "this function cannot be called with the element type of the stream (and the extra "
                 "arguments).");
   static_assert(kFit != Fit::kMutable,
@@ -210,7 +224,11 @@ struct PlainCall {
   static_assert(!kMutable,
                 "this function is mutable (or its operator() is not const): its state would be lost, "
                 "because every worker has a copy. Use accumulate, which keeps a state.");
-  static_assert(kOk || kMutable, "this function cannot be called with these arguments.");
+  static constexpr bool kWrites = writes_arguments < !kOk && !kMutable, F, Args... > ();
+  static_assert(!kWrites,
+                "this function takes an argument as a non-const reference, but a worker has only a copy of it: take it "
+                "by value or as a const reference, and return the result.");
+  static_assert(kOk || kMutable || kWrites, "this function cannot be called with these arguments.");
   using Raw =
       typename std::conditional_t<kOk, std::invoke_result<const F&, const Args&...>, std::type_identity<Unknown>>::type;
   using Result = ValueOf<Raw>;

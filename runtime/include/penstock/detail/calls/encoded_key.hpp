@@ -33,6 +33,9 @@ void drop_signs_of_zeros([[maybe_unused]] K& key) {
 // contain a floating-point number. Only these keys are copied to drop the signs.
 template <class K>
 std::string encoded_key(const K& key) {
+  static_assert(
+      !has_part<HasIdentity, K>(),
+      "a pointer cannot be a key on workers, because its address means nothing there: use the value or an id");
   std::string bytes;
   if constexpr (insight_into<K>() == Insight::kParts) {
     K copy = key;

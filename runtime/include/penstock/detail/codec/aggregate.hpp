@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <tuple>
 #include <type_traits>
+#include <utility>
 
 namespace penstock::detail {
 
@@ -143,6 +144,41 @@ auto has_addressable_fields([[maybe_unused]] T& t) {
   PENSTOCK_EACH_COUNT(PENSTOCK_CAN_TIE) { return std::false_type(); }
 #undef PENSTOCK_CAN_TIE
 #undef PENSTOCK_NAMES_STORAGE
+}
+
+// The next three types stand in for the members of an aggregate, to find out how it can be initialised.
+struct ToAnyValue {
+  template <class M>
+  operator M() const;  // NOLINT: implicit by design
+};
+struct ToAnyReference {
+  template <class M>
+  operator M&() const;  // NOLINT
+};
+struct ToAnyUnion {
+  template <class M>
+    requires std::is_union_v<M>
+  operator M() const;  // NOLINT
+};
+
+// Whether field_count() has stopped early, at a field that `{}` cannot initialise.
+template <class T>
+consteval bool is_miscounted() {
+  constexpr std::size_t kCount = field_count<T>();
+  return kCount == 0 ? !std::is_empty_v<T>
+                     : takes_after<T, kCount, ToAnyValue>() || takes_after<T, kCount, ToAnyReference>();
+}
+
+// Whether tie_fields(), which binds a reference to each field of an aggregate, compiles. kIndex runs over the fields
+// that were counted. tie_fields() does not compile if T has more fields than that, or if a field is a union or has no
+// address. takes_after<T, N, V>() asks whether the field after the first N can be initialised with a V.
+template <class T, std::size_t... kIndex>
+consteval bool can_tie_fields(std::index_sequence<kIndex...>) {
+  if constexpr (is_miscounted<T>() || (takes_after<T, kIndex, ToAnyUnion>() || ...)) {
+    return false;
+  } else {
+    return decltype(has_addressable_fields(std::declval<T&>()))::value;
+  }
 }
 
 // Converts to any base class of T.

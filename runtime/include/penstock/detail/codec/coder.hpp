@@ -1,9 +1,13 @@
 // Coder<T> encodes, decodes and signs one kind of type. This header has the types without parts. The others are in
-// coder_containers.hpp and coder_compound.hpp. All numbers are little-endian and of fixed width. Lengths take 8 bytes.
+// the other headers coder_*.hpp. All numbers are little-endian and of fixed width. Lengths take 8 bytes.
 //
 // Each Coder has
 // - Parts: the types that must be encodable for T to be encodable.
 // - kMinSize: the smallest size of an encoded T in bytes, at least 1.
+//
+// If a value may have settings that are not encoded (container_settings.hpp), its Coder also has
+// - kHasSettings, and
+// - encode_for(value, target, out), where `target` is like the object into which the receiver decodes.
 #pragma once
 
 #include <bit>
@@ -16,6 +20,7 @@
 #include <string_view>
 #include <type_traits>
 
+#include "penstock/detail/codec/blank.hpp"
 #include "penstock/detail/codec/codec_kind.hpp"
 #include "penstock/detail/codec/decoder.hpp"
 #include "penstock/detail/codec/payload.hpp"
@@ -25,11 +30,72 @@ namespace penstock::detail {
 
 static_assert(std::endian::native == std::endian::little, "the encoding is the memory of a little-endian machine");
 
-template <class... Ts>
-struct Types {};
-
 template <class T, Kind kKind = kind_of<T>()>
 struct Coder;
+
+template <class... Open, class T>
+consteval bool encodable(Types<T>);
+
+template <class... Open, class... Parts>
+consteval bool all_encodable(Types<Open...>, Types<Parts...>) {
+  return (encodable<Open...>(Types<Parts>{}) && ...);
+}
+
+// `Open` are the aggregates that contain T. An aggregate that contains itself is encodable if its other parts are.
+template <class... Open, class T>
+consteval bool encodable(Types<T>) {
+  if constexpr ((std::is_same_v<T, Open> || ...)) {
+    return true;
+  } else if constexpr (kind_of<T>() == Kind::kRejected) {
+    return false;
+  } else {
+    return all_encodable(Types<T, Open...>{}, typename Coder<T>::Parts{});
+  }
+}
+
+// Whether T or one of its parts passes a test. `Open` ends the recursion, as above.
+template <template <class> class Test, class T, class... Open>
+consteval bool has_part() {
+  if constexpr (std::is_arithmetic_v<T> || (std::is_same_v<T, Open> || ...)) {
+    return false;
+  } else if constexpr (Test<T>::value) {
+    return true;
+  } else {
+    return []<class... Parts>(Types<Parts...>) {
+      return (has_part<Test, Parts, T, Open...>() || ...);
+    }(typename Coder<T>::Parts());
+  }
+}
+
+// Matches the pointers whose objects may be shared or of a derived class.
+template <class T>
+struct HasObjects : std::false_type {};
+template <class T>
+  requires(kind_of<T>() == Kind::kPointer)
+struct HasObjects<T> : std::bool_constant<SharedPointer<T> || std::is_polymorphic_v<typename T::element_type>> {};
+
+// Such a value means more than its bytes: pointers to equal objects differ, an object may have an unknown class, and a
+// function belongs to one build.
+template <class T>
+using HasIdentity = std::bool_constant<HasObjects<T>::value || kind_of<T>() == Kind::kFunction>;
+
+template <class T>
+using MayShare = std::bool_constant<HasObjects<T>::value || kind_of<T>() == Kind::kUser>;
+// Whether a T may contain a std::shared_ptr.
+template <class T>
+inline constexpr bool kMayShare = has_part<MayShare, T>();
+
+template <class T>
+concept HasSettings = requires { requires Coder<T>::kHasSettings; };
+
+template <class T>
+void encode_for(const T& value, [[maybe_unused]] const T& target, std::string& out) {
+  if constexpr (HasSettings<T>) {
+    Coder<T>::encode_for(value, std::addressof(target), out);
+  } else {
+    Coder<T>::encode(value, out);
+  }
+}
 
 [[noreturn]] PENSTOCK_EXPORT void throw_too_deep();
 
@@ -66,6 +132,14 @@ struct Coder<T, Kind::kUser> {
   using Parts = Types<>;
   static constexpr std::size_t kMinSize = 1;
   static void encode(const T& value, std::string& out) {
+    if constexpr (std::is_polymorphic_v<T>) {
+      const InCodecOf codec(detail::whole_object(value));
+      call_codec(value, out);
+    } else {
+      call_codec(value, out);
+    }
+  }
+  static void call_codec(const T& value, std::string& out) {
     if constexpr (requires { requires Codec<T>::kHasNoTemporaries; }) {
       Codec<T>::encode(value, out);
     } else {

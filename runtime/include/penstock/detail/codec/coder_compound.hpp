@@ -1,4 +1,4 @@
-// Coders of types that consist of a fixed number of other types: aggregates, tuples, optionals, pointers, variants,
+// Coders of types that consist of a fixed number of other types: aggregates, tuples, optionals, variants,
 // time points, dates, complex numbers, bit sets and paths.
 #pragma once
 
@@ -16,7 +16,11 @@ namespace penstock::detail {
 template <class T, class Visit>
 [[gnu::always_inline]] inline auto visit_encoded_fields(T& value, const Visit& visit) {
   using Plain = std::remove_const_t<T>;
-  if constexpr (HasFields<Plain>) {
+  if constexpr (Listed<Plain>) {
+    return detail::apply(visit, detail::listed_members(const_cast<Plain&>(value)));
+  } else if constexpr (InheritsList<Plain> && !HasFields<Plain>) {
+    return detail::visit_encoded_fields(as_base<ListedBase<Plain>>(const_cast<Plain&>(value)), visit);
+  } else if constexpr (HasFields<Plain>) {
     auto fields = Plain::penstock_fields(value);
     return detail::apply(visit, fields);
   } else {
@@ -35,10 +39,38 @@ struct PartsOf<std::pair<First, Second>> {
   using Type = Types<First, Second>;
 };
 
+// Its result type is the list of the types of the encoded fields.
 template <class T>
-struct EncodedFields : PartsOf<TiedFields<T>> {};
-template <HasFields T>
-struct EncodedFields<T> : PartsOf<std::remove_cvref_t<decltype(T::penstock_fields(std::declval<T&>()))>> {};
+consteval auto encoded_fields() {
+  if constexpr (Listed<T>) {
+    return typename PartsOf<decltype(detail::listed_members(std::declval<T&>()))>::Type();
+  } else if constexpr (HasFields<T>) {
+    return typename PartsOf<std::remove_cvref_t<FieldsOf<T>>>::Type();
+  } else if constexpr (InheritsList<T>) {
+    return encoded_fields<ListedBase<T>>();
+  } else {
+    return typename PartsOf<TiedFields<T>>::Type();
+  }
+}
+
+// Checks once for each class that PENSTOCK_CLASS has all members. A class with its own penstock_fields may leave some out.
+template <class T>
+void check_listed_members([[maybe_unused]] const T& value) {
+  if constexpr (!HasFields<T> || !(HasDefault<T> || HasPrivateDefault<T>) || !OwnsFields<T>) {
+    [[maybe_unused]] static const bool kIsComplete =
+        detail::visit_encoded_fields(value, [&]<class... Member>(Member&... member) {
+          require_all_members(layout_of<T>(), std::addressof(value),
+                              std::array<MemberPlace, sizeof...(Member)>{
+                                  MemberPlace{std::addressof(member), sizeof(Member), alignof(Member)}...});
+          return true;
+        });
+  }
+}
+
+template <class... Ts>
+consteval bool any_has_settings(Types<Ts...>) {
+  return (HasSettings<Ts> || ...);
+}
 
 template <class... Ts>
 consteval std::size_t sum_of_min_sizes(Types<Ts...>) {
@@ -68,13 +100,28 @@ void sign_each(Signature& out, [[maybe_unused]] std::string_view separator, Type
 
 template <class T>
 struct Coder<T, Kind::kFields> {
-  using Parts = typename EncodedFields<T>::Type;
+  using Parts = decltype(encoded_fields<T>());
   static constexpr std::size_t kSum = sum_of_min_sizes(Parts{});
   static constexpr std::size_t kMinSize = kSum == 0 ? 1 : kSum;
 
+  static constexpr bool kHasSettings = any_has_settings(Parts{});
+
   static void encode(const T& value, std::string& out) {
-    if constexpr (kSum == 0) out.push_back('\0');
-    detail::visit_encoded_fields(value, EncodeEach{out});
+    if constexpr (kHasSettings && HasDefault<T>) {
+      const T target = T();
+      encode_for(value, std::addressof(target), out);
+    } else {
+      if constexpr (Listed<T>) detail::check_listed_members(value);
+      if constexpr (kSum == 0) out.push_back('\0');
+      detail::visit_encoded_fields(value, EncodeEach{out});
+    }
+  }
+  static void encode_for(const T& value, const T* target, std::string& out) {
+    if constexpr (Listed<T>) detail::check_listed_members(value);
+    detail::visit_encoded_fields(value, [&](const auto&... field) {
+      detail::visit_encoded_fields(*target,
+                                   [&](const auto&... preset) { (detail::encode_for(field, preset, out), ...); });
+    });
   }
   static bool decode(Decoder& in, T& out) {
     if constexpr (kSum == 0) {
@@ -135,38 +182,16 @@ struct Coder<T, Kind::kOptional> {
     out.reset();
     if (!read_flag(in, present, "flag of an optional")) return false;
     if (!present) return true;
-    if (!in.enter() || !in.read(out.emplace())) return false;
-    in.leave();
-    return true;
-  }
-  static void sign(Signature& out) { out.text("?").add<Element>(); }
-};
-
-template <class T>
-struct Coder<T, Kind::kPointer> {
-  using Element = typename T::element_type;
-  using Parts = Types<Element>;
-  static constexpr std::size_t kMinSize = 1;
-
-  static void encode(const T& value, std::string& out) {
-    static_assert(!std::is_polymorphic_v<Element>,
-                  "a pointer to a polymorphic type would lose the derived part: use std::variant.");
-    out.push_back(value ? '\1' : '\0');
-    if (!value) return;
-    const Nesting level;
-    Coder<Element>::encode(*value, out);
-  }
-  static bool decode(Decoder& in, T& out) {
-    bool present = false;
-    out.reset();
-    if (!read_flag(in, present, "flag of a pointer")) return false;
-    if (!present) return true;
-    out = std::make_unique<Element>();
+    if constexpr (HasDefault<Element>) {
+      out.emplace();
+    } else {
+      out.emplace(detail::blank<Element>());
+    }
     if (!in.enter() || !in.read(*out)) return false;
     in.leave();
     return true;
   }
-  static void sign(Signature& out) { out.text("*").add<Element>(); }
+  static void sign(Signature& out) { out.text("?").add<Element>(); }
 };
 
 template <class T>
@@ -203,9 +228,18 @@ struct Coder<std::variant<Ts...>, Kind::kVariant> {
   }
 
  private:
+  template <std::size_t kIndex>
+  static auto& emplace_blank(T& out) {
+    using Part = std::variant_alternative_t<kIndex, T>;
+    if constexpr (HasDefault<Part>) {
+      return out.template emplace<kIndex>();
+    } else {
+      return out.template emplace<kIndex>(detail::blank<Part>());
+    }
+  }
   template <std::size_t... kIndex>
   static bool decode_alternative(Decoder& in, T& out, std::size_t index, std::index_sequence<kIndex...>) {
-    return ((index == kIndex && in.read(out.template emplace<kIndex>())) || ...);
+    return ((index == kIndex && in.read(emplace_blank<kIndex>(out))) || ...);
   }
 };
 

@@ -10,6 +10,8 @@
 #include <utility>
 
 #include "penstock/detail/codec/coder.hpp"
+#include "penstock/detail/codec/comparators.hpp"
+#include "penstock/detail/codec/container_settings.hpp"
 #include "penstock/detail/codec/payload.hpp"
 
 namespace penstock::detail {
@@ -36,6 +38,44 @@ std::size_t count_of(const T& values) {
     return static_cast<std::size_t>(std::distance(values.begin(), values.end()));
   }
 }
+
+// Throws std::invalid_argument if a container has settings that the receiver would lack. If the class around it gives
+// `target` settings, the receiver gets these too.
+template <class T>
+void check_settings(const T& values, const T* target) {
+  const auto loses = [](const T& whole) {
+    return detail::loses_settings(whole, [&](T& fresh) {
+      std::string bytes;
+      Coder<T>::encode(whole, bytes);
+      Decoder in(bytes);
+      return Coder<T>::decode(in, fresh) && count_of(fresh) == count_of(whole);
+    });
+  };
+  if (target != std::addressof(values) && !(target != nullptr && loses(*target)) && loses(values))
+    refuse_settings(typeid(T));
+}
+
+// The functions that sets and maps share.
+template <class T>
+struct KeyedCoder {
+  static constexpr bool kHasSettings = MayHaveSettings<T> || has_comparator_state<T>();
+
+  static void encode_head(const T& values, [[maybe_unused]] const T* target, std::string& out) {
+    if constexpr (has_comparator_state<T>()) {
+      Comparators<T>::encode_length(values, target, out);
+    } else {
+      encode_length(values.size(), out);
+    }
+    if constexpr (MayHaveSettings<T>) detail::check_settings(values, target);
+  }
+  static bool decode_head(Decoder& in, [[maybe_unused]] T& out, std::size_t& count, std::size_t min_size) {
+    if constexpr (has_comparator_state<T>()) {
+      return Comparators<T>::decode_length(in, out, count, min_size);
+    } else {
+      return in.length(count, min_size);
+    }
+  }
+};
 
 template <class T>
 struct Coder<T, Kind::kArray> {
@@ -81,8 +121,12 @@ struct Coder<T, Kind::kSequence> {
   static constexpr bool kBytes = kRun && (std::is_same_v<Element, char> || std::is_same_v<Element, unsigned char> ||
                                           std::is_same_v<Element, std::byte>);
 
-  static void encode(const T& values, std::string& out) {
+  static constexpr bool kHasSettings = MayHaveSettings<T>;
+
+  static void encode(const T& values, std::string& out) { encode_for(values, nullptr, out); }
+  [[gnu::always_inline]] static void encode_for(const T& values, [[maybe_unused]] const T* target, std::string& out) {
     if constexpr (OwnedString<T>) return encode_string(values, out);
+    if constexpr (kHasSettings) detail::check_settings(values, target);
     encode_length(count_of(values), out);
     if constexpr (kRun) {
       encode_run(values.data(), values.size(), out);
@@ -152,10 +196,14 @@ struct Coder<T, Kind::kSequence> {
     if constexpr (requires { out.emplace_after(out.before_begin()); }) {
       auto last = out.before_begin();
       for (; count > 0; --count) {
-        last = out.emplace_after(last);
+        if constexpr (HasDefault<Element>) {
+          last = out.emplace_after(last);
+        } else {
+          last = out.emplace_after(last, detail::blank<Element>());
+        }
         if (!in.read(*last)) return false;
       }
-    } else if constexpr (requires {
+    } else if constexpr (HasDefault<Element> && requires {
                            { out.emplace_back() } -> std::same_as<Element&>;
                          }) {
       for (; count > 0; --count) {
@@ -163,7 +211,7 @@ struct Coder<T, Kind::kSequence> {
       }
     } else {
       for (; count > 0; --count) {
-        Element value{};
+        auto value = detail::blank<Element>();
         if (!in.read(value)) return false;
         out.push_back(std::move(value));
       }
@@ -173,22 +221,23 @@ struct Coder<T, Kind::kSequence> {
 };
 
 template <class T>
-struct Coder<T, Kind::kSet> {
+struct Coder<T, Kind::kSet> : KeyedCoder<T> {
   using Element = typename T::value_type;
   using Parts = Types<Element>;
   static constexpr std::size_t kMinSize = 8;
 
-  static void encode(const T& values, std::string& out) {
-    encode_length(values.size(), out);
+  static void encode(const T& values, std::string& out) { encode_for(values, nullptr, out); }
+  static void encode_for(const T& values, const T* target, std::string& out) {
+    KeyedCoder<T>::encode_head(values, target, out);
     const Nesting level;
     for (const Element& value : values) Coder<Element>::encode(value, out);
   }
   static bool decode(Decoder& in, T& out) {
     std::size_t count = 0;
-    if (!in.length(count, Coder<Element>::kMinSize) || !in.enter()) return false;
+    if (!KeyedCoder<T>::decode_head(in, out, count, Coder<Element>::kMinSize) || !in.enter()) return false;
     out.clear();
     for (; count > 0; --count) {
-      Element value{};
+      auto value = detail::blank<Element>();
       if (!in.read(value)) return false;
       out.emplace_hint(out.end(), std::move(value));
     }
@@ -199,14 +248,15 @@ struct Coder<T, Kind::kSet> {
 };
 
 template <class T>
-struct Coder<T, Kind::kMap> {
+struct Coder<T, Kind::kMap> : KeyedCoder<T> {
   using Key = typename T::key_type;
   using Mapped = typename T::mapped_type;
   using Parts = Types<Key, Mapped>;
   static constexpr std::size_t kMinSize = 8;
 
-  static void encode(const T& values, std::string& out) {
-    encode_length(values.size(), out);
+  static void encode(const T& values, std::string& out) { encode_for(values, nullptr, out); }
+  static void encode_for(const T& values, const T* target, std::string& out) {
+    KeyedCoder<T>::encode_head(values, target, out);
     const Nesting level;
     for (const auto& [key, mapped] : values) {
       Coder<Key>::encode(key, out);
@@ -215,11 +265,11 @@ struct Coder<T, Kind::kMap> {
   }
   static bool decode(Decoder& in, T& out) {
     std::size_t count = 0;
-    if (!in.length(count, Coder<Key>::kMinSize + 1) || !in.enter()) return false;
+    if (!KeyedCoder<T>::decode_head(in, out, count, Coder<Key>::kMinSize + 1) || !in.enter()) return false;
     out.clear();
     for (; count > 0; --count) {
-      Key key{};
-      Mapped mapped{};
+      auto key = detail::blank<Key>();
+      auto mapped = detail::blank<Mapped>();
       if (!in.read(key) || !in.read(mapped)) return false;
       out.emplace_hint(out.end(), std::move(key), std::move(mapped));
     }

@@ -15,6 +15,10 @@
 
 namespace penstock {
 
+namespace detail {
+struct DecodedObjects;
+}
+
 // The maximum nesting depth of containers, optionals, variants and pointers in one value.
 inline constexpr int kMaxDecodeDepth = 500;
 
@@ -48,7 +52,11 @@ class PENSTOCK_EXPORT Decoder {
   // 0.
   bool length(std::size_t& out, std::size_t min_size) {
     std::uint64_t count = 0;
-    if (!bytes(&count, sizeof count)) return false;
+    return bytes(&count, sizeof count) && fits(count, out, min_size);
+  }
+
+  // Does the same for a length that has been read already.
+  bool fits(std::uint64_t count, std::size_t& out, std::size_t min_size) {
     if (count > left_ / min_size) return too_long(count, min_size);
     out = static_cast<std::size_t>(count);
     return true;
@@ -76,6 +84,8 @@ class PENSTOCK_EXPORT Decoder {
   bool has_read_all() const { return left_ == 0 && error_.empty(); }
 
  private:
+  friend struct detail::DecodedObjects;
+
   void skip(std::size_t size) {
     at_ += size;
     left_ -= size;
@@ -90,6 +100,7 @@ class PENSTOCK_EXPORT Decoder {
   int depth_ = 0;
   std::shared_ptr<const void> owner_;
   std::string error_;
+  std::shared_ptr<detail::DecodedObjects> objects_;  // null until the first std::shared_ptr
 };
 
 }  // namespace penstock

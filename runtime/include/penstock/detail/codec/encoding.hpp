@@ -7,35 +7,31 @@
 #include "penstock/detail/codec/coder.hpp"
 #include "penstock/detail/codec/coder_compound.hpp"
 #include "penstock/detail/codec/coder_containers.hpp"
+#include "penstock/detail/codec/coder_pointers.hpp"
+#include "penstock/detail/codec/coder_standard.hpp"
 
 namespace penstock {
 
 namespace detail {
 
-template <class... Open, class T>
-consteval bool encodable(Types<T>);
-
-template <class... Open, class... Parts>
-consteval bool all_encodable(Types<Open...>, Types<Parts...>) {
-  return (encodable<Open...>(Types<Parts>{}) && ...);
-}
-
-// `Open` are the aggregates that contain T. An aggregate that contains itself is encodable if its other parts are.
-template <class... Open, class T>
-consteval bool encodable(Types<T>) {
-  if constexpr ((std::is_same_v<T, Open> || ...)) {
-    return true;
-  } else if constexpr (kind_of<T>() == Kind::kRejected) {
-    return false;
-  } else {
-    return all_encodable(Types<T, Open...>{}, typename Coder<T>::Parts{});
-  }
-}
-
 template <class T>
 Signature& Signature::add() {
   Coder<T>::sign(*this);
   return *this;
+}
+
+struct NoSharing {
+  explicit NoSharing(const std::string& /*out*/) {}
+};
+// This is Sharing, unless values of these types do not need it.
+template <class... Ts>
+using SharingOf = std::conditional_t<(kMayShare<Ts> || ...), Sharing, NoSharing>;
+
+// Encodes values one after the other. Objects behind a std::shared_ptr stay shared among all of them.
+template <class... Ts>
+void encode_together(std::string& out, const Ts&... values) {
+  [[maybe_unused]] const SharingOf<Ts...> sharing(out);
+  (Coder<Ts>::encode(detail::unsliced(values), out), ...);
 }
 
 }  // namespace detail
@@ -52,7 +48,11 @@ bool Decoder::read(T& out) {
 // Appends the encoded value to `out`.
 template <class T>
 void encode(const T& value, std::string& out) {
-  detail::Coder<T>::encode(value, out);
+  if constexpr (detail::kMayShare<T> || std::is_polymorphic_v<T>) {
+    detail::encode_together(out, value);
+  } else {
+    detail::Coder<T>::encode(value, out);
+  }
 }
 
 namespace detail {
@@ -64,7 +64,7 @@ Payload encoded_payload(const Ts&... values) {
   LargeRuns runs;
   {
     const LargeRuns::Noting noting(runs, bytes);
-    (encode(values, bytes), ...);
+    detail::encode_together(bytes, values...);
   }
   return runs.join(std::move(bytes));
 }

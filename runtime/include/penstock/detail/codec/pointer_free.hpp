@@ -110,7 +110,8 @@ void append_bytes(const F& function, std::string& out) {
 #if __has_builtin(__builtin_clear_padding)
     __builtin_clear_padding(reinterpret_cast<F*>(bytes));
 #else
-    if constexpr (PointerFree<F>) {
+    // Without a constexpr constructor, no byte could be read, and all would count as padding.
+    if constexpr (PointerFree<F> && __is_literal_type(F)) {
       clear_padding<F>(bytes, std::make_index_sequence<sizeof(F)>{});
     }
 #endif

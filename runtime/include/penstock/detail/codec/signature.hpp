@@ -8,6 +8,8 @@
 //   d(i8,1/1000)    duration                           t(x) time_point        z(f8)  complex
 //   b9              bitset of 9                        p    path                  dates by their names
 //   m:name          protobuf message                   c:x  the text of Codec::signature()
+//   &x              shared_ptr                         ^    a polymorphic object that names its class
+//   x:type:         pointer to a function              r:type:n  random engine   w      text of an exception
 //   @n              the n-th enclosing aggregate, counted from outside (for recursive types)
 #pragma once
 

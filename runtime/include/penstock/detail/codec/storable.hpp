@@ -15,51 +15,21 @@
 
 namespace penstock::detail {
 
-// The next three types stand in for the members of an aggregate, to find out how it can be initialised.
-struct ToAnyValue {
-  template <class M>
-  operator M() const;  // NOLINT: implicit by design
-};
-struct ToAnyReference {
-  template <class M>
-  operator M&() const;  // NOLINT
-};
-struct ToAnyUnion {
-  template <class M>
-    requires std::is_union_v<M>
-  operator M() const;  // NOLINT
-};
-
-// Whether tie_fields(), which binds a reference to each field of an aggregate, compiles. kIndex runs over the fields
-// that were counted. tie_fields() does not compile if T has more fields than that, or if a field is a union or has no
-// address. takes_after<T, N, V>() asks whether the field after the first N can be initialised with a V.
-template <class T, std::size_t... kIndex>
-consteval bool can_tie_fields(std::index_sequence<kIndex...>) {
-  constexpr std::size_t kCount = sizeof...(kIndex);
-  if constexpr (takes_after<T, kCount, ToAnyValue>() || takes_after<T, kCount, ToAnyReference>() ||
-                (takes_after<T, kIndex, ToAnyUnion>() || ...)) {
-    return false;
-  } else {
-    return decltype(has_addressable_fields(std::declval<T&>()))::value;
-  }
-}
-
 // Whether the functions of Coder<T> compile, provided that those of its parts do. The Kind says how T is encoded, such
 // as field by field, as a pointer or as a set.
 template <class T, Kind kKind = kind_of<T>()>
 consteval bool has_working_coder() {
-  if constexpr (kKind == Kind::kRejected || !std::default_initializable<T>) {
+  if constexpr (kKind == Kind::kRejected ||
+                !(std::default_initializable<T> || (Listed<T> && HasBlank<T>) || StandardError<T>)) {
     return false;
-  } else if constexpr ((kKind == Kind::kFields || kKind == Kind::kUnit) && !HasFields<T>) {
+  } else if constexpr ((kKind == Kind::kFields || kKind == Kind::kUnit) && !HasFields<T> && !Listed<T> &&
+                       !InheritsList<T>) {
     if constexpr (std::is_empty_v<T>)
       return true;
     else
       return can_tie_fields<T>(std::make_index_sequence<field_count<T>()>());
   } else if constexpr (kKind == Kind::kPointer) {
-    if constexpr (requires { sizeof(typename T::element_type); })
-      return !std::is_polymorphic_v<typename T::element_type>;
-    else
-      return false;
+    return Complete<typename T::element_type>;
   } else if constexpr (kKind == Kind::kSet || kKind == Kind::kMap) {
     return requires(T& to, typename T::value_type item) { to.emplace_hint(to.end(), std::move(item)), to.size(); };
   } else if constexpr (kKind == Kind::kSequence) {
@@ -88,10 +58,39 @@ consteval bool is_storable() {
     return true;
   } else if constexpr (!requires { sizeof(T); }) {
     return false;
-  } else if constexpr (!has_working_coder<T>()) {
+  } else if constexpr (!has_working_coder<T>() || (sizeof...(Open) == 0 && !std::default_initializable<T>)) {
     return false;
   } else {
     return are_storable(Types<T, Open...>(), typename Coder<T>::Parts());
+  }
+}
+
+// Whether a T can be stored, and its bytes are all that it means. Keys need that, and so does all work that Penstock moves
+// to workers without being asked. The same rule for its use applies.
+template <class T>
+consteval bool is_self_contained() {
+  if constexpr (is_storable<T>()) {
+    return !has_part<HasIdentity, T>();
+  } else {
+    return false;
+  }
+}
+
+// Returns the part of a value that the encoding of T would lose, as the reason why T cannot be stored.
+template <class T, class... Open>
+consteval Loss first_loss() {
+  if constexpr ((std::is_same_v<T, Open> || ...) || !Complete<T>) {
+    return Loss::kNone;
+  } else if constexpr (kind_of<T>() == Kind::kRejected) {
+    return loss_of<std::remove_cv_t<T>>();
+  } else if constexpr (!has_working_coder<T>()) {
+    return Loss::kNone;
+  } else {
+    return []<class... Parts>(Types<Parts...>) {
+      Loss loss = Loss::kNone;
+      ((loss = loss != Loss::kNone ? loss : first_loss<Parts, T, Open...>()), ...);
+      return loss;
+    }(typename Coder<T>::Parts());
   }
 }
 

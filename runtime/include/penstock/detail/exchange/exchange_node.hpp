@@ -90,6 +90,8 @@ class ExchangeNode : public NodeBase {
 
   // Returns the signature of the elements' type, or "?" if they have no encoding.
   virtual std::string element_signature() const = 0;
+  // Says why the elements cannot be encoded, if their encoding would lose a part.
+  virtual Loss element_loss() const { return Loss::kNone; }
   // Decodes one element of a letter and emits it. Returns false if the bytes are invalid.
   virtual bool push_next(Decoder& in, Delivery& delivery) = 0;
 
@@ -170,8 +172,9 @@ class RoutingNode final : public ExchangeNode, public Receiver<RoutingNode<T, Ro
   void end_now(Delivery& delivery) override { input_ends(delivery); }
 
   std::string element_signature() const override { return stored_signature<T>(); }
+  Loss element_loss() const override { return stored_type<T>().loss; }
   std::optional<std::uint64_t> hash_of_empty_key() const override {
-    if constexpr (is_storable<K>()) return hash_key_at<K>(nullptr);
+    if constexpr (is_self_contained<K>()) return hash_key_at<K>(nullptr);
     return std::nullopt;
   }
 

@@ -18,8 +18,8 @@ namespace penstock::detail {
 // Selects the types of key that need the check, and that a map can store. With Insight::kFull, Penstock knows that the
 // type's < and == compare all of its parts, so each key has only one spelling.
 template <class K>
-concept MayHaveSpellings = !std::is_arithmetic_v<K> && (is_storable<K>()) && (insight_into<K>() != Insight::kFull) &&
-                           std::copyable<K> && (Hashable<K> || Ordered<K>);
+concept MayHaveSpellings = !std::is_arithmetic_v<K> && (is_self_contained<K>()) &&
+                           (insight_into<K>() != Insight::kFull) && std::copyable<K> && (Hashable<K> || Ordered<K>);
 
 // The primary template is empty, so keys that cannot have several spellings cost nothing.
 template <class K>

@@ -210,7 +210,7 @@ struct AfterExchange {
   static void offer(RoutingNode<T, Route>& exchange, Node& window, const Bounds& bounds, const Key& key,
                     const M& measure) {
     using F = typename Node::Fold;
-    if constexpr (is_storable<KeyOf<Key, T>>() && is_storable<typename F::State>())
+    if constexpr (is_self_contained<KeyOf<Key, T>>() && is_self_contained<typename F::State>())
       exchange.offer(new PartialResultsOf<Node, T, Route, Bounds, Key>(exchange, window, bounds, key, F{measure}));
   }
 

@@ -78,7 +78,7 @@ struct StateQuery {
       return read(table->by_key(),
                   [](const auto& entry) { return entry.choice.is_tombstone() ? nullptr : std::addressof(entry.row); });
     }
-    if constexpr (is_storable<K>() && is_storable<State>()) {
+    if constexpr (is_self_contained<K>() && is_storable<State>()) {
       if (const auto* const table = access.table_as<EncodedStates>()) return read_encoded(*table);
     }
     return false;

@@ -35,7 +35,11 @@ class RangeDigest {
   // Names the way in which elements of type T are hashed. Only digests of the same kind can be compared.
   template <class T>
   static std::string kind_of(bool is_sampled) {
-    return (kIsText<T> ? "text" : kIsInteger<T> ? "integer" : stored_signature<T>()) + (is_sampled ? " sampled" : "");
+    return (kIsText<T>               ? "text"
+            : kIsInteger<T>          ? "integer"
+            : is_self_contained<T>() ? stored_signature<T>()
+                                     : "?") +
+           (is_sampled ? " sampled" : "");
   }
 
   template <class T>
@@ -46,7 +50,7 @@ class RangeDigest {
       add_bytes(element != nullptr ? element : "");
     } else if constexpr (kIsText<T>) {
       add_bytes(element);
-    } else if constexpr (is_storable<T>()) {
+    } else if constexpr (is_self_contained<T>()) {
       bytes_.clear();
       try {
         Coder<T>::encode(element, bytes_);

@@ -12,7 +12,7 @@ namespace penstock::detail {
 
 template <class K>
 void count_key(ElementObserver& samples, const K& key, std::uint64_t elements = 1) {
-  samples.count_key(__builtin_addressof(key), stored_type<K>(), elements);
+  samples.count_key(__builtin_addressof(key), stored_key_type<K>(), elements);
 }
 
 }  // namespace penstock::detail

@@ -130,7 +130,7 @@ using KeyHash = std::uint64_t (*)(const void* key);
 // This KeyHash compiles for any K. It returns 0 unless K can be stored.
 template <class K>
 std::uint64_t hash_key_at([[maybe_unused]] const void* key) {
-  if constexpr (is_storable<K>()) {
+  if constexpr (is_self_contained<K>()) {
     return key != nullptr ? detail::stable_hash(*static_cast<const K*>(key)) : detail::stable_hash(K());
   } else {
     return 0;
@@ -145,7 +145,7 @@ std::uint64_t hash_as_key(const K& key) {
 // This KeyHash takes the address of a std::string that has an encoded K.
 template <class K>
 std::uint64_t hash_encoded_key_at([[maybe_unused]] const void* bytes) {
-  if constexpr (is_storable<K>()) {
+  if constexpr (is_self_contained<K>()) {
     K key = K();
     if (bytes != nullptr) Decoder(*static_cast<const std::string*>(bytes)).read(key);
     return detail::stable_hash(key);

@@ -32,6 +32,8 @@ struct StoredType {
 
   // This is the value of kIsEncodedElement for the type.
   bool is_encoded = false;
+  // This says why the type cannot be stored, if its encoding would lose a part.
+  Loss loss = Loss::kNone;
 };
 
 // This is true for the elements of distributed streams, whose values are encoded already.
@@ -55,7 +57,14 @@ class EncodedElements {
 // The functions of a StoredType for the type T.
 template <class T>
 struct StoredCalls {
-  static void write(const void* value, std::string& out) { Coder<T>::encode(*static_cast<const T*>(value), out); }
+  static void write(const void* value, std::string& out) {
+    [[maybe_unused]] const SharingOf<T> sharing(out);
+    Coder<T>::encode(*static_cast<const T*>(value), out);
+  }
+  static void write_in_place(const void* value, std::string& out) {
+    [[maybe_unused]] const SharingOf<T> sharing(out);
+    detail::encode_for(*static_cast<const T*>(value), *static_cast<const T*>(value), out);
+  }
   static bool read(Decoder& in, void* value) { return Coder<T>::decode(in, *static_cast<T*>(value)); }
   static void* make() { return new T(); }
   static void free(void* value) { delete static_cast<T*>(value); }
@@ -71,7 +80,27 @@ StoredType stored_type() {
   } else if constexpr (is_storable<T>()) {
     return {&typeid(T), &signature_of<T>, &StoredCalls<T>::write, &StoredCalls<T>::read};
   } else {
-    return {&typeid(T)};
+    return {.info = &typeid(T), .loss = first_loss<T>()};
+  }
+}
+
+// Returns the StoredType for a member of a node. The node's constructor gives it its comparator or its capacity again.
+template <class T>
+StoredType stored_member_type() {
+  StoredType type = stored_type<T>();
+  if constexpr (!kIsEncodedElement<T> && is_storable<T>()) {
+    if constexpr (HasSettings<T>) type.write = &StoredCalls<T>::write_in_place;
+  }
+  return type;
+}
+
+// Returns the StoredType for keys. A restored pointer would not equal the key of any later element.
+template <class K>
+StoredType stored_key_type() {
+  if constexpr (is_storable<K>() && !is_self_contained<K>()) {
+    return {&typeid(K)};
+  } else {
+    return stored_type<K>();
   }
 }
 

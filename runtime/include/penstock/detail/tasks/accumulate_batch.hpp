@@ -181,7 +181,7 @@ struct [[gnu::visibility("hidden")]] AccumulateBatch {
   static AccumulateItem item(const F& function, std::optional<S>& state, AccumulateElement<T>& element) {
     AccumulateItem item;
     try {
-      T decoded{};
+      auto decoded = detail::blank<T>();
       if (!element.value) decode_element(element.bytes, decoded);
       T& value = element.value ? *element.value : decoded;
       if (state.has_value()) {

@@ -26,9 +26,6 @@
 
 namespace penstock::detail {
 
-template <class F>
-concept FunctionPointer = std::is_pointer_v<F> && std::is_function_v<std::remove_pointer_t<F>>;
-
 // A struct whose only member `made_of` is a std::tuple of functions. Messages show its kName if it has one, otherwise
 // the name of its first function.
 template <class F>
@@ -106,18 +103,38 @@ PENSTOCK_EXPORT bool code_not_loaded(Decoder& in);
 // Returns the name of the code at the start of `encoded`.
 PENSTOCK_EXPORT std::string name_of_encoded_code(std::string_view encoded);
 
+// It compiles unless the function cannot be sent.
+template <class F, Travel kTravel>
+constexpr bool explain_function() {
+  if constexpr (kTravel != Travel::kNot) {
+    return true;
+  } else if constexpr (loss_of<F>() != Loss::kNone || std::is_abstract_v<F>) {
+    explain_rejection<F>();
+  } else {
+    // Only a constant expression can search a type for pointers.
+    constexpr bool kIsOpaque = kBytewiseCopyable<F> && !__is_literal_type(F);
+    static_assert(
+        !kIsOpaque,
+        "this function holds an object without a constexpr constructor, which cannot be checked for pointers. "
+        "If it has none, wrap the function in penstock::trusted(). Otherwise pass the value as an extra argument.");
+    static_assert(kIsOpaque || !kBytewiseCopyable<F>,
+                  "this lambda captures a reference, a pointer or 'this', which means nothing in another "
+                  "process. Capture by value or pass the value as an extra argument. If it captures only a "
+                  "std::optional or a union of numbers, wrap it in penstock::trusted().");
+    static_assert(kBytewiseCopyable<F>,
+                  "this lambda captures something that cannot be copied byte for byte (std::string, "
+                  "std::vector, ...). Pass it as an extra argument, or use a struct with operator().");
+  }
+  return true;
+}
+
 template <class F, class Functions>
 struct ComposedFunctionCodec;
 
 template <class F>
 struct [[gnu::visibility("hidden")]] FunctionCodec {
   static constexpr Travel kTravel = travel_of<F>();
-  static_assert(kTravel != Travel::kNot || !kBytewiseCopyable<F>,
-                "this lambda captures a reference, a pointer or 'this', which means nothing in another "
-                "process. Capture by value or pass the value as an extra argument.");
-  static_assert(kTravel != Travel::kNot || kBytewiseCopyable<F>,
-                "this lambda captures something that cannot be copied byte for byte (std::string, "
-                "std::vector, ...). Pass it as an extra argument, or use a struct with operator().");
+  static_assert(explain_function<F, kTravel>());
 
   // Throws std::runtime_error if the function is not in a module with a build-id.
   static void encode(const F& function, std::string& out) {
@@ -157,7 +174,11 @@ struct [[gnu::visibility("hidden")]] FunctionCodec {
       out.from_bytes(bytes);
       return true;
     } else if constexpr (kTravel == Travel::kValue) {
-      return in.read(out.emplace());
+      if constexpr (HasDefault<F>) {
+        return in.read(out.emplace());
+      } else {
+        return in.read(out.emplace(detail::blank<F>()));
+      }
     } else {
       return false;
     }

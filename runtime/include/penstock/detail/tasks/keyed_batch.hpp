@@ -159,7 +159,7 @@ struct [[gnu::visibility("hidden")]] KeyedBatchTask
       const std::string_view bytes = in.text();
       ++counts.elements;
       try {
-        T element{};
+        auto element = detail::blank<T>();
         Batch::decode_element(bytes, element);
         out.text_of([&](std::string& result) { Batch::step(function, state, element, result); });
       } catch (...) {

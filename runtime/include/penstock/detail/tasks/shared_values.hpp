@@ -45,7 +45,12 @@ PENSTOCK_EXPORT DecodedValue shared_value(const std::string& name, const void* t
 template <class T>
 std::shared_ptr<const T> shared_value(const std::string& name) {
   return std::static_pointer_cast<const T>(shared_value(name, &SharedType<T>::tag, [](Decoder bytes) {
-    auto value = std::make_shared<T>();
+    std::shared_ptr<T> value;
+    if constexpr (HasDefault<T>) {
+      value = std::make_shared<T>();
+    } else {
+      value = std::make_shared<T>(detail::blank<T>());
+    }
     bytes.read(*value);
     if (const std::string error = bytes.error(); !error.empty()) {
       throw std::invalid_argument("a broadcast value cannot be decoded: " + error);

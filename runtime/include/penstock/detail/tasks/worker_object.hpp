@@ -3,6 +3,7 @@
 // the object, constructs it and keeps it alive, without knowing its type.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <typeinfo>
@@ -45,6 +46,9 @@ class PENSTOCK_EXPORT ObjectHandle {
   Mutex mutex_;
   std::vector<std::shared_ptr<const void>> plans_ PENSTOCK_GUARDED_BY(mutex_);
 };
+
+// Returns 1, 2, 3 and so on. Thread-safe.
+PENSTOCK_EXPORT std::uint64_t next_handle_number();
 
 template <class T>
 inline constexpr bool kIsWorkerObject = requires(const T& value) { value.object_handle(); };
