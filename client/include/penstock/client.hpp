@@ -252,11 +252,23 @@ class Client {
   // Gives every worker a copy of a value, such as a model or a table. Workers that connect later get one too. See
   // broadcast.hpp.
   template <class T>
+    requires(!std::is_polymorphic_v<T>)
   Broadcast<T> broadcast(T value) const {
-    auto own = std::make_shared<const T>(std::move(value));
-    std::string name = new_name();
-    auto uses = share(name, detail::encoded_payload(*own));
-    return {std::move(name), std::move(own), std::move(uses)};
+    return broadcast_own(std::make_shared<const T>(std::move(value)));
+  }
+  // Does the same for a polymorphic value. Throws std::invalid_argument if that is only the base of an object.
+  template <class Given, class T = std::remove_cvref_t<Given>>
+    requires std::is_polymorphic_v<T>
+  Broadcast<T> broadcast(Given&& value) const {
+    static_assert(detail::explain_abstract<T>());
+    detail::unsliced(value);
+    return broadcast_own(std::make_shared<const T>(std::forward<Given>(value)));
+  }
+  // Does the same if the call names the polymorphic type.
+  template <class T>
+    requires std::is_polymorphic_v<T>
+  Broadcast<T> broadcast(const std::type_identity_t<T>& value) const {
+    return broadcast_own(std::make_shared<const T>(detail::unsliced(value)));
   }
 
   // Publishes a value under a name, so that other clients can get() it. The name is valid until withdraw() is called or
@@ -395,6 +407,13 @@ class Client {
   explicit Client(std::shared_ptr<detail::ClientState> state) : state_(std::move(state)) {}
 
  private:
+  template <class T>
+  Broadcast<T> broadcast_own(std::shared_ptr<const T> own) const {
+    std::string name = new_name();
+    auto uses = share(name, detail::encoded_payload(*own));
+    return {std::move(name), std::move(own), std::move(uses)};
+  }
+
   // While it exists, tasks may wait for up to 2 ms, so that many of them share a message.
   class Burst {
    public:
@@ -468,7 +487,7 @@ Future<T> Client::future_of(const T& value) const {
 
 template <class T>
 T Client::decoded(const std::string& name, const std::string& bytes) {
-  T value{};
+  T value = detail::blank<T>();
   if (const std::string error = detail::decode_error(bytes, value); !error.empty()) {
     throw Error("cannot decode the value published as '" + name + "': " + error);
   }
