@@ -469,11 +469,11 @@ class DistributedStream : public detail::NotOnFutures<T> {
   }
   template <class F, class... Extra>
   DistributedStream make_filter(const F& predicate, const Extra&... extra) const {
-    return dropping<true>("filter", detail::with_extra(predicate, extra...));
+    return dropping<true>("filter", detail::with_extra(detail::unsliced(predicate), detail::unsliced(extra)...));
   }
   template <class F, class... Extra>
   DistributedStream make_remove(const F& predicate, const Extra&... extra) const {
-    return dropping<false>("remove", detail::with_extra(predicate, extra...));
+    return dropping<false>("remove", detail::with_extra(detail::unsliced(predicate), detail::unsliced(extra)...));
   }
   template <class F, class... More>
   auto make_accumulate(const F& function, const More&... more) const;

@@ -64,7 +64,7 @@ void check_decoded(const Decoder& in);
 // Throws BadArguments if the bytes do not decode as a T.
 template <class T>
 T value_of(Decoder&& in) {
-  T value{};
+  T value = detail::blank<T>();
   in.read(value);
   if (!in.has_read_all()) check_decoded(in);
   return value;

@@ -62,7 +62,7 @@ struct [[gnu::visibility("hidden")]] BlockTaskOf : Registered<BlockTaskOf<T>>, B
 // Returns null if T has no encoding, because then no file has such records.
 template <class T>
 const TaskEntry* block_entry() {
-  if constexpr (is_storable<T>()) {
+  if constexpr (is_self_contained<T>()) {
     // Naming `registered` makes the compiler instantiate it, which registers the task when the program starts.
     static_cast<void>(sizeof(Anchor<&BlockTaskOf<T>::registered>));
     return &BlockTaskOf<T>::entry;

@@ -38,7 +38,7 @@ class CallArguments {
   void add(const A& argument) {
     if constexpr (std::is_same_v<A, Stored<A>>) {
       const LargeRuns::Noting noting(runs_, bytes_);
-      encode(argument, bytes_);
+      add_value(argument);
     } else {
       encode(static_cast<const Stored<A>&>(argument), bytes_);  // a temporary object, so not noted
     }
@@ -53,7 +53,7 @@ class CallArguments {
     } else {
       static_assert(std::is_same_v<A, Stored<A>> || std::is_constructible_v<Arg, const A&>);
       const std::remove_cvref_t<Arg> converted = static_cast<Arg>(argument);
-      encode(converted, bytes_);
+      add_value(converted);
     }
   }
   template <class T>
@@ -81,6 +81,15 @@ class CallArguments {
   Few<std::shared_ptr<const void>> take_uses() { return std::move(uses_); }
 
  private:
+  template <class T>
+  void add_value(const T& value) {
+    if constexpr (kMayShare<T>) {
+      const Sharing sharing(bytes_, shared_);
+      encode(value, bytes_);
+    } else {
+      encode(value, bytes_);
+    }
+  }
   void end_piece();
 
   std::vector<Piece> pieces_;
@@ -88,6 +97,7 @@ class CallArguments {
   LargeRuns runs_;
   Few<std::shared_ptr<const void>> uses_;
   std::vector<std::shared_ptr<ObjectHandle>> objects_;
+  SharedObjects shared_{SharedObjects::kFirstOfArguments};
 };
 
 // Submits the plan when all arguments are available. If some of them failed, the cell settles with the first error.

@@ -123,7 +123,7 @@ template <class T>
 template <class F, class... More>
 auto DistributedStream<T>::make_accumulate(const F& function, const More&... more) const {
   using Form = detail::AccumulateArguments<detail::Stored<More>...>;
-  const auto bound = Form::bind(function, more...);
+  const auto bound = Form::bind(detail::unsliced(function), detail::unsliced(more)...);
   using Bound = std::remove_const_t<decltype(bound)>;
   using State = detail::StateOf<Form, Bound, T>;
   constexpr bool kReturnsState = Form::kReturnsState;
@@ -145,7 +145,7 @@ template <class K, class F, class State, class... Extra>
 auto DistributedStream<T>::make_keyed_accumulate(const K& key, const F& function, const State& start,
                                                  KeyOptions options, const Extra&... extra) const {
   using Form = detail::AccumulateArguments<State, detail::Stored<Extra>...>;
-  const auto bound = Form::bind(function, start, extra...);
+  const auto bound = Form::bind(detail::unsliced(function), detail::unsliced(start), detail::unsliced(extra)...);
   using Bound = std::remove_const_t<decltype(bound)>;
   using Kept = detail::StateOf<Form, Bound, T>;
   constexpr bool kReturnsState = Form::kReturnsState;
@@ -275,7 +275,7 @@ class GatherNode : public Gather, public Outlet<T> {
   }
 
   struct Decoded {
-    T value{};
+    T value = detail::blank<T>();
   };
   Decoded* decoded_ = nullptr;  // This array is owned. A std::unique_ptr for each T would slow the compiler down.
 };

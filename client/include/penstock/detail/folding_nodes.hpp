@@ -39,7 +39,7 @@ struct Unkeyed;
 template <class F>
 struct Sent {
   static constexpr bool can_travel() {
-    return FunctionPointer<F> || std::is_member_function_pointer_v<F> || TravelsAsBytes<F> || is_storable<F>();
+    return FunctionPointer<F> || std::is_member_function_pointer_v<F> || TravelsAsBytes<F> || is_self_contained<F>();
   }
   static void encode(const F& function, std::string& out) { FunctionCodec<F>::encode(function, out); }
   static bool decode(Decoder& in, Kept<F>& out) { return FunctionCodec<F>::decode(in, out); }
@@ -246,7 +246,8 @@ class FoldingWindowNode final : public Node, public WindowOffload {
   using K = KeyOf<Key, T>;
 
   static constexpr bool can_fold() {
-    return Sent<Key>::can_travel() && Sent<M>::can_travel() && is_storable<K>() && is_storable<typename F::State>();
+    return Sent<Key>::can_travel() && Sent<M>::can_travel() && is_self_contained<K>() &&
+           is_self_contained<typename F::State>();
   }
 
  public:

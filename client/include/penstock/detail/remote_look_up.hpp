@@ -80,7 +80,8 @@ class RemoteLookUpNode final : public LookUpNode<T, Row, Key, RowKey, Tombstone>
   // Each row is encoded as `true`, its key and its value, and `false` ends the table. A table cannot be sent if it is
   // too large, or if a row still has its token. Tombstones, which mark deleted rows, are left out.
   [[gnu::cold]] bool encode_table(std::string& function, std::string& rows) const override {
-    constexpr bool kTravels = Sent<Key>::can_travel() && is_storable<K>() && is_storable<Row>() && kCopyable<T>;
+    constexpr bool kTravels =
+        Sent<Key>::can_travel() && is_self_contained<K>() && is_self_contained<Row>() && kCopyable<T>;
     if constexpr (kTravels) {
       encode_code(reinterpret_cast<const void*>(&RowFinder<T, Row, Key, K>::make), function);
       Sent<Key>::encode(this->key_of_element(), function);
