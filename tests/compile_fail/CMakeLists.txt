@@ -1,5 +1,7 @@
 # Programs that must not compile, and the errors that they must cause. See check.sh.
 set(compile_fail_cases
+  abstract_argument
+  abstract_extra_argument
   accumulate_fraction
   accumulate_fraction_returns_state
   accumulate_fraction_without_start
@@ -20,6 +22,7 @@ set(compile_fail_cases
   client_include
   combine_latest_move_only
   control
+  copied_fields
   csv_nested
   distributed_accumulate_fraction
   distributed_buffer_loop
@@ -44,6 +47,8 @@ set(compile_fail_cases
   flatten_no_range
   foreign_type
   from_coroutine_body
+  further_members
+  inherited_fields
   join_narrowing_key
   join_other_type
   json_pointer
@@ -66,6 +71,8 @@ set(compile_fail_cases
   no_default_constructor
   no_serialiser
   no_serialiser_result
+  output_extra_argument
+  output_parameter
   overloaded_function
   overloaded_projection
   own_join_receive
@@ -78,13 +85,12 @@ set(compile_fail_cases
   pluck_no_tuple
   pluck_too_far
   projection_move_only
-  projection_with_pointer
+  projection_with_span
   raw_pointer
   reference_member
   refused_in_the_middle
   remove_no_predicate
   scatter_include
-  shared_pointer
   sink_no_function
   sink_wrong_argument
   sliding_window_move_only
@@ -103,6 +109,7 @@ set(compile_fail_cases
   trusted_string
   union_other_type
   union_type
+  weak_pointer
   window_aggregate
   window_key
   window_mean_of_words
@@ -115,6 +122,8 @@ set(compile_fail_flags -std=c++20 -DASIO_STANDALONE -DASIO_SEPARATE_COMPILATION 
     -I${PROJECT_SOURCE_DIR}/client/include -I${PROJECT_SOURCE_DIR}/runtime/formats/include)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   list(APPEND compile_fail_flags -DASIO_HAS_CO_AWAIT)
+else()
+  list(APPEND compile_fail_cases capture_with_constructor)  # clang can check such a capture for pointers
 endif()
 
 # Precompiled versions of the headers that most cases include. With them, g++ needs one second for a case instead of

@@ -1,4 +1,4 @@
-// expect: type is not an aggregate and has no serialiser; add `static auto penstock_fields(auto&
+// expect: type is not an aggregate and has no serialiser; add `PENSTOCK_CLASS(Name, a, b);` with its members
 #include <penstock/task.hpp>
 
 class Account {

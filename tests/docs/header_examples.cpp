@@ -65,6 +65,12 @@ class Private {
   double value_ = 0;
 };
 
+class Sphere {
+  std::array<double, 3> centre_{};
+  double radius_ = 1;
+  PENSTOCK_CLASS(Sphere, centre_, radius_);
+};
+
 void example(const Private& value, std::string& bytes) { penstock::encode(value, bytes); }
 }  // namespace codec
 

@@ -6,13 +6,16 @@
 #include <filesystem>
 #include <forward_list>
 #include <map>
+#include <random>
 #include <set>
 #include <unordered_map>
 
 #include "penstock/array.hpp"
 #include "penstock/codec.hpp"
 #include "penstock/codecs/nlohmann_json.hpp"
+#include "penstock/detail/codec/exception_codec.hpp"
 #include "tests/fuzz/target.hpp"
+#include "tests/runtime/scene_classes.hpp"
 
 namespace penstock::fuzz::values {
 
@@ -50,6 +53,22 @@ struct Normalised {
   long double number;
 };
 
+struct Descending {
+  bool operator()(int a, int b) const { return is_on ? b < a : a < b; }
+  bool is_on = false;
+};
+
+struct Objects {
+  std::shared_ptr<scene::Shape> shared;
+  std::unique_ptr<scene::Shape> owned;
+  std::set<int, Descending> ranks;
+  std::ranlux24_base engine;
+};
+
+// The first byte of an input chooses its type. These two values come before the general rule.
+constexpr unsigned char kObjects = 0xF0;
+constexpr unsigned char kException = 0xF1;
+
 namespace {
 
 template <class T>
@@ -83,7 +102,10 @@ constexpr std::array kChecks{check<Plain, true>,       check<Tree, true>, check<
                              check<Normalised, false>, check_unordered,   check<nlohmann::json, false>};
 
 void run(std::string_view input) {
-  const unsigned type = take_byte(input) % 8;
+  const unsigned first = take_byte(input);
+  if (first == kObjects) return check<Objects, false>(input);
+  if (first == kException) return static_cast<void>(detail::encode_exception(detail::decode_exception(input)));
+  const unsigned type = first % 8;
   if (type < kChecks.size()) return kChecks[type](input);
   // A fuzzer hardly guesses the length that comes before a JSON value. Repeating the bytes makes deep values.
   std::string repeated;
@@ -105,6 +127,10 @@ Seeds seeds() {
           '\2' + bytes_from(Lists{{true, false}, {u"text"}, {{1, 2}, {}}, std::vector<std::uint32_t>{3, 4}}),
           '\3' + bytes_from(Normalised{{{"a", {1, 2}}, {"b", {}}}, 5, 1.5}),
           '\4' + bytes_from(Counts{{1, 2}, {3, 4}}),
+          static_cast<char>(kObjects) +
+              bytes_from(Objects{scene::example(), std::make_unique<scene::Dot>(), {{1, 2}, Descending{true}}, {}}),
+          static_cast<char>(kException) + detail::encode_exception(std::make_exception_ptr(
+                                              std::filesystem::filesystem_error("text", "a", "b", {}))),
           '\5' + json,
           '\6' + json.substr(sizeof(std::uint64_t)),
           '\7' + json.substr(sizeof(std::uint64_t))};

@@ -236,7 +236,8 @@ TEST(Codec, KnowsWhichTypesCannotBeEncoded) {
   EXPECT_FALSE(Encodable<const char*>);
   EXPECT_FALSE(Encodable<std::string_view>);
   EXPECT_FALSE(Encodable<std::span<int>>);
-  EXPECT_FALSE(Encodable<std::shared_ptr<int>>);
+  EXPECT_FALSE(Encodable<std::weak_ptr<int>>);
+  EXPECT_FALSE(Encodable<std::shared_ptr<int*>>);
   EXPECT_FALSE(Encodable<std::reference_wrapper<int>>);
   EXPECT_FALSE(Encodable<std::function<int()>>);
   EXPECT_FALSE(Encodable<WithPointer>);

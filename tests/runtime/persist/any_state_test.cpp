@@ -4,6 +4,7 @@
 #include <queue>
 
 #include "tests/runtime/persist/support.hpp"
+#include "tests/runtime/scene_classes.hpp"
 
 namespace penstock::persist_tests {
 namespace odd {
@@ -52,6 +53,9 @@ struct Polymorphic {
 struct Pimpl {
   std::unique_ptr<Hidden> hidden;
 };
+struct Sheet : std::vector<int> {
+  int rows = 0;
+};
 struct Constant {
   const int a = 0;
 };
@@ -81,12 +85,13 @@ int count_storable() {
 
 TEST(AnyState, TypesWithoutAnEncodingAreRecognisedWithoutACompilerError) {
   using namespace odd;
-  EXPECT_EQ((count_storable<Bits, Tagged, Uncounted, UncountedFirst, Refers, Derived, Nested, Polymorphic, Pimpl,
-                            Constant, NoDefault, int*, std::shared_ptr<int>, std::string_view, std::any, std::mutex,
+  EXPECT_EQ((count_storable<Bits, Tagged, Uncounted, UncountedFirst, Refers, Derived, Nested, Pimpl, Constant,
+                            NoDefault, int*, std::shared_ptr<Bits>, std::string_view, std::any, std::mutex,
                             std::atomic<int>, std::queue<int>, std::function<void()>, std::vector<NoDefault>,
                             std::variant<int, NoDefault>, std::tuple<int&>, Failure>()),
             0);
   EXPECT_EQ((count_storable<Plain, std::vector<bool>, std::monostate, std::set<std::pair<int, char>>>()), 4);
+  EXPECT_EQ((count_storable<Polymorphic, std::shared_ptr<int>>()), 2);
 }
 
 struct AnyStateFile : PersistCase {};
@@ -98,6 +103,34 @@ TEST_F(AnyStateFile, PersistNamesTheNodeAndTheType) {
   EXPECT_THAT(refusal_of([&] { numbers.persist("state.db"); }),
               ::testing::ContainsRegex("'flags' stores values of type .*Bits, which cannot be encoded"));
   EXPECT_FALSE(std::filesystem::exists("state.db"));
+}
+
+TEST_F(AnyStateFile, PersistNamesThePartThatAStateWouldLose) {
+  const Stream<int> numbers;
+  numbers.accumulate([](odd::Sheet& sheet, int x) { sheet.rows += x; }, odd::Sheet{}).named("sheet");
+  EXPECT_THAT(refusal_of([&] { numbers.persist("state.db"); }), ::testing::HasSubstr("has further members"));
+}
+
+TEST_F(AnyStateFile, PersistRefusesAPointerAsAKey) {
+  const Stream<std::shared_ptr<int>> pointers;
+  pointers.unique().named("seen");
+  EXPECT_THAT(refusal_of([&] { pointers.persist("state.db"); }), ::testing::HasSubstr("cannot be encoded"));
+}
+
+TEST_F(AnyStateFile, AHierarchyIsRestoredWithItsSharedObjects) {
+  using Shapes = std::vector<std::shared_ptr<scene::Shape>>;
+  const auto add = [](Shapes& all, int /*x*/) { all.push_back(all.empty() ? scene::example() : all.front()); };
+  Shapes last;
+  for (int run = 0; run < 3; ++run) {
+    const Stream<int> numbers;
+    numbers.accumulate(add, Shapes()).named("shapes").sink([&](const Shapes& all) { last = all; });
+    numbers.persist("state.db");
+    numbers.emit(1);
+    numbers.close();
+  }
+  ASSERT_EQ(last.size(), 3U);
+  EXPECT_EQ(last[0], last[1]);
+  EXPECT_EQ(last[1]->size(), 21);
 }
 
 TEST_F(AnyStateFile, ACodecMayBeDeclaredAfterTheNode) {

@@ -3,5 +3,5 @@
 
 int main() {
   std::string out;
-  penstock::encode(std::make_shared<int>(1), out);
+  penstock::encode(std::weak_ptr<int>(), out);
 }
