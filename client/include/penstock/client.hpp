@@ -223,6 +223,10 @@ class Client {
     return map(function, std::span(elements), extra...);
   }
 
+  // Combines `initial` and function(value, extra...) for all values of a range on the workers. See transform_reduce.hpp.
+  template <class Range, class T, class Combine, class F = detail::OverloadedFunctionNeedsALambda, class... Extra>
+  T transform_reduce(Range&& range, T initial, const Combine& combine, const F& function, const Extra&... extra) const;
+
   // Waits for all futures and returns their values in order. Throws the first error in that order.
   template <class T>
   std::vector<T> gather(const std::vector<Future<T>>& futures) const {
