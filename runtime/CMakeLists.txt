@@ -15,6 +15,7 @@ penstock_public_library(penstock_runtime
   fork.cpp
   group_guard.cpp
   log.cpp
+  own_generator.cpp
   reconnect.cpp
   size.cpp
   stack.cpp

@@ -4,10 +4,12 @@
 #include <grpcpp/grpcpp.h>
 
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 
 #include "proto/limits.hpp"
+#include "runtime/own_generator.hpp"
 
 namespace penstock::proto_channel {
 
@@ -17,6 +19,15 @@ inline constexpr char kWorkerSession[] = "/penstock.v1.Cluster/WorkerSession";
 
 // Begins the reason if a process and its scheduler do not trust each other.
 inline constexpr std::string_view kCannotJoin = "cannot join the scheduler at ";
+
+// gRPC calls rand() for each connection, and its resolver c-ares may do so for each query.
+inline void protect_generator() {
+  static std::once_flag once;
+  std::call_once(once, [] {
+    detail::give_own_generator("libgrpc");
+    detail::give_own_generator("libcares");
+  });
+}
 
 // Calls set(name, value) for each argument that differs from gRPC's default. Frames and windows are larger than for web
 // pages, so that values of megabytes do not travel in hundreds of pieces.
@@ -47,6 +58,7 @@ void each_server_argument(Set set) {
 }
 
 inline grpc::ChannelArguments client_arguments() {
+  protect_generator();
   grpc::ChannelArguments arguments;
   each_argument([&](const char* name, int value) { arguments.SetInt(name, value); });
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // do not remember earlier failures

@@ -52,6 +52,7 @@ GuardedServer::GuardedServer(std::unique_ptr<Listener> listener, GuardedOptions 
 absl::StatusOr<std::unique_ptr<GuardedServer>> GuardedServer::start(std::unique_ptr<Listener> listener,
                                                                     GuardedOptions options) {
   std::unique_ptr<GuardedServer> made(new GuardedServer(std::move(listener), std::move(options)));
+  proto_channel::protect_generator();
   grpc::ServerBuilder builder;
   builder.RegisterAsyncGenericService(&made->service_);
   // This argument must come before the others, because gRPC uses the first value.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
+#include <mutex>
 #include <sstream>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "runtime/connectors/kafka/oauth.hpp"
 #include "runtime/connectors/kafka/teardown.hpp"
 #include "runtime/connectors/secrets.hpp"
+#include "runtime/own_generator.hpp"
 
 namespace penstock::kafka {
 namespace {
@@ -58,6 +60,8 @@ Conf Connection::configure(const Settings& fixed, const Settings& preset, const 
   detail::check_reconnect(call, reconnect);
   Settings all_fixed = fixed;
   all_fixed["bootstrap.servers"] = brokers;
+  static std::once_flag once;
+  std::call_once(once, detail::give_own_generator, "librdkafka");  // it calls srand()
   Conf conf{decltype(Conf::settings)(rd_kafka_conf_new()), oauth_token};
   // No log: Brokers sends notices about lost connections, and permanent problems are reported as errors.
   if (!wants_log(users)) rd_kafka_conf_set_log_cb(conf.get(), nullptr);

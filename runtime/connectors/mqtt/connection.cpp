@@ -18,6 +18,7 @@
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/connectors/tls/tls_failure.hpp"
+#include "runtime/own_generator.hpp"
 
 namespace penstock::mqtt {
 namespace {
@@ -89,7 +90,10 @@ void Connection::Destroy::operator()(mosquitto* client) const { mosquitto_destro
 
 std::unique_ptr<mosquitto, Connection::Destroy> Connection::make_client() {
   static std::once_flag once;
-  std::call_once(once, mosquitto_lib_init);
+  std::call_once(once, [] {
+    detail::give_own_generator("libmosquitto");  // it calls srand()
+    mosquitto_lib_init();
+  });
   const bool named = !settings_.client_id.empty();
   std::unique_ptr<mosquitto, Destroy> client(
       Wire::new_client(named ? settings_.client_id.c_str() : nullptr, !named || settings_.asks_for_limits, this));
