@@ -38,6 +38,9 @@ penstock_public_library(penstock_client
   keyed/remote_accumulate.cpp
   keyed/remote_keyed_accumulate.cpp
   keyed/round_tasks.cpp
+  reduction/constants.cpp
+  reduction/tasks.cpp
+  reduction/tree.cpp
   streams/batch_call.cpp
   streams/in_order.cpp
   streams/inner_watermarks.cpp

@@ -527,3 +527,5 @@ auto Client::async_connect(const std::string& address, const ClientOptions& opti
 }
 
 }  // namespace penstock
+
+#include "penstock/transform_reduce.hpp"

@@ -1,0 +1,171 @@
+// How the elements of a range travel to the tasks of transform_reduce(): a reader in the client encodes consecutive
+// elements, and a cursor in the task yields them one by one.
+#pragma once
+
+#include <algorithm>
+#include <concepts>
+#include <cstdint>
+#include <iterator>
+#include <optional>
+#include <ranges>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/call_arguments.hpp"
+#include "penstock/detail/reduction/plain_bytes.hpp"
+
+namespace penstock::detail {
+
+// Reads a range once, from its beginning.
+class RangeReader {
+ public:
+  struct Elements {
+    std::uint64_t count = 0;  // 0 at the end of the range
+    std::string_view bytes;   // valid until the next read()
+  };
+
+  RangeReader(const RangeReader&) = delete;
+  RangeReader& operator=(const RangeReader&) = delete;
+  // Returns the next `most` elements, or all that remain.
+  virtual Elements read(std::uint64_t most) = 0;
+  // The number of all elements, if the range knows it.
+  std::optional<std::uint64_t> length() const { return length_; }
+
+ protected:
+  explicit RangeReader(std::optional<std::uint64_t> length) : length_(length) {}
+  virtual ~RangeReader() = default;
+
+ private:
+  const std::optional<std::uint64_t> length_;
+};
+
+// Throws BadInput with the decoder's error, or because bytes are left.
+[[noreturn]] void throw_bad_elements(const Decoder& in);
+
+// Only the first index of a task travels.
+template <class Index>
+class IndexCursor {
+ public:
+  using Element = Index;
+  explicit IndexCursor(Decoder& in) {
+    if (!in.read(next_)) throw_bad_elements(in);
+  }
+  Index& next() { return current_ = next_++; }
+
+ private:
+  Index next_{};
+  Index current_{};
+};
+
+template <class T>
+class ValueCursor {
+ public:
+  using Element = T;
+  explicit ValueCursor(Decoder& in) : in_(in) {}
+  T& next() {
+    // Decoding overwrites numbers and plain vectors completely, and a vector then needs no new memory.
+    if constexpr (kIsPlainBytes<T> || kIsVectorOfPlain<T>) {
+      if (!current_) current_.emplace();
+    } else {
+      current_.emplace();
+    }
+    if (!in_.read(*current_)) throw_bad_elements(in_);
+    if constexpr (!std::is_arithmetic_v<T>) prefetch();
+    return *current_;
+  }
+
+ private:
+  // Another core has written the input. The next elements can arrive while the function runs.
+  void prefetch() {
+    constexpr std::size_t kAhead = 512;
+    constexpr std::size_t kCacheLine = 64;
+    std::string_view rest;
+    if (in_.left() <= kAhead + 2 * kCacheLine || !in_.take(0, rest)) return;
+    for (std::size_t line = 0; line < 3; ++line) __builtin_prefetch(rest.data() + kAhead + line * kCacheLine);
+  }
+
+  Decoder& in_;
+  std::optional<T> current_;
+};
+
+template <class T>
+struct TravellingElement : ArgumentType<T> {};
+template <class Key, class Mapped>
+struct TravellingElement<std::pair<const Key, Mapped>> {  // the element of a map
+  using Type = std::pair<Key, Mapped>;
+};
+
+template <class Range>
+concept IndexRange = kIs<std::remove_cv_t<Range>, std::ranges::iota_view> &&
+                     std::integral<std::ranges::range_value_t<Range>> && std::ranges::sized_range<Range>;
+
+template <class Range>
+class ReaderOf final : public RangeReader {
+  using Value = std::ranges::range_value_t<Range>;
+  using Element = typename TravellingElement<Value>::Type;
+
+ public:
+  using Cursor = ValueCursor<Element>;
+  explicit ReaderOf(Range& range)
+      : RangeReader(length_of(range)), next_(std::ranges::begin(range)), end_(std::ranges::end(range)) {}
+
+  Elements read(std::uint64_t most) override {
+    if constexpr (std::ranges::contiguous_range<Range> && std::ranges::common_range<Range> && kIsPlainBytes<Value>) {
+      const auto count = std::min(most, static_cast<std::uint64_t>(end_ - next_));
+      const Value* const first = std::to_address(next_);
+      next_ += static_cast<std::ptrdiff_t>(count);
+      return {count, bytes_in_memory(first, count)};
+    } else {
+      bytes_.clear();
+      std::uint64_t count = 0;
+      for (; count < most && next_ != end_; ++next_, ++count) append(*next_);
+      return {count, bytes_};
+    }
+  }
+
+ private:
+  static std::optional<std::uint64_t> length_of([[maybe_unused]] Range& range) {
+    if constexpr (std::ranges::sized_range<Range>) {
+      return static_cast<std::uint64_t>(std::ranges::size(range));
+    } else {
+      return std::nullopt;
+    }
+  }
+  void append(const Value& value) {
+    if constexpr (kIsFuture<Value>) {
+      penstock::encode(value.get(), bytes_);
+    } else {
+      penstock::encode<Element>(value, bytes_);
+    }
+  }
+
+  std::ranges::iterator_t<Range> next_;
+  const std::ranges::sentinel_t<Range> end_;
+  std::string bytes_;
+};
+
+template <IndexRange Range>
+class ReaderOf<Range> final : public RangeReader {
+  using Index = std::ranges::range_value_t<Range>;
+
+ public:
+  using Cursor = IndexCursor<Index>;
+  explicit ReaderOf(Range& range)
+      : RangeReader(range.end() - range.begin() > 0 ? static_cast<std::uint64_t>(range.size()) : 0),
+        first_(*range.begin()) {}
+
+  Elements read(std::uint64_t most) override {
+    const std::uint64_t count = std::min(most, *length() - done_);
+    next_ = static_cast<Index>(static_cast<std::uint64_t>(first_) + std::exchange(done_, done_ + count));
+    return {count, bytes_in_memory(&next_, 1)};
+  }
+
+ private:
+  const Index first_;
+  Index next_{};
+  std::uint64_t done_ = 0;
+};
+
+}  // namespace penstock::detail
