@@ -55,7 +55,7 @@ RECORDS = {"formats": "Records", "formats/from_csv": None, "formats/to_csv": Non
            "formats/to_jsonl": None, "formats/json": "parse_json and to_json", "formats/dead_letter_file": None,
            "formats/rolled": "rolled_by",
            "formats/times": "Dates and times", "formats/column": "Column and Key", "formats/record_error": "RecordError"}
-DISTRIBUTED = {"distributed_stream": "DistributedStream", "scatter_options": "ScatterOptions and GatherOptions", "distributed_window": "Windows of distributed streams", "distributed_event_time": "Event time on distributed streams", "distributed_keyed_process": "keyed_process on distributed streams", "client": "Client", "future": "Future", "as_completed": "as_completed",
+DISTRIBUTED = {"distributed_stream": "DistributedStream", "scatter_options": "ScatterOptions and GatherOptions", "distributed_window": "Windows of distributed streams", "distributed_event_time": "Event time on distributed streams", "distributed_keyed_process": "keyed_process on distributed streams", "client": "Client", "future": "Future", "as_completed": "as_completed", "transform_reduce": "transform_reduce",
                "broadcast": "Broadcast", "per_worker": "per_worker and per_thread", "task_options": "TaskOptions", "task_error": "TaskError", "task": "Functions on workers",
                "named_task": "Named tasks", "dashboard": "Dashboard", "this_task": "Inside a task", "init": "init", "worker": "Worker"}
 PROJECT = {"README.md": "README", "ARCHITECTURE.md": "Architecture", "CONTRIBUTING.md": "Contributing",

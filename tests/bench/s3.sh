@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: tests/bench/s3.sh [--megabytes N] [--objects N] [--ending csv.gz] [--rounds N]
 #
-# Runs the first program of the README on local files and on objects in MinIO, with and without a delay for each request.
+# Runs the second program of the README on local files and on objects in MinIO, with and without a delay for each request.
 # Checks the answers, and prints a table in Markdown. tests/bench/s3/measure.py explains the columns and the options.
 # Installs missing packages and builds Penstock. The data needs 2 GB in the temporary folder.
 set -euo pipefail

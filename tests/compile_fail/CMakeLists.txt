@@ -89,6 +89,8 @@ set(compile_fail_cases
   raw_pointer
   reference_member
   refused_in_the_middle
+  reduce_fraction
+  reduce_one_sided
   remove_no_predicate
   scatter_include
   sink_no_function

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <asio/awaitable.hpp>
 #include <chrono>
+#include <cmath>
 #include <cstdint>
 #include <iostream>
 #include <penstock/dashboard.hpp>
@@ -36,6 +37,12 @@ void client() {
   auto local = penstock::Client::local();                    // starts a scheduler and workers
   auto future = client.submit(increment, 41);
   std::vector<int> all = client.gather(client.map(increment, std::vector{1, 2, 3}));
+}
+
+double transform_reduce(const penstock::Client& client) {
+  const auto term = [](int i, double power) { return std::pow(i, power); };
+  const double sum = client.transform_reduce(std::views::iota(1, 1000), 0.0, std::plus<>(), term, -2.0);
+  return sum;
 }
 
 struct Order {};

@@ -75,7 +75,7 @@ add_test(NAME example_blur_blurs_images
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/blur_test.py $<TARGET_FILE:example_blur>)
 set_tests_properties(example_blur_blurs_images PROPERTIES LABELS integration TIMEOUT 60)
 penstock_sanitized_test(example_blur_blurs_images)
-foreach(application trips images web_log sales)
+foreach(application trips images web_log primes sales)
   if(TARGET example_${application})
     add_test(NAME example_${application}_runs
              COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/applications_test.py ${application}
@@ -84,6 +84,11 @@ foreach(application trips images web_log sales)
     penstock_sanitized_test(example_${application}_runs)
   endif()
 endforeach()
+add_test(NAME example_render_gives_the_same_image
+         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/render_test.py $<TARGET_FILE:example_render_before>
+                 $<TARGET_FILE:example_render_after> $<TARGET_FILE:penstock-scheduler> $<TARGET_FILE:penstock-worker>)
+set_tests_properties(example_render_gives_the_same_image PROPERTIES LABELS integration TIMEOUT 180)
+penstock_sanitized_test(example_render_gives_the_same_image)
 if(TARGET example_shield)
   add_test(NAME example_shield_converges
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/shield_test.py $<TARGET_FILE:example_shield>)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the applications: applications_test.py trips|sales|web_log|images|embed PROGRAM [MODEL_FOLDER]"""
+"""Runs the applications: applications_test.py trips|primes|sales|web_log|images|embed PROGRAM [MODEL_FOLDER]"""
 
 import collections
 import csv
@@ -44,22 +44,26 @@ def trips(program, folder):
                        "event_time": {"pickup": "2219-03-23T19:00:00Z", "fare": 5, "tip": 0, "pickup_borough": "Bronx"}}, letters
 
 
-def check_readme(program, folder):
-    """Runs the commands below the README's program, and compares their output. The built program stands in for run.sh."""
+def check_readme(program, folder, source):
+    """Runs the commands below a program of the README, and compares their output. The built program stands in for run.sh."""
     root = pathlib.Path(__file__).resolve().parents[2]
     (folder / "examples/in").mkdir(parents=True)
     shutil.copy(root / "examples/in/1.csv", folder / "examples/in")
     (folder / "run.sh").symlink_to(pathlib.Path(program).resolve())
-    lines = re.search(r"```console\n(.*?)```", (root / "README.md").read_text(), re.S)[1].splitlines()
+    blocks = re.findall(r"```console\n(.*?)```", (root / "README.md").read_text(), re.S)
+    lines = next(block for block in blocks if re.search(rf"run\.sh \S*{source}", block)).splitlines()
     commands = [line[2:] for line in lines if line.startswith("$ ")]
-    assert "../run.sh sales.cpp" in commands, commands
     printed = subprocess.check_output(["sh", "-ec", "\n".join(commands)], cwd=folder, text=True, timeout=120)
     assert printed.splitlines() == [line for line in lines if not line.startswith("$ ")], printed
 
 
+def primes(program, folder):
+    check_readme(program, folder, "primes.cpp")
+
+
 def sales(program, folder):
-    """Runs the program of the README. Its second run has more files, and is killed when it has written new rows."""
-    check_readme(program, folder / "clone")
+    """Runs the second program of the README. Its second run has more files, and is killed when it has written new rows."""
+    check_readme(program, folder / "clone", "sales.cpp")
     rng = random.Random(1)
     expected, output = collections.Counter(), folder / "income.csv"
     (folder / "in").mkdir()
@@ -175,5 +179,5 @@ def embed(program, folder, model):
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as scratch:
-        examples = {"trips": trips, "sales": sales, "images": images, "web_log": web_log, "embed": embed}
+        examples = {"trips": trips, "primes": primes, "sales": sales, "images": images, "web_log": web_log, "embed": embed}
         examples[sys.argv[1]](sys.argv[2], pathlib.Path(scratch), *sys.argv[3:])

@@ -101,7 +101,7 @@ cd ..
 
 mkdir in
 printf 'time,shop,price\n2026-01-01T10:00:00Z,north,1.5\n2026-01-01T10:30:00Z,north,2\n' >in/sales.csv
-expect "the README's program" "$(run "$root/examples/sales.cpp")" ""
+expect "the README's second program" "$(run "$root/examples/sales.cpp")" ""
 expect "its result" "$(grep north income.csv | grep -cF 3.5)" 1
 expect "its precompiled header" "$(grep -c Winvalid-pch log) $(ninja -C "$PENSTOCK_BUILD" -t commands programs/sales | grep -c 'include .*run-header-penstock.*sales.cpp')" "0 1"
 expect "its components" "$(components)" "formats penstock persist runtime"

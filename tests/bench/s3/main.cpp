@@ -1,4 +1,4 @@
-// s3_bench IN OUT [URL]: the first program of the README, with other paths and two workers. With a URL, the client uses
+// s3_bench IN OUT [URL]: the second program of the README, with other paths and two workers. With a URL, the client uses
 // that endpoint instead of the one of its workers, so that a relay can count its bytes.
 #include <cstdlib>
 #include <penstock/event_time.hpp>

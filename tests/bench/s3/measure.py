@@ -1,4 +1,4 @@
-"""Runs the first program of the README on local files and on MinIO, checks each answer against DuckDB, and prints medians.
+"""Runs the second program of the README on local files and on MinIO, checks each answer against DuckDB, and prints medians.
 
 The input has 50 shops and 100 days. The objects pass through relays, which add the delay and count the client's bytes.
 The CPU time is that of the client and its two workers, without the server and the relays.

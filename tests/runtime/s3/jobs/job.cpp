@@ -1,6 +1,6 @@
 // job income|copy IN OUT [OPTION[=VALUE]...]: the jobs that the tests of objects run.
 //
-// `income` is the first program of the README, and `copy` copies the sales. The endings of the paths choose the formats.
+// `income` is the second program of the README, and `copy` copies the sales. The endings of the paths choose the formats.
 // An output with %F is a dataset. The options are workers, state=FILE, every=MS, rows=N, watch, keep, skip, ticks and
 // block=BYTES. With client=URL, the client uses another endpoint than its workers.
 #include <cstdlib>
