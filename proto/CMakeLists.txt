@@ -1,8 +1,8 @@
 # The protocol, and code that both ends of a connection share. Generated code is compiled without our warnings.
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 set(out ${CMAKE_CURRENT_BINARY_DIR})
-set(protos cluster.proto launchers.proto streams.proto)
-set(generated cluster.grpc.pb.cc cluster.pb.cc launchers.pb.cc streams.pb.cc)
+set(protos cluster.proto launchers.proto own_processes.proto streams.proto)
+set(generated cluster.grpc.pb.cc cluster.pb.cc launchers.pb.cc own_processes.pb.cc streams.pb.cc)
 list(TRANSFORM generated PREPEND ${out}/)
 list(TRANSFORM generated REPLACE "cc$" "h" OUTPUT_VARIABLE generated_headers)
 add_custom_command(
@@ -14,7 +14,8 @@ add_custom_command(
 penstock_library(penstock_proto ${generated})
 target_compile_options(penstock_proto PRIVATE -w)
 # These files define the same names as cluster.pb.cc.
-set_source_files_properties(${out}/launchers.pb.cc ${out}/streams.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(${out}/launchers.pb.cc ${out}/own_processes.pb.cc ${out}/streams.pb.cc
+  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_include_directories(penstock_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
 target_link_libraries(penstock_proto PUBLIC gRPC::grpc++ protobuf::libprotobuf)
 

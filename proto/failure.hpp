@@ -32,6 +32,7 @@ struct Failure {
   bool outage = false;                          // the task is not at fault
   bool in_setup = false;                        // with `outage`: something that all tasks of the plan need has failed
   std::string output = {};                      // the last lines that the task has printed
+  std::string cause = {};                       // the encoded exception; can be empty
 
   friend bool operator==(const Failure&, const Failure&) = default;
 };

@@ -27,6 +27,7 @@ inline Failure failure_of(v1::Failure&& message) {
   failure.outage = message.outage();
   failure.in_setup = message.in_setup();
   failure.output = std::move(*message.mutable_output());
+  failure.cause = std::move(*message.mutable_cause());
   return failure;
 }
 
@@ -46,6 +47,7 @@ inline void encode(Failure&& from, v1::Failure& to) {
   to.set_outage(from.outage);
   to.set_in_setup(from.in_setup);
   if (!from.output.empty()) to.set_output(shortened(from.output));
+  if (!from.cause.empty() && from.cause.size() <= proto_limits::kMaxTextBytes) to.set_cause(std::move(from.cause));
 }
 
 }  // namespace penstock::proto_failure

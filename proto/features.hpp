@@ -24,9 +24,11 @@ inline constexpr Feature kAbandonedTasks{"abandoned tasks", "tell which unwanted
 inline constexpr Feature kUnits{"units", "give named units of resources to tasks"};
 inline constexpr Feature kOutput{"output", "forward the output of tasks, which ClientOptions::show_output needs"};
 inline constexpr Feature kOwnAnswers{"own answers", "mark its answers, which tells them from those of a proxy"};
+inline constexpr Feature kOwnProcesses{
+    "own processes", "give a client its own processes, which set_up() and ClientOptions::threads_per_process need"};
 
-inline constexpr std::array kAll{kManyStreams,    kStreamEnds, kBuilds, kProfiles,
-                                 kAbandonedTasks, kUnits,      kOutput, kOwnAnswers};
+inline constexpr std::array kAll{kManyStreams, kStreamEnds, kBuilds,     kProfiles,    kAbandonedTasks,
+                                 kUnits,       kOutput,     kOwnAnswers, kOwnProcesses};
 
 // Lists all features in the greeting, which is a ClientHello, a WorkerHello or a Welcome.
 template <class Greeting>

@@ -155,6 +155,9 @@ class Driver {
   void perform(SendWait& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendWarning& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendOutput& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendProcessOrders& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendSetUps& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendSharedProcess& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendHeartbeats& action) PENSTOCK_REQUIRES(mutex_);
   void perform(CloseClient& action) PENSTOCK_REQUIRES(mutex_);
   void perform(CloseWorker& action) PENSTOCK_REQUIRES(mutex_);

@@ -92,7 +92,8 @@ void Driver::perform(SendOutcome& action) {
     const auto* value = std::get_if<absl::Cord>(&action.result);
     // Only the earlier results count, so that tasks go on while a single large one travels.
     if (value != nullptr && value->size() >= kLargeResult && peer->falls_behind()) behind_.push_back(action.client);
-    peer->append(kItemBytes + (value != nullptr ? value->size() : std::get<Failure>(action.result).text.size()),
+    const auto* failure = std::get_if<Failure>(&action.result);
+    peer->append(kItemBytes + (value != nullptr ? value->size() : failure->text.size() + failure->cause.size()),
                  [&](auto& inbox) { wire::add(inbox, std::move(action)); });
   }
 }
@@ -186,6 +187,25 @@ void Driver::perform(SendWarning& action) {
 void Driver::perform(SendOutput& action) {
   if (auto* peer = peer_of(action.client)) {
     peer->append(kItemBytes + action.lines.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(SendProcessOrders& action) {
+  if (auto* peer = peer_of(action.worker)) {
+    peer->append(kItemBytes * (1 + 4 * action.processes.size()),
+                 [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(SendSetUps& action) {
+  if (auto* peer = peer_of(action.worker)) {
+    peer->append(kItemBytes + action.set_ups.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(SendSharedProcess& action) {
+  if (auto* peer = peer_of(action.client)) {
+    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, std::move(action)); });
   }
 }
 

@@ -75,6 +75,9 @@ WorkerJoined joined_of(WorkerId worker, v1::WorkerHello& hello) {
   event.launcher = std::move(*hello.mutable_launcher());
   event.task_key = std::move(*hello.mutable_task_key());
   event.build = build_of(hello.build());
+  event.starts_processes = hello.starts_processes();
+  event.parent = hello.own().parent();
+  event.tenant = hello.own().tenant();
   return event;
 }
 
@@ -105,9 +108,17 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.clock = batch.clock_ns();
     event.shows_output = hello.shows_output();
     event.is_resumable = batch.has_resume();
+    event.watches_threads = hello.watches_threads();
     events.emplace_back(std::move(event));
   } else {
     events.emplace_back(ClientHeard{client, batch.clock_ns(), batch.has_program()});
+  }
+  if (batch.has_code()) {
+    events.emplace_back(ClientCodeChanged{client, {batch.code().modules().begin(), batch.code().modules().end()}});
+  }
+  for (auto& tenant : *batch.mutable_tenants()) {
+    events.emplace_back(
+        TenantDefined{client, tenant.key(), tenant.threads_per_process(), std::move(*tenant.mutable_set_ups())});
   }
   for (auto& plan : *batch.mutable_plans()) {
     PlanDefined event{client,
@@ -125,6 +136,7 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.libraries = versions_of(plan.libraries());
     event.signatures = versions_of(plan.signatures());
     event.exact_build = plan.exact_build();
+    event.tenant = plan.tenant();
     events.emplace_back(std::move(event));
   }
   auto input = frame.payloads.begin();
@@ -145,6 +157,7 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
   for (const auto id : batch.cancels()) events.emplace_back(TaskCancelled{client, id});
   for (const auto& skip : batch.skips()) events.emplace_back(TaskCancelled{client, skip.task(), skip.index()});
   for (const auto plan : batch.forget_plans()) events.emplace_back(PlanForgotten{client, plan});
+  for (const auto& key : batch.forget_tenants()) events.emplace_back(TenantForgotten{client, key});
   // Before the requests, so that published() after withdraw() does not list the name.
   for (auto& name : *batch.mutable_withdraw()) events.emplace_back(NameWithdrawn{client, std::move(name)});
   for (auto& request : *batch.mutable_requests()) {
@@ -159,7 +172,7 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
                                     std::move(*get.mutable_signature()), get.lost()});
     }
     if (request.published()) events.emplace_back(NamesAsked{client, request.id()});
-    if (request.workers()) events.emplace_back(WorkersAsked{client, request.id()});
+    if (request.workers()) events.emplace_back(WorkersAsked{client, request.id(), request.tenant()});
     if (request.retire().empty()) continue;
     WorkersRetired event{client, request.id(), {}};
     for (auto& name : *request.mutable_retire()) event.names.push_back(std::move(name));
@@ -236,6 +249,7 @@ std::vector<Event> events_of(WorkerId worker, WorkerFrame&& frame) {
 }
 
 Event event_of(v1::WorkerExit&& exit) {
+  if (exit.has_given_up()) return OwnProcessFailed{exit.given_up().parent(), exit.given_up().tenant(), exit.reason()};
   WorkerExited event{
       std::move(*exit.mutable_worker()), exit.exit_code(), exit.signal(), {}, std::move(*exit.mutable_last_lines())};
   for (const auto task : exit.running()) event.running.push_back(TaskId{task});

@@ -69,6 +69,10 @@ void add(ClientInbox& inbox, SendWait&& action) {
 
 void add(ClientInbox& inbox, SendWarning&& action) { inbox.batch.add_warnings(std::move(action.text)); }
 
+void add(ClientInbox& inbox, SendSharedProcess&& action) {
+  inbox.batch.set_tasks_share_process(std::move(action.worker));
+}
+
 void add(ClientInbox& inbox, SendOutput&& action) {
   v1::TaskOutput& output = *inbox.batch.add_output();
   output.set_worker(std::move(action.worker));
@@ -92,6 +96,7 @@ void add(ClientInbox& inbox, SendWorkers&& action) {
     info.set_failed(worker.failed);
     info.set_leaving(worker.leaving);
     info.set_waiting(worker.waiting);
+    info.set_is_foreign(worker.is_foreign);
     proto_resources::encode(worker.resources, {}, *info.mutable_resources());
   }
 }
@@ -168,6 +173,22 @@ void add(WorkerInbox& inbox, const SendFree& action) {
 void add(WorkerInbox& inbox, const SendRetire& action) {
   inbox.batch.set_retire(true);
   if (action.at_once) inbox.batch.set_retire_at_once(true);
+}
+
+// The orders are complete, so they replace earlier ones in the same message.
+void add(WorkerInbox& inbox, SendProcessOrders&& action) {
+  v1::ProcessOrders& orders = *inbox.batch.mutable_processes();
+  orders.Clear();
+  for (SendProcessOrders::Process& process : action.processes) {
+    auto& ordered = *orders.add_processes();
+    ordered.set_name(std::move(process.name));
+    ordered.set_tenant(std::move(process.tenant));
+    ordered.set_threads(process.threads);
+  }
+}
+
+void add(WorkerInbox& inbox, SendSetUps&& action) {
+  inbox.batch.mutable_tenant()->set_set_ups(std::move(action.set_ups));
 }
 
 void add(WorkerInbox& inbox, const SendGoneClient& action) {

@@ -8,6 +8,7 @@ penstock_library(penstock_scheduler_core
   credit.cpp
   deadlines.cpp
   dispatch.cpp
+  families.cpp
   invariants.cpp
   lane.cpp
   loss.cpp
@@ -28,6 +29,7 @@ penstock_library(penstock_scheduler_core
   task_index.cpp
   task_table.cpp
   tasks.cpp
+  tenants.cpp
   ticks.cpp
   waits.cpp
   wording.cpp

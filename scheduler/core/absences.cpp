@@ -124,7 +124,6 @@ void Core::State::end_absence(Worker& worker) {
   if (worker.leaving) return;
   // The worker takes tasks again. Its kit and modules describe its code and resources. If it is the only worker of its
   // kind, admit() returns true, and tasks that had no suitable worker may have one now.
-  threads += worker.threads;
   no_worker_logged = false;
   if (pools.admit(worker, std::exchange(worker.kit, {}), std::exchange(worker.modules, {}))) consider_all_waits();
   refresh_credit(worker);

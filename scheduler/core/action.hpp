@@ -72,6 +72,7 @@ struct WorkerInfo {
   bool leaving = false;
   std::uint64_t waiting = 0;  // tasks that wait for other tasks
   Resources resources;        // all of them, free or not
+  bool is_foreign = false;    // it cannot run the functions of the client that has asked
 };
 
 struct SendWorkers {
@@ -102,6 +103,29 @@ struct SendNameAsked {
 struct SendRetire {
   WorkerId worker;
   bool at_once = false;  // it does not wait for its running tasks
+};
+
+// All own processes that the supervisor of the worker should run. It stops all others.
+struct SendProcessOrders {
+  struct Process {
+    std::string name;
+    std::string tenant;
+    std::uint32_t threads;
+  };
+  WorkerId worker;
+  std::vector<Process> processes;
+};
+
+// Comes before the first SendTask to an own process.
+struct SendSetUps {
+  WorkerId worker;
+  std::string set_ups;  // as in TenantDefined
+};
+
+// Two tasks of the client run at the same time on the worker with this name. A session gets it only once.
+struct SendSharedProcess {
+  ClientId client;
+  std::string worker;
 };
 
 // The worker can free these stored values.
@@ -206,9 +230,10 @@ struct Log {
   std::string text;
 };
 
-using Action = std::variant<SendPlan, SendForgetPlan, SendTask, SendCancel, SendOutcome, SendFree, SendGoneClient,
-                            SendWorkers, SendAnswer, SendNameAsked, SendRetire, SendProgramRequest, DropProgram,
-                            SendOrders, RefuseReport, SendLaunch, SendClusterState, SendWait, SendWarning, SendOutput,
-                            SendHeartbeats, CloseClient, CloseWorker, Log>;
+using Action =
+    std::variant<SendPlan, SendForgetPlan, SendTask, SendCancel, SendOutcome, SendFree, SendGoneClient, SendWorkers,
+                 SendAnswer, SendNameAsked, SendRetire, SendProgramRequest, DropProgram, SendOrders, RefuseReport,
+                 SendLaunch, SendClusterState, SendWait, SendWarning, SendOutput, SendProcessOrders, SendSetUps,
+                 SendSharedProcess, SendHeartbeats, CloseClient, CloseWorker, Log>;
 
 }  // namespace penstock::scheduler

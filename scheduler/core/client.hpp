@@ -1,6 +1,7 @@
 // The core's record of one connected client.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -53,13 +54,31 @@ struct Client {
   std::uint64_t assigned = 0;
   std::uint64_t done = 0;
   std::uint64_t failed = 0;
-  bool knows_of_wait = false;  // the client was told that tasks wait, and not yet that none does
-  bool keeps_values = false;   // workers store, or stored, values of this client
-  Program* program = nullptr;  // the program that it offers
-  std::string no_program;      // why the program that it offers was refused
+  bool knows_of_wait = false;           // the client was told that tasks wait, and not yet that none does
+  bool keeps_values = false;            // workers store, or stored, values of this client
+  Program* program = nullptr;           // the program that it offers
+  std::string no_program;               // why the program that it offers was refused
+  ModuleSet modules;                    // as in ClientCodeChanged
+  bool watches_threads = false;         // as in ClientJoined, until it was told
+  bool knows_of_unable_worker = false;  // it was told that a worker cannot start own processes
 
   // Whether none of its tasks may start. A client that is away may have been killed.
   bool is_paused() const { return is_behind || absence; }
+
+  // Whether a worker with this kit has functions of the client's program. A program without any, such as a tool that
+  // only watches the cluster, counts all workers.
+  bool has_code_on(const Kit& kit) const {
+    const auto is_there = [&](const std::string& module) { return std::ranges::binary_search(kit.modules, module); };
+    return modules.empty() || std::ranges::any_of(modules, is_there);
+  }
+
+  // Whether such a worker counts as one of the client's workers. Any client may call a named task. But a client that
+  // offers its program must not take the workers of other uploaded programs for its own.
+  bool has_use_for(const Kit& kit) const {
+    const auto named = std::ranges::lower_bound(kit.modules, kNamedTask);
+    const bool has_named_tasks = named != kit.modules.end() && named->starts_with(kNamedTask);
+    return has_code_on(kit) || (has_named_tasks && !(program != nullptr && kit.exact_build));
+  }
 
   // Returns null for an unknown number. Caches the last plan, because consecutive tasks mostly have the same one.
   ClientPlan* find_plan(std::uint32_t number) {

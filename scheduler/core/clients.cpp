@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "scheduler/core/state.hpp"
 #include "scheduler/core/wording.hpp"
 
@@ -31,6 +33,7 @@ void Core::State::on(ClientJoined& event) {
   client->rights = std::move(event.rights);
   client->is_of_tasks = !client->rights.task_key.empty();
   client->is_resumable = event.is_resumable;
+  client->watches_threads = event.watches_threads;
   client->joined = client->heard = now;
   client->clock.observe(event.clock, now);
   Client& joined = clients.add(std::move(client));
@@ -62,6 +65,14 @@ void Core::State::on(ClientBacklog& event) {
   if (client == nullptr) return;
   client->is_behind = event.is_behind;
   if (!event.is_behind) dispatch_all();
+}
+
+void Core::State::on(ClientCodeChanged& event) {
+  Client* const client = hear(event.client);
+  if (client == nullptr) return;
+  event.modules.resize(std::min(event.modules.size(), kMostModules));
+  client->modules = make_module_set(std::move(event.modules));
+  tell_cluster_state(*client);
 }
 
 Client* Core::State::hear(ClientId id) {
@@ -98,6 +109,7 @@ void Core::State::lose_client(Client& client, bool was_silent) {
     workers.for_each([&](const Worker& worker) { emit(SendGoneClient{worker.id, client.id}); });
   }
   withdraw_offer(client);
+  forget_tenants(client);
   lose_streams(client, was_silent);
   clients.erase(client);
   dispatch_all();
@@ -111,7 +123,13 @@ void Core::State::lose_streams(const Client& client, bool was_silent) {
 }
 
 void Core::State::tell_cluster_state(const Client& client) {
-  emit(SendClusterState{client.id, static_cast<std::uint32_t>(pools.workers()), static_cast<std::uint32_t>(threads)});
+  SendClusterState state{client.id, 0, 0};
+  pools.for_each_pool([&](const Pool& pool) {
+    if (!pool.kit.tenant.empty() || !client.has_use_for(pool.kit)) return;
+    state.workers += static_cast<std::uint32_t>(pool.workers);
+    state.threads += static_cast<std::uint32_t>(pool.threads);
+  });
+  emit(state);
 }
 
 void Core::State::tell_cluster_state() {

@@ -21,7 +21,10 @@ void Core::handle(Event&& event, TimePoint now, std::vector<Action>& out) {
   state_->now = now;
   state_->out = &out;
   std::visit([this](auto& happened) { state_->on(happened); }, event);
-  while (state_->needs_dispatch) state_->dispatch_all();
+  while (state_->needs_dispatch || !state_->changed_families.empty()) {
+    state_->dispatch_in_families();
+    if (state_->needs_dispatch) state_->dispatch_all();
+  }
   state_->out = nullptr;
 }
 

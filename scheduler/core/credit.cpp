@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "scheduler/core/family.hpp"
+
 namespace penstock::scheduler {
 namespace {
 
@@ -60,7 +62,9 @@ void measure(Worker& worker, const Plan& plan, Duration run, Duration since_disp
 Credit credit_of(const CoreOptions& options, const Worker& worker) {
   const std::size_t assigned = worker.active_tasks();
   if (worker.alone > 0) return Credit::kNone;
-  if (assigned < worker.threads) return Credit::kIdle;
+  const Family* const family = worker.family;
+  if (assigned < worker.threads) return family == nullptr || family->has_free_thread() ? Credit::kIdle : Credit::kNone;
+  if (family != nullptr && family->is_contended) return Credit::kNone;
   if (worker.stalled || worker.has_just_failed) return Credit::kNone;
   const bool room = worker.outstanding < worker.threads * budget_of(options, worker) &&
                     assigned < worker.threads * (1 + options.max_prefetch);

@@ -5,6 +5,7 @@
 #include <compare>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -13,6 +14,9 @@
 namespace penstock::scheduler {
 
 using ModuleSet = std::vector<std::string>;  // sorted, no duplicates
+
+// A named task is listed among the modules as "task:NAME".
+inline constexpr std::string_view kNamedTask = "task:";
 
 inline ModuleSet make_module_set(std::vector<std::string> build_ids) {
   std::sort(build_ids.begin(), build_ids.end());
@@ -49,15 +53,19 @@ struct Kit {
   Versions libraries = {};
   Versions signatures = {};
   bool exact_build = false;  // the plan and the worker must have the same libraries
+  std::string tenant = {};   // the key of the tenant whose own process the worker is, or the plan needs
 
   friend auto operator<=>(const Kit&, const Kit&) = default;
 };
 
-// Returns whether a worker that has `had` can run a plan that needs `needed`.
-inline bool meets(const Kit& had, const Kit& needed) {
+// Returns whether a worker that has `had` has the code and the resources for a plan that needs `needed`.
+inline bool suffices(const Kit& had, const Kit& needed) {
   return has_all(had.modules, needed.modules) && covers(had.resources, needed.resources) &&
          conflict(had.signatures, needed.signatures) == nullptr &&
          (!(needed.exact_build || had.exact_build) || conflict(had.libraries, needed.libraries) == nullptr);
 }
+
+// Returns whether such a worker may run the plan itself.
+inline bool meets(const Kit& had, const Kit& needed) { return had.tenant == needed.tenant && suffices(had, needed); }
 
 }  // namespace penstock::scheduler

@@ -17,18 +17,31 @@ namespace penstock::scheduler {
 struct Client;
 struct Requirement;
 
+// Why the tasks of a tenant wait, although a worker has all that they need.
+enum class ProcessWait : std::uint8_t {
+  kNone,      // they have no tenant, or there is no such worker
+  kStarting,  // own processes are starting
+  kNoRoom,    // the workers run processes for too many other tenants
+  kRefused,   // no worker can start them
+};
+
 struct LaneWait {   // no worker can run the lane's tasks
   bool any_worker;  // there are workers, but none that can run them
   bool uploading;   // the client's program is being uploaded to hosts
   TimePoint began;
   std::optional<Deadlines::Key> end;   // when the tasks fail; none: never
   std::optional<Deadlines::Key> tell;  // when the client is told why; none: it was told, or need not be
+  ProcessWait process = ProcessWait::kNone;
+
+  // Whether the wait will probably end by itself, so that the client need not be told.
+  bool is_expected() const { return uploading || process == ProcessWait::kStarting; }
 };
 
 // Where a task may run, after it has failed or a worker has died. Most tasks have the empty placement.
 struct Placement {
   std::vector<std::string> avoided = {};  // the names of workers on which it has failed
   bool alone = false;                     // its worker may run no other task meanwhile
+  bool awaits_process = false;            // it is pinned to an own process that has not connected yet
 
   bool avoids(const std::string& worker) const { return std::ranges::find(avoided, worker) != avoided.end(); }
   friend auto operator<=>(const Placement&, const Placement&) = default;

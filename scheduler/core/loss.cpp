@@ -123,6 +123,7 @@ void Core::State::forget_worker(Worker& worker) {
     if (worker.has_plan[slot]) plans.at_slot(slot).holders.erase(worker.id);
   }
   workers_by_name.erase(worker.name);
+  if (worker.family != nullptr) leave_family(worker);
   take_abandoned(worker, {.cancels = worker.cancels});  // other workers may share its resources
   worker.stock.reset();
   const auto stock = stocks.find(worker.resource_group);

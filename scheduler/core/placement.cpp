@@ -158,8 +158,8 @@ void Core::State::place(Task& task, Placement placement) {
 
 // Returns whether the worker may take the lane's first task now, as usual or as a trial.
 bool Core::State::may_take(const Lane& lane, const Worker& worker) const {
-  return !lane.client->is_paused() && has_what_it_needs(lane, worker) && !is_held_back(lane, worker) &&
-         suitability(lane, worker) != Suitability::kUnsuitable;
+  return !lane.client->is_paused() && !lane.placement.awaits_process && has_what_it_needs(lane, worker) &&
+         !is_held_back(lane, worker) && suitability(lane, worker) != Suitability::kUnsuitable;
 }
 
 // Finds the lanes that are ahead of `chosen`, but lack resources on this worker, and notes that they are overtaken.
@@ -168,7 +168,7 @@ void Core::State::note_overtaking(const Lane& chosen, Worker& worker) {
   for (const Requirement* requirement : worker.pool->requirements) {
     for (Lane* lane = requirement->lanes.front(); lane != nullptr; lane = LaneList::next(*lane)) {
       if (lane == &chosen || lane->client->absence || has_what_it_needs(*lane, worker) ||
-          !is_ahead(*lane, chosen, *worker.pool))
+          !is_ahead(*lane, chosen, worker))
         continue;
       const bool loses = lane->placement.alone || competes(chosen, *lane, *worker.stock);
       if (loses && suitability(*lane, worker) == Suitability::kSuitable) overtake(*lane, worker);

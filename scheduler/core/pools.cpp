@@ -94,7 +94,8 @@ bool Pools::admit(Worker& worker, const Kit& kit, const std::vector<ModuleInfo>&
     for (const auto& [needed, requirement] : requirements_) offer_pool(*pool, *requirement);
   }
   ++pool->workers;
-  ++workers_;
+  pool->threads += worker.threads;
+  if (kit.tenant.empty()) ++workers_;
   worker.pool = pool.get();
   worker.credit = Credit::kNone;
   return is_new;
@@ -104,7 +105,8 @@ bool Pools::withdraw(Worker& worker) {
   Pool& pool = *worker.pool;
   set_credit(worker, Credit::kNone);
   worker.pool = nullptr;
-  --workers_;
+  pool.threads -= worker.threads;
+  if (pool.kit.tenant.empty()) --workers_;
   if (--pool.workers > 0) return false;
   ++changes_;
   const auto removed = pools_.extract(pool.kit);
@@ -131,8 +133,12 @@ Kit kit_of(const WorkerJoined& worker) {
     build_ids.push_back(module.build_id);
     if (!module.signature.empty()) signatures.emplace(module.build_id, module.signature);
   }
-  return {make_module_set(std::move(build_ids)), worker.resources, worker.build.libraries, std::move(signatures),
-          is_uploaded_worker(worker.name)};
+  return {make_module_set(std::move(build_ids)),
+          worker.resources,
+          worker.build.libraries,
+          std::move(signatures),
+          is_uploaded_worker(worker.tenant.empty() ? worker.name : worker.parent),
+          worker.tenant};
 }
 
 }  // namespace penstock::scheduler

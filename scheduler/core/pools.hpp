@@ -25,6 +25,7 @@ struct Pool {
   std::vector<ModuleInfo> infos;  // as the first worker of the pool announced them
   Versions own_libraries;         // the same
   std::size_t workers = 0;        // that take tasks
+  std::uint64_t threads = 0;      // of these workers
   WorkerList idle;                // workers with Credit::kIdle; the one that has waited longest is first
   // The same for temporary workers, which get a task only if no other worker is idle. The one that was used last is
   // first. Otherwise they would share a light load, and none of them would ever leave.
@@ -93,7 +94,7 @@ class Pools {
   std::size_t pool_count() const { return pools_.size(); }
   std::uint64_t changes() const { return changes_; }  // counts added and removed pools
 
-  // The number of workers in all pools.
+  // The number of workers in all pools, without the own processes of clients.
   std::size_t workers() const { return workers_; }
 
   // Visits the pools in an order that depends only on their modules and resources.

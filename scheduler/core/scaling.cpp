@@ -79,7 +79,10 @@ void Core::State::find_scalable_requirements() {
   workers.for_each([&](const Worker& worker) {
     const Launcher* const launcher = launcher_of(worker);
     const bool scales = worker.is_temporary() || (launcher != nullptr && launcher->scales);
-    if (scales && worker.pool != nullptr) scalable.insert(worker.pool);
+    if (!scales || worker.pool == nullptr) return;
+    scalable.insert(worker.pool);
+    if (worker.family == nullptr) return;
+    for (const Worker* const member : worker.family->members) scalable.insert(member->pool);
   });
   if (scalable.empty()) return;
   pools.for_each_requirement([&](Requirement& requirement) {
@@ -105,7 +108,9 @@ std::uint64_t Core::State::workers_wanted() const {
 // ---- fewer workers ------------------------------------------------------------------------------
 
 bool Core::State::is_idle_for(const Worker& worker, Duration time) const {
-  return worker.pool != nullptr && worker.assigned.empty() && now - worker.needed >= time;
+  const auto is_idle = [&](const Worker* each) { return each->is_idle_since(now - time); };
+  return worker.pool != nullptr && is_idle(&worker) &&
+         (worker.family == nullptr || std::ranges::all_of(worker.family->members, is_idle));
 }
 
 void Core::State::retire_if_idle(Worker& worker) {
@@ -158,7 +163,7 @@ void Core::State::on(LauncherReported& event) {
 std::uint64_t Core::State::share_of(const Launcher& launcher) const {
   const auto could_run = [this](const Launcher& some, const Requirement& requirement) {
     // The program may have been replaced since the last worker has left.
-    return !some.kit || pools.workers() == 0 || meets(*some.kit, requirement.kit);
+    return !some.kit || pools.workers() == 0 || suffices(*some.kit, requirement.kit);
   };
   std::uint64_t waiting = 0, present = 0, starting = 0;
   std::set<const void*> counted;  // pools and launchers
@@ -166,7 +171,13 @@ std::uint64_t Core::State::share_of(const Launcher& launcher) const {
     if (!has_lasting_backlog(requirement) || !could_run(launcher, requirement)) return;
     waiting += requirement.backlog;
     for (const Pool* pool : requirement.pools) {
-      if (counted.insert(pool).second) present += pool->workers;
+      if (pool->kit.tenant.empty() && counted.insert(pool).second) present += pool->workers;
+    }
+    if (!requirement.kit.tenant.empty()) {
+      pools.for_each_pool([&](const Pool& pool) {
+        const bool has_parents = pool.kit.tenant.empty() && suffices(pool.kit, requirement.kit);
+        if (has_parents && counted.insert(&pool).second) present += pool.workers;
+      });
     }
     for (const auto& [name, each] : launchers) {
       if (could_run(each, requirement) && counted.insert(&each).second) starting += each.starting;

@@ -29,6 +29,7 @@ WorkerSnapshot show(const Worker& worker, TimePoint now) {
   shown.output = worker.output;
   shown.build = worker.build;
   shown.abandoned = worker.abandoned;
+  shown.is_own_process = worker.is_own_process();
   if (const auto& quarantine = worker.health->quarantine) {
     const FailureStreak* const streak = worker.health->proven_streak(quarantine->function);
     if (streak != nullptr) shown.broken = broken_worker_text(worker.name, quarantine->function, *streak);

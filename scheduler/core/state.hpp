@@ -17,6 +17,7 @@
 #include "scheduler/core/core.hpp"
 #include "scheduler/core/credit.hpp"
 #include "scheduler/core/deadlines.hpp"
+#include "scheduler/core/family.hpp"
 #include "scheduler/core/peer_table.hpp"
 #include "scheduler/core/plan_table.hpp"
 #include "scheduler/core/pools.hpp"
@@ -32,6 +33,8 @@
 namespace penstock::scheduler {
 
 struct WhyNobody;
+
+WorkerInfo info_of(const Worker& worker);
 
 // How much speaks against a worker for one task. A task goes only to workers with the best standing that there is.
 enum class Standing : std::uint8_t { kSound, kSuspected, kAvoided, kBroken };
@@ -68,6 +71,7 @@ struct Core::State {
   void on(ClientLeft& event);
   void on(ClientHeard& event);
   void on(ClientBacklog& event);
+  void on(ClientCodeChanged& event);
   Client* hear(ClientId id);  // restarts its silence clock and ends its absence; null and counted when unknown
   void lose_client(Client& client, bool was_silent);
   void lose_streams(const Client& client, bool was_silent);
@@ -186,6 +190,37 @@ struct Core::State {
   void withdraw(Worker& worker);  // it takes no more tasks
   void refresh_credit(Worker& worker);
 
+  // ---- tenants.cpp
+  void on(TenantDefined& event);
+  void on(TenantForgotten& event);
+  void on(OwnProcessFailed& event);
+  void forget_tenant(const std::string& key);
+  void forget_tenants(const Client& client);
+  void want_own_processes(const Lane& lane);  // it has got its first waiting task
+  std::vector<const Requirement*> requirements_of_used_tenants() const;
+  void place_tenants(const Worker* joined = nullptr);
+  bool place_tenants(Worker& worker, const std::vector<const Requirement*>& needs);
+  bool make_room_for_tenant(Family& family);
+  void tell_of_unable_worker(const Tenant& tenant, const Worker& worker);
+  void send_process_orders(const Worker& worker);
+  void review_tenants();
+  ProcessWait process_wait_on(const Worker& worker, const Kit& needed) const;
+  ProcessWait process_wait_of(const Kit& needed) const;
+  WhyNobody why_no_process(const Kit& needed, const Worker* only = nullptr) const;
+  bool awaits_own_process(Task& pinned);
+  void review_awaited_processes();
+  void list_own_processes(const Worker& parent, const std::string& key, std::vector<WorkerInfo>& to) const;
+  Worker* parent_named(const std::string& name) const;  // the name can also be that of one of its own processes
+
+  // ---- families.cpp
+  Family& family_named(const std::string& parent);
+  void join_family(Worker& worker, const std::string& parent);
+  void leave_family(Worker& worker);
+  void dissolve_if_needless(Family& family);
+  void refresh_family(Family& family);
+  void dispatch_in_families();
+  void dispatch_in(Family& family);
+
   // ---- builds.cpp
   void on(BuildChanged& event);
   void warn_of_libraries(const Task& task, const Worker& worker, const Kit& had);  // if they differ
@@ -220,7 +255,7 @@ struct Core::State {
   void dispatch_among(const Stock& stock);                         // to the workers that have it together
   // Of the lanes whose tasks this worker may run now.
   Lane* next_lane(const Worker& worker) const;
-  static bool is_ahead(const Lane& lane, const Lane& other, const Pool& pool);
+  static bool is_ahead(const Lane& lane, const Lane& other, const Worker& worker);
   bool is_trial(const Task& task, const Worker& worker) const;
   void assign(Task& task, Worker& worker);
   void attach(Task& task, Assigned assigned);  // the reverse of detach()
@@ -229,6 +264,8 @@ struct Core::State {
   // The worker that has most of the task's input, if it has room as well; or `other`.
   Worker& nearest(const Task& task, Worker& other) const;
   void send_plan_once(Worker& worker, Plan& plan);
+  void send_set_ups_once(Worker& worker);
+  void note_shared_process(const Task& task, const Worker& worker);
   void note_served(Lane& lane);
   void activate(Lane& lane);  // it has got its first waiting task
   void deactivate(Lane& lane);
@@ -260,6 +297,7 @@ struct Core::State {
   void consider_all_waits();
   void stop_wait(Lane& lane);
   WhyNobody why_waits(bool any_worker, const Plan& plan, const std::string& upload) const;
+  Duration timeout_of(const LaneWait& wait) const;  // 0: unlimited
   void tell_end_of_wait(Client& client);
 
   // ---- programs.cpp
@@ -347,6 +385,9 @@ struct Core::State {
   std::map<std::string, std::unique_ptr<Program>> programs;  // by SHA-256
   std::map<std::string, Host> hosts;                         // by name
   std::map<std::string, Launcher> launchers;                 // by name
+  std::map<std::string, Tenant> tenants;                     // by key
+  std::map<std::string, Family> families;                    // by the name of the parent
+  std::set<std::string> changed_families;                    // one of their members may have got room
   Demand demand;
   Deadlines deadlines;
   Statistics statistics;
@@ -354,7 +395,6 @@ struct Core::State {
   WorkerHistory history;
   std::unordered_map<TaskId, std::vector<ErrorSample::Death>> deaths;  // of workers, by the task that they ran
   std::uint64_t moment = 0;                                            // ascends whenever a lane is served
-  std::uint64_t threads = 0;                                           // of the workers in pools
   bool dispatch_postponed = false;                                     // to the end of the tick
   bool needs_dispatch = false;    // something has changed that may let any task run on any worker
   bool no_worker_logged = false;  // since the last worker left

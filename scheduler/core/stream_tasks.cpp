@@ -141,13 +141,19 @@ std::unordered_map<std::uint64_t, NodeTasks> tasks_of_nodes(const WorkOfPlans& w
 void Core::State::on(StreamsReported& event) {
   const Client* const client = hear(event.client);
   if (client == nullptr) return;
-  // First sum up the work of each plan, and count the idle threads of the cluster.
+  // First sum up the work of each plan, and count the threads of the cluster.
   WorkOfPlans work = plans_of_streams(*client);
+  std::uint64_t threads = 0;
   std::uint64_t idle_threads = 0;
   if (!event.streams.empty()) {
     workers.for_each([&](const Worker& worker) {
-      const std::size_t tasks_there = worker.assigned.size() - worker.waiting;
-      if (worker.pool != nullptr && tasks_there < worker.threads) idle_threads += worker.threads - tasks_there;
+      // The threads of own processes are those of their parent.
+      const std::size_t tasks_there =
+          worker.family != nullptr ? worker.family->busy_threads : worker.assigned.size() - worker.waiting;
+      if (worker.pool != nullptr && !worker.is_own_process()) {
+        threads += worker.threads;
+        idle_threads += worker.threads - std::min<std::size_t>(tasks_there, worker.threads);
+      }
       if (client->assigned > 0 || !worker.unmeasured.empty()) add_work_of(worker, now, work);
       add_long_tasks_of(worker, tasks, work);
     });
@@ -161,6 +167,7 @@ void Core::State::on(StreamsReported& event) {
     // Tasks that no worker can run fail after a while, and those of the next elements will wait in vain too.
     if (plan.waiting == 0 && plan.failed == 0) return {};
     if (is_uploading(*one.lane)) return {Obstacle::Kind::kUpload, ""};
+    if (process_wait_of(plan.kit) == ProcessWait::kStarting) return {};
     // A cluster without workers is no obstacle of this plan, unless hosts exist that may run the client's uploaded
     // program.
     if (pools.workers() == 0 && !has_hosts(*one.lane)) return {};

@@ -35,6 +35,7 @@ void Core::State::on_due(HeartbeatDue) {
   forget_retired();
   review_quarantines();
   review_lanes();
+  review_tenants();
   workers.for_each([this](Worker& worker) { cancel_needless_strays(worker); });
   renew_output_limits();
   pools.for_each_pool(

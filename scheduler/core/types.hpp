@@ -74,6 +74,7 @@ struct CoreOptions {
   std::uint64_t max_program_bytes = std::uint64_t{256} << 20;  // of each program
   Duration upload_timeout = std::chrono::seconds{120};  // how long tasks wait for an upload that makes no progress
   Duration program_idle = std::chrono::minutes{5};  // how long a program keeps running after its last client has left
+  std::size_t max_tenants = 16;                     // for which one worker runs own processes at the same time
 };
 
 }  // namespace penstock::scheduler

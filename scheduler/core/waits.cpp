@@ -8,7 +8,7 @@ namespace penstock::scheduler {
 namespace {
 
 // Returns whether the client was told why the lane's tasks wait.
-bool is_told(const LaneWait& wait) { return !wait.tell && !wait.uploading; }
+bool is_told(const LaneWait& wait) { return !wait.tell && !wait.is_expected(); }
 
 bool any_lane_waits(const Client& client) {
   return std::any_of(client.lanes.begin(), client.lanes.end(),
@@ -26,24 +26,33 @@ void Core::State::consider_wait(Lane& lane) {
   if (!lane.wait) want_program(lane);
   const bool uploading = is_uploading(lane);
   const bool any_worker = pools.workers() > 0 || has_hosts(lane);
-  if (lane.wait && lane.wait->any_worker == any_worker && lane.wait->uploading == uploading) return;
-  // If an upload begins or fails, the time that the tasks have already waited still counts.
-  const TimePoint began = lane.wait && lane.wait->any_worker == any_worker ? lane.wait->began : now;
+  const ProcessWait process = process_wait_of(lane.requirement->kit);
+  const bool goes_on = lane.wait && lane.wait->any_worker == any_worker;
+  if (goes_on && lane.wait->uploading == uploading && lane.wait->process == process) return;
+  // If an upload begins or fails, the time that the tasks have already waited still counts. Own processes get their
+  // full time to start, unless they have failed before.
+  const bool gets_new_time = !goes_on || lane.wait->process == ProcessWait::kNoRoom ||
+                             (process == ProcessWait::kStarting && lane.wait->process == ProcessWait::kNone);
+  const TimePoint began = gets_new_time ? now : lane.wait->began;
   if (lane.wait) stop_wait(lane);
-  const Duration timeout = uploading    ? options.upload_timeout
-                           : any_worker ? options.code_timeout
-                                        : options.no_worker_timeout;
-  LaneWait& wait = lane.wait.emplace(LaneWait{any_worker, uploading, began, {}, {}});
+  LaneWait& wait = lane.wait.emplace(LaneWait{any_worker, uploading, began, {}, {}, process});
+  const Duration timeout = timeout_of(wait);
   if (timeout > Duration{0}) wait.end = deadlines.add(std::max(now, began + timeout), LaneWaitOver{&lane});
-  if (!uploading) wait.tell = deadlines.add(now + options.tell_wait_after, LaneWaitUntold{&lane});
+  if (!wait.is_expected()) wait.tell = deadlines.add(now + options.tell_wait_after, LaneWaitUntold{&lane});
   const Client& client = *lane.client;
   if (uploading) {
     return log(Log::Level::kInfo, "tasks of client " + in_quotes(client.name) + " wait until hosts run its program " +
                                       named(client.program->offer));
   }
-  if (!any_worker && std::exchange(no_worker_logged, true)) return;
+  if (wait.is_expected() || (!any_worker && std::exchange(no_worker_logged, true))) return;
   log(Log::Level::kWarning, "tasks of client " + in_quotes(client.name) + " wait: " +
                                 why_waits(any_worker, *lane.waiting.front()->plan, upload_text(lane)).text());
+}
+
+Duration Core::State::timeout_of(const LaneWait& wait) const {
+  if (wait.is_expected()) return options.upload_timeout;
+  if (wait.process == ProcessWait::kNoRoom) return Duration{0};  // like a wait for a thread
+  return wait.any_worker ? options.code_timeout : options.no_worker_timeout;
 }
 
 void Core::State::consider_all_waits() {
@@ -61,6 +70,7 @@ void Core::State::stop_wait(Lane& lane) {
 }
 
 WhyNobody Core::State::why_waits(bool any_worker, const Plan& plan, const std::string& upload) const {
+  if (process_wait_of(plan.kit) != ProcessWait::kNone) return why_no_process(plan.kit);
   WhyNobody why = any_worker ? why_nobody(plan, pools, options.advice) : why_no_worker(last_end, options.advice);
   if (!upload.empty()) why.reason += ". " + upload;
   return why;
@@ -75,7 +85,9 @@ void Core::State::on_due(LaneWaitOver due) {
   }
   // A worker that can run the tasks may still return, perhaps with their results.
   workers.for_each([&](const Worker& worker) {
-    if (!lane.wait->end && worker.absence && !worker.leaving && meets(worker.kit, lane.requirement->kit) &&
+    if (!lane.wait->end && worker.absence && !worker.leaving &&
+        (meets(worker.kit, lane.requirement->kit) ||
+         (worker.starts_processes && suffices(worker.kit, lane.requirement->kit))) &&
         worker.absence->since + options.session_timeout > now)
       lane.wait->end = deadlines.add(worker.absence->since + options.session_timeout, due);
   });

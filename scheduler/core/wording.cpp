@@ -7,11 +7,12 @@
 #include <utility>
 #include <vector>
 
+#include "scheduler/core/family.hpp"
+
 namespace penstock::scheduler {
 namespace {
 
 constexpr std::size_t kLongestLabel = 1024;
-constexpr std::size_t kMostModules = 1000;
 constexpr std::size_t kMostNamedTasks = 10'000;
 constexpr std::size_t kMostThreads = 1024;
 constexpr std::uint32_t kMostWeight = 1000;
@@ -50,11 +51,10 @@ std::string named_module(std::string_view name, std::string_view build_id) {
   return shortened(name, kLongestName) + " (build " + short_build(build_id) + ")";
 }
 
-// A named task is listed among the modules as "task:NAME". Returns its name.
+// Returns the name of a named task, or nothing for another module.
 std::optional<std::string_view> task_name(std::string_view build_id) {
-  constexpr std::string_view kNamed = "task:";
-  if (!build_id.starts_with(kNamed)) return std::nullopt;
-  return build_id.substr(kNamed.size());
+  if (!build_id.starts_with(kNamedTask)) return std::nullopt;
+  return build_id.substr(kNamedTask.size());
 }
 
 // Returns the first names and the number of further ones.
@@ -226,6 +226,7 @@ WhyNobody why_nobody(const Plan& plan, const Pools& pools, const Advice& advice)
   std::set<std::string> there;  // the resources of workers with the code
   std::optional<WhyNobody> other_version;
   pools.for_each_pool([&](const Pool& pool) {
+    if (!pool.kit.tenant.empty()) return;  // its parent stands for it
     if (!other_version) other_version = why_other_version(pool.kit, plan);
     if (has_all(pool.kit.modules, modules)) there.insert(in_words(pool.kit.resources));
   });
@@ -310,6 +311,9 @@ std::string refusal_of(const WorkerJoined& joined) {
     }
   }
   if (joined.resource_group.size() > kLongestName) return "names of groups must have at most 256 bytes";
+  if (!joined.tenant.empty() && (!is_tenant_key(joined.tenant) || is_bad_name(joined.parent))) {
+    return "an own process must name its tenant and its parent";
+  }
   return refusal_of(joined.resources, "a worker");
 }
 
@@ -349,6 +353,7 @@ std::string refusal_of(const PlanDefined& defined) {
   if (defined.label.size() > kLongestLabel || defined.module_name.size() > kLongestLabel) {
     return "labels and module names of plans may have at most 1024 bytes";
   }
+  if (!defined.tenant.empty() && !is_tenant_key(defined.tenant)) return "the plan names an invalid tenant";
   return refusal_of(defined.resources, "a task");
 }
 

@@ -19,6 +19,7 @@ namespace penstock::scheduler {
 inline constexpr std::size_t kLongestReason = 4096;
 inline constexpr std::size_t kMostHostsNamed = 3;
 inline constexpr std::size_t kLongestBuild = 256;
+inline constexpr std::size_t kMostModules = 1000;
 
 // Returns the first 12 hexadecimal digits of a build-id.
 std::string short_build(std::string_view build_id);

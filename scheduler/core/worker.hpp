@@ -24,6 +24,7 @@
 
 namespace penstock::scheduler {
 
+struct Family;
 struct Pool;
 
 // Whether the worker has room for one more task.
@@ -85,6 +86,11 @@ struct Worker {
   WorkerHealth* health = nullptr;       // never null
   bool has_just_failed = false;         // its last task
 
+  bool starts_processes = false;  // as in WorkerJoined
+  std::string tenant;             // the same
+  bool has_set_ups = false;       // of its tenant, in this session
+  Family* family = nullptr;       // null unless it is an own process, or has some
+
   bool lists_abandoned = false;  // as in WorkerJoined
   std::uint64_t cancels = 0;     // that it was sent
   std::uint64_t confirmed_cancels = 0;
@@ -129,6 +135,8 @@ struct Worker {
     return assigned.size() - waiting + abandoned + static_cast<std::size_t>(busy_strays);
   }
   bool runs_several() const { return threads > 1 && active_tasks() > 1; }
+  bool is_own_process() const { return !tenant.empty(); }
+  bool is_idle_since(TimePoint time) const { return assigned.empty() && needed <= time; }
   bool is_temporary() const { return leave_when_idle > Duration{0}; }
 };
 

@@ -8,14 +8,14 @@ namespace {
 
 constexpr std::chrono::minutes kRemembersRetired{1};
 
+}  // namespace
+
 WorkerInfo info_of(const Worker& worker) {
   const std::uint64_t active = worker.active_tasks();
   const std::uint64_t running = std::min<std::uint64_t>(active, worker.threads);
   return {worker.name,      worker.threads, worker.memory, worker.memory_limit, worker.cpu,     running,
           active - running, worker.done,    worker.failed, worker.leaving,      worker.waiting, worker.resources};
 }
-
-}  // namespace
 
 void Core::State::on(WorkerJoined& event) {
   if (workers.find(event.worker) != nullptr) {
@@ -58,7 +58,15 @@ void Core::State::on(WorkerJoined& event) {
   worker->own_libraries = std::move(event.build.own);
   worker->joined = worker->heard = worker->needed = worker->launcher_heard = now;
   worker->timelines.resize(event.threads);
-  admit(workers.add(std::move(worker)), kit, event.modules);
+  worker->tenant = std::move(event.tenant);
+  worker->starts_processes = event.starts_processes && !worker->is_own_process();
+  Worker& joined = workers.add(std::move(worker));
+  if (joined.is_own_process()) {
+    join_family(joined, event.parent);
+  } else if (families.contains(joined.name)) {
+    join_family(joined, joined.name);
+  }
+  admit(joined, kit, event.modules);
 }
 
 void Core::State::on(WorkerLeft& event) {
@@ -87,10 +95,17 @@ void Core::State::leave(Worker& worker) {
 }
 
 void Core::State::on(WorkersAsked& event) {
-  if (hear(event.client) == nullptr) return;
+  const Client* const client = hear(event.client);
+  if (client == nullptr) return;
+  const bool has_tenant = tenants.contains(event.tenant);
   SendWorkers answer{event.client, event.request, {}};
   workers.for_each([&](const Worker& worker) {
-    if (!worker.absence) answer.workers.push_back(info_of(worker));
+    if (worker.absence || worker.is_own_process()) return;
+    const bool has_code = worker.pool != nullptr && client->has_code_on(worker.pool->kit);
+    if (has_tenant && has_code && worker.starts_processes)
+      return list_own_processes(worker, event.tenant, answer.workers);
+    answer.workers.push_back(info_of(worker));
+    answer.workers.back().is_foreign = worker.pool != nullptr && (!has_code || has_tenant);
   });
   emit(std::move(answer));
 }
@@ -103,19 +118,27 @@ void Core::State::on(WorkersRetired& event) {
   }
   SendWorkers answer{event.client, event.request, {}};
   for (const std::string& name : event.names) {
-    const auto found = workers_by_name.find(name);
-    if (found == workers_by_name.end()) continue;
-    Worker& worker = *found->second;
-    retire_for_good(worker);
-    answer.workers.push_back(info_of(worker));
+    Worker* const worker = parent_named(name);
+    if (worker == nullptr) continue;
+    retire_for_good(*worker);
+    answer.workers.push_back(info_of(*worker));
+    answer.workers.back().name = name;
   }
   emit(std::move(answer));
 }
 
+// The supervisor stops its own processes when the worker has left. So these finish their tasks first, and leave_family()
+// tells the worker after the last one.
 void Core::State::retire(Worker& worker, bool at_once) {
+  const bool waits_for_own = !worker.is_own_process() && worker.family != nullptr && worker.family->has_own_processes();
+  if (waits_for_own) {
+    for (Worker* const member : worker.family->members) {
+      if (member != &worker) retire(*member, at_once);
+    }
+  }
   if (!worker.leaving) leave(worker);
   worker.retired = true;
-  emit(SendRetire{worker.id, at_once});
+  if (!waits_for_own || at_once) emit(SendRetire{worker.id, at_once});
 }
 
 // The worker died or was disconnected before it confirmed that it leaves. It is told again when it reconnects.
@@ -207,19 +230,26 @@ std::shared_ptr<Stock> Core::State::stock_of(const Worker& worker) {
 void Core::State::admit(Worker& worker, const Kit& kit, const std::vector<ModuleInfo>& modules) {
   workers_by_name.emplace(worker.name, &worker);
   history.joined(worker.name, now);
-  threads += worker.threads;
   no_worker_logged = false;
   log(Log::Level::kInfo, "worker " + in_quotes(worker.name) + " joined with " + counted(worker.threads, "thread") +
                              " and " + counted(modules.size(), "module") +
                              (worker.resources.empty() ? "" : "; its resources: " + in_words(worker.resources)) +
                              with_certificate(worker.certificate));
-  if (pools.admit(worker, kit, modules) || kit.exact_build) consider_all_waits();  // it may end the wait for an upload
+  const bool is_new_pool = pools.admit(worker, kit, modules);
   refresh_credit(worker);
+  place_tenants(&worker);
+  // The worker may also end the wait for an upload, or for own processes.
+  if (is_new_pool || kit.exact_build || !tenants.empty()) consider_all_waits();
   for (Requirement* requirement : worker.pool->requirements) requirement->backlog_since.reset();
   tell_cluster_state();
   if (retired.erase(worker.name) > 0) {
     log(Log::Level::kInfo, "worker " + in_quotes(worker.name) + " was retired before: telling it again to leave");
     return retire(worker);
+  }
+  if (worker.is_own_process()) {
+    if (const Worker* const parent = worker.family->parent(); parent != nullptr && parent->retired)
+      return retire(worker);
+    review_awaited_processes();
   }
   dispatch_to(*worker.pool);
 }
@@ -230,12 +260,13 @@ void Core::State::withdraw(Worker& worker) {
     worker.kit = worker.pool->kit;
     worker.modules = worker.pool->infos;
   }
-  threads -= worker.threads;
   end_reservation(worker);
   if (pools.withdraw(worker)) consider_all_waits();
+  if (worker.family != nullptr) refresh_family(*worker.family);
 }
 
 void Core::State::refresh_credit(Worker& worker) {
+  if (worker.family != nullptr) refresh_family(*worker.family);
   if (worker.pool != nullptr) set_credit(worker, credit_of(options, worker));
 }
 

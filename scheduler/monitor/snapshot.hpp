@@ -78,6 +78,7 @@ struct WorkerSnapshot {
   std::string build = {};                    // its program and own libraries; empty: unknown
   std::uint64_t abandoned = 0;               // threads that run tasks which nothing needs any more
   std::string broken = {};                   // if it fails tasks that succeed elsewhere: a sentence for people
+  bool is_own_process = false;               // of a client; its threads are those of another worker
 
   std::uint64_t busy_threads() const { return std::min<std::uint64_t>(assigned - waiting + abandoned, threads); }
 };
@@ -425,6 +426,11 @@ struct Snapshot {
   std::vector<WorkerExitSnapshot> exits;       // the last 50, newest first
   std::vector<EndedStream> ended;              // newest first
   std::array<std::uint64_t, 4> ended_total{};  // since the start, by EndedStream::How
+
+  // The number of workers without the own processes of clients.
+  std::size_t shared_workers() const {
+    return static_cast<std::size_t>(std::ranges::count(workers, false, &WorkerSnapshot::is_own_process));
+  }
 };
 
 }  // namespace penstock::scheduler

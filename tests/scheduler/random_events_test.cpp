@@ -22,7 +22,11 @@ class Chaos {
  public:
   explicit Chaos(unsigned seed)
       : random_(seed),
-        core_({.no_worker_timeout = 60s, .max_lost_workers = 3, .max_tasks_per_client = 40, .max_module_sets = 6},
+        core_({.no_worker_timeout = 60s,
+               .max_lost_workers = 3,
+               .max_tasks_per_client = 40,
+               .max_module_sets = 10,
+               .max_tenants = 2},
               now_) {}
 
   std::string run(int steps) {
@@ -53,7 +57,7 @@ class Chaos {
 
   void step() {
     now_ += Duration{static_cast<std::int64_t>(any(40'000'000))};
-    switch (any(29)) {
+    switch (any(30)) {
       case 0:
         return join_client();
       case 1:
@@ -87,6 +91,8 @@ class Chaos {
         return any(3) == 0 ? handle(ProgramFailed{ClientId{pick(clients_)}, any_program().sha256, "no"}) : void();
       case 28:
         return report_abandoned();
+      case 29:
+        return change_tenants();
       default:
         return any(2) == 0 ? submit() : finish();
     }
@@ -107,7 +113,18 @@ class Chaos {
     const std::string name = "f" + std::to_string(plan);
     Resources needs;
     if (plan % 2 == 1) needs["gpu"] = static_cast<std::int64_t>(plan) * 500;
-    handle(PlanDefined{ClientId{client}, plan, name, modules[plan], name, "program", 0, needs});
+    PlanDefined event{ClientId{client}, plan, name, modules[plan], name, "program", 0, needs};
+    if (any(4) == 0) event.tenant = any_tenant();
+    handle(std::move(event));
+  }
+
+  std::string any_tenant() { return std::string(32, static_cast<char>('a' + any(3))); }
+
+  void change_tenants() {
+    const ClientId client{pick(clients_)};
+    if (any(3) > 0) return handle(TenantDefined{client, any_tenant(), static_cast<std::uint32_t>(any(3))});
+    if (any(2) == 0) return handle(TenantForgotten{client, any_tenant()});
+    handle(OwnProcessFailed{"w" + std::to_string(any(5)), any_tenant(), "no"});
   }
 
   ProgramOffer any_program() { return program_offer(std::vector{"c", "a", "d", "e"}[any(4)], 1 + any(3)); }
@@ -141,6 +158,12 @@ class Chaos {
     if (!event.resources.empty() && any(2) == 0) event.units["gpu"] = {{"0", 1000}, {"1", 1000}};
     if (any(3) == 0) event.resource_group = "machine";
     event.lists_abandoned = any(2) == 0;
+    event.starts_processes = any(2) == 0;
+    if (any(4) == 0) {
+      event.tenant = any_tenant();
+      event.parent = "w" + std::to_string(any(5));
+      if (any(4) > 0) event.name = event.parent + "+" + event.tenant.substr(0, 8) + "-1";
+    }
     workers_.insert(id);
     handle(std::move(event));
   }
@@ -189,6 +212,8 @@ class Chaos {
     if (any(4) == 0) event.queue_position = any(next_task_ + 2);
     while (any(5) == 0) event.failed_on.push_back("w" + std::to_string(any(6)));
     if (any(10) == 0) event.lost_workers = 1;
+    event.pinned = any(20) == 0;
+    if (event.pinned) event.near = "w" + std::to_string(any(6));
     handle(std::move(event));
   }
 
@@ -287,6 +312,9 @@ class Chaos {
   void watch(const SendGoneClient&) {}
   void watch(const SendWorkers&) {}
   void watch(const SendRetire&) {}
+  void watch(const SendProcessOrders& a) { EXPECT_TRUE(workers_.contains(static_cast<std::uint64_t>(a.worker))); }
+  void watch(const SendSetUps&) {}
+  void watch(const SendSharedProcess&) {}
   void watch(const SendLaunch&) {}
   void watch(const SendProgramRequest&) {}
   void watch(const DropProgram&) {}

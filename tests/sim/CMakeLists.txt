@@ -5,6 +5,7 @@ set(simulation ${PROJECT_SOURCE_DIR}/tests/support/simulation)
 penstock_test(cluster_simulation_test LABEL sim BUSY COST 50 OPTIMISED
   SOURCES
     cluster_simulation_test.cpp
+    own_processes_test.cpp
     scaling_test.cpp
     sharing_test.cpp
     ${simulation}/client_judge.cpp

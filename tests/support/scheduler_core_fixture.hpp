@@ -44,6 +44,9 @@ struct WorkerSpec {
   std::string launcher = {};
   bool is_resumable = false;
   std::string task_key = {};
+  bool starts_processes = false;
+  std::string parent = {};
+  std::string tenant = {};
 };
 
 struct PlanSpec {
@@ -53,6 +56,7 @@ struct PlanSpec {
   std::string module_name = "program";
   std::int32_t priority = 0;
   Resources resources = {};
+  std::string tenant = {};
 };
 
 class SchedulerCoreTest : public ::testing::Test {
@@ -119,6 +123,9 @@ class SchedulerCoreTest : public ::testing::Test {
     event.launcher = std::move(spec.launcher);
     event.is_resumable = spec.is_resumable;
     event.task_key = std::move(spec.task_key);
+    event.starts_processes = spec.starts_processes;
+    event.parent = std::move(spec.parent);
+    event.tenant = std::move(spec.tenant);
     for (const std::string& module : spec.modules) event.modules.push_back({module, module, 3});
     handle(std::move(event));
     workers_.push_back(id);
@@ -126,8 +133,10 @@ class SchedulerCoreTest : public ::testing::Test {
 
   void have_plan(std::uint64_t client, std::uint32_t plan, PlanSpec spec = {}) {
     const std::string label = spec.label.empty() ? spec.definition : spec.label;
-    handle(PlanDefined{ClientId{client}, plan, spec.definition, spec.modules, label, spec.module_name, spec.priority,
-                       spec.resources});
+    PlanDefined event{ClientId{client}, plan,          spec.definition, spec.modules, label,
+                      spec.module_name, spec.priority, spec.resources};
+    event.tenant = std::move(spec.tenant);
+    handle(std::move(event));
   }
 
   void submit(std::uint64_t client, std::uint64_t id, std::string input = "", std::uint32_t plan = 1) {

@@ -121,6 +121,13 @@ struct ActionText {
     for (const std::string& worker : a.retired) text += " -" + worker;
     return text;
   }
+  std::string operator()(const SendProcessOrders& a) const {
+    std::string text = "processes w" + number(a.worker);
+    for (const auto& process : a.processes) text += " " + process.name + ":" + std::to_string(process.threads);
+    return text;
+  }
+  std::string operator()(const SendSetUps& a) const { return "set-ups w" + number(a.worker) + " " + quote(a.set_ups); }
+  std::string operator()(const SendSharedProcess& a) const { return "shared c" + number(a.client) + " " + a.worker; }
   std::string operator()(const SendGoneClient& a) const {
     return "gone w" + number(a.worker) + " c" + number(a.client);
   }

@@ -110,6 +110,9 @@ class SchedulerProcess final : public Listener {
   void perform(scheduler::DropProgram&) {}
   void perform(scheduler::SendOrders&) {}
   void perform(scheduler::RefuseReport&) {}
+  void perform(scheduler::SendProcessOrders&) {}
+  void perform(scheduler::SendSetUps&) {}
+  void perform(scheduler::SendSharedProcess&) {}
   void perform(scheduler::Log& action);
   WorkerPeer* peer_of(scheduler::WorkerId id);
   ClientPeer* peer_of(scheduler::ClientId id);

@@ -1,0 +1,208 @@
+// The scheduler's decisions about the processes that clients have for themselves. tests/sim/own_processes_test.cpp draws
+// whole clusters with them.
+#include <string>
+
+#include "tests/support/scheduler_core_fixture.hpp"
+
+namespace penstock::scheduler::testing {
+namespace {
+
+using ::testing::Contains;
+
+class OwnProcessesTest : public SchedulerCoreTest {
+ protected:
+  static std::string key_of(char letter) {
+    return std::string(32, letter);
+  }  // NOLINT(modernize-return-braced-init-list)
+
+  // Client 1 has a tenant, and plan 1 of that tenant. Worker 1 has two threads and a supervisor.
+  void have_tenant_and_parent(std::uint32_t threads_per_process = 0) {
+    have_client(1);
+    have_tenant(1, 1, 'a', threads_per_process);
+    have_worker(1, {.threads = 2, .supervised = true, .starts_processes = true});
+    EXPECT_THAT(taken(), ElementsAre("processes w1"));
+  }
+  void have_tenant(std::uint64_t client, std::uint32_t plan, char letter, std::uint32_t threads_per_process = 0) {
+    handle(TenantDefined{ClientId{client}, key_of(letter), threads_per_process, "settings"});
+    have_plan(client, plan, {.tenant = key_of(letter)});
+  }
+  void have_process(std::uint64_t id, char letter, std::uint32_t threads, int number = 1) {
+    have_worker(id, {.threads = threads,
+                     .name = "w1+" + std::string(8, letter) + "-" + std::to_string(number),
+                     .parent = "w1",
+                     .tenant = key_of(letter)});
+  }
+  void submit_pinned(std::uint64_t client, std::uint64_t id, const std::string& worker) {
+    handle(TaskSubmitted{ClientId{client}, id, 1, absl::Cord("x"), "", worker, true});
+  }
+};
+
+TEST_F(OwnProcessesTest, StartWhenATaskNeedsThemAndGetTheSetUpsFirst) {
+  have_tenant_and_parent();
+  submit(1, 1, "x");
+  EXPECT_THAT(taken(), ElementsAre("processes w1 w1+aaaaaaaa-1:2"));
+  advance(5s);
+  EXPECT_THAT(taken(), IsEmpty());
+  have_process(2, 'a', 2);
+  EXPECT_THAT(taken(), ElementsAre("set-ups w2 'settings'", "plan w2 p1 'square'", "run w2 t0 a1 p1 'x'"));
+}
+
+TEST_F(OwnProcessesTest, AreAsManyAsItTakesToUseAllThreads) {
+  have_client(1);
+  have_tenant(1, 1, 'a', 2);
+  submit(1, 1);
+  have_worker(1, {.threads = 5, .starts_processes = true});
+  EXPECT_THAT(taken(), ElementsAre("processes w1 w1+aaaaaaaa-1:2 w1+aaaaaaaa-2:2 w1+aaaaaaaa-3:1"));
+}
+
+TEST_F(OwnProcessesTest, ServeNoOtherClientAndEndWithTheirOwn) {
+  have_tenant_and_parent();
+  submit(1, 1);
+  taken();
+  have_process(2, 'a', 2);
+  taken();
+  have_client(2);
+  have_plan(2, 1, {.definition = "cube"});
+  submit_pinned(2, 1, "w1+aaaaaaaa-1");
+  EXPECT_THAT(taken(), ElementsAre(HasSubstr("which is not connected")));
+  client_left(1);
+  EXPECT_THAT(taken(), Contains("processes w1"));
+}
+
+TEST_F(OwnProcessesTest, ShareTheThreadsOfTheirParentWithItsOtherClients) {
+  have_tenant_and_parent();
+  submit(1, 1);
+  taken();
+  have_process(2, 'a', 2);
+  taken();
+  submit(1, 2);
+  taken();
+  submit(1, 3);
+  have_client(2);
+  have_plan(2, 1, {.definition = "cube"});
+  submit(2, 1, "y");
+  EXPECT_THAT(taken(), IsEmpty());
+  finish(2, task_id(0));
+  EXPECT_THAT(taken(), ElementsAre(HasSubstr("outcome c1 1"), "plan w1 p2 'cube'", "run w1 t3 a1 p2 'y'"));
+}
+
+TEST_F(OwnProcessesTest, KeepRunningWhileTheirParentRestarts) {
+  have_tenant_and_parent();
+  submit(1, 1);
+  taken();
+  have_process(2, 'a', 2);
+  taken();
+  worker_left(1);
+  taken();
+  advance(3s);
+  taken();
+  have_worker(3, {.threads = 2, .name = "w1", .starts_processes = true});
+  EXPECT_THAT(taken(), ElementsAre("processes w3 w1+aaaaaaaa-1:2"));
+}
+
+TEST_F(OwnProcessesTest, FinishTheirTasksBeforeARetiredParentLeaves) {
+  have_tenant_and_parent();
+  submit(1, 1);
+  taken();
+  have_process(2, 'a', 2);
+  taken();
+  handle(WorkersRetired{ClientId{1}, 7, {"w1"}});
+  EXPECT_THAT(taken(), ::testing::AllOf(Contains("retire w2"), ::testing::Not(Contains("retire w1"))));
+  finish(2, task_id(0));
+  taken();
+  worker_left(2);
+  EXPECT_THAT(taken(), Contains("retire w1"));
+}
+
+TEST_F(OwnProcessesTest, KeepTheirParentFromBeingRetiredAsIdle) {
+  have_client(1);
+  have_tenant(1, 1, 'a');
+  have_worker(1, {.leave_when_idle = 2s, .starts_processes = true});
+  taken();
+  submit(1, 1);
+  taken();
+  have_process(2, 'a', 1);
+  taken();
+  advance(10s);
+  handle(WorkerReported{WorkerId{1}});
+  EXPECT_THAT(taken(), IsEmpty());
+}
+
+TEST_F(OwnProcessesTest, AreListedAndCanBeChosenBeforeTheyHaveStarted) {
+  have_tenant_and_parent(1);
+  handle(WorkersAsked{ClientId{1}, 7, key_of('a')});
+  EXPECT_THAT(taken(),
+              ElementsAre("workers c1 request=7 w1+aaaaaaaa-1 running=0 queued=0 w1+aaaaaaaa-2 running=0 queued=0"));
+  submit_pinned(1, 1, "w1+aaaaaaaa-2");
+  EXPECT_THAT(taken(), ElementsAre("processes w1 w1+aaaaaaaa-1:1 w1+aaaaaaaa-2:1"));
+  have_process(2, 'a', 1, 1);
+  EXPECT_THAT(taken(), IsEmpty());
+  have_process(3, 'a', 1, 2);
+  EXPECT_THAT(taken(), Contains("run w3 t0 a1 p1 'x'"));
+  submit_pinned(1, 2, "w1");
+  EXPECT_THAT(taken(), Contains("run w2 t1 a1 p1 'x'"));
+}
+
+TEST_F(OwnProcessesTest, AreMissingWithAReasonOnAWorkerWithoutASupervisor) {
+  have_client(1);
+  have_tenant(1, 1, 'a');
+  have_worker(1);
+  submit(1, 1);
+  EXPECT_THAT(taken(), ElementsAre(HasSubstr("warn c1 worker 'w1' cannot start the processes")));
+  advance(11s);
+  EXPECT_THAT(taken(), ElementsAre(HasSubstr("wait c1 1"), HasSubstr("because it has no supervisor")));
+}
+
+TEST_F(OwnProcessesTest, FailTheirTasksWithTheReasonIfTheyCannotStart) {
+  have_tenant_and_parent();
+  submit(1, 1);
+  taken();
+  handle(OwnProcessFailed{"w1", key_of('a'), "too many processes"});
+  EXPECT_THAT(taken(), ElementsAre(HasSubstr("too many processes"), "processes w1"));
+  advance(11s);
+  EXPECT_THAT(taken(), Contains(::testing::AllOf(HasSubstr("outcome c1 1"), HasSubstr("too many processes"))));
+}
+
+TEST_F(OwnProcessesTest, MakeRoomForAnotherTenantOnlyWhenTheyAreIdle) {
+  restart({.max_tenants = 1});
+  have_tenant_and_parent();
+  submit(1, 1);
+  taken();
+  have_process(2, 'a', 2);
+  taken();
+  have_tenant(1, 2, 'b');
+  submit(1, 2, "", 2);
+  advance(200s);
+  EXPECT_THAT(taken(), ElementsAre(HasSubstr("their limit")));
+  finish(2, task_id(0));
+  taken();
+  advance(3s);
+  EXPECT_THAT(taken(), ElementsAre("processes w1 w1+bbbbbbbb-1:2"));
+}
+
+TEST_F(OwnProcessesTest, AClientHearsOnceThatItsTasksShareAProcess) {
+  handle(ClientJoined{.client = ClientId{1}, .name = "c1", .watches_threads = true});
+  taken();
+  have_worker(1, {.threads = 3});
+  have_plan(1, 1);
+  submit(1, 1);
+  EXPECT_THAT(taken(), ElementsAre(HasSubstr("plan"), HasSubstr("run")));
+  submit(1, 2);
+  EXPECT_THAT(taken(), ElementsAre("shared c1 w1", HasSubstr("run")));
+  submit(1, 3);
+  EXPECT_THAT(taken(), ElementsAre(HasSubstr("run")));
+}
+
+TEST_F(OwnProcessesTest, AClientCountsOnlyTheWorkersThatCanRunItsCode) {
+  have_client(1);
+  have_worker(1, {.threads = 2});
+  have_worker(2, {.threads = 4, .modules = {"other"}});
+  have_worker(3, {.threads = 8, .modules = {"library", "task:score"}});
+  handle(ClientCodeChanged{ClientId{1}, {"app"}});
+  EXPECT_THAT(taken(), ElementsAre("cluster c1 workers=2 threads=10"));
+  handle(ClientCodeChanged{ClientId{1}, {}});
+  EXPECT_THAT(taken(), ElementsAre("cluster c1 workers=3 threads=14"));
+}
+
+}  // namespace
+}  // namespace penstock::scheduler::testing
