@@ -11,6 +11,7 @@ penstock_library(penstock_worker
   log.cpp
   process.cpp
   process_end.cpp
+  set_ups.cpp
   stop_requests.cpp
   task_threads.cpp
   wire.cpp
@@ -25,6 +26,7 @@ penstock_library(penstock_worker
   supervisor/launcher.cpp
   supervisor/line_tail.cpp
   supervisor/orphans.cpp
+  supervisor/own_processes.cpp
   supervisor/pinned_file.cpp
   supervisor/program_file.cpp
   supervisor/program_host.cpp
@@ -37,6 +39,7 @@ penstock_library(penstock_worker
   system/control_groups.cpp
   system/environment.cpp
   system/library_threads.cpp
+  system/order_channel.cpp
   system/process_stat.cpp
   system/stop_signals.cpp
   values/input_assembler.cpp

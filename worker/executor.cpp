@@ -284,6 +284,7 @@ Executor::Executor(std::shared_ptr<Driver> driver, std::shared_ptr<InputAssemble
   threads_->cluster.scheduler = std::move(address.scheduler);
   threads_->cluster.credentials = std::make_shared<const proto_access::Credentials>(std::move(address.credentials));
   threads_->cluster.task_key = std::move(address.task_key);
+  threads_->cluster.tenant = std::move(address.tenant);
   threads_->cluster.channel = std::move(address.channel);
   for (std::uint32_t thread = 0; thread < threads; ++thread) threads_->start(thread);
 }

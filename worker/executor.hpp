@@ -33,6 +33,7 @@ struct WorkerAddress {
   std::shared_ptr<proto_channel::InProcessChannel> channel;  // used instead of the address; can be null
   std::string task_key = {};                                 // as in Identity
   proto_resources::Units units = {};                         // the same
+  std::string tenant = {};                                   // the same
 };
 
 class Executor {

@@ -112,7 +112,11 @@ class Link::Session final : public Outbox {
 };
 
 Link::Link(LinkOptions options, std::shared_ptr<Driver> driver)
-    : options_(std::move(options)), driver_(std::move(driver)), link_(link_options(options_), *this) {}
+    : options_(std::move(options)),
+      driver_(std::move(driver)),
+      set_ups_(options_.identity.tenant.empty() ? nullptr : std::make_shared<SetUps>()),
+      bind_(set_ups_ ? after_set_ups(set_ups_, options_.bind) : options_.bind),
+      link_(link_options(options_), *this) {}
 
 Link::~Link() {
   cancel();
@@ -161,6 +165,12 @@ std::shared_ptr<proto_link::Poller> Link::poller() {
 }
 
 void Link::up(const std::shared_ptr<SchedulerLink::Session>& transport, const v1::Welcome& welcome) {
+  if (!proto_features::has(welcome, proto_features::kOwnProcesses)) {
+    // Such a scheduler would give an own process the tasks of all clients, and would never end it.
+    if (set_ups_)
+      return link_.hang_up(proto_features::needs_upgrade(options_.scheduler, proto_features::kOwnProcesses), true);
+    if (options_.orders) options_.orders->send(v1::ProcessOrders().SerializeAsString());
+  }
   if (!options_.identity.units.empty() && !proto_features::has(welcome, proto_features::kUnits)) {
     return link_.hang_up(proto_features::needs_upgrade(options_.scheduler, proto_features::kUnits), true);
   }
@@ -207,7 +217,10 @@ void Link::received(SchedulerLink::Inbox& inbox) {
                        .plans = {order.plans().begin(), order.plans().end()},
                        .has_other_threads = options_.channel == nullptr});  // otherwise they are the program's
   }
-  wire::decode(inbox, options_.bind, inbound_);
+  if (set_ups_ && inbox.batch.has_tenant()) set_ups_->define(inbox.batch.tenant().set_ups(), options_.bind);
+  if (options_.orders && inbox.batch.has_processes())
+    options_.orders->send(inbox.batch.processes().SerializeAsString());
+  wire::decode(inbox, bind_, inbound_);
   driver_->arrived(inbound_);
   if (inbox.batch.leave()) link_.hang_up("the scheduler is stopping");
   if (!inbox.batch.retire()) return;
@@ -229,6 +242,7 @@ void Link::cancelled(const std::vector<std::uint64_t>& tasks) {
 void Link::written() { session()->pump(); }
 
 void Link::beat() {
+  if (options_.orders) options_.orders->flush();
   const proto_values::SharedUsage shared = proto_values::shared_usage();
   const std::uint64_t shared_bytes = shared.bytes + shared.idle_bytes;
   std::string output;

@@ -18,7 +18,9 @@
 #include "proto/warnings.hpp"
 #include "worker/driver.hpp"
 #include "worker/log.hpp"
+#include "worker/set_ups.hpp"
 #include "worker/system/black_box.hpp"
+#include "worker/system/order_channel.hpp"
 #include "worker/system/process_stat.hpp"
 #include "worker/values/value_server.hpp"
 #include "worker/wire.hpp"
@@ -37,6 +39,7 @@ struct LinkOptions {
   std::shared_ptr<BlackBox> black_box = nullptr;  // is told how much shared memory there is; can be null
   proto_link::Policy policy = {};
   proto_access::Credentials credentials = {};
+  std::shared_ptr<OrderSender> orders = nullptr;  // as in WorkerParts
 };
 
 struct LinkEnd {
@@ -95,6 +98,8 @@ class Link final : private SchedulerLink::Owner {
 
   const LinkOptions options_;
   const std::shared_ptr<Driver> driver_;
+  const std::shared_ptr<SetUps> set_ups_;  // null unless this is an own process of a client
+  const Binder bind_;                      // its plans run the set-ups first
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> leaving_{false};
   std::atomic<bool> retired_{false};                  // the scheduler has asked for that

@@ -48,6 +48,9 @@ void die_with(pid_t supervisor) {
 WorkerParts parts_of(const Environment& environment) {
   WorkerParts parts;
   parts.launcher = environment.settings.launcher;
+  parts.parent = environment.settings.parent;
+  parts.tenant = environment.settings.tenant;
+  parts.orders = OrderSender::open(environment.orders_fd);
   if (environment.black_box_fd < 0) return parts;
   auto box = BlackBox::open(environment.black_box_fd);
   if (!box.ok()) {

@@ -65,7 +65,8 @@ Result run(const detail::BoundPlan& plan, const TaskInput& input) {
                  .task = std::move(failure->function),
                  .outage = failure->is_outage || context.has_setup_failed,
                  .in_setup = context.has_setup_failed,
-                 .output = std::move(lines)};
+                 .output = std::move(lines),
+                 .cause = std::move(failure->cause)};
 }
 
 // Returns the function of a stage that every worker has.
@@ -135,17 +136,6 @@ void encode_done(SendDone& from, const Identity& identity, v1::TaskDone& to, abs
   encode_failure(std::get<Failure>(from.result), identity.name, from.attempt, *to.mutable_failure());
 }
 
-detail::Stage decode_stage(v1::Stage& from) {
-  detail::Stage stage;
-  stage.module = std::move(*from.mutable_module());
-  stage.offset = from.offset();
-  stage.function = std::move(*from.mutable_function());
-  stage.signature = std::move(*from.mutable_signature());
-  stage.constants = std::move(*from.mutable_constants());
-  stage.name = std::move(*from.mutable_name());
-  return stage;
-}
-
 Interval duration_of(std::uint64_t nanoseconds) { return std::chrono::duration<std::uint64_t, std::nano>(nanoseconds); }
 
 // Reads only the first piece, so that nothing is copied.
@@ -162,7 +152,7 @@ RunnablePlan decode_plan(const v1::WorkerPlan& from, const Binder& bind) {
   }
   std::vector<detail::Stage> stages;
   stages.reserve(static_cast<std::size_t>(plan.stages_size()));
-  for (v1::Stage& stage : *plan.mutable_stages()) stages.push_back(decode_stage(stage));
+  for (v1::Stage& stage : *plan.mutable_stages()) stages.push_back(wire::decode_stage(stage));
   RunnablePlan to{bind(stages), !plan.keeps_nothing() && (!plan.batched() || plan.runs()), stages.back().function};
   for (const detail::Stage& stage : stages)
     absl::StrAppend(&to.functions, to.functions.empty() ? "" : ", ", stage.name.empty() ? stage.function : stage.name);
@@ -201,6 +191,11 @@ void wire::encode_hello(const Identity& identity, WorkerBatch& to) {
   hello.set_leave_when_idle_ns(static_cast<std::uint64_t>(identity.leave_when_idle.count()));
   hello.set_launcher(identity.launcher);
   hello.set_task_key(identity.task_key);
+  hello.set_starts_processes(identity.starts_processes);
+  if (!identity.tenant.empty()) {
+    hello.mutable_own()->set_parent(identity.parent);
+    hello.mutable_own()->set_tenant(identity.tenant);
+  }
   for (detail::Module& module : detail::task_modules()) {
     v1::Module& out = *hello.add_modules();
     out.set_build_id(std::move(module.build_id));
@@ -287,6 +282,17 @@ void wire::encode(Outbound& from, const Identity& identity, WorkerBatch& to) {
     out.set_thread(task.run_slot);
     out.set_run_ns(static_cast<std::uint64_t>(task.run.count()));
   }
+}
+
+detail::Stage wire::decode_stage(v1::Stage& from) {
+  detail::Stage stage;
+  stage.module = std::move(*from.mutable_module());
+  stage.offset = from.offset();
+  stage.function = std::move(*from.mutable_function());
+  stage.signature = std::move(*from.mutable_signature());
+  stage.constants = std::move(*from.mutable_constants());
+  stage.name = std::move(*from.mutable_name());
+  return stage;
 }
 
 void wire::decode(WorkerInbox& from, const Binder& bind, Inbound& to) {

@@ -29,6 +29,9 @@ struct Identity {
   Duration leave_when_idle{0};           // as in WorkerOptions
   std::string launcher = {};             // as in WorkerParts
   proto_resources::Units units = {};     // of `resources`
+  bool starts_processes = false;         // its supervisor follows ProcessOrders
+  std::string parent = {};               // as in WorkerSettings
+  std::string tenant = {};               // the same
 };
 
 namespace wire {
@@ -46,6 +49,8 @@ void encode_build(v1::Build& to);
 
 // Moves the payloads out of `from`, and replaces the contents of `to`.
 void encode(Outbound& from, const Identity& identity, WorkerBatch& to);
+
+detail::Stage decode_stage(v1::Stage& from);
 
 // Moves the payloads out of `from`, and makes its plans runnable. `to` must be empty.
 void decode(WorkerInbox& from, const Binder& bind, Inbound& to);

@@ -83,6 +83,10 @@ worker::LinkOptions link_options(const WorkerOptions& options, worker::WorkerPar
   link.identity.units = resources_of(options).units;
   link.identity.leave_when_idle = options.leave_when_idle.not_negative("WorkerOptions::leave_when_idle");
   link.identity.launcher = std::move(parts.launcher);
+  link.identity.starts_processes = parts.orders != nullptr;
+  link.identity.parent = parts.parent;
+  link.identity.tenant = parts.tenant;
+  link.orders = std::move(parts.orders);
   link.credentials = *parts.credentials;
   link.bind = std::move(parts.bind);
   link.policy.first_timeout = link.policy.reconnect_timeout =
@@ -127,6 +131,7 @@ struct Worker::State {
         black_box(std::move(parts.black_box)),
         openmp_threads(parts.openmp_threads),
         credentials(*parts.credentials),
+        tenant(parts.tenant),
         link(link_options(options, parts, black_box, task_key), driver) {}
 
   const WorkerOptions options;
@@ -135,6 +140,7 @@ struct Worker::State {
   const std::shared_ptr<worker::BlackBox> black_box;
   const unsigned openmp_threads;
   const proto_access::Credentials credentials;
+  const std::string tenant;
   const std::string task_key = proto_random::token();
   worker::Link link;
   detail::Mutex mutex;
@@ -165,7 +171,7 @@ void Worker::start() {
   state_->executor = std::make_unique<worker::Executor>(
       state_->driver, std::move(inputs), options.threads,
       worker::WorkerAddress{options.name, options.scheduler, state_->credentials, state_->channel, state_->task_key,
-                            resources_of(options).units},
+                            resources_of(options).units, state_->tenant},
       state_->black_box, state_->openmp_threads);
   state_->link.start();
 }

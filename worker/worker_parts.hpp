@@ -7,6 +7,7 @@
 #include "proto/access/credentials.hpp"
 #include "worker/binder.hpp"
 #include "worker/system/black_box.hpp"
+#include "worker/system/order_channel.hpp"
 
 namespace penstock::proto_channel {
 class InProcessChannel;
@@ -21,6 +22,9 @@ struct WorkerParts {
   std::string launcher = {};    // the name of the launcher that has started this worker, if any
   unsigned openmp_threads = 0;  // for each task; 0: as OpenMP decides
   std::optional<proto_access::Credentials> credentials = {};  // replace the token and the access file of the options
+  std::shared_ptr<OrderSender> orders = nullptr;  // null unless its supervisor starts own processes for clients
+  std::string parent = {};                        // as in WorkerSettings
+  std::string tenant = {};                        // the same
 };
 
 // Returns a unique name of host name, process id and random letters.

@@ -225,6 +225,13 @@ std::string json_of_encoded(std::string_view signature, std::string_view bytes) 
   return within_json_limit(json_string(out));
 }
 
+std::string json_of_beginning(std::string_view signature, std::string_view bytes) {
+  std::string out;
+  // No more bytes than these can show, so a large value takes no longer than a small one.
+  const bool is_whole = EncodedJson(signature, bytes.substr(0, 8 * kLongestShownJson)).write(out);
+  return within_json_limit(is_whole ? std::move(out) : out + "…");
+}
+
 void write_json_string(std::string_view text, std::string& out) {
   const auto is_plain = [](unsigned char c) { return c >= 0x20 && c < 0x80 && c != '"' && c != '\\'; };
   if (std::ranges::all_of(text, is_plain)) {

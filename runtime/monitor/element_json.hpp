@@ -44,6 +44,8 @@ std::string json_of_element(const ElementView& element);
 // Returns the JSON of a value that codec.hpp has encoded. `bytes` may be only the start of the encoding. A struct
 // becomes an array, and a custom encoding becomes hexadecimal digits.
 std::string json_of_encoded(std::string_view signature, std::string_view bytes);
+// The same for bytes that may go on after the value. The JSON ends with an ellipsis where the signature is unknown.
+std::string json_of_beginning(std::string_view signature, std::string_view bytes);
 
 // These functions quote a text as a JSON string. Invalid UTF-8 becomes U+FFFD.
 void write_json_string(std::string_view text, std::string& out);

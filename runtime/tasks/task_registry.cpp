@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "penstock/detail/codec/exception_codec.hpp"
 #include "penstock/detail/tasks/batch_task.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/detail/tasks/module.hpp"
@@ -368,7 +369,13 @@ std::optional<TaskFailure> BoundPlan::run(Decoder input, StageMeter* meter,
     return TaskFailure{.raised = false, .missing = true, .type = "", .text = missing.name(), .function = *function};
   } catch (...) {
     ExceptionText what = describe_exception();
-    return TaskFailure{true, false, std::move(what.type), std::move(what.text), *function, what.is_outage};
+    return TaskFailure{true,
+                       false,
+                       std::move(what.type),
+                       std::move(what.text),
+                       *function,
+                       what.is_outage,
+                       encode_exception(std::current_exception())};
   }
   try {
     encode(*steps_.back().entry, value);

@@ -72,8 +72,8 @@ void settle(Settings& settings, const Spawn& spawn, int folder_fd, int input_fd,
   posix_spawn_file_actions_adddup2(&settings.files, input_fd, STDIN_FILENO);
   posix_spawn_file_actions_adddup2(&settings.files, output_fd, STDOUT_FILENO);
   posix_spawn_file_actions_adddup2(&settings.files, output_fd, STDERR_FILENO);
-  if (spawn.inherited_fd >= 0) {  // duplicating it onto itself clears close-on-exec in the child only
-    posix_spawn_file_actions_adddup2(&settings.files, spawn.inherited_fd, spawn.inherited_fd);
+  for (const int fd : spawn.inherited_fds) {  // duplicating it onto itself clears close-on-exec in the child only
+    if (fd >= 0) posix_spawn_file_actions_adddup2(&settings.files, fd, fd);
   }
   // The child starts with default signal handling, whatever this process ignores or blocks.
   sigset_t none;

@@ -21,9 +21,9 @@ struct Spawn {
   std::string title{};                                         // the name that it sees as its own; empty: the path
   std::vector<std::string> args;                               // without the name of the program
   std::vector<std::pair<std::string, std::string>> variables;  // environment variables that are added or replaced
-  int inherited_fd = -1;          // the child inherits this descriptor, with the same number
-  std::string input{};            // its standard input; must fit into a pipe
-  bool without_terminal = false;  // it has its own session, so that a prompt fails instead of stopping it forever
+  std::vector<int> inherited_fds{};  // the child inherits these descriptors, with the same numbers
+  std::string input{};               // its standard input; must fit into a pipe
+  bool without_terminal = false;     // it has its own session, so that a prompt fails instead of stopping it forever
   const Surroundings* surroundings = nullptr;  // null: those that this process has now
 };
 

@@ -26,10 +26,12 @@
 #include "worker/process_end.hpp"
 #include "worker/supervisor/child_process.hpp"
 #include "worker/supervisor/line_tail.hpp"
+#include "worker/supervisor/own_processes.hpp"
 #include "worker/system/black_box.hpp"
 #include "worker/system/devices.hpp"
 #include "worker/system/environment.hpp"
 #include "worker/system/library_threads.hpp"
+#include "worker/system/order_channel.hpp"
 #include "worker/system/process_stat.hpp"
 #include "worker/worker_parts.hpp"
 
@@ -73,9 +75,10 @@ void SupervisorOptions::take_share_of_units(unsigned worker, unsigned workers) {
 
 // The current child and its state.
 struct Supervisor::Life {
-  Life(ChildProcess spawned, BlackBox& recorder, const std::string& name)
+  Life(ChildProcess spawned, BlackBox& recorder, OrderReceiver& channel, const std::string& name)
       : process(std::move(spawned)),
         black_box(recorder),
+        orders(channel),
         log_tail([name](std::string_view line) { detail::forward_log(name, line); }) {}
 
   // Returns the exit code if the worker has decided to exit, and nothing if it crashed or a task called exit().
@@ -102,6 +105,7 @@ struct Supervisor::Life {
 
   ChildProcess process;
   BlackBox& black_box;
+  OrderReceiver& orders;
   LineTail log_tail;
   Clock::time_point born = Clock::now();
   Clock::time_point next_memory_check = born + kTick;
@@ -139,10 +143,12 @@ class Supervisor::Reporter {
   const proto_access::Credentials credentials_;
 };
 
-Supervisor::Supervisor(SupervisorOptions options)
+Supervisor::Supervisor(SupervisorOptions options) : Supervisor(std::move(options), nullptr) {}
+
+Supervisor::Supervisor(SupervisorOptions options, std::shared_ptr<const PinnedProgram> program)
     : options_(std::move(options)),
-      program_(options_.program),
-      libraries_(options_.settings.load.begin(), options_.settings.load.end()),
+      program_(program != nullptr ? std::move(program) : std::make_shared<const PinnedProgram>(options_)),
+      own_processes_(std::make_unique<OwnProcesses>(options_, program_)),
       stop_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       next_pause_(options_.first_pause) {
   PENSTOCK_CHECK(stop_fd_ >= 0);
@@ -188,6 +194,12 @@ std::optional<SupervisorEnd> Supervisor::wait_for(std::chrono::milliseconds time
   return end_;
 }
 
+std::vector<std::string> Supervisor::debugged_workers() const {
+  std::vector<std::string> names = own_processes_->debugged_workers();
+  if (is_traced(child_)) names.push_back(name());
+  return names;
+}
+
 void Supervisor::run() {
   reporter_ = std::make_unique<Reporter>(options_.settings.scheduler, options_.credentials);
   std::optional<SupervisorEnd> end;
@@ -198,13 +210,30 @@ void Supervisor::run() {
       end = supervise_one();
     }
   }
-  if (end->reason != SupervisorEnd::Reason::kStopped) log().error("{}", end->text);
+  if (end->reason != SupervisorEnd::Reason::kStopped) report_giving_up(*end);
+  do {
+    stop_own_processes();
+  } while (!own_processes_->end_within(kTickWithoutPidfd));
   {
     const detail::MutexLock lock(mutex_);
     end_ = std::move(end);
     ended_.notify_all();
   }
   if (options_.on_end) options_.on_end();
+}
+
+void Supervisor::stop_own_processes() { own_processes_->request_stop(at_once_, without_grace_); }
+
+// Tasks may wait for an own process, so the scheduler must know that it will not come.
+void Supervisor::report_giving_up(const SupervisorEnd& end) {
+  log().error("{}", end.text);
+  if (options_.settings.tenant.empty()) return;
+  v1::WorkerExit exit;
+  exit.set_reason(end.text);
+  exit.mutable_given_up()->set_parent(options_.settings.parent);
+  exit.mutable_given_up()->set_tenant(options_.settings.tenant);
+  exit.set_worker(options_.settings.name);
+  reporter_->report(exit, options_.report_timeout);
 }
 
 // Starts a child, and waits for its end and for the pause before the next one.
@@ -216,10 +245,12 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
   }
   Environment environment{.settings = options_.settings};
   environment.settings.load.clear();
-  for (const PinnedFile& library : libraries_) environment.settings.load.push_back(library.path_for_others());
+  for (const PinnedFile& library : program_->libraries) environment.settings.load.push_back(library.path_for_others());
   if (environment.settings.resource_group.empty()) environment.settings.resource_group = options_.settings.name;
   environment.settings.grace = std::max(options_.settings.grace - kChildMargin, options_.settings.grace / 2);
   environment.black_box_fd = (*black_box)->fd();
+  OrderReceiver orders;
+  if (options_.settings.tenant.empty()) environment.orders_fd = orders.open();
   environment.supervisor = getpid();
   options_.credentials.refresh().IgnoreError();  // the child says what is wrong
   environment.settings.scheduler = options_.credentials.current_address(options_.settings.scheduler);
@@ -233,17 +264,18 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
   for (auto& devices : device_variables(options_.settings.resources, options_.has_gpu_units))
     variables.push_back(std::move(devices));
   const unsigned cpus = cpus_of_a_task(options_.workers_here, options_.settings.threads);
-  for (auto& limit : library_thread_variables(surroundings_, cpus)) variables.push_back(std::move(limit));
-  auto child = ChildProcess::spawn({.program = program_.path(),
+  for (auto& limit : library_thread_variables(program_->surroundings, cpus)) variables.push_back(std::move(limit));
+  auto child = ChildProcess::spawn({.program = program_->file.path(),
                                     .title = program_name(),
                                     .args = options_.args,
                                     .variables = std::move(variables),
-                                    .inherited_fd = (*black_box)->fd(),
-                                    .surroundings = &surroundings_});
+                                    .inherited_fds = {(*black_box)->fd(), environment.orders_fd},
+                                    .surroundings = &program_->surroundings});
+  orders.close_end_of_child();
   if (!child.ok()) {
     return SupervisorEnd{Reason::kCannotStart, std::string(child.status().message())};
   }
-  Life life(*std::move(child), **black_box, options_.settings.name);
+  Life life(*std::move(child), **black_box, orders, options_.settings.name);
   child_ = life.process.pid();
   ++starts_;
   log().info("started {} as process {}", options_.settings.name, life.process.pid());
@@ -261,12 +293,14 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
 // Waits until the child has ended, and forwards its output.
 void Supervisor::watch(Life& life) {
   while (true) {
-    const auto tick = life.process.pidfd() >= 0 ? kTick : kTickWithoutPidfd;
+    const auto tick = life.process.pidfd() >= 0 && !own_processes_->has_postponed() ? kTick : kTickWithoutPidfd;
     Clock::time_point next = std::min(life.next_memory_check, Clock::now() + tick);
     if (life.kill_at && !life.killed) next = std::min(next, *life.kill_at);
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next - Clock::now());
-    std::array<pollfd, 3> wanted{
-        {{life.process.pidfd(), POLLIN, 0}, {life.process.output_fd(), POLLIN, 0}, {stop_fd_, POLLIN, 0}}};
+    std::array<pollfd, 4> wanted{{{life.process.pidfd(), POLLIN, 0},
+                                  {life.process.output_fd(), POLLIN, 0},
+                                  {stop_fd_, POLLIN, 0},
+                                  {life.orders.fd(), POLLIN, 0}}};
     poll(wanted.data(), wanted.size(), static_cast<int>(std::max<std::int64_t>(wait.count(), 0)));
     life.death = life.process.try_wait();
     if (life.black_box.was_connected()) was_connected_ = true;
@@ -277,6 +311,9 @@ void Supervisor::watch(Life& life) {
       life.death = Death{};
     }
     if (life.death) break;
+    if (const auto orders = wanted.back().revents != 0 ? life.orders.take() : std::nullopt)
+      own_processes_->obey(*orders);
+    own_processes_->look_after();
     obey(life);
     check_memory(life);
     check_init(life);
@@ -289,6 +326,7 @@ void Supervisor::obey(Life& life) {
   if (!stopping()) return;
   std::uint64_t requests = 0;  // otherwise poll() would return at once until the child has ended
   [[maybe_unused]] const ssize_t taken = read(stop_fd_, &requests, sizeof requests);
+  stop_own_processes();
   const Clock::time_point now = Clock::now();
   const auto extra = life.black_box.announces_exit() ? kTimeToBeginExit : std::chrono::milliseconds(0);
   if (without_grace_) life.black_box.order(BlackBox::Order::kHurry);
@@ -380,7 +418,7 @@ void Supervisor::bury(const Life& life) {
     exit.set_stack_follows(true);
     reporter_->report(exit, options_.report_timeout);
     exit.set_stack_follows(false);
-    exit.set_stack(crash_text(*crash, program_.path()));
+    exit.set_stack(crash_text(*crash, program_->file.path()));
     if (std::exchange(last_stack_, exit.stack()) != exit.stack())
       log().warn("{}: {}", options_.settings.name, exit.stack());
   }

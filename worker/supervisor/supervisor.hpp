@@ -1,6 +1,6 @@
 // Keeps one worker process running: starts it, forwards its output, and restarts it when it dies. Also reports to the
 // scheduler how it died: the signal or exit code, the tasks that were running, the stack of a crash, and the last
-// lines of its output.
+// lines of its output. If clients want processes of their own, it runs these too (own_processes.hpp).
 //
 // A thread of the supervisor is the parent of every child. Children are spawned instead of forked, because this process
 // may use gRPC.
@@ -61,9 +61,23 @@ struct SupervisorEnd {
   std::string text;  // for people
 };
 
+// The program of a supervisor's children, and their surroundings, as they were when the supervisor was made.
+struct PinnedProgram {
+  explicit PinnedProgram(const SupervisorOptions& options)
+      : file(options.program), libraries(options.settings.load.begin(), options.settings.load.end()) {}
+
+  const Surroundings surroundings;
+  const PinnedFile file;
+  const std::vector<PinnedFile> libraries;
+};
+
+class OwnProcesses;
+
 class Supervisor {
  public:
   explicit Supervisor(SupervisorOptions options);
+  // For an own process, which runs the very program of its parent.
+  Supervisor(SupervisorOptions options, std::shared_ptr<const PinnedProgram> program);
   // Stops the child and waits for its end.
   ~Supervisor();
   Supervisor(const Supervisor&) = delete;
@@ -87,6 +101,8 @@ class Supervisor {
   std::uint64_t starts() const { return starts_; }
   // Returns whether any child has reached the scheduler. The supervisor notices that within a second.
   bool was_connected() const { return was_connected_; }
+  // Returns the names of its workers to which a debugger is attached.
+  std::vector<std::string> debugged_workers() const;
 
  private:
   struct Life;  // the state of one child
@@ -107,13 +123,14 @@ class Supervisor {
   void bury(const Life& life);
   std::optional<SupervisorEnd> judge(const Life& life);
   void pause(const Life& life);
-  const std::string& program_name() const { return options_.title.empty() ? program_.name() : options_.title; }
+  void stop_own_processes();
+  void report_giving_up(const SupervisorEnd& end);
+  const std::string& program_name() const { return options_.title.empty() ? program_->file.name() : options_.title; }
   bool stopping() const { return stop_requested_; }
 
   SupervisorOptions options_;
-  const Surroundings surroundings_;
-  const PinnedFile program_;
-  const std::vector<PinnedFile> libraries_;
+  const std::shared_ptr<const PinnedProgram> program_;
+  const std::unique_ptr<OwnProcesses> own_processes_;
   int stop_fd_;  // an eventfd that becomes readable with request_stop()
   std::atomic<bool> stop_requested_{false};
   std::atomic<bool> without_grace_{false};

@@ -31,6 +31,9 @@ constexpr const char* kAccess = "PENSTOCK_ACCESS";
 constexpr const char* kLastAccess = "PENSTOCK_LAST_ACCESS";
 constexpr const char* kBlackBox = "PENSTOCK_BLACK_BOX_FD";
 constexpr const char* kSupervisor = "PENSTOCK_SUPERVISOR_PID";
+constexpr const char* kOrders = "PENSTOCK_ORDERS_FD";
+constexpr const char* kParent = "PENSTOCK_WORKER_PARENT";
+constexpr const char* kTenant = "PENSTOCK_WORKER_TENANT";
 
 std::string in_digits(std::optional<std::uint64_t> number) { return number ? absl::StrCat(*number) : ""; }
 
@@ -78,6 +81,9 @@ Variables to_variables(const Environment& environment) {
           {kLauncherCpus, environment.launcher_cpus},
           {kAccess, environment.settings.access},
           {kLastAccess, environment.settings.last_access},
+          {kParent, environment.settings.parent},
+          {kTenant, environment.settings.tenant},
+          {kOrders, absl::StrCat(environment.orders_fd)},
           {kBlackBox, absl::StrCat(environment.black_box_fd)},
           {kSupervisor, absl::StrCat(environment.supervisor)}};
 }
@@ -94,6 +100,7 @@ absl::StatusOr<Environment> read_environment(const Lookup& lookup) {
   status.Update(read_number(lookup, kLauncherWorkers, out.launcher_workers));
   status.Update(read_number(lookup, kBlackBox, out.black_box_fd));
   status.Update(read_number(lookup, kSupervisor, out.supervisor));
+  status.Update(read_number(lookup, kOrders, out.orders_fd));
   if (!status.ok()) return status;
   if (const auto scheduler = lookup(kScheduler); scheduler && !scheduler->empty()) {
     out.settings.scheduler = *scheduler;
@@ -104,6 +111,8 @@ absl::StatusOr<Environment> read_environment(const Lookup& lookup) {
   out.settings.launcher = lookup(kLauncher).value_or("");
   out.settings.access = lookup(kAccess).value_or("");
   out.settings.last_access = lookup(kLastAccess).value_or("");
+  out.settings.parent = lookup(kParent).value_or("");
+  out.settings.tenant = lookup(kTenant).value_or("");
   out.launcher_cpus = lookup(kLauncherCpus).value_or("");
   out.settings.load = absl::StrSplit(lookup(kLoad).value_or(""), ':', absl::SkipEmpty());
   return out;

@@ -29,6 +29,7 @@ struct Environment {
   // From a launcher to its supervisors: how many workers it runs at most, and its name_of_cpus().
   unsigned launcher_workers = 1;
   std::string launcher_cpus{};
+  int orders_fd = -1;  // of an OrderSender, if the supervisor starts own processes for clients
 };
 
 using Variables = std::vector<std::pair<std::string, std::string>>;

@@ -29,6 +29,9 @@ struct WorkerSettings {
   std::string launcher{};                          // the name of the launcher that has started the worker, if any
   std::string access{};                            // the path of the access file; empty: no TLS
   std::string last_access{};  // the path of its last usable content in the parent process, or empty
+  // For an own process of a client: the worker whose supervisor has started it, and the key of its tenant.
+  std::string parent{};
+  std::string tenant{};
 };
 
 }  // namespace penstock::worker

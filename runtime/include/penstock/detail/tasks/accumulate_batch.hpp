@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "penstock/detail/codec/encoding.hpp"
+#include "penstock/detail/codec/exception_codec.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/tasks/registration.hpp"
 #include "penstock/detail/tasks/task_context.hpp"
@@ -67,6 +68,7 @@ struct AccumulateItem {
   std::string worker;         // the worker on which it failed
   std::uint32_t attempt = 0;  // the attempt of the batch in which it failed
   bool is_outage = false;
+  std::string cause = {};  // the exception itself, as encode_exception() returns it
 
   // For the exception that is being handled.
   static AccumulateItem failed() {
@@ -78,7 +80,14 @@ struct AccumulateItem {
     } catch (...) {
       note_caught();
       ExceptionText what = describe_exception();
-      return {false, "", std::move(what.type), std::move(what.text), context.worker, context.attempt, what.is_outage};
+      return {false,
+              "",
+              std::move(what.type),
+              std::move(what.text),
+              context.worker,
+              context.attempt,
+              what.is_outage,
+              encode_exception(std::current_exception())};
     }
   }
 };

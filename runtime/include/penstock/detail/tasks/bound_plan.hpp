@@ -29,6 +29,7 @@ struct TaskFailure {
   std::string text;      // the result of what(), or "unknown exception" if it is not a std::exception
   std::string function;  // name of the function that failed
   bool is_outage = false;
+  std::string cause = {};  // the exception itself, as encode_exception() returns it
 };
 
 class PENSTOCK_EXPORT BoundPlan {

@@ -40,6 +40,7 @@ struct TaskContext {
   std::uint64_t account = 0;  // the scheduler's id of the client that has caused the task; 0 on other threads
   std::map<std::string, std::vector<this_task::Unit>> units = {};  // by resource
   CallEvidence evidence = {};
+  bool runs_set_ups = false;  // whether the thread calls the functions of Client::set_up()
 };
 
 // The context of the calling thread. The worker sets it before each task.

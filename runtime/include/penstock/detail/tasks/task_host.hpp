@@ -23,6 +23,7 @@ struct TaskCluster {
   std::string scheduler;                    // host:port
   std::shared_ptr<const void> credentials;  // the worker's proto_access::Credentials
   std::string task_key;                     // shows the scheduler that a client belongs to this worker's tasks
+  std::string tenant;                       // of an own process, whose tasks submit tasks for the same tenant
   std::shared_ptr<void> channel;            // an InProcessChannel that is used instead of the address; may be null
 
   Mutex mutex;
