@@ -3,10 +3,12 @@ add_subdirectory(core)
 
 penstock_public_library(penstock_client
   as_completed.cpp
+  bring.cpp
   call_arguments.cpp
   cell.cpp
   client.cpp
   driver.cpp
+  driver_options.cpp
   driver_tasks.cpp
   fetcher.cpp
   own_program.cpp
@@ -14,8 +16,10 @@ penstock_public_library(penstock_client
   published.cpp
   run_cells.cpp
   run_task.cpp
+  set_up.cpp
   task_error.cpp
   task_options.cpp
+  tenants.cpp
   wait_for_workers.cpp
   wait_log.cpp
   wire.cpp
@@ -64,7 +68,10 @@ penstock_public_library(penstock_client
   streams/steps/window_steps.cpp
   streams/stream_reports.cpp
   streams/ticket.cpp
-  streams/unneeded.cpp)
+  streams/unneeded.cpp
+  verify/comparison.cpp
+  verify/task_text.cpp
+  verify/verifier.cpp)
 target_include_directories(penstock_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_client

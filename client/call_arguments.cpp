@@ -116,11 +116,15 @@ std::vector<CallArguments::Piece> CallArguments::take() {
   return std::move(pieces_);
 }
 
-PlanPtr CallArguments::plan_of(TaskPort& port, const CallSpec& call, const TaskOptions& options) const {
-  if (objects_.empty()) return port.call_plan(*call.entry, call.constants, options);
+std::string CallArguments::constants_of(const CallSpec& call) const {
   std::string constants = call.constants;
   for (const auto& object : objects_) constants += object->arguments();
-  PlanPtr plan = port.brief_call_plan(*call.entry, constants, options);
+  return constants;
+}
+
+PlanPtr CallArguments::plan_of(TaskPort& port, const CallSpec& call, const TaskOptions& options) const {
+  if (objects_.empty()) return port.call_plan(*call.entry, call.constants, options);
+  PlanPtr plan = port.brief_call_plan(*call.entry, constants_of(call), options);
   for (const auto& object : objects_) object->keep(plan);
   return plan;
 }

@@ -1,7 +1,6 @@
 #include "penstock/client.hpp"
 
 #include <algorithm>
-#include <cerrno>
 #include <cstdlib>
 #include <future>
 #include <optional>
@@ -20,7 +19,6 @@
 #include "proto/limits.hpp"
 #include "proto/link/callback_thread.hpp"
 #include "proto/link/token.hpp"
-#include "proto/random.hpp"
 #include "proto/values/shared_bytes.hpp"
 
 namespace penstock {
@@ -131,25 +129,6 @@ std::shared_ptr<ClientState> make_state(std::shared_ptr<Loop> loop, std::shared_
 
 }  // namespace
 
-client::DriverOptions driver_options(const ClientOptions& given) {
-  begin_cluster();
-  client::DriverOptions options;
-  options.name = given.name.empty() ? proto_random::name_of_process(program_invocation_short_name) : given.name;
-  options.weight = given.weight.count_at_least(1, "ClientOptions::weight");
-  options.credentials = proto_access::Credentials(proto_token::given_or_from_environment(given.token));
-  options.connect_timeout =
-      std::chrono::ceil<std::chrono::milliseconds>(given.connect_timeout.positive("ClientOptions::connect_timeout"));
-  options.max_tasks = given.max_tasks.at_least(1, "ClientOptions::max_tasks");
-  options.max_bytes = given.max_bytes.at_least(1, "ClientOptions::max_bytes");
-  options.shared_memory = given.shared_memory;
-  options.upload = given.upload;
-  options.exact_build = given.exact_build;
-  options.show_elements = given.show_elements;
-  options.show_output = given.show_output;
-  options.loop = given.loop ? given.loop.get() : LoopThread().loop();
-  return options;
-}
-
 void start_client(client::DriverOptions options, std::shared_ptr<void> cluster, Current current,
                   std::function<void(std::exception_ptr, Client)> connected) {
   if (const char* role = std::getenv("PENSTOCK_ROLE"); role && std::string(role) == "worker") {
@@ -209,6 +188,10 @@ namespace {
 constexpr unsigned kWeightOfTasks = 1000;
 
 Client client_of_tasks(detail::TaskCluster& cluster) {
+  if (detail::task_context().runs_set_ups) {
+    throw Error(
+        "a function of set_up() cannot submit tasks, because these would wait for it: pass their results to it");
+  }
   const detail::MutexLock lock(cluster.mutex);
   const auto client = [&]()
                           PENSTOCK_REQUIRES(cluster.mutex) { return std::static_pointer_cast<Client>(cluster.client); };
@@ -219,6 +202,7 @@ Client client_of_tasks(detail::TaskCluster& cluster) {
     auto connection = detail::driver_options(options);
     detail::act_for_tasks(connection, cluster);
     connection.address = cluster.scheduler;
+    connection.tenant = cluster.tenant;
     connection.channel = std::static_pointer_cast<proto_channel::InProcessChannel>(cluster.channel);
     connection.has_own_workers = cluster.channel != nullptr;
     cluster.client =
@@ -303,6 +287,7 @@ void ask_scheduler(client::Driver& driver, v1::ClusterRequest request,
 void Client::start_asking(std::optional<std::vector<std::string>> retired, Listed listed) const {
   v1::ClusterRequest request;
   request.set_workers(!retired);
+  request.set_tenant(driver().tenant_key());
   if (retired) request.mutable_retire()->Assign(retired->begin(), retired->end());
   if (retired && retired->empty()) return listed(nullptr, {});
   ask_scheduler(driver(), std::move(request), [listed = std::move(listed)](absl::StatusOr<v1::ClusterAnswer> answer) {
@@ -315,6 +300,7 @@ void Client::start_asking(std::optional<std::vector<std::string>> retired, Liste
       auto& worker = workers.emplace_back(WorkerInfo{std::move(*info.mutable_name()), info.threads(), info.memory(),
                                                      info.memory_limit(), info.cpu(), info.running(), info.queued(),
                                                      info.done(), info.failed(), info.leaving(), info.waiting()});
+      worker.is_foreign = info.is_foreign();
       for (auto& resource : *info.mutable_resources()) {
         worker.resources.emplace(std::move(*resource.mutable_name()),
                                  static_cast<double>(resource.thousandths()) / 1000);

@@ -99,6 +99,7 @@ void Driver::close() {
   streams_.close();
   link_.stop();
   fetcher_.stop();
+  if (verifier_) verifier_->stop();
 }
 
 // ---- the core -----------------------------------------------------------------------------------
@@ -129,7 +130,12 @@ void Driver::handle(Event event) {
 void Driver::carry_out(std::vector<Action>& actions, const std::shared_ptr<Session>& session) {
   if (session != nullptr && std::any_of(actions.begin(), actions.end(), is_sent)) {
     session->outgoing.clear();
+    build_.add_code_to(session->outgoing.batch);
+    tenants_.add_news_to(session->outgoing.batch, session);
     for (Action& action : actions) {
+      if (const auto* const plan = std::get_if<SendPlan>(&action)) {
+        tenants_.define(static_cast<const RegisteredPlan&>(*plan->definition).needs.tenant, session->outgoing.batch);
+      }
       if (is_sent(action)) add(session->outgoing, action);
     }
     for (v1::PlanDefinition& plan : *session->outgoing.batch.mutable_plans()) build_.add_to(plan);
@@ -205,6 +211,7 @@ void Driver::settle(Settle&& end) {
       outcome.failed = failed;
     }
   }
+  if (verifier_) return verifier_->settle(end.receiver, std::move(outcome));
   end.receiver->settle(std::move(outcome));
 }
 
@@ -267,6 +274,8 @@ void Driver::hello(ClientLink::Outgoing& message) {
   hello.set_worker(options_.worker);
   hello.set_task_key(options_.task_key);
   hello.set_shows_output(wants_output());
+  hello.set_watches_threads(watches_threads_);
+  build_.add_code_to(message.batch);
   message.batch.set_clock_ns(proto_clock::number_of(Clock::now()));
   if (program_ != nullptr) *hello.mutable_program() = program_->offer();
 }
@@ -283,6 +292,10 @@ void Driver::up(const std::shared_ptr<Session>& session, const v1::Welcome& welc
   if (options_.exact_build && !proto_features::has(welcome, proto_features::kBuilds)) {
     return link_.hang_up(proto_features::needs_upgrade(options_.address, proto_features::kBuilds), true);
   }
+  const bool gives_processes = proto_features::has(welcome, proto_features::kOwnProcesses);
+  if (!gives_processes && tenants_.current() != nullptr) {
+    return link_.hang_up(proto_features::needs_upgrade(options_.address, proto_features::kOwnProcesses), true);
+  }
   if (wants_output() && !proto_features::has(welcome, proto_features::kOutput)) {
     log().warn("{}", proto_features::needs_upgrade(options_.address, proto_features::kOutput));
   }
@@ -294,6 +307,7 @@ void Driver::up(const std::shared_ptr<Session>& session, const v1::Welcome& welc
   with_core([&](Core& core, TimePoint now, std::vector<Action>& out) PENSTOCK_REQUIRES(mutex_) {
     state_.session = session;
     state_.dashboard = welcome.dashboard();
+    state_.gives_processes = gives_processes;
     was_lost = std::exchange(state_.lost, false);
     ready = std::exchange(state_.ready, nullptr);
     resent = core.load().tasks;
@@ -323,6 +337,13 @@ void Driver::received(ClientLink::Inbox& inbox) {
     changes_.notify();
   }
   for (const std::string& warning : batch.warnings()) log().warn("{}", detail::printable(warning));
+  if (!batch.tasks_share_process().empty() && watches_threads_.exchange(false)) {
+    log().warn(
+        "several tasks of this program run at the same time in one process, on worker '{}'. If your functions are not "
+        "thread-safe, set ClientOptions::threads_per_process to 1. If they are, set it to 0, which turns this message "
+        "off",
+        detail::printable(batch.tasks_share_process()));
+  }
   for (const v1::TaskOutput& output : batch.output()) show(output);
   for (const v1::ProfileOrder& order : batch.profiles())
     recordings_.start(order.id(), std::chrono::milliseconds(order.duration_ms()), streams_.subject_of(order.stream()));

@@ -28,6 +28,8 @@
 #include "client/reminders.hpp"
 #include "client/run_task.hpp"
 #include "client/streams/stream_reports.hpp"
+#include "client/tenants.hpp"
+#include "client/verify/verifier.hpp"
 #include "client/wait_log.hpp"
 #include "client/wire.hpp"
 #include "penstock/detail/mutex.hpp"
@@ -76,6 +78,15 @@ class Driver final : public detail::TaskPort,
   unsigned threads() const override { return cluster_.is_cut_off ? 0 : cluster_.threads.load(); }
   std::size_t tasks_of(const std::vector<std::uint64_t>& nodes) const override;
   const std::shared_ptr<Loop>& loop() const override { return options_.loop; }
+
+  bool verifies() const override { return verifier_ != nullptr; }
+
+  // Lets later tasks run in processes that have made this call. Throws Error if that is not possible.
+  void set_up(SetUp call);
+  // Returns the key of the tenant of later tasks, or an empty text.
+  std::string tenant_key() const;
+  // Submits a trivial task that needs a worker with this program.
+  detail::CellPtr invite_program();
 
   // There is no room while DriverOptions::max_tasks or max_bytes are in flight, or tasks of too many plans.
   bool has_room() const;
@@ -156,18 +167,25 @@ class Driver final : public detail::TaskPort,
   void give_up(const OptionalTasks& tasks);
 
   detail::PlanPtr call_plan(const CallPlans::Call& call);
+  std::shared_ptr<const RegisteredPlan> register_plan(std::vector<detail::Stage> stages, TaskOptions options,
+                                                      PlanNeeds needs);
+  // Returns null if no set_up() has come since the plan was made, or if the plan keeps its tenant.
+  detail::PlanPtr plan_for_now(const detail::PlanPtr& plan);
+  // Returns the cell for the outcome of a new task.
+  detail::CellPtr new_cell(const detail::PlanPtr& plan, const detail::Encoded& input, bool is_run = false);
   void linger(std::shared_ptr<const RegisteredPlan> plan, bool was_idle);
   Input input_of(detail::Encoded& input) const;
   void share(Input& input, std::shared_ptr<const proto_values::SharedBytes> bytes) const;
-  detail::CellPtr submit(TaskSubmitted&& task);  // adds the receiver
+  detail::CellPtr submit(TaskSubmitted&& task, detail::CellPtr cell);  // makes the cell its receiver
   detail::CellPtr submit_when_here(const detail::PlanPtr& plan, detail::Encoded input, detail::Want want);
 
   struct State {
     Core core;
     std::shared_ptr<Session> session = nullptr;
     std::string dashboard = {};
-    bool lost = false;      // the last connection, and the log says so
-    Ready ready = nullptr;  // until it was called
+    bool lost = false;             // the last connection, and the log says so
+    Ready ready = nullptr;         // until it was called
+    bool gives_processes = false;  // the last scheduler has the feature "own processes"
   };
   struct Cluster {
     std::atomic<unsigned> workers{0};
@@ -199,9 +217,12 @@ class Driver final : public detail::TaskPort,
   proto_profile::Recordings recordings_;
   Fetcher fetcher_;
   OwnBuild build_{options_.exact_build};
-  std::unique_ptr<OwnProgram> program_;  // null unless it is offered
-  WaitLog wait_log_;                     // of the thread that reads messages
-  ClientLink link_;                      // destroyed first
+  Tenants tenants_{options_};
+  std::atomic<bool> watches_threads_{options_.watches_threads};
+  const std::shared_ptr<Verifier> verifier_ = Verifier::from_environment(options_);  // mostly null
+  std::unique_ptr<OwnProgram> program_;                                              // null unless it is offered
+  WaitLog wait_log_;  // of the thread that reads messages
+  ClientLink link_;   // destroyed first
 };
 
 }  // namespace penstock::client

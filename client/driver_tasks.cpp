@@ -4,7 +4,9 @@
 #include <optional>
 #include <utility>
 
+#include "client/bring.hpp"
 #include "client/driver.hpp"
+#include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/detail/tasks/task_host.hpp"
@@ -30,26 +32,55 @@ detail::Stage built_in(std::string_view function, std::string constants = {}) {
   return stage;
 }
 
-detail::Outcome closed() {
-  return {"", make_task_error({TaskErrorKind::kCancelled, "", "the client is closed", "", "", 0}), {}};
+PlanId id_of(const detail::PlanPtr& plan) { return static_cast<const RegisteredPlan&>(*plan).id; }
+
+// The stages that every worker has only move values, so they need neither set-ups nor a process of their own.
+bool runs_functions(const std::vector<detail::Stage>& stages) {
+  return std::ranges::any_of(stages, [](const detail::Stage& stage) { return !stage.module.empty(); });
 }
 
-PlanId id_of(const detail::PlanPtr& plan) { return static_cast<const RegisteredPlan&>(*plan).id; }
+PlanNeeds needs_of(const std::vector<detail::Stage>& stages, TenantPtr tenant) {
+  if (tenant == nullptr || !runs_functions(stages)) return {};
+  std::vector<std::string> modules = tenant->modules();
+  return {std::move(tenant), std::move(modules)};
+}
 
 }  // namespace
 
 // ---- plans --------------------------------------------------------------------------------------
 
 detail::PlanPtr Driver::make_plan(std::vector<detail::Stage> stages, TaskOptions options) {
+  PlanNeeds needs = needs_of(stages, tenants_.current());
+  needs.follows_set_ups = runs_functions(stages);
+  return register_plan(std::move(stages), std::move(options), std::move(needs));
+}
+
+std::shared_ptr<const RegisteredPlan> Driver::register_plan(std::vector<detail::Stage> stages, TaskOptions options,
+                                                            PlanNeeds needs) {
   PlanTerms terms{wire::label_of(stages), options.retries, options.pause,
                   options.timeout > Duration::zero() ? 1 : std::size_t{options.batch}};
   if (!stages.empty()) terms.node = stages.front().node;
   if (!options_.task_key.empty()) terms.account = detail::task_context().account;
   if (!options.worker.empty()) terms.worker = std::make_shared<const std::string>(options.worker);
-  const auto plan =
-      std::make_shared<const RegisteredPlan>(PlanId{++last_plan_}, std::move(stages), std::move(options), dropped_);
+  auto plan = std::make_shared<const RegisteredPlan>(PlanId{++last_plan_}, std::move(stages), std::move(options),
+                                                     dropped_, std::move(needs));
   handle(PlanMade{plan->id, std::move(terms), plan});
   return plan;
+}
+
+// A stream keeps its plans for as long as it lives. After a set_up(), its tasks get a copy with the new tenant.
+detail::PlanPtr Driver::plan_for_now(const detail::PlanPtr& plan) {
+  const auto& first = static_cast<const RegisteredPlan&>(*plan);
+  if (!first.needs.follows_set_ups || tenants_.is_current(first.needs.tenant)) return nullptr;
+  std::shared_ptr<const RegisteredPlan> old;  // destroyed after the lock is released
+  {
+    const detail::MutexLock lock(mutex_);
+    if (first.successor && tenants_.is_current(first.successor->needs.tenant)) return first.successor;
+  }
+  auto successor = register_plan(first.stages(), first.options(), needs_of(first.stages(), tenants_.current()));
+  const detail::MutexLock lock(mutex_);
+  old = std::exchange(first.successor, successor);
+  return successor;
 }
 
 void Driver::choose_store_plan() {
@@ -67,7 +98,8 @@ detail::PlanPtr Driver::call_plan(const CallPlans::Call& call) {
   return call_plans_.find(call, [&](const TaskOptions& with) {
     auto stage = detail::make_stage(*call.entry, std::string(call.constants));
     if (!stage.ok()) throw Error(std::string(stage.status().message()));
-    return make_plan({*std::move(stage)}, with);
+    const std::vector<detail::Stage> stages{*std::move(stage)};
+    return detail::PlanPtr(register_plan(stages, with, needs_of(stages, tenants_.current())));
   });
 }
 
@@ -91,30 +123,38 @@ void Driver::linger(std::shared_ptr<const RegisteredPlan> plan, bool was_idle) {
 detail::PlanPtr Driver::call_plan(const detail::Stage& named, const TaskOptions& options) {
   detail::check_cluster();
   const std::string name = named.function + named.signature;
-  return call_plans_.find({nullptr, name, options}, [&](const TaskOptions& with) { return make_plan({named}, with); });
+  return call_plans_.find({nullptr, name, options}, [&](const TaskOptions& with) {
+    return detail::PlanPtr(register_plan({named}, with, needs_of({named}, tenants_.current())));
+  });
 }
 
 // ---- tasks --------------------------------------------------------------------------------------
 
 detail::CellPtr Driver::submit(const detail::PlanPtr& plan, detail::Encoded input, detail::Want want,
                                detail::WorkerNamePtr near) {
+  if (const detail::PlanPtr later = plan_for_now(plan)) return submit(later, std::move(input), want, std::move(near));
   const bool is_foreign = std::any_of(input.kept.begin(), input.kept.end(), [this](const detail::KeptPart& part) {
     return !static_cast<const StoredValue&>(*part.value).belongs_to(dropped_);
   });
   if (is_foreign) return submit_when_here(plan, std::move(input), want);
   const TaskId position{input.position};
-  return submit({id_of(plan),
-                 input_of(input),
-                 nullptr,
-                 want == detail::Want::kHere,
-                 std::move(near),
-                 {position},
-                 input.deadline});
+  detail::CellPtr cell = new_cell(plan, input);
+  return submit(
+      {id_of(plan), input_of(input), nullptr, want == detail::Want::kHere, std::move(near), {position}, input.deadline},
+      std::move(cell));
 }
 
-detail::CellPtr Driver::submit(TaskSubmitted&& task) {
+detail::CellPtr Driver::new_cell(const detail::PlanPtr& plan, const detail::Encoded& input, bool is_run) {
   detail::check_cluster();
   auto cell = std::make_shared<detail::Cell>();
+  // The functions of later calls of set_up() have run in this process too, so an earlier task would see them.
+  if (verifier_ && tenants_.is_current(static_cast<const RegisteredPlan&>(*plan).needs.tenant)) {
+    verifier_->expect(cell, plan, input, is_run);
+  }
+  return cell;
+}
+
+detail::CellPtr Driver::submit(TaskSubmitted&& task, detail::CellPtr cell) {
   task.receiver = cell;
   with_core([&](Core& core, TimePoint now, std::vector<Action>& out) {
     cell->id = static_cast<std::uint64_t>(core.next_task());
@@ -129,12 +169,14 @@ detail::CellPtr Driver::submit(TaskSubmitted&& task) {
 }
 
 detail::CellPtr Driver::submit_again(const detail::FailedTask& task, TimePoint deadline) {
+  detail::check_cluster();
   const auto& failed = static_cast<const Failed&>(task);
   return submit({.plan = id_of(failed.plan),
                  .input = failed.input,
                  .receiver = nullptr,
                  .wanted_here = false,
-                 .deadline = deadline});
+                 .deadline = deadline},
+                std::make_shared<detail::Cell>());
 }
 
 // Values of another client come here first.
@@ -148,7 +190,7 @@ detail::CellPtr Driver::submit_when_here(const detail::PlanPtr& plan, detail::En
         if (result->settled()) return;  // cancelled
         const auto driver = weak.lock();
         if (here->outcome().error) return result->settle({"", here->outcome().error, {}});
-        if (!driver) return result->settle(closed());
+        if (!driver) return result->settle(closed_outcome());
         detail::Encoded all(here->outcome());
         all.uses = uses;
         all.deadline = deadline;
@@ -199,7 +241,8 @@ void Driver::give_up(const OptionalTasks& tasks) {
 
 detail::CellPtr Driver::submit_run(const detail::PlanPtr& plan, const detail::Run& inputs, detail::Want want) {
   detail::check_cluster();
-  return client::submit_run(*this, plan, inputs.values, want);
+  const detail::PlanPtr later = plan_for_now(plan);
+  return client::submit_run(*this, later ? later : plan, inputs.values, want);
 }
 
 void Driver::remind(TimePoint at, Reminders::Reminder reminder) {
@@ -214,6 +257,7 @@ std::size_t Driver::longest_run(const PlanPtr& plan, detail::Want want) {
 
 RunPort::Submitted Driver::submit_whole(const PlanPtr& plan, detail::Payload batch, TaskId position) {
   detail::Encoded encoded(std::move(batch));
+  detail::CellPtr cell = new_cell(plan, encoded, /*is_run=*/true);
   Input input = input_of(encoded);
   input.is_run = true;
   absl::Cord bytes = input.bytes;
@@ -222,13 +266,16 @@ RunPort::Submitted Driver::submit_whole(const PlanPtr& plan, detail::Payload bat
                   .input = std::move(input),
                   .receiver = nullptr,
                   .before = {position},
-                  .straggler = straggler}),
+                  .straggler = straggler},
+                 std::move(cell)),
           std::move(bytes), straggler};
 }
 
 detail::CellPtr Driver::submit_one(const PlanPtr& plan, std::string input, detail::Want want, InRun before) {
   detail::Encoded encoded(std::move(input));
-  return submit({id_of(plan), input_of(encoded), nullptr, want == detail::Want::kHere, nullptr, std::move(before)});
+  detail::CellPtr cell = new_cell(plan, encoded);
+  return submit({id_of(plan), input_of(encoded), nullptr, want == detail::Want::kHere, nullptr, std::move(before)},
+                std::move(cell));
 }
 
 void Driver::measured(const PlanPtr& plan, Duration run, std::size_t elements, std::size_t bytes) {
@@ -303,6 +350,7 @@ void Driver::wait_until_settled() {
     return state_.core.is_closed() || state_.core.load().tasks + expected_.tasks == 0;
   };
   if (!changes_.wait(std::nullopt, is_done)) detail::throw_stopped();
+  if (verifier_) verifier_->wait_until_idle();
 }
 
 // ---- values -------------------------------------------------------------------------------------
@@ -317,9 +365,20 @@ std::shared_ptr<const void> Driver::broadcast(const std::string& name, detail::P
   detail::check_cluster();
   const auto store = call_plan(built_in(detail::kStoreStage), {.batch = 1});
   const auto share = make_plan({built_in(detail::kShareStage, name)}, {.batch = 1});
+  auto copy = verifier_ ? Verifier::share(name, bytes.view()) : nullptr;
   detail::Encoded value(std::move(bytes));
   handle(BroadcastMade{name, id_of(store), id_of(share), input_of(value)});
-  return std::make_shared<const BroadcastHandle>(name, dropped_);
+  return std::make_shared<const BroadcastHandle>(name, dropped_, std::move(copy));
+}
+
+detail::CellPtr Driver::invite_program() {
+  std::vector<std::string> modules = OwnBuild::modules_with_tasks();
+  // A worker may not have loaded a library yet, so the program itself counts if it has tasks.
+  const std::string& program = program_->offer().build_id();
+  if (std::ranges::find(modules, program) != modules.end()) modules = {program};
+  modules.resize(std::min<std::size_t>(modules.size(), 1));
+  const auto plan = register_plan({built_in(detail::kStoreStage)}, {.batch = 1}, {.modules = std::move(modules)});
+  return submit(plan, detail::encoded_payload(0), detail::Want::kAnywhere);
 }
 
 detail::CellPtr Driver::read(ValueId value) {
@@ -338,56 +397,7 @@ LocationPtr Driver::location_of(const detail::KeptValue& value) {
   return state_.core.location_of(stored.id);
 }
 
-namespace {
-
-// Brings all parts of one value.
-class Bringing : public std::enable_shared_from_this<Bringing> {
- public:
-  explicit Bringing(detail::Encoded value) : value_(std::move(value)), missing_(value_.kept.size() + 1) {}
-
-  detail::CellPtr start() {
-    for (const detail::KeptPart& part : value_.kept) {
-      const auto& stored = static_cast<const StoredValue&>(*part.value);
-      const auto owner = stored.driver.lock();
-      parts_.push_back(owner ? owner->read(stored.id) : std::make_shared<detail::Cell>(closed()));
-    }
-    for (const detail::CellPtr& part : parts_) {
-      part->watch([self = shared_from_this()] { self->one_is_here(); });
-    }
-    one_is_here();
-    return cell_;
-  }
-
- private:
-  void one_is_here() {
-    if (--missing_ == 0) cell_->settle(all());
-  }
-
-  detail::Outcome all() const {
-    for (const detail::CellPtr& part : parts_) {
-      if (part->outcome().error) return {"", part->outcome().error, {}};
-    }
-    if (parts_.size() == 1 && value_.bytes.empty()) return parts_.front()->outcome();
-    detail::Outcome outcome;
-    std::size_t done = 0;
-    for (std::size_t i = 0; i < parts_.size(); ++i) {
-      outcome.value.append(value_.bytes, done, value_.kept[i].at - done);
-      done = value_.kept[i].at;
-      outcome.value += parts_[i]->outcome().bytes();
-    }
-    outcome.value.append(value_.bytes, done);
-    return outcome;
-  }
-
-  const detail::Encoded value_;
-  std::vector<detail::CellPtr> parts_;
-  std::atomic<std::size_t> missing_;
-  const detail::CellPtr cell_ = std::make_shared<detail::Cell>();
-};
-
-}  // namespace
-
-detail::CellPtr Driver::bring(detail::Encoded value) { return std::make_shared<Bringing>(std::move(value))->start(); }
+detail::CellPtr Driver::bring(detail::Encoded value) { return bring_here(std::move(value)); }
 
 }  // namespace penstock::client
 
@@ -401,7 +411,7 @@ CellPtr here(const std::weak_ptr<TaskPort>& port, const CellPtr& cell) {
     const Outcome& outcome = cell->outcome();
     if (outcome.kept.empty()) return result->settle(outcome);
     const auto alive = port.lock();
-    if (!alive) return result->settle(client::closed());
+    if (!alive) return result->settle(client::closed_outcome());
     const auto brought = alive->bring(Encoded(outcome));
     brought->watch([cell, brought, result] {
       Outcome here = brought->outcome();

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/core/event.hpp"
+#include "client/tenant.hpp"
 #include "penstock/detail/cell.hpp"
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/mutex.hpp"
@@ -50,16 +51,32 @@ class DroppedHandles {
 };
 using DroppedHandlesPtr = std::shared_ptr<DroppedHandles>;
 
+// The needs of a plan's tasks, besides the code of their stages.
+struct PlanNeeds {
+  TenantPtr tenant = nullptr;  // only its own processes run them; null: only shared workers
+  std::vector<std::string> modules = {};
+  // The plan belongs to a stream, whose tasks use the tenant of the moment. A call keeps that of its submit().
+  bool follows_set_ups = false;
+};
+
 class RegisteredPlan final : public detail::Plan {
  public:
-  RegisteredPlan(PlanId of, std::vector<detail::Stage> stages, TaskOptions options, DroppedHandlesPtr dropped)
-      : id(of), stages_(std::move(stages)), options_(std::move(options)), dropped_(std::move(dropped)) {}
+  RegisteredPlan(PlanId of, std::vector<detail::Stage> stages, TaskOptions options, DroppedHandlesPtr dropped,
+                 PlanNeeds with = {})
+      : id(of),
+        needs(std::move(with)),
+        stages_(std::move(stages)),
+        options_(std::move(options)),
+        dropped_(std::move(dropped)) {}
   ~RegisteredPlan() override { dropped_->add(PlanDropped{id}); }
 
   const std::vector<detail::Stage>& stages() const override { return stages_; }
   const TaskOptions& options() const override { return options_; }
 
   const PlanId id;
+  const PlanNeeds needs;
+  // For Driver::plan_for_now(): the same stages with a later tenant. The driver's lock protects it.
+  mutable std::shared_ptr<const RegisteredPlan> successor;
   // For Driver::linger().
   mutable std::atomic<bool> lingers{false};
   mutable std::atomic<bool> was_used{false};
@@ -108,7 +125,8 @@ class CountedResult final {
 // A broadcast value.
 class BroadcastHandle final {
  public:
-  BroadcastHandle(std::string name, DroppedHandlesPtr dropped) : name_(std::move(name)), dropped_(std::move(dropped)) {}
+  BroadcastHandle(std::string name, DroppedHandlesPtr dropped, std::shared_ptr<const void> copy)
+      : name_(std::move(name)), dropped_(std::move(dropped)), copy_(std::move(copy)) {}
   ~BroadcastHandle() { dropped_->add(BroadcastDropped{name_}); }
   BroadcastHandle(const BroadcastHandle&) = delete;
   BroadcastHandle& operator=(const BroadcastHandle&) = delete;
@@ -116,6 +134,7 @@ class BroadcastHandle final {
  private:
   const std::string name_;
   const DroppedHandlesPtr dropped_;
+  const std::shared_ptr<const void> copy_;  // as Verifier::share() returns it; mostly null
 };
 
 // A failed task that can be submitted again.

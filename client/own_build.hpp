@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -39,8 +40,26 @@ class OwnBuild {
     }
   }
 
+  // Tells the scheduler which modules with tasks this program has, in a greeting or if they may have changed.
+  void add_code_to(v1::ClientBatch& batch) {
+    const std::uint64_t now = detail::library_generation();
+    if (told_generation_.exchange(now) == now && !batch.has_hello()) return;
+    v1::ClientCode& code = *batch.mutable_code();
+    for (const std::string& module : modules_with_tasks()) code.add_modules(module);
+  }
+
+  // Returns the build-ids of the modules of this program that contain tasks.
+  static std::vector<std::string> modules_with_tasks() {
+    std::vector<std::string> modules;
+    for (detail::Module& module : detail::task_modules()) {
+      if (!module.build_id.starts_with(detail::kNamedTask)) modules.push_back(std::move(module.build_id));
+    }
+    return modules;
+  }
+
  private:
   const bool is_exact_;
+  std::atomic<std::uint64_t> told_generation_{0};
   detail::Mutex mutex_;
   // This is the value of library_generation() when libraries_ was listed.
   std::uint64_t generation_ PENSTOCK_GUARDED_BY(mutex_) = detail::library_generation();

@@ -29,6 +29,13 @@ detail::PlanPtr CallPlans::find(const Call& call, Make make) {
   return find_exactly({call.entry, call.constants, higher, call.is_brief, context.account}, make);
 }
 
+void CallPlans::clear() {
+  Plans old;  // destroyed after the lock is released
+  const detail::MutexLock lock(mutex_);
+  recent_.clear();
+  old.swap(plans_);
+}
+
 detail::PlanPtr CallPlans::find_exactly(const Call& call, Make make) {
   const std::uint64_t libraries = detail::library_generation();
   detail::PlanPtr oldest;  // destroyed after the lock is released

@@ -33,6 +33,8 @@ class CallPlans {
   // Calls make() if there is no such plan. Tasks that a task submits have a higher priority than that task. Otherwise
   // more and more tasks would wait for others.
   detail::PlanPtr find(const Call& call, Make make);
+  // Later calls get new plans.
+  void clear();
 
  private:
   struct Key {

@@ -1,5 +1,6 @@
 #include "penstock/task_error.hpp"
 
+#include <stdexcept>
 #include <utility>
 
 #include "penstock/detail/utf8.hpp"
@@ -23,9 +24,21 @@ std::string last_lines_of(const TaskErrorInfo& info) {
          detail::printable_lines(info.output.substr(0, info.output.find_last_not_of('\n') + 1));
 }
 
+// A std::nested_exception can only take the exception that is being handled.
+std::nested_exception nesting(const TaskErrorInfo& info) {
+  try {
+    if (info.cause) std::rethrow_exception(info.cause);
+    throw std::runtime_error(info.text);
+  } catch (...) {
+    return {};
+  }
+}
+
 }  // namespace
 
 TaskError::TaskError(TaskErrorInfo info) : Error(in_words(info) + last_lines_of(info)), info_(std::move(info)) {}
+
+TaskRaised::TaskRaised(TaskErrorInfo info) : TaskError(std::move(info)), std::nested_exception(nesting(this->info())) {}
 
 bool TaskError::is_outage() const {
   switch (info_.kind) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/handles.hpp"
+#include "penstock/detail/codec/exception_codec.hpp"
 #include "penstock/task_error.hpp"
 #include "proto/batch.hpp"
 #include "proto/failure_message.hpp"
@@ -161,6 +162,15 @@ void add(ClientBatch& to, SendBatch&& action) {
   add_submit(to, std::move(action.dispatch), PlanForm::kBatched, absl::Cord(std::move(batch)));
 }
 
+void encode(const detail::Stage& from, v1::Stage& to) {
+  to.set_module(from.module);
+  to.set_offset(from.offset);
+  to.set_function(from.function);
+  to.set_signature(from.signature);
+  to.set_constants(from.constants);
+  to.set_name(from.name);
+}
+
 void add(ClientBatch& to, SendPlan&& action) {
   const std::vector<detail::Stage>& stages = action.definition->stages();
   const TaskOptions& options = action.definition->options();
@@ -173,14 +183,12 @@ void add(ClientBatch& to, SendPlan&& action) {
   plan.set_priority(options.priority);
   plan.set_timeout_ns(static_cast<std::uint64_t>(options.timeout.count()));
   plan.set_grace_ns(std::max<std::uint64_t>(static_cast<std::uint64_t>(options.grace.count()), 1));
+  const auto add_module = [&definition](const std::string& module) {
+    const auto& modules = definition.modules();
+    if (std::find(modules.begin(), modules.end(), module) == modules.end()) definition.add_modules(module);
+  };
   for (const detail::Stage& stage : stages) {
-    v1::Stage& message = *plan.add_stages();
-    message.set_module(stage.module);
-    message.set_offset(stage.offset);
-    message.set_function(stage.function);
-    message.set_signature(stage.signature);
-    message.set_constants(stage.constants);
-    message.set_name(stage.name);
+    encode(stage, *plan.add_stages());
     definition.add_stages(shortened(name_of(stage), kLongestName));
     definition.add_nodes(stage.node);
     if (stage.module.empty()) continue;  // every worker has it
@@ -189,9 +197,11 @@ void add(ClientBatch& to, SendPlan&& action) {
       signature.set_name(stage.module);
       signature.set_id(stage.signature);
     }
-    const auto& modules = definition.modules();
-    if (std::find(modules.begin(), modules.end(), stage.module) == modules.end()) definition.add_modules(stage.module);
+    add_module(stage.module);
   }
+  const auto& registered = static_cast<const RegisteredPlan&>(*action.definition);
+  for (const std::string& module : registered.needs.modules) add_module(module);
+  if (registered.needs.tenant != nullptr) definition.set_tenant(registered.needs.tenant->key);
   if (stages.front().node == 0) definition.clear_nodes();
   definition.set_plan(number_of(action.plan, action.form));
   definition.set_definition(plan.SerializeAsString());
@@ -254,7 +264,7 @@ std::exception_ptr error_of(Failure&& failure) {
     failure.type.clear();
   return make_task_error({kind_of(failure.kind), std::move(failure.type), std::move(failure.text),
                           std::move(failure.task), std::move(failure.worker), failure.attempt, outage, "",
-                          std::move(failure.output)});
+                          std::move(failure.output), detail::decode_exception(failure.cause)});
 }
 
 }  // namespace penstock::client::wire

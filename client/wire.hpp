@@ -42,6 +42,8 @@ void decode(ClientInbox& from, std::vector<Event>& events);
 
 LocationPtr location_of(const v1::KeptValue& value, std::string details);
 
+void encode(const detail::Stage& from, v1::Stage& to);
+
 // Each adds one action to a message.
 void add(ClientBatch& to, SendTask&& action);
 void add(ClientBatch& to, SendBatch&& action);

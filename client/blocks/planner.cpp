@@ -63,6 +63,7 @@ std::shared_ptr<BlockExecutor> BlockPlanner::executor_for(NodeBase& source, cons
 
 // Returns an empty text if blocks of this source could stand for the elements of the scatter().
 std::string BlockPlanner::obstacle_of_input(NodeBase& source) const {
+  if (port_->verifies()) return "PENSTOCK_VERIFY compares the results of single elements. Unset it for full speed";
   const std::vector<NodePtr> before = upstreams_of(scatter_);
   if (!before.empty() && before.front().get() != &source)
     return shown_name(*before.front()) + " stands before scatter(). Call scatter() directly on the source";

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/streams/remote_outcome.hpp"
+#include "penstock/detail/codec/exception_codec.hpp"
 #include "penstock/error.hpp"
 #include "penstock/task_error.hpp"
 
@@ -91,8 +92,8 @@ client::Recovery KeyedTasks::recovery_from(const std::exception_ptr& error, clie
 std::exception_ptr KeyedTasks::error_of(const AccumulateItem& failed) const {
   // A failure without the type of an exception means that the worker could not decode the element.
   const auto kind = failed.error_type.empty() ? TaskErrorKind::kBadArguments : TaskErrorKind::kRaised;
-  return make_task_error(
-      {kind, failed.error_type, failed.error_text, stage().function, failed.worker, failed.attempt, failed.is_outage});
+  return make_task_error({kind, failed.error_type, failed.error_text, stage().function, failed.worker, failed.attempt,
+                          failed.is_outage, "", "", decode_exception(failed.cause)});
 }
 
 }  // namespace penstock::detail

@@ -42,7 +42,7 @@ class DebuggedWorkers {
     std::vector<std::string> names;
     const detail::MutexLock lock(mutex_);
     for (const worker::Supervisor* supervisor : supervisors_) {
-      if (worker::is_traced(supervisor->child())) names.push_back(supervisor->name());
+      for (std::string& name : supervisor->debugged_workers()) names.push_back(std::move(name));
     }
     return names;
   }
@@ -251,10 +251,18 @@ Client Client::local(LocalOptions options) {
   if (has_engine && (!processes || options.workers == 0)) {
     throw Error("LocalOptions::through needs worker processes and their number: set `workers`, and do not set `mode`");
   }
+  // Only the workers of an engine have several threads without the program having asked for them.
+  const bool watches_threads = has_engine && !options.threads;
   if (!options.threads) options.threads = has_engine ? 0 : 1;
   options.threads->at_least(0, "LocalOptions::threads");
   if (options.workers.at_least(0, "LocalOptions::workers") == 0) options.workers = worker::usable_cpus();
   auto connection = detail::driver_options(options.client);
+  connection.watches_threads = connection.watches_threads && watches_threads;
+  connection.has_thread_workers = !processes;
+  if (!processes && connection.threads_per_process > 0) {  // this is the only process
+    options.workers = 1;
+    options.threads = connection.threads_per_process;
+  }
   // Other users of this machine can reach the port, too.
   const std::string token =
       connection.credentials.token().empty() ? proto_random::token() : connection.credentials.token();

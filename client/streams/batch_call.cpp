@@ -33,8 +33,9 @@ void batch_failed(const BatchCall& call, const BatchElements& elements, std::exc
       const bool is_costly = failed.kind() == TaskErrorKind::kWorkerLost || failed.kind() == TaskErrorKind::kTimedOut;
       return submit_parts(call, elements, is_costly ? 1 : (elements.size() + 1) / 2);
     }
-    error = make_task_error({failed.kind(), failed.type(), failed.text(), failed.task(), failed.worker(),
-                             failed.attempt(), failed.is_outage(), call.node, failed.output()});
+    TaskErrorInfo info = failed.info();
+    info.node = call.node;
+    error = make_task_error(std::move(info));
   } catch (...) {  // other errors have no field for the node's name
   }
   for (const BatchElement& element : elements) element.result->settle({"", error, run});

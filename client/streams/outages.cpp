@@ -1,5 +1,7 @@
 #include "client/streams/outages.hpp"
 
+#include <utility>
+
 #include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/snapshotter.hpp"
@@ -9,8 +11,9 @@
 namespace penstock::detail {
 
 std::exception_ptr as_outage(const TaskError& error) {
-  return make_task_error(
-      {error.kind(), error.type(), error.text(), error.task(), error.worker(), error.attempt(), true, error.node()});
+  TaskErrorInfo info = error.info();
+  info.outage = true;
+  return make_task_error(std::move(info));
 }
 
 std::exception_ptr in_persisted_graph(std::exception_ptr error) {

@@ -166,6 +166,7 @@ def from_the_host(cluster):
     unfit = products(cluster, 5, env, "-luv")
     for factor in 3, 4:
         expect_product(products(cluster, factor, env), 7 * factor)
+    expect_product(products(cluster, 4, env, count="own"), 28)
     expect_advice(unfit, "libuv.so.1: cannot open shared object file")
     expect_profile(products(cluster, 4, env, count="busy"))
 

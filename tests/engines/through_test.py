@@ -34,6 +34,19 @@ def runs_workers_on_other_machines_and_retires_them(cluster):
     assert_all_were_retired(cluster.app_processes())
 
 
+def gives_a_program_own_processes_on_other_machines_and_follows_their_load(cluster):
+    cluster.app = cluster.build / "tests/integration/own_processes"
+    cluster.open_scheduler()
+    launcher = cluster.launcher("0..2", PREFIX, "--leave-when-idle", "2s")
+    program = cluster.start("program", [cluster.app, "careful", 3], cluster.env)
+    program.wait_for_log(r"(?s)(ran in .*?){2}")
+    stop(program)
+    assert program.out() == "0 lost, 0 wrong\n"
+    cluster.wait_for_metric("workers", 0)
+    stop(launcher)
+    assert_all_were_retired(cluster.app_processes())
+
+
 def follows_the_load(cluster):
     cluster.open_scheduler()
     launcher = cluster.launcher("1..3", PREFIX, "--leave-when-idle", "2s")

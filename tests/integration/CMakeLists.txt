@@ -69,6 +69,10 @@ add_dependencies(ordinary_code farewell_plugin)
 penstock_test_program(shared_cluster shared_cluster.cpp)
 target_link_libraries(shared_cluster PRIVATE penstock::penstock)
 
+# Has a function that reads a global variable and is not thread-safe.
+penstock_test_program(own_processes own_processes.cpp)
+target_link_libraries(own_processes PRIVATE penstock::penstock)
+
 # Has the tasks of the tests for slow links, broken connections and proxies.
 penstock_test_program(networks networks.cpp)
 target_link_libraries(networks PRIVATE penstock::penstock)
@@ -239,6 +243,15 @@ foreach(case
     ends_the_error_of_a_task_with_its_last_lines)
   penstock_cluster_test(${case} integration shared_cluster_test.py)
   set_tests_properties(cluster.${case} PROPERTIES SKIP_RETURN_CODE 77)
+endforeach()
+foreach(case
+    keeps_the_settings_of_two_programs_apart_while_workers_are_killed
+    sets_up_an_uploaded_program_again_after_a_restart_of_the_scheduler
+    ends_the_own_processes_of_a_program_that_was_killed
+    lets_own_processes_finish_when_their_worker_is_stopped
+    says_once_that_tasks_share_a_process_and_verifies_their_results
+    runs_on_all_workers_of_its_own_program_beside_another_one)
+  penstock_cluster_test(${case} integration own_processes_test.py)
 endforeach()
 foreach(case
     carries_values_that_take_longer_than_a_silence_in_each_direction

@@ -98,6 +98,10 @@ struct ClientOptions {
   // The lines that this client's tasks print on any worker appear in this program's log, with the worker's name in front.
   // Beyond 256 KiB per second and worker, lines are dropped and counted. Client::local() always shows its workers' output.
   bool show_output = false;
+  // The most tasks of this client that run in one process at the same time. Use 1 for code that is not thread-safe. The
+  // client then gets processes of its own, as many as it takes to use all threads of each worker. 0 means unlimited. So
+  // does the default, but on a separate cluster the log then says once when two tasks share a process.
+  std::optional<Size> threads_per_process = {};
 };
 
 // How Client::local() starts its workers.
@@ -135,6 +139,7 @@ struct WorkerInfo {
   bool leaving = false;                          // it takes no more tasks
   std::uint64_t waiting = 0;                     // tasks that wait for other tasks
   std::map<std::string, double> resources = {};  // amounts by name
+  bool is_foreign = false;                       // it cannot run the functions of this program
 };
 
 namespace client {
@@ -142,7 +147,15 @@ class Driver;
 }
 namespace detail {
 class ClientState;
-}
+
+// The arguments of set_up() travel once to each process anyway, so the value stands for a Broadcast.
+template <class T>
+auto without_broadcast(const Broadcast<T>*) -> std::type_identity<T>;
+template <class T>
+auto without_broadcast(const T*) -> std::type_identity<T>;
+template <class T>
+using WithoutBroadcast = typename decltype(without_broadcast(static_cast<const T*>(nullptr)))::type;
+}  // namespace detail
 
 class Client {
  public:
@@ -200,6 +213,17 @@ class Client {
     Client hasty = *this;
     hasty.waits_for_room_ = false;  // another thread may take the room
     return has_room() ? std::optional(hasty.submit(function, args...)) : std::nullopt;
+  }
+
+  // Calls function(args...) in each present and future worker process before it runs a later task of this client, for
+  // example to set global variables. Such a process serves no other client, and ends with this one. Earlier tasks do
+  // not see the call. If the function throws or crashes, the tasks fail with an outage that gives the reason.
+  template <class F = detail::OverloadedFunctionNeedsALambda, class... Args>
+  void set_up(const F& function, const Args&... args) const {
+    const detail::CallSpec call = detail::call_of<F, detail::ArgumentOf<detail::WithoutBroadcast<Args>>...>(function);
+    detail::CallArguments arguments(call.input);
+    (arguments.add(static_cast<const detail::WithoutBroadcast<Args>&>(args)), ...);
+    add_set_up(call, std::move(arguments));
   }
 
   // Returns a handle to the same client whose tasks run with these options. See task_options.hpp.
@@ -330,27 +354,27 @@ class Client {
     for (const auto& future : futures) future.cancel();
   }
 
-  // Runs function(args...) once on each worker that is connected now, and returns the futures by worker name. If a
-  // worker leaves before that, its future fails with WorkerLost.
+  // Runs function(args...) once on each connected worker that can run it, or in each own process of this client, and
+  // returns the futures by worker name. If a worker leaves before that, its future fails with WorkerLost.
   template <class F = detail::OverloadedFunctionNeedsALambda, class... Args>
   auto run_on_all(const F& function, const Args&... args) const {
-    return run_on(list_workers(), function, args...);
+    return run_on(workers_for_all(), function, args...);
   }
-  // Runs function(args...) once on each of these workers, except those that are leaving. Does not ask the scheduler, so
+  // Runs function(args...) once on each of these workers, except leaving and foreign ones. Does not ask the scheduler, so
   // it suits coroutines: run_on(co_await async_list_workers(), function).
   template <class F = detail::OverloadedFunctionNeedsALambda, class... Args>
   auto run_on(const std::vector<WorkerInfo>& workers, const F& function, const Args&... args) const {
     std::map<std::string, Future<detail::call_result_t<F, detail::ArgumentOf<Args>...>>> futures;
     TaskOptions options = this->options();
-    for (const WorkerInfo& worker : workers) {
-      if (worker.leaving) continue;
-      options.worker = worker.name;
-      futures.emplace(worker.name, with(options).submit(function, args...));
+    for (const std::string& name : usable_workers(workers)) {
+      options.worker = name;
+      futures.emplace(name, with(options).submit(function, args...));
     }
     return futures;
   }
 
   // Returns the connected workers in the order in which they connected. Throws Error if the client is closed meanwhile.
+  // If this client has processes of its own, these stand for their workers.
   std::vector<WorkerInfo> list_workers() const;
   // Lists the workers without blocking. Completes with void(std::exception_ptr, std::vector<WorkerInfo>).
   template <class Token = asio::use_awaitable_t<>>
@@ -368,11 +392,11 @@ class Client {
     return ask(std::move(names), std::forward<Token>(token));
   }
 
-  // Returns the number of workers that the scheduler last reported. Does not block.
+  // Returns the number of workers that can run tasks of this program, as the scheduler last reported. Does not block.
   unsigned workers() const;
-  // Returns the number of threads of all workers that the scheduler last reported. Does not block.
+  // Returns the number of threads of these workers. Does not block.
   unsigned threads() const;
-  // Waits until the cluster has at least this many workers. Throws TimeoutError after `timeout`.
+  // Waits until workers() is at least this number. Throws TimeoutError after `timeout`.
   void wait_for_workers(Size count, Interval timeout = std::chrono::seconds(30)) const;
   // Waits for workers in a separate thread. Completes with void(std::exception_ptr).
   template <class Token = asio::use_awaitable_t<>>
@@ -444,6 +468,9 @@ class Client {
   using Names = detail::Done<std::vector<std::string>>;
   void start_asking_for_names(Names names) const;
   client::Driver& driver() const;
+  void add_set_up(const detail::CallSpec& call, detail::CallArguments arguments) const;
+  std::vector<WorkerInfo> workers_for_all() const;
+  static std::vector<std::string> usable_workers(const std::vector<WorkerInfo>& workers);
   using Got = detail::Done<std::string>;  // the encoded value
   using Done = detail::Done<>;
   template <class T>

@@ -2,7 +2,7 @@
 //
 // The types:
 //
-// - TaskRaised: the function threw an exception.
+// - TaskRaised: the function threw an exception. std::rethrow_if_nested() throws that exception again.
 // - WorkerLost: three workers died while they ran the task, or the only worker that may run it is gone.
 // - CodeNotAvailable: no worker has the function. Start workers with the same build of the program.
 // - NoWorker: no worker is connected, or none has the resources that the task needs.
@@ -10,6 +10,9 @@
 // - TaskRefused: the task exceeds a limit, or the client is closed.
 // - TaskCancelled: the task was cancelled, or its client closed.
 // - TaskTimedOut: the task ran for longer than TaskOptions::timeout, or missed TaskOptions::deadline.
+//
+// The original exception keeps its type, its members and its nested causes if it is one of the standard library, or of a
+// class with PENSTOCK_CLASS (codec.hpp). Another class arrives as its nearest standard base, with the same what().
 //
 // In a stream, no error policy drops an element whose error is an outage: see TaskError::is_outage().
 //
@@ -43,14 +46,15 @@ enum class TaskErrorKind {
 
 struct TaskErrorInfo {
   TaskErrorKind kind = TaskErrorKind::kRaised;
-  std::string type;           // of the exception, such as "std::out_of_range"; empty for other kinds
-  std::string text;           // the what() of the exception, or an explanation
-  std::string task;           // the function's name; "parse | score" if several functions ran as one task
-  std::string worker;         // the last worker that ran it; empty if it never ran
-  std::uint32_t attempt = 0;  // 1 is the first
-  bool outage = false;        // the cluster is at fault, although `kind` may suggest otherwise
-  std::string node = {};      // the name of the map_batches() node, for its tasks
-  std::string output = {};    // the last lines that the function has printed
+  std::string type;               // of the exception, such as "std::out_of_range"; empty for other kinds
+  std::string text;               // the what() of the exception, or an explanation
+  std::string task;               // the function's name; "parse | score" if several functions ran as one task
+  std::string worker;             // the last worker that ran it; empty if it never ran
+  std::uint32_t attempt = 0;      // 1 is the first
+  bool outage = false;            // the cluster is at fault, although `kind` may suggest otherwise
+  std::string node = {};          // the name of the map_batches() node, for its tasks
+  std::string output = {};        // the last lines that the function has printed
+  std::exception_ptr cause = {};  // the exception that the function threw, if it is known
 };
 
 // The base of all errors of tasks. Its message names the task and the reason.
@@ -80,13 +84,19 @@ class TaskError : public Error {
   // cannot be read, for BadArguments if the worker's function has other types, and for TaskRaised if the function threw an
   // outage, such as Unavailable. It is also true if a per_worker() object or a broadcast value could not be made.
   bool is_outage() const override;
+  // All that is known about the failure.
+  const TaskErrorInfo& info() const { return info_; }
 
  private:
   TaskErrorInfo info_;
 };
 
-class TaskRaised : public TaskError {
-  using TaskError::TaskError;
+// Its nested exception is the one that the function threw. If that has not arrived, for example from an older worker, it
+// is a std::runtime_error with the same text.
+class TaskRaised : public TaskError, public std::nested_exception {
+ public:
+  // Makes an error with this information, which nests info.cause.
+  explicit TaskRaised(TaskErrorInfo info);
 };
 class WorkerLost : public TaskError {
   using TaskError::TaskError;

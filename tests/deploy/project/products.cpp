@@ -3,6 +3,7 @@
 // products shell COMMAND: a task runs the command, which finds the program in $PROGRAM. Prints the task's factor and the status.
 // products factor: exits with the factor as its status.
 // products busy: runs a stream that keeps a worker busy, until it is killed.
+// products own: multiplies a 7 that set_up() gives to processes of its own.
 #include <unistd.h>
 
 #include <chrono>
@@ -26,6 +27,8 @@ struct Product {
   int value = 0;
 };
 
+int setting = 1;
+
 [[gnu::noinline]] int keep_busy(int milliseconds) {
   const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(milliseconds);
   int product = 0;
@@ -43,6 +46,11 @@ int main(int argc, char** argv) try {
     const auto durations = penstock::from_iterable(std::vector<int>(1'000'000, 20)).named("busy");
     durations.scatter().map(keep_busy).gather().sink([](int /*product*/) {});
     return penstock::run(durations);
+  }
+  if (std::string(argv[1]) == "own") {
+    client.set_up([](int value) { setting = value; }, 7);
+    std::cout << "product " << client.submit([] { return setting * factor(); }).get() << '\n';
+    return 0;
   }
   if (std::string(argv[1]) == "shell" && argc > 2) {
     const auto run = [](const std::string& command) {

@@ -69,6 +69,8 @@ class CallArguments {
     for (const Future<T>& future : futures) add(future);
   }
 
+  // Returns the constants of the plan for a call with these arguments.
+  std::string constants_of(const CallSpec& call) const;
   // Returns the plan for a call with these arguments.
   PlanPtr plan_of(TaskPort& port, const CallSpec& call, const TaskOptions& options) const;
 

@@ -111,6 +111,7 @@ template <class T, class Out, bool kReturns, class Key, class State, class F>
 class StepKeyCalls final : public CallsWithState<State, F, Key> {
  public:
   using CallsWithState<State, F, Key>::CallsWithState;
+  using Element = T;
 
   bool call(const KeyCalls::Call& call) override {
     const auto& [function, key_of] = this->functions();
@@ -139,6 +140,7 @@ class TimedKeyCalls final : public CallsWithState<State, OnElement, Key, OnTimer
 
  public:
   using Base::Base;
+  using Element = T;
 
   void load(std::string_view key, std::string_view state) override {
     Base::load(key, state);
@@ -183,7 +185,9 @@ struct [[gnu::visibility("hidden")]] KeyCallsTask
     return {&KeyCallsTask::entry, Constants::constants(functions, start)};
   }
 
-  static std::string signature() { return task_signature<typename Calls::Functions>("effects"); }
+  static std::string signature() {
+    return task_signature<typename Calls::Functions, typename Calls::Element>("effects");
+  }
   static auto bind(std::string_view constants, std::string& error) { return Constants::from(constants, error); }
   static void decode(Decoder& input, Value& value) { input.take(input.left(), value.emplace<KeyedBatchInput>().bytes); }
   static void encode(const Value& value, std::string& output) { output += value.get<KeyedBatchOutput>().bytes; }

@@ -119,6 +119,9 @@ class TaskPort {
   // Shows the graph in the dashboard while it exists.
   virtual void watch(const Shared<Graph>&) {}
 
+  // Whether PENSTOCK_VERIFY is on, so that the client runs some tasks itself.
+  virtual bool verifies() const { return false; }
+
   // The number of threads of all workers, as last reported.
   virtual unsigned threads() const = 0;
 

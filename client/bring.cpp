@@ -1,0 +1,67 @@
+#include "client/bring.hpp"
+
+#include <atomic>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "client/driver.hpp"
+#include "penstock/task_error.hpp"
+
+namespace penstock::client {
+namespace {
+
+// Brings all parts of one value.
+class Bringing : public std::enable_shared_from_this<Bringing> {
+ public:
+  explicit Bringing(detail::Encoded value) : value_(std::move(value)), missing_(value_.kept.size() + 1) {}
+
+  detail::CellPtr start() {
+    for (const detail::KeptPart& part : value_.kept) {
+      const auto& stored = static_cast<const StoredValue&>(*part.value);
+      const auto owner = stored.driver.lock();
+      parts_.push_back(owner ? owner->read(stored.id) : std::make_shared<detail::Cell>(closed_outcome()));
+    }
+    for (const detail::CellPtr& part : parts_) {
+      part->watch([self = shared_from_this()] { self->one_is_here(); });
+    }
+    one_is_here();
+    return cell_;
+  }
+
+ private:
+  void one_is_here() {
+    if (--missing_ == 0) cell_->settle(all());
+  }
+
+  detail::Outcome all() const {
+    for (const detail::CellPtr& part : parts_) {
+      if (part->outcome().error) return {"", part->outcome().error, {}};
+    }
+    if (parts_.size() == 1 && value_.bytes.empty()) return parts_.front()->outcome();
+    detail::Outcome outcome;
+    std::size_t done = 0;
+    for (std::size_t i = 0; i < parts_.size(); ++i) {
+      outcome.value.append(value_.bytes, done, value_.kept[i].at - done);
+      done = value_.kept[i].at;
+      outcome.value += parts_[i]->outcome().bytes();
+    }
+    outcome.value.append(value_.bytes, done);
+    return outcome;
+  }
+
+  const detail::Encoded value_;
+  std::vector<detail::CellPtr> parts_;
+  std::atomic<std::size_t> missing_;
+  const detail::CellPtr cell_ = std::make_shared<detail::Cell>();
+};
+
+}  // namespace
+
+detail::CellPtr bring_here(detail::Encoded value) { return std::make_shared<Bringing>(std::move(value))->start(); }
+
+detail::Outcome closed_outcome() {
+  return {"", make_task_error({TaskErrorKind::kCancelled, "", "the client is closed", "", "", 0}), {}};
+}
+
+}  // namespace penstock::client

@@ -1,0 +1,14 @@
+// Reads the parts of a value that workers store, so that the whole value is in this process.
+#pragma once
+
+#include "penstock/detail/task_port.hpp"
+
+namespace penstock::client {
+
+// Returns a cell that settles with the whole value. Each part is read by the client that it belongs to.
+detail::CellPtr bring_here(detail::Encoded value);
+
+// Returns the outcome of a task or a read whose client is closed.
+detail::Outcome closed_outcome();
+
+}  // namespace penstock::client

@@ -1,0 +1,53 @@
+// Keeps the current tenant of a client (tenant.hpp), and tells the scheduler which tenants exist.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "client/driver_options.hpp"
+#include "client/tenant.hpp"
+#include "cluster.pb.h"
+#include "penstock/detail/mutex.hpp"
+
+namespace penstock::client {
+
+// Each session gets a tenant before its first use, and hears of its end. A client without own processes has no tenant,
+// and then each function costs only one atomic load. Thread-safe.
+class Tenants {
+ public:
+  explicit Tenants(const DriverOptions& options);
+
+  // Returns the tenant of new plans, or null.
+  TenantPtr current() const;
+  bool is_current(const TenantPtr& tenant) const { return tenant.get() == current_address_; }
+  // Makes a new current tenant, which has one more set-up. Throws Error at a limit.
+  void add(SetUp call);
+
+  // Call it first for each message of `session`. Adds the current tenant if it is new, and the tenants that have ended.
+  void add_news_to(v1::ClientBatch& batch, const std::shared_ptr<const void>& session);
+  // Adds the tenant, which can be null, unless the session knows it.
+  void define(const TenantPtr& tenant, v1::ClientBatch& batch);
+
+ private:
+  // The last pointer to a tenant can outlive the client, so its deleter shares this list.
+  struct Ended {
+    detail::Mutex mutex;
+    std::vector<std::string> keys PENSTOCK_GUARDED_BY(mutex);
+  };
+
+  TenantPtr make_current(Tenant tenant) PENSTOCK_REQUIRES(mutex_);
+
+  const unsigned threads_per_process_;
+  const bool is_inherited_;  // The tenant is that of the task's own process, and another client has defined it.
+  const std::shared_ptr<Ended> ended_ = std::make_shared<Ended>();
+  std::atomic<const Tenant*> current_address_{nullptr};
+  mutable detail::Mutex mutex_;
+  TenantPtr current_ PENSTOCK_GUARDED_BY(mutex_);
+  std::weak_ptr<const void> session_ PENSTOCK_GUARDED_BY(mutex_);
+  std::set<std::string> defined_ PENSTOCK_GUARDED_BY(mutex_);  // in that session
+};
+
+}  // namespace penstock::client

@@ -1,0 +1,64 @@
+#include "client/verify/task_text.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <cstddef>
+
+#include "proto/text.hpp"
+#include "runtime/monitor/element_json.hpp"
+
+namespace penstock::client {
+namespace {
+
+constexpr std::size_t kLongestValueText = 200;
+
+// Removes the text up to the first `end` that is outside of all brackets, and that character. Returns the text.
+std::string_view take_until(std::string_view& text, char end) {
+  std::size_t size = 0;
+  for (int depth = 0; size < text.size() && (depth > 0 || text[size] != end); ++size) {
+    if (std::string_view("([{").find(text[size]) != std::string_view::npos) ++depth;
+    if (std::string_view(")]}").find(text[size]) != std::string_view::npos) --depth;
+  }
+  const std::string_view taken = text.substr(0, size);
+  text.remove_prefix(std::min(size + 1, text.size()));
+  return taken;
+}
+
+bool skip_prefix(std::string_view& text, std::string_view prefix) {
+  if (!text.starts_with(prefix)) return false;
+  text.remove_prefix(prefix.size());
+  return true;
+}
+
+}  // namespace
+
+SignatureParts::SignatureParts(std::string_view signature) {
+  if (skip_prefix(signature, "[")) captures = take_until(signature, ']');
+  if (!skip_prefix(signature, "(")) return;
+  for (std::string_view all = take_until(signature, ')'); !all.empty();) arguments.push_back(take_until(all, ','));
+  if (skip_prefix(signature, "->")) result = signature;
+}
+
+std::string text_of_value(std::string_view signature, std::string_view bytes) {
+  const std::string json = detail::json_of_beginning(signature, bytes);
+  return json.size() <= kLongestValueText ? json : std::string(proto_text::beginning(json, kLongestValueText)) + "…";
+}
+
+std::string text_of_arguments(const SignatureParts& call, std::string_view input) {
+  std::string types = "(";
+  std::size_t captured_bytes = 0;
+  const char* const end = call.captures.data() + call.captures.size();
+  if (std::from_chars(call.captures.data(), end, captured_bytes).ptr == end) {
+    input.remove_prefix(std::min(captured_bytes, input.size()));
+  } else if (call.captures != "*") {
+    types.append(call.captures) += ',';  // The members of a function object are shown like a first argument.
+  }
+  for (const std::string_view argument : call.arguments) types.append(argument) += ',';
+  if (types.size() == 1) return "()";
+  std::string text = text_of_value(types + ")", input);
+  text.front() = '(';
+  if (text.ends_with(']')) text.back() = ')';
+  return text;
+}
+
+}  // namespace penstock::client
