@@ -34,6 +34,8 @@ VARIABLES = {
     "PENSTOCK_STATE_FOLDER": "The folder for state files with a relative path. A state file that exists only in the "
                              "working directory stays in use.",
     "PENSTOCK_TOKEN": "The [secret](../operate/tls.md#a-token-instead) of a cluster without TLS.",
+    "PENSTOCK_VERIFY": "With `1`, the client [compares a sample of its tasks]"
+                       "(../do/worker-processes.md#find-the-remaining-differences) with its own results.",
     "PENSTOCK_WORKERS": "With `threads`, `Client::local()` runs its workers as threads, "
                         "[for a debugger](../do/debugging.md#use-a-debugger).",
 }
