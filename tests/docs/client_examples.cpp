@@ -45,6 +45,11 @@ double transform_reduce(const penstock::Client& client) {
   return sum;
 }
 
+template <class T, class Combine, class F, class... Extra>
+void same_as_transform_reduce(const std::vector<int>& range, T& initial, Combine combine, F function, Extra... extra) {
+  for (const auto& value : range) initial = combine(std::move(initial), function(value, extra...));
+}
+
 struct Order {};
 Order check(Order order);
 void store(Order order);

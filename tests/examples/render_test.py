@@ -9,9 +9,10 @@ import subprocess
 import sys
 import tempfile
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/integration"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 from cluster_test import wait_until
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 def check_guide():
