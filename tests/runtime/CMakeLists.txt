@@ -62,7 +62,7 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
     SOURCES persist/advice_test.cpp persist/any_state_test.cpp persist/calendar_state_test.cpp persist/changes_test.cpp persist/crash_simulation_test.cpp persist/folder_state_test.cpp persist/format_test.cpp
             persist/fate_simulation_test.cpp persist/outbox_test.cpp persist/outbox_simulation_test.cpp
             persist/own_parts_test.cpp persist/paused_sources_test.cpp persist/persist_test.cpp persist/positions_test.cpp persist/progress_test.cpp persist/table_rows_test.cpp
-            persist/exchange_mail_test.cpp persist/reshard_test.cpp persist/shard_simulation_test.cpp
+            persist/exchange_mail_test.cpp persist/exchanged_values_test.cpp persist/reshard_test.cpp persist/shard_simulation_test.cpp
             persist/key_samples_test.cpp persist/keyed_state_test.cpp persist/same_files_test.cpp persist/settings_test.cpp persist/upkeep_test.cpp persist/whole_input_test.cpp persist/wrong_rows_test.cpp
             persist/commit_phase_test.cpp persist/node_facts_test.cpp persist/sums_test.cpp persist/dropped_rows_test.cpp persist/further_runs_test.cpp
             persist/eviction_limits_test.cpp persist/eviction_test.cpp persist/many_keys_test.cpp persist/packing_test.cpp persist/pages_test.cpp

@@ -6,7 +6,6 @@
 
 #include "runtime/monitor/element_samples.hpp"
 #include "tests/runtime/persist/sharded_job.hpp"
-#include "tests/runtime/scene_classes.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock::persist_tests {
@@ -68,38 +67,6 @@ TEST_F(ExchangeMail, CarriesKeysAndNotElementsBeforeAnAggregate) {
   EXPECT_THAT(job.rows(), ElementsAre("100 0 500"));
   EXPECT_LT(job.server.mailed_bytes, 500U);
   EXPECT_EQ(log.text, "");
-}
-
-struct Shipment {
-  Parcel parcel;
-  std::shared_ptr<scene::Shape> shape;
-};
-struct Crate : std::vector<int> {
-  Parcel parcel;
-};
-
-TEST_F(ExchangeMail, CarriesObjectsBehindPointers) {
-  add(0, 0, 40, 8);
-  use([](const Parcels& in) {
-    return in.map([](const Parcel& parcel) {
-               return Shipment{parcel, scene::example()};
-             })
-        .exchange([](const Shipment& each) { return each.parcel.key; })
-        .named("shipments")
-        .filter([](const Shipment& each) { return each.shape->size() == 21; })
-        .map([](const Shipment& each) { return each.parcel; });
-  });
-  job.start_all();
-  ASSERT_TRUE(job.advance(10s));
-  EXPECT_EQ(job.rows().size(), 40U);
-}
-
-TEST_F(ExchangeMail, NamesThePartThatAnElementWouldLose) {
-  const auto in_crates = [](const Parcels& in) {
-    const auto crates = in.map([](const Parcel& parcel) { return Crate{{}, parcel}; });
-    return crates.exchange().named("crates").map([](const Crate& crate) { return crate.parcel; });
-  };
-  EXPECT_THAT(refusal(in_crates), HasSubstr("cannot be encoded: this class has further members"));
 }
 
 TEST_F(ExchangeMail, PartialResultsFollowTheKeyOfTheExchange) {
