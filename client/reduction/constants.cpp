@@ -118,9 +118,9 @@ bool are_same_in_any_order(std::string first, std::string second) {
 
 void throw_no_neutral_value() {
   throw Error(
-      "transform_reduce(): the function's result does not convert to the type T of `initial`, so tasks need a neutral "
-      "T "
-      "to begin with. But `initial` changes when it is combined with itself or with T{}. Pass a neutral `initial` and "
+      "transform_reduce(): the function's result does not have the type T of `initial`, so tasks need a neutral "
+      "T to begin with. But `initial` changes when it is combined with itself or with T{}. Pass a neutral `initial` "
+      "and "
       "combine your value with the result, or let the function return a T");
 }
 

@@ -27,6 +27,9 @@ constexpr unsigned kMostDifferences = 3;
 // Functions beyond this number of names are not checked.
 constexpr std::size_t kMostCheckedFunctions = 10'000;
 
+// Whether this thread runs a task in order to check it.
+thread_local bool is_in_check = false;
+
 // A task with a worker or with resources needs something that the client may not have. The stages without a module only
 // move values.
 bool can_run_here(const detail::Plan& plan) {
@@ -87,10 +90,10 @@ std::shared_ptr<const void> Verifier::share(const std::string& name, std::string
 }
 
 void Verifier::expect(const detail::CellPtr& cell, detail::PlanPtr plan, detail::Encoded input, bool is_run) {
-  if (!can_run_here(*plan)) return;
-  const detail::MutexLock lock(mutex_);
   // A task that is being checked may wait for tasks of its own, whose checks would then wait for it.
-  if (!is_own_thread()) expected_.emplace(cell.get(), Check{cell, std::move(plan), std::move(input), is_run});
+  if (is_in_check || !can_run_here(*plan)) return;
+  const detail::MutexLock lock(mutex_);
+  expected_.emplace(cell.get(), Check{cell, std::move(plan), std::move(input), is_run});
 }
 
 void Verifier::settle(const detail::CellPtr& cell, detail::Outcome outcome) {
@@ -159,12 +162,14 @@ void Verifier::run() {
       due_.pop_front();
       is_checking_ = true;
     }
+    is_in_check = true;
     try {
       if (!stop_.stop_requested() && !task.cell->settled()) check(task);
     } catch (const Error& error) {
       log().debug("PENSTOCK_VERIFY: a check was not finished: {}", error.what());
     }
-    task.cell->settle(std::move(task.outcome));
+    is_in_check = false;
+    task.cell->settle(std::move(task.outcome));  // This submits the tasks that have the result as an argument.
   }
 }
 

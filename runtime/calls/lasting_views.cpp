@@ -71,4 +71,12 @@ std::string_view lasting_view(std::string_view text) {
   return *views.index.insert(views.copies.emplace_back(text)).first;
 }
 
+const char* LastingStrings::copy(const char* text) {
+  const std::uintptr_t offset = reinterpret_cast<std::uintptr_t>(text) - reinterpret_cast<std::uintptr_t>(previous_);
+  if (previous_ != nullptr && offset <= previous_copy_.size()) return previous_copy_.data() + offset;
+  previous_copy_ = lasting_view(text);
+  previous_ = text;
+  return previous_copy_.data();
+}
+
 }  // namespace penstock::detail

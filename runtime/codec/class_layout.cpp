@@ -129,6 +129,10 @@ void require_all_members(const ClassLayout& layout, const void* object, std::spa
   }
 }
 
+void refuse_short_list(const ClassLayout& layout) {
+  refuse_class(layout, "its PENSTOCK_CLASS lacks a member: list all members");
+}
+
 // The start of a virtual table, which is all that typeid and the sanitizers read.
 struct Scaffold::TypeTag {
   std::ptrdiff_t offset_to_top;

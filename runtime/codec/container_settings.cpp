@@ -3,16 +3,26 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
+#include <mutex>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <utility>
 
+#include "penstock/log.hpp"
 #include "runtime/codec/type_names.hpp"
 
 namespace penstock::detail {
 namespace {
 
 thread_local bool is_on_trial = false;
+
+bool is_first_doubt(const std::type_info& container) {
+  static std::mutex mutex;
+  static auto* const kDoubted = new std::set<std::string>();  // Values may still be encoded while the program exits.
+  const std::lock_guard lock(mutex);
+  return kDoubted->insert(container.name()).second;
+}
 
 // Reads a SettingsProbe in words of 8 bytes.
 class ProbeWords {
@@ -25,6 +35,7 @@ class ProbeWords {
     const std::uint64_t value = at(probe_.value, index);
     const std::uint64_t zeros = at(probe_.in_zeros, index);
     if (probe_.has_no_buffers && padding(index) == ~std::uint64_t{0}) return value != 0 && !is_managed(index);
+    if (is_lost_beside_a_count(index)) return true;
     if (((value ^ zeros) & ~padding(index)) == 0 || is_managed(index) || is_size_of_a_deque(index)) return false;
     // An empty vector may still own memory.
     return probe_.refilled != nullptr || zeros != 0 || value < kLowestAddress || value >= kAddressLimit ||
@@ -61,6 +72,18 @@ class ProbeWords {
            (probe_.refilled != nullptr && at(probe_.refilled, index) != zeros);
   }
 
+  // Whether one half of the word follows from the elements, as an `int count` does, while the other half is lost.
+  bool is_lost_beside_a_count(std::size_t index) const {
+    if (probe_.refilled == nullptr) return false;
+    const std::uint64_t refilled = at(probe_.refilled, index);
+    const std::uint64_t filled = (refilled ^ at(probe_.in_zeros, index)) & ~padding(index);
+    const std::uint64_t lost = (refilled ^ at(probe_.value, index)) & ~padding(index);
+    constexpr std::uint64_t kLowHalf = 0xFFFF'FFFF;
+    // A double changes in its upper half, and its rounding errors are in the lower one. Unlike a count, it is large.
+    const bool is_count = (filled & kLowHalf) == 0 ? refilled >> 32U < kLowestAddress : filled <= kLowHalf;
+    return filled != 0 && lost != 0 && is_count && (lost & (filled <= kLowHalf ? kLowHalf : ~kLowHalf)) == 0;
+  }
+
   // A std::deque is a pointer, the size of its table and 8 further pointers. That size depends on its earlier elements.
   bool is_size_of_a_deque(std::size_t index) const {
     constexpr std::size_t kPointersAfter = 8;
@@ -86,11 +109,14 @@ bool has_other_settings(const SettingsProbe& probe) {
 
 void* filled_memory(void* memory, std::size_t size, unsigned char byte) { return std::memset(memory, byte, size); }
 
-void refuse_settings(const std::type_info& container) {
-  throw std::invalid_argument(
-      "a container of the type " + readable_type(container.name()) +
-      " has further members besides its elements, such as a capacity, which would be lost: list its "
-      "members with `PENSTOCK_CLASS(Name, a, b);` in the class, or specialise penstock::Codec");
+void report_settings(Settings settings, const std::type_info& container) {
+  if (settings == Settings::kSame || (settings == Settings::kDoubtful && !is_first_doubt(container))) return;
+  const std::string text = "a container of the type " + readable_type(container.name()) +
+                           (settings == Settings::kLost ? " has" : " seems to have") +
+                           " further members besides its elements, such as a capacity, which would be lost: list its "
+                           "members with `PENSTOCK_CLASS(Name, a, b);` in the class, or specialise penstock::Codec";
+  if (settings == Settings::kLost) throw std::invalid_argument(text);
+  log(LogLevel::kWarning, "codec", text);
 }
 
 void refuse_comparator(const std::type_info& comparator) {

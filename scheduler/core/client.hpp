@@ -61,6 +61,7 @@ struct Client {
   ModuleSet modules;                    // as in ClientCodeChanged
   bool watches_threads = false;         // as in ClientJoined, until it was told
   bool knows_of_unable_worker = false;  // it was told that a worker cannot start own processes
+  bool knows_of_interleaving = false;   // it was told that other tasks run in a process while one waits
 
   // Whether none of its tasks may start. A client that is away may have been killed.
   bool is_paused() const { return is_behind || absence; }

@@ -202,6 +202,7 @@ struct Core::State {
   bool place_tenants(Worker& worker, const std::vector<const Requirement*>& needs);
   bool make_room_for_tenant(Family& family);
   void tell_of_unable_worker(const Tenant& tenant, const Worker& worker);
+  void tell_of_interleaving(const Worker& process);
   void send_process_orders(const Worker& worker);
   void review_tenants();
   ProcessWait process_wait_on(const Worker& worker, const Kit& needed) const;

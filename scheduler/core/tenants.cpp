@@ -195,6 +195,17 @@ void Core::State::tell_of_unable_worker(const Tenant& tenant, const Worker& work
   emit(SendWarning{client.id, unable_text(worker) + ". It gets no tasks of this client. " + kAdviceForProcesses});
 }
 
+// A task that waits gives its thread away, because the tasks that it waits for might otherwise never run.
+void Core::State::tell_of_interleaving(const Worker& process) {
+  const auto tenant = tenants.find(process.tenant);
+  if (tenant == tenants.end() || tenant->second.threads_per_process != 1) return;
+  Client& client = *clients.find(tenant->second.client);
+  if (std::exchange(client.knows_of_interleaving, true)) return;
+  emit(SendWarning{client.id,
+                   "a task waits for other tasks. Meanwhile further tasks run in its process, although "
+                   "threads_per_process is 1. They may change its global variables, such as the state of rand()."});
+}
+
 void Core::State::send_process_orders(const Worker& worker) {
   if (!worker.starts_processes) return;
   SendProcessOrders orders{worker.id, {}};

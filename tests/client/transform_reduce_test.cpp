@@ -3,6 +3,7 @@
 
 #include <array>
 #include <atomic>
+#include <bitset>
 #include <csignal>
 #include <filesystem>
 #include <forward_list>
@@ -65,6 +66,33 @@ TEST_F(TransformReduce, TakesAnyRange) {
   EXPECT_EQ(
       client.transform_reduce(std::map<std::string, int>{{"a", 1}, {"b", 2}}, std::string(), std::plus<>(), mapped),
       "ab");
+}
+
+// An index also converts to a std::bitset, but with another meaning.
+struct SetBit {
+  using Bits = std::bitset<64>;
+  Bits operator()(const Bits& left, const Bits& right) const { return left | right; }
+  Bits operator()(Bits left, long index) const { return left.set(static_cast<std::size_t>(index)); }
+};
+
+TEST_F(TransformReduce, PassesEachTermToItsOwnOverload) {
+  EXPECT_EQ(client.transform_reduce(std::vector{5, 1}, SetBit::Bits(), SetBit(), same), SetBit::Bits(0b100010));
+}
+
+class Scale {
+ public:
+  explicit Scale(long factor) : factor_(factor) {}
+  long factor() const { return factor_; }
+
+ private:
+  long factor_;
+  PENSTOCK_CLASS(Scale, factor_);
+};
+
+TEST_F(TransformReduce, TakesClassesWithoutADefaultConstructor) {
+  const auto product = [](const Scale& a, const Scale& b) { return Scale(a.factor() * b.factor()); };
+  EXPECT_EQ(client.transform_reduce(std::vector{Scale(2), Scale(3)}, Scale(1), product, product, Scale(10)).factor(),
+            600);
 }
 
 TEST_F(TransformReduce, SendsOnlyTheBoundsOfIndices) {

@@ -117,6 +117,13 @@ TEST_F(Verify, ChecksATaskThatWaitsForItsOwnTasks) {
   EXPECT_EQ(client.submit([] { return Client::current().submit(charge, 5).get(); }).get(), 5);
 }
 
+TEST_F(Verify, ChecksATaskWhoseArgumentWasBeingChecked) {
+  const LoggedProblems problems;
+  rate = 3;
+  EXPECT_EQ(client.submit(charge, client.submit(last_digit, 17)).get(), 7);
+  EXPECT_THAT(problems.text, HasSubstr("it returns 21"));
+}
+
 TEST_F(Verify, CoversMapsAndFilters) {
   expect_only_true_differences([](auto stream) { return stream.filter([](int x) { return x % 4 != 0; }).map(charge); });
 }

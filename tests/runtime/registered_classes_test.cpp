@@ -115,11 +115,18 @@ struct WithData : Dot {
 struct OnUnlistedBase : WithData {
   PENSTOCK_CLASS(OnUnlistedBase);
 };
+struct HiddenInPadding {
+  double x;
+  int listed;
+  int forgotten;
+  PENSTOCK_CLASS(HiddenInPadding, x, listed);
+};
 
 TEST(RegisteredClasses, AnUnknownClassAndAForgottenMemberAreRefused) {
   EXPECT_PRED2(has, refusal_of<ShapePtr>(std::make_shared<Unknown>()), "Unknown is unknown: add `PENSTOCK_CLASS(");
   EXPECT_PRED2(has, refusal_of<ShapePtr>(std::make_shared<Forgetful>()), "lacks the member at byte 12");
   EXPECT_PRED2(has, refusal_of<ShapePtr>(std::make_shared<OnUnlistedBase>()), "lacks the member at byte 8");
+  EXPECT_PRED2(has, refusal_of(HiddenInPadding{}), "lacks a member");
   EXPECT_EQ(detail::first_loss<WithData>(), detail::Loss::kInheritedList);
 }
 

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <complex>
 #include <deque>
 #include <filesystem>
@@ -18,6 +19,7 @@
 #include "absl/container/inlined_vector.h"
 #include "penstock/detail/codec/storable.hpp"
 #include "tests/runtime/round_trip.hpp"
+#include "tests/support/logged_problems.hpp"
 
 namespace penstock::whole_tests {
 namespace {
@@ -200,6 +202,61 @@ TEST(WholeValues, AnOwnContainerIsRefusedOnlyIfItsValueWouldLoseAMember) {
   EXPECT_TRUE(std::ranges::equal(copy_of(usual), usual));
   EXPECT_TRUE(std::ranges::equal(copy_of(recent).ring, recent.ring));
   EXPECT_NE(refusal_of(large).find(refusal), std::string::npos);
+}
+
+// Its count and its limit share a word of memory.
+class Counted {
+ public:
+  using value_type = int;
+  explicit Counted(int limit = 0) : limit_(limit) {}
+  auto begin() const { return items_.begin(); }
+  auto end() const { return items_.end(); }
+  void clear() { *this = Counted(limit_); }
+  void push_back(int item) {
+    items_.push_back(item);
+    ++count_;
+  }
+
+ private:
+  std::vector<int> items_;
+  int count_ = 0;
+  int limit_;
+};
+
+// Keeps its elements in itself.
+class Inline {
+ public:
+  using value_type = long;
+  explicit Inline(long unit = 1) : unit_(unit) {}
+  const long* begin() const { return items_.data(); }
+  const long* end() const { return items_.data() + size_; }
+  void clear() { *this = Inline(unit_); }
+  void push_back(long item) { items_.at(size_++) = item; }
+
+ private:
+  std::array<long, 4> items_ = {};
+  std::size_t size_ = 0;
+  long unit_;
+};
+
+template <class Container>
+Container with_an_element(Container container) {
+  container.push_back(7);
+  return container;
+}
+
+TEST(WholeValues, AMemberBesideACountIsNoticed) {
+  EXPECT_EQ(refusal_of(with_an_element(Counted())), "");
+  EXPECT_NE(refusal_of(with_an_element(Counted(5))).find("has further members"), std::string::npos);
+}
+
+TEST(WholeValues, AMemberThatMayBeATraceOfEarlierElementsGivesOneWarning) {
+  const LoggedProblems problems;
+  EXPECT_EQ(refusal_of(with_an_element(Inline())), "");
+  EXPECT_EQ(problems.text, "");
+  for (const long unit : {10, 100}) EXPECT_EQ(refusal_of(with_an_element(Inline(unit))), "");
+  EXPECT_NE(problems.text.find("Inline seems to have further members"), std::string::npos);
+  EXPECT_EQ(std::ranges::count(problems.text, '\n'), 1);
 }
 
 struct Direction {

@@ -13,8 +13,8 @@
 // - initial: the first value, and the result for an empty range. Its type T is the type of the result.
 // - combine: takes two T and returns a T, as std::plus<>() does. It gets rvalues, so it can append to its left side. It runs
 //   on workers and in the client.
-// - function: a function of task.hpp. Its result converts to T, or `combine` has a second overload that adds it to a T. In the
-//   second case, `initial` or T{} must be neutral.
+// - function: a function of task.hpp. Its result converts to T, or `combine` adds it to a T with a second overload or as a
+//   template. In the second case, `initial` or T{} must be neutral.
 // - extra...: values, futures, Broadcast handles or per_worker() objects. Each worker receives each of them once. Workers keep a value
 //   of more than 64 KiB for 2 seconds after the call, and the next call sends it only if it has changed.
 //
@@ -92,8 +92,10 @@ T neutral_value(const T& initial, const Combine& combine) {
   std::string unchanged;
   penstock::encode(initial, unchanged);
   if (encoded_after(initial) == unchanged) return initial;
-  if (!are_same_in_any_order(encoded_after(T{}), std::move(unchanged))) throw_no_neutral_value();
-  return T{};
+  if constexpr (requires { T{}; }) {
+    if (are_same_in_any_order(encoded_after(T{}), std::move(unchanged))) return T{};
+  }
+  throw_no_neutral_value();
 }
 
 }  // namespace detail

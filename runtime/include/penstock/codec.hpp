@@ -4,8 +4,8 @@
 //
 // Most types need no extra code: numbers, bool, enums with a fixed type, std::string, all standard containers, optional,
 // variant, tuple, pair, array, bitset, chrono durations, time points and dates (year_month_day), filesystem paths,
-// unique_ptr, shared_ptr, complex, random engines and distributions, pointers to functions and protobuf messages. So do
-// aggregates of these types, including recursive ones.
+// unique_ptr, shared_ptr, complex, random engines, distributions without tables, pointers to functions and protobuf
+// messages. So do aggregates of these types, including recursive ones.
 //
 // Any other class needs one line in its body, which lists its own members:
 //
@@ -42,6 +42,10 @@
 // - a derived class behind a pointer has no PENSTOCK_CLASS, or that line lacks a member,
 // - the value is a reference to the polymorphic base of an object, or
 // - a container has a further member, such as a capacity, or a comparator whose state cannot be encoded.
+//
+// For a container with its own iterator class or with an array inside, a further member causes only a warning, because it
+// looks like a trace of earlier elements. In a class with constructors, a forgotten member that fits into the padding
+// before a listed one cannot be noticed.
 //
 // Thread safety: all functions are thread-safe.
 //

@@ -72,6 +72,20 @@ TEST(LiteralKeys, TheViewsInAStructKeyOutliveTheirElement) {
   EXPECT_EQ(label.values().at(0).text, row(0).name);
 }
 
+struct Word {
+  const char* begin;
+  const char* end;
+};
+
+TEST(LiteralKeys, TwoPointersIntoOneTextKeepTheirDistance) {
+  const auto start_of = [](const Row& each) { return Word{each.name.c_str(), each.name.c_str() + 3}; };
+  const Stream<Row> source;
+  const auto words = source.total().first(start_of).sink_to_vector();
+  emit_rows(source);
+  const Word word = words.values().at(0);
+  EXPECT_EQ(std::string(word.begin, word.end), row(0).name.substr(0, 3));
+}
+
 TEST(LiteralKeys, TheViewsInAStateOutliveTheirElement) {
   using Counts = std::map<std::string_view, int>;
   const Stream<Row> source;

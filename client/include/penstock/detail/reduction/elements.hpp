@@ -68,8 +68,10 @@ class ValueCursor {
     // Decoding overwrites numbers and plain vectors completely, and a vector then needs no new memory.
     if constexpr (kIsPlainBytes<T> || kIsVectorOfPlain<T>) {
       if (!current_) current_.emplace();
-    } else {
+    } else if constexpr (std::is_default_constructible_v<T>) {
       current_.emplace();
+    } else {
+      current_.emplace(detail::blank<T>());
     }
     if (!in_.read(*current_)) throw_bad_elements(in_);
     if constexpr (!std::is_arithmetic_v<T>) prefetch();

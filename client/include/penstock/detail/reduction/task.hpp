@@ -24,7 +24,15 @@ namespace penstock::detail {
 template <class T>
 class ReductionConstant {
  public:
-  bool decode(Decoder& in) { return in.read(name_) && (!name_.empty() || in.read(value_.emplace())); }
+  bool decode(Decoder& in) {
+    if (!in.read(name_)) return false;
+    if (!name_.empty()) return true;
+    if constexpr (std::is_default_constructible_v<T>) {
+      return in.read(value_.emplace());
+    } else {
+      return in.read(value_.emplace(detail::blank<T>()));
+    }
+  }
   // Throws MissingSharedValue if this process must get the value first.
   std::shared_ptr<const T> get() const {
     auto value = name_.empty() ? std::shared_ptr<const T>(std::shared_ptr<void>(), &*value_) : shared_value<T>(name_);
@@ -51,6 +59,19 @@ decltype(auto) without_handle(const Extra& extra) {
   }
 }
 
+// Whether `combine` treats a Term like the T to which it converts. An overload or a template may treat it differently.
+template <class Term, class T, class Combine>
+consteval bool stands_for() {
+  if constexpr (!std::is_convertible_v<Term, T>) {
+    return false;
+  } else if constexpr (std::is_same_v<Term, T> || std::tuple_size_v<typename ParametersOf<Combine>::Type> > 0 ||
+                       (std::is_arithmetic_v<T> && std::is_arithmetic_v<Term> && LibraryClass<Combine>)) {
+    return true;
+  } else {
+    return !Combines<Combine, T, Term>;
+  }
+}
+
 struct ReductionInput {
   std::uint64_t position = 0;
   std::uint64_t count = 0;
@@ -65,8 +86,8 @@ struct [[gnu::visibility("hidden")]] ReductionTask
   using Element = typename Cursor::Element;
   using Call = ElementCall<F, Element, Extra...>;
   using Term = typename Call::Result;
-  // A leaf begins with its first term if that is a T, and otherwise with a neutral T from the client.
-  static constexpr bool kNeedsNeutral = !std::is_convertible_v<Term, T>;
+  // A leaf begins with its first term if that stands for a T, and otherwise with a neutral T from the client.
+  static constexpr bool kNeedsNeutral = !stands_for<Term, T, Combine>();
 
   struct Constants {
     Kept<F> function;

@@ -57,16 +57,25 @@ consteval bool can_last() {
 template <class T>
 concept CanLast = MayRefer<T> && (can_last<T>());
 
-// Lets all views in a value point to lasting texts.
+// Copies the C strings of one value. A pointer into the previous string, such as the end of a token, stays in it.
+class PENSTOCK_EXPORT LastingStrings {
+ public:
+  const char* copy(const char* text);
+
+ private:
+  const char* previous_ = nullptr;
+  std::string_view previous_copy_;
+};
+
 template <class T>
-void make_lasting([[maybe_unused]] T& value) {
-  [[maybe_unused]] const auto in_each = [](auto&... part) { (detail::make_lasting(part), ...); };
+void make_lasting([[maybe_unused]] T& value, [[maybe_unused]] LastingStrings& strings) {
+  [[maybe_unused]] const auto in_each = [&](auto&... part) { (detail::make_lasting(part, strings), ...); };
   if constexpr (!MayRefer<std::remove_cv_t<T>>) {
     return;
   } else if constexpr (std::is_const_v<T>) {
     in_each(const_cast<std::remove_const_t<T>&>(value));  // the key of a set or a map
   } else if constexpr (CharPointer<T>) {
-    if (value != nullptr) value = lasting_view(value).data();
+    if (value != nullptr) value = strings.copy(value);
   } else if constexpr (TextView<T>) {
     if (!value.empty()) value = T(lasting_view({value.data(), value.size()}).data(), value.size());
   } else if constexpr (kIs<T, std::optional>) {
@@ -80,6 +89,13 @@ void make_lasting([[maybe_unused]] T& value) {
   } else {
     detail::visit_fields(value, in_each);
   }
+}
+
+// Lets all views in a value point to lasting texts.
+template <class T>
+void make_lasting(T& value) {
+  LastingStrings strings;
+  detail::make_lasting(value, strings);
 }
 
 // Returns the value with lasting views, if it can have these.

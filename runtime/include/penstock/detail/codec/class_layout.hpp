@@ -35,6 +35,9 @@ struct MemberPlace {
 PENSTOCK_EXPORT void require_all_members(const ClassLayout& layout, const void* object,
                                          std::span<const MemberPlace> members);
 
+// Throws std::invalid_argument, because PENSTOCK_CLASS lists fewer members than the class has.
+[[noreturn]] PENSTOCK_EXPORT void refuse_short_list(const ClassLayout& layout);
+
 // Memory with the layout of a class, in which all members are constructed although no constructor of the class has run.
 // It serves only as the argument of the move constructor, which makes a real object of it.
 class PENSTOCK_EXPORT Scaffold {

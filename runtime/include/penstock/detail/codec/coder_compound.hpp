@@ -56,6 +56,12 @@ consteval auto encoded_fields() {
 // Checks once for each class that PENSTOCK_CLASS has all members. A class with its own penstock_fields may leave some out.
 template <class T>
 void check_listed_members([[maybe_unused]] const T& value) {
+  if constexpr (!HasFields<T> && PlainStruct<T>) {
+    // The fields of an aggregate can be counted, so none of them can hide where padding is possible.
+    if (std::tuple_size_v<decltype(ClassAccess::members(std::declval<T&>()))> < field_count<T>()) {
+      refuse_short_list(layout_of<T>());
+    }
+  }
   if constexpr (!HasFields<T> || !(HasDefault<T> || HasPrivateDefault<T>) || !OwnsFields<T>) {
     [[maybe_unused]] static const bool kIsComplete =
         detail::visit_encoded_fields(value, [&]<class... Member>(Member&... member) {

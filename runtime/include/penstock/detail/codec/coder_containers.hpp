@@ -43,16 +43,16 @@ std::size_t count_of(const T& values) {
 // `target` settings, the receiver gets these too.
 template <class T>
 void check_settings(const T& values, const T* target) {
-  const auto loses = [](const T& whole) {
-    return detail::loses_settings(whole, [&](T& fresh) {
+  const auto compare = [](const T& whole) {
+    return detail::compare_settings(whole, [&](T& fresh) {
       std::string bytes;
       Coder<T>::encode(whole, bytes);
       Decoder in(bytes);
       return Coder<T>::decode(in, fresh) && count_of(fresh) == count_of(whole);
     });
   };
-  if (target != std::addressof(values) && !(target != nullptr && loses(*target)) && loses(values))
-    refuse_settings(typeid(T));
+  if (target == std::addressof(values) || (target != nullptr && compare(*target) != Settings::kSame)) return;
+  report_settings(compare(values), typeid(T));
 }
 
 // The functions that sets and maps share.

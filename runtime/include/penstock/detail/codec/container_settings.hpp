@@ -35,8 +35,13 @@ PENSTOCK_EXPORT bool has_other_settings(const SettingsProbe& probe);
 // It is not inline, because the compiler would drop writes that come before a constructor.
 PENSTOCK_EXPORT void* filled_memory(void* memory, std::size_t size, unsigned char byte);
 
-// These throw std::invalid_argument.
-[[noreturn]] PENSTOCK_EXPORT void refuse_settings(const std::type_info& container);
+// How a container differs from one that has only the same elements. A difference is doubtful if it may be a trace of
+// earlier elements, such as the position of the first one in a ring.
+enum class Settings : unsigned char { kSame, kDoubtful, kLost };
+
+// Throws std::invalid_argument if settings are lost. If that is doubtful, it logs a warning once for each type.
+PENSTOCK_EXPORT void report_settings(Settings settings, const std::type_info& container);
+// Throws std::invalid_argument.
 [[noreturn]] PENSTOCK_EXPORT void refuse_comparator(const std::type_info& comparator);
 
 // While it exists, this thread encodes a container on trial, and does not check the containers within it.
@@ -118,44 +123,48 @@ concept MayHaveSettings =
     std::default_initializable<T> &&
     (RingLike<T> || (!LibraryClass<T> && std::is_void_v<LibraryBase<T>> && sizeof(T) != size_of_storage<T>()));
 
-// Whether a default object would differ from `value`, even after refill(object) has given it the same elements.
+// Compares `value` with a default object, after refill(object) has given it the same elements.
 template <class T, class Refill>
-bool loses_settings(const T& value, const Refill& refill) {
+Settings compare_settings(const T& value, const Refill& refill) {
   const Trial trial;
-  if (trial.is_nested()) return false;
+  if (trial.is_nested()) return Settings::kSame;
   const Specimen<T> in_zeros(0);
   const T& fresh = *in_zeros.get();
   if constexpr (RingLike<T>) {
-    if (fresh.full() && !(value.full() && value.begin() == value.end())) return true;
+    if (fresh.full() && !(value.full() && value.begin() == value.end())) return Settings::kLost;
   }
   const bool is_empty = value.begin() == value.end();
   const Specimen<T> refilled(0);
   const T& arrived = *refilled.get();
-  if (!is_empty && !refill(*refilled.get())) return true;
+  if (!is_empty && !refill(*refilled.get())) return Settings::kLost;
   // A capacity is a setting if it does not grow with the elements, unless they are kept in the object itself at first.
   if constexpr (requires { value.capacity() == fresh.capacity(); }) {
     if constexpr (RingLike<T> || !HasKnownIterators<T>) {
       const bool is_fixed = RingLike<T> || (!is_empty && !requires { typename T::allocator_type; });
-      if (is_fixed && arrived.capacity() == fresh.capacity() && value.capacity() != fresh.capacity()) return true;
+      if (is_fixed && arrived.capacity() == fresh.capacity() && value.capacity() != fresh.capacity())
+        return Settings::kLost;
     }
   }
-  if constexpr (HasKnownIterators<T> && !LibraryClass<T>) {
+  if constexpr (!LibraryClass<T>) {
     // Without elements, only a few bytes beside a known storage can be told from the traces of earlier elements.
     constexpr std::size_t kStorage = size_of_storage<T>();
-    if (is_empty && !(SequenceLike<T> && kStorage != 0 && sizeof(T) < kStorage + 48)) return false;
+    if (is_empty && !(SequenceLike<T> && kStorage != 0 && sizeof(T) < kStorage + 48)) return Settings::kSame;
+    // A storage with its own iterators may keep such traces too, and so does an array within the object.
+    bool is_doubtful = !HasKnownIterators<T>;
     if constexpr (std::is_lvalue_reference_v<decltype(*arrived.begin())>) {
-      // An array within the object keeps such traces too.
       const std::less<const void*> before;
       const void* const first = is_empty ? nullptr : std::addressof(*arrived.begin());
-      if (!before(first, refilled.get()) && before(first, refilled.get() + 1)) return false;
+      is_doubtful = is_doubtful || (!before(first, refilled.get()) && before(first, refilled.get() + 1));
     }
     constexpr bool kHasNoBuffers =
         SequenceLike<T> && kStorage != 0 && kStorage != sizeof(std::string) && sizeof(T) <= kStorage + 16;
     const Specimen<T> in_ones(0xFF);
-    return has_other_settings({std::addressof(value), in_zeros.get(), in_ones.get(),
-                               is_empty ? nullptr : refilled.get(), sizeof(T), kHasNoBuffers});
+    if (has_other_settings({std::addressof(value), in_zeros.get(), in_ones.get(), is_empty ? nullptr : refilled.get(),
+                            sizeof(T), kHasNoBuffers})) {
+      return is_doubtful ? Settings::kDoubtful : Settings::kLost;
+    }
   }
-  return false;
+  return Settings::kSame;
 }
 
 }  // namespace penstock::detail
