@@ -113,7 +113,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
     open(key, this->new_window(piece, delivery));
   }
 
-  void open(const K& key, Window window) {
+  void open(const K& key, Window&& window) {
     totals_.emplace(key, std::move(window));
     this->figures_.set_open(totals_.size());
   }
