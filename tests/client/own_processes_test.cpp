@@ -56,6 +56,13 @@ TEST_F(ClientWithOwnProcesses, GivesEachTaskTheSettingsOfItsSubmit) {
   EXPECT_THAT(client.gather(results), ElementsAre(1, 10, 20, 30));
 }
 
+TEST_F(ClientWithOwnProcesses, HearsThatOtherTasksRunWhileItsTaskWaits) {
+  const LoggedProblems problems;
+  const Client single = Client::local({.workers = 1, .dashboard = false, .client = {.threads_per_process = 1}});
+  EXPECT_EQ(single.submit([] { return Client::current().submit(times_factor, 5).get(); }).get(), 5);
+  EXPECT_THAT(problems.text, HasSubstr("further tasks run in its process"));
+}
+
 TEST_F(ClientWithOwnProcesses, RunsMoreSettingsThanAWorkerHasSlots) {
   const Client small = Client::local({.workers = 1, .dashboard = false});
   std::vector<Future<int>> results;
