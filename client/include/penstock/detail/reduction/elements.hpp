@@ -10,7 +10,6 @@
 #include <ranges>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <utility>
 
 #include "penstock/detail/call_arguments.hpp"
@@ -74,20 +73,10 @@ class ValueCursor {
       current_.emplace(detail::blank<T>());
     }
     if (!in_.read(*current_)) throw_bad_elements(in_);
-    if constexpr (!std::is_arithmetic_v<T>) prefetch();
     return *current_;
   }
 
  private:
-  // Another core has written the input. The next elements can arrive while the function runs.
-  void prefetch() {
-    constexpr std::size_t kAhead = 512;
-    constexpr std::size_t kCacheLine = 64;
-    std::string_view rest;
-    if (in_.left() <= kAhead + 2 * kCacheLine || !in_.take(0, rest)) return;
-    for (std::size_t line = 0; line < 3; ++line) __builtin_prefetch(rest.data() + kAhead + line * kCacheLine);
-  }
-
   Decoder& in_;
   std::optional<T> current_;
 };

@@ -51,7 +51,7 @@ concept Combines = requires(const Combine& combine, T& left, Right& right) {
 
 // Computes left = combine(left, right), and may move from `right`.
 template <class Combine, class T, class Right>
-void combine_into(const Combine& combine, T& left, Right& right) {
+[[gnu::always_inline]] inline void combine_into(const Combine& combine, T& left, Right& right) {
   using Left = LeftOperand<Combine, T, Right>;
   using Result = InvokeResult<const Combine&, Left, Right>;
   if constexpr (std::is_reference_v<Result> && std::is_same_v<std::remove_cvref_t<Result>, T>) {
