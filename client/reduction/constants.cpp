@@ -120,8 +120,7 @@ void throw_no_neutral_value() {
   throw Error(
       "transform_reduce(): the function's result does not have the type T of `initial`, so tasks need a neutral "
       "T to begin with. But `initial` changes when it is combined with itself or with T{}. Pass a neutral `initial` "
-      "and "
-      "combine your value with the result, or let the function return a T");
+      "and combine your value with the result, or let the function return a T");
 }
 
 }  // namespace penstock::detail

@@ -1,7 +1,6 @@
 // Values whose encoding is their memory. transform_reduce() sends and compares arrays of them without encoding them.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -11,12 +10,6 @@
 #include "penstock/detail/codec/encoding.hpp"
 
 namespace penstock::detail {
-
-template <class T>
-inline constexpr bool kIsPlainBytes = Raw<T>;
-template <class T, std::size_t kSize>
-inline constexpr bool kIsPlainBytes<std::array<T, kSize>> =
-    kSize > 0 && kIsPlainBytes<T> && !HasCodec<std::array<T, kSize>>;
 
 template <class T>
 std::string_view bytes_in_memory(const T* values, std::size_t count) {

@@ -56,9 +56,10 @@ consteval auto encoded_fields() {
 // Checks once for each class that PENSTOCK_CLASS has all members. A class with its own penstock_fields may leave some out.
 template <class T>
 void check_listed_members([[maybe_unused]] const T& value) {
-  if constexpr (!HasFields<T> && PlainStruct<T>) {
+  if constexpr (!HasFields<T> && PlainAggregate<T>) {
     // The fields of an aggregate can be counted, so none of them can hide where padding is possible.
-    if (std::tuple_size_v<decltype(ClassAccess::members(std::declval<T&>()))> < field_count<T>()) {
+    if (!is_miscounted<T>() &&
+        std::tuple_size_v<decltype(ClassAccess::members(std::declval<T&>()))> < field_count<T>()) {
       refuse_short_list(layout_of<T>());
     }
   }

@@ -107,12 +107,19 @@ struct Coder<T, Kind::kArray> {
   static void sign(Signature& out) { out.number(kEmpty ? 0 : kCount).text("[").add<Element>().text("]"); }
 };
 
+// Whether the encoding of a T is its memory.
+template <class T>
+inline constexpr bool kIsPlainBytes = Raw<T>;
+template <class T, std::size_t kSize>
+inline constexpr bool kIsPlainBytes<std::array<T, kSize>> =
+    kSize > 0 && kIsPlainBytes<T> && !HasCodec<std::array<T, kSize>>;
+
 template <class T>
 struct Coder<T, Kind::kSequence> {
   using Element = typename T::value_type;
   using Parts = Types<Element>;
   static constexpr std::size_t kMinSize = 8;
-  static constexpr bool kRun = Raw<Element> && requires(T& t) {
+  static constexpr bool kRun = kIsPlainBytes<Element> && requires(T& t) {
     { t.data() } -> std::same_as<Element*>;
     t.resize(1);
   };
