@@ -80,7 +80,7 @@ void client::Driver::set_up(SetUp call) {
   call_plans_.clear();
   if (!copy) return;
   // With PENSTOCK_VERIFY, this is one more process that runs the client's tasks.
-  verifier_->forget_earlier_tasks();
+  verifier_->prepare_for_set_up();
   try {
     call_here(*copy);
   } catch (const Error& error) {

@@ -164,6 +164,7 @@ std::string text_of_input(const detail::Stage& first, std::string_view input) {
     Decoder head(input);
     head.read(position);
     head.read(count);
+    if (count == 1) return "the element at the position " + std::to_string(position);
     return "the elements at the positions " + std::to_string(position) + " to " + std::to_string(position + count - 1);
   }
   if (first.node == 0) return "the arguments " + text_of_arguments(types, input);
@@ -173,6 +174,7 @@ std::string text_of_input(const detail::Stage& first, std::string_view input) {
 // Returns the type of what the last stage encodes. The signature of some stages has only that of a part.
 std::string type_of_result(const SignatureParts& last, const detail::TaskEntry& entry) {
   if (*entry.result == typeid(detail::FlattenOutput) || *entry.result == typeid(detail::KeyedOutput)) return "";
+  if (last.result.starts_with(kReduction)) return std::string(without_function(last.result.substr(kReduction.size())));
   return std::string(last.result);
 }
 

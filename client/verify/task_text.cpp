@@ -39,6 +39,12 @@ SignatureParts::SignatureParts(std::string_view signature) {
   if (skip_prefix(signature, "->")) result = signature;
 }
 
+std::string_view without_function(std::string_view signature) {
+  std::string_view rest = signature;
+  if (skip_prefix(rest, "[")) take_until(rest, ']');
+  return rest.empty() ? signature : rest;  // The signature of a vector has the same brackets.
+}
+
 std::string text_of_value(std::string_view signature, std::string_view bytes) {
   const std::string json = detail::json_of_beginning(signature, bytes);
   return json.size() <= kLongestValueText ? json : std::string(proto_text::beginning(json, kLongestValueText)) + "…";

@@ -24,4 +24,7 @@ std::string text_of_value(std::string_view signature, std::string_view bytes);
 // Returns the arguments of a call, such as `(7,"a")`. Its input begins with the captures.
 std::string text_of_arguments(const SignatureParts& call, std::string_view input);
 
+// Takes the signature of a function, which may be empty, followed by that of a type. Returns the second one.
+std::string_view without_function(std::string_view signature);
+
 }  // namespace penstock::client

@@ -27,6 +27,10 @@ constexpr unsigned kMostDifferences = 3;
 // Functions beyond this number of names are not checked.
 constexpr std::size_t kMostCheckedFunctions = 10'000;
 
+constexpr const char* kNoteOfSetUps =
+    ". The check has also called the functions of set_up() in this program. If main() calls one of them too, and the "
+    "second call changes the settings again, the program's own results are wrong in this run";
+
 // Whether this thread runs a task in order to check it.
 thread_local bool is_in_check = false;
 
@@ -124,11 +128,12 @@ void Verifier::wait_until_idle() {
   changed_.wait(lock.native(), [this]() PENSTOCK_REQUIRES(mutex_) { return due_.empty() && !is_checking_; });
 }
 
-void Verifier::forget_earlier_tasks() {
+void Verifier::prepare_for_set_up() {
   decltype(expected_) earlier;  // destroyed after the lock is released
   {
     const detail::MutexLock lock(mutex_);
     earlier.swap(expected_);
+    has_set_ups_ = true;
   }
   wait_until_idle();
 }
@@ -208,8 +213,10 @@ bool Verifier::check_one(const Check& task, const detail::BoundPlan& plan, std::
   const std::optional<Difference> difference = run_and_compare(task.plan->stages(), plan, input, result);
   if (stop_.stop_requested()) return false;  // The function may have returned early.
   bool is_last = false;
+  bool has_set_ups = false;
   {
     const detail::MutexLock lock(mutex_);
+    has_set_ups = has_set_ups_;
     ++checked_;
     if (!difference) return true;
     ++differences_;
@@ -219,9 +226,10 @@ bool Verifier::check_one(const Check& task, const detail::BoundPlan& plan, std::
       "PENSTOCK_VERIFY: '{}' gives a different result on a worker. For {}, it {} there, but in this program it {}. The "
       "usual causes are global variables that only main() sets (use Client::set_up()), seeds of random numbers (derive "
       "them from the element), relative paths (make them absolute), and code that is not safe for threads (set "
-      "ClientOptions::threads_per_process to 1){}",
+      "ClientOptions::threads_per_process to 1){}{}",
       detail::printable(label), detail::printable(difference->input), detail::printable(difference->on_worker),
-      detail::printable(difference->here), is_last ? ". Further tasks of this function are not checked" : "");
+      detail::printable(difference->here), has_set_ups ? kNoteOfSetUps : "",
+      is_last ? ". Further tasks of this function are not checked" : "");
   return !is_last;
 }
 

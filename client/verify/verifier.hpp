@@ -54,7 +54,7 @@ class Verifier {
   // Waits until no outcome is held back.
   void wait_until_idle();
   // The same, and the tasks that have no outcome yet will not be checked.
-  void forget_earlier_tasks();
+  void prepare_for_set_up();
   // Ends the thread. It waits for a running function, and skips the other checks.
   void stop();
 
@@ -83,6 +83,7 @@ class Verifier {
   std::unordered_map<const detail::Cell*, Check> expected_ PENSTOCK_GUARDED_BY(mutex_);
   std::deque<Check> due_ PENSTOCK_GUARDED_BY(mutex_);
   bool is_checking_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool has_set_ups_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::map<std::string, Function> functions_ PENSTOCK_GUARDED_BY(mutex_);  // by the label of the plan
   std::uint64_t checked_ PENSTOCK_GUARDED_BY(mutex_) = 0;
   std::uint64_t differences_ PENSTOCK_GUARDED_BY(mutex_) = 0;

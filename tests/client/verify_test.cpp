@@ -124,6 +124,22 @@ TEST_F(Verify, ChecksATaskWhoseArgumentWasBeingChecked) {
   EXPECT_THAT(problems.text, HasSubstr("it returns 21"));
 }
 
+TEST_F(Verify, ShowsBothResultsOfAReduction) {
+  const LoggedProblems problems;
+  rate = 3;
+  EXPECT_EQ(client.transform_reduce(std::vector{7}, 0, std::plus<>(), charge), 7);
+  EXPECT_THAT(problems.text, HasSubstr("the position 0, it returns 7 there, but in this program it returns 21"));
+}
+
+TEST_F(Verify, SaysThatItHasRepeatedASetUp) {
+  const LoggedProblems problems;
+  const auto raise_rate = [] { ++rate; };
+  raise_rate();
+  client.set_up(raise_rate);
+  EXPECT_EQ(client.submit(charge, 7).get(), 14);
+  EXPECT_THAT(problems.text, HasSubstr("also called the functions of set_up() in this program"));
+}
+
 TEST_F(Verify, CoversMapsAndFilters) {
   expect_only_true_differences([](auto stream) { return stream.filter([](int x) { return x % 4 != 0; }).map(charge); });
 }

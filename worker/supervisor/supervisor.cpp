@@ -339,7 +339,9 @@ void Supervisor::obey(Life& life) {
     life.kill_at = now + kExitTimeout + kTick;  // the child enforces the time limit itself, unless it is frozen
   }
   if (life.killed || (!at_once_ && now < *life.kill_at)) return;
-  if (!at_once_) log().warn("{} did not stop in time and is killed", options_.settings.name);
+  // An own process may still be starting when its client ends. It has no tasks then, and gets no time.
+  const bool is_unused = without_grace_ && !options_.settings.tenant.empty() && !life.black_box.announces_exit();
+  if (!at_once_ && !is_unused) log().warn("{} did not stop in time and is killed", options_.settings.name);
   kill_child(life);
 }
 
