@@ -203,7 +203,7 @@ void Core::State::tell_of_interleaving(const Worker& process) {
   if (std::exchange(client.knows_of_interleaving, true)) return;
   emit(SendWarning{client.id,
                    "a task waits for other tasks. Meanwhile further tasks run in its process, although "
-                   "threads_per_process is 1. They may change its global variables, such as the state of rand()."});
+                   "threads_per_process is 1. They may change its global variables, such as a random generator."});
 }
 
 void Core::State::send_process_orders(const Worker& worker) {

@@ -15,8 +15,8 @@
 namespace penstock::scene {
 namespace {
 
-using round_trip::bytes_of;
 using round_trip::copy_of;
+using round_trip::encoding_of;
 using round_trip::error_of;
 using round_trip::refusal_of;
 using ShapePtr = std::shared_ptr<Shape>;
@@ -41,7 +41,7 @@ TEST(RegisteredClasses, ValuesThatWereEncodedSeparatelyShareNothing) {
   const auto one = std::make_shared<int>(1);
   const auto two = std::make_shared<int>(2);
   std::pair<Two, Two> both;
-  ASSERT_TRUE(decode(bytes_of(Two(one, one)) + bytes_of(Two(two, two)), both).ok());
+  ASSERT_TRUE(decode(encoding_of(Two(one, one)) + encoding_of(Two(two, two)), both).ok());
   EXPECT_EQ(both.first.first, both.first.second);
   EXPECT_EQ(both.second.first, both.second.second);
   EXPECT_EQ(*both.second.second, 2);
@@ -144,7 +144,7 @@ TEST(RegisteredClasses, ACycleAndTooDeepANestingAreRefused) {
 }
 
 TEST(RegisteredClasses, StoredBytesNameTheClassAndItsMembers) {
-  const std::string bytes = bytes_of<std::unique_ptr<Shape>>(std::make_unique<Dot>());
+  const std::string bytes = encoding_of<std::unique_ptr<Shape>>(std::make_unique<Dot>());
   EXPECT_EQ(bytes.substr(9, 21), "N8penstock5scene3DotE");
   std::string changed = bytes;
   ++changed[30];  // the fingerprint
@@ -157,7 +157,7 @@ TEST(RegisteredClasses, StoredBytesNameTheClassAndItsMembers) {
 }
 
 TEST(RegisteredClasses, ChangedBytesAreDecodedSafely) {
-  const std::string bytes = bytes_of<ShapePtr>(example());
+  const std::string bytes = encoding_of<ShapePtr>(example());
   for (std::size_t at = 0; at < bytes.size(); ++at) {
     EXPECT_NE(error_of<ShapePtr>(bytes.substr(0, at)), "");
     for (const int byte : {0, 1, 2, 3, 255}) {

@@ -12,7 +12,7 @@
 namespace penstock::round_trip {
 
 template <class T>
-std::string bytes_of(const T& value) {
+std::string encoding_of(const T& value) {
   std::string bytes;
   encode(value, bytes);
   return bytes;
@@ -21,7 +21,7 @@ std::string bytes_of(const T& value) {
 template <class T>
 T copy_of(const T& value) {
   T copy = detail::blank<T>();
-  EXPECT_EQ(detail::decode_error(bytes_of(value), copy), "");
+  EXPECT_EQ(detail::decode_error(encoding_of(value), copy), "");
   return copy;
 }
 
@@ -29,7 +29,7 @@ T copy_of(const T& value) {
 template <class T>
 std::string refusal_of(const T& value) {
   try {
-    bytes_of(value);
+    encoding_of(value);
     return "";
   } catch (const std::invalid_argument& error) {
     return error.what();

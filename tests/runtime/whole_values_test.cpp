@@ -25,8 +25,8 @@ namespace penstock::whole_tests {
 namespace {
 
 using detail::Loss;
-using round_trip::bytes_of;
 using round_trip::copy_of;
+using round_trip::encoding_of;
 using round_trip::refusal_of;
 
 template <class T>
@@ -63,7 +63,7 @@ TEST(WholeValues, AClassThatAddsMembersToAContainerIsRefused) {
 }
 
 TEST(WholeValues, AClassThatAddsNoDataKeepsTheBytesOfItsContainer) {
-  EXPECT_EQ(bytes_of(Same<std::vector<int>>{1, 2}), bytes_of(std::vector{1, 2}));
+  EXPECT_EQ(encoding_of(Same<std::vector<int>>{1, 2}), encoding_of(std::vector{1, 2}));
   EXPECT_EQ(signature_of<Same<std::vector<int>>>(), "[i4]");
   EXPECT_TRUE(Encodable<Tagged>);
   EXPECT_TRUE(Encodable<Virtual>);
@@ -188,7 +188,7 @@ struct Recent {
 
 TEST(WholeValues, AnOwnContainerIsRefusedOnlyIfItsValueWouldLoseAMember) {
   const std::string refusal = "has further members besides its elements";
-  EXPECT_EQ(bytes_of(Wrapper<std::deque<int>>{{1, 2}}), bytes_of(std::vector{1, 2}));
+  EXPECT_EQ(encoding_of(Wrapper<std::deque<int>>{{1, 2}}), encoding_of(std::vector{1, 2}));
   EXPECT_EQ(refusal_of(Matrix{{1, 2}, 0}), "");
   EXPECT_NE(refusal_of(Matrix{{1, 2}, 2}).find(refusal), std::string::npos);
   EXPECT_NE(refusal_of(Table(3)).find(refusal), std::string::npos);
@@ -289,8 +289,8 @@ TEST(WholeValues, TheStateOfAComparatorTravels) {
 }
 
 TEST(WholeValues, ADefaultComparatorAddsNoBytes) {
-  EXPECT_EQ(bytes_of(std::set<int, Direction>{1, 2}), bytes_of(std::set{1, 2}));
-  EXPECT_EQ(bytes_of(std::set<int, Hidden>{1, 2}), bytes_of(std::set{1, 2}));
+  EXPECT_EQ(encoding_of(std::set<int, Direction>{1, 2}), encoding_of(std::set{1, 2}));
+  EXPECT_EQ(encoding_of(std::set<int, Hidden>{1, 2}), encoding_of(std::set{1, 2}));
   EXPECT_EQ((signature_of<std::set<int, Direction>>()), "<i4>");
 }
 
@@ -306,7 +306,7 @@ TEST(WholeValues, APointerToAFunctionTravelsWithinItsBuild) {
   using Order = bool (*)(int, int);
   EXPECT_EQ(copy_of<Order>(&descends), &descends);
   EXPECT_EQ(copy_of<Order>(nullptr), nullptr);
-  std::string bytes = bytes_of<Order>(&descends);
+  std::string bytes = encoding_of<Order>(&descends);
   ++bytes[1 + sizeof(std::uint64_t)];  // the first byte of the build-id
   EXPECT_NE(round_trip::error_of<Order>(bytes).find("belongs to another build"), std::string::npos);
 }
