@@ -59,6 +59,7 @@ struct Client {
   Program* program = nullptr;           // the program that it offers
   std::string no_program;               // why the program that it offers was refused
   ModuleSet modules;                    // as in ClientCodeChanged
+  bool counts_foreign_workers = false;  // while it has no others
   bool watches_threads = false;         // as in ClientJoined, until it was told
   bool knows_of_unable_worker = false;  // it was told that a worker cannot start own processes
   bool knows_of_interleaving = false;   // it was told that other tasks run in a process while one waits

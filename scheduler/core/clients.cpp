@@ -122,14 +122,31 @@ void Core::State::lose_streams(const Client& client, bool was_silent) {
                                 (lost.size() > 1 ? ", and " + counted(lost.size() - 1, "other stream") : ""));
 }
 
-void Core::State::tell_cluster_state(const Client& client) {
+SendClusterState Core::State::cluster_state_of(const Client& client, bool with_foreign) {
   SendClusterState state{client.id, 0, 0};
   pools.for_each_pool([&](const Pool& pool) {
-    if (!pool.kit.tenant.empty() || !client.has_use_for(pool.kit)) return;
+    if (!pool.kit.tenant.empty() || !(with_foreign || client.has_use_for(pool.kit))) return;
     state.workers += static_cast<std::uint32_t>(pool.workers);
     state.threads += static_cast<std::uint32_t>(pool.threads);
   });
-  emit(state);
+  return state;
+}
+
+void Core::State::tell_cluster_state(const Client& client) {
+  const SendClusterState own = cluster_state_of(client, /*with_foreign=*/false);
+  emit(own.workers == 0 && client.counts_foreign_workers ? cluster_state_of(client, /*with_foreign=*/true) : own);
+}
+
+// A client waits for a worker with its code only as long as a task would. Then it counts the other workers, because it may
+// still load their code. If it does not, the errors of its tasks say what is missing.
+void Core::State::review_clients_without_workers() {
+  clients.for_each([&](Client& client) {
+    if (client.counts_foreign_workers || client.program != nullptr || now - client.joined < options.code_timeout)
+      return;
+    if (cluster_state_of(client, false).workers > 0 || cluster_state_of(client, true).workers == 0) return;
+    client.counts_foreign_workers = true;
+    tell_cluster_state(client);
+  });
 }
 
 void Core::State::tell_cluster_state() {

@@ -75,7 +75,9 @@ struct Core::State {
   Client* hear(ClientId id);  // restarts its silence clock and ends its absence; null and counted when unknown
   void lose_client(Client& client, bool was_silent);
   void lose_streams(const Client& client, bool was_silent);
+  SendClusterState cluster_state_of(const Client& client, bool with_foreign);
   void tell_cluster_state(const Client& client);
+  void review_clients_without_workers();
   void tell_cluster_state();
 
   // ---- absences.cpp

@@ -36,6 +36,7 @@ void Core::State::on_due(HeartbeatDue) {
   review_quarantines();
   review_lanes();
   review_tenants();
+  review_clients_without_workers();
   workers.for_each([this](Worker& worker) { cancel_needless_strays(worker); });
   renew_output_limits();
   pools.for_each_pool(

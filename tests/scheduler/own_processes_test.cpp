@@ -193,6 +193,16 @@ TEST_F(OwnProcessesTest, AClientHearsOnceThatItsTasksShareAProcess) {
   EXPECT_THAT(taken(), ElementsAre(HasSubstr("run")));
 }
 
+TEST_F(OwnProcessesTest, AClientCountsOtherWorkersIfNoneWithItsCodeComes) {
+  have_client(1);
+  have_worker(1, {.threads = 4, .modules = {"other"}});
+  handle(ClientCodeChanged{ClientId{1}, {"app"}});
+  advance(9s);
+  EXPECT_THAT(taken(), ElementsAre("cluster c1 workers=0 threads=0"));
+  advance(3s);
+  EXPECT_THAT(taken(), ElementsAre("cluster c1 workers=1 threads=4"));
+}
+
 TEST_F(OwnProcessesTest, AClientCountsOnlyTheWorkersThatCanRunItsCode) {
   have_client(1);
   have_worker(1, {.threads = 2});
