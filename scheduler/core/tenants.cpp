@@ -285,7 +285,9 @@ ProcessWait Core::State::process_wait_of(const Kit& needed) const {
 WhyNobody Core::State::why_no_process(const Kit& needed, const Worker* only) const {
   const ProcessWait wait = only != nullptr ? process_wait_on(*only, needed) : process_wait_of(needed);
   const auto has_that_wait = [&](const Worker& any) { return process_wait_on(any, needed) == wait; };
-  const Worker& worker = only != nullptr ? *only : *workers.find_if(has_that_wait);
+  const Worker* const found = only != nullptr ? only : workers.find_if(has_that_wait);
+  PENSTOCK_CHECK(found != nullptr);
+  const Worker& worker = *found;
   constexpr FailureKind kKind = FailureKind::kNoWorker;
   constexpr const char* kSeeLog = "See the log of that worker.";
   if (wait == ProcessWait::kStarting) {

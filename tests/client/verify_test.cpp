@@ -141,19 +141,20 @@ TEST_F(Verify, SaysThatItHasRepeatedASetUp) {
 }
 
 TEST_F(Verify, CoversMapsAndFilters) {
-  expect_only_true_differences([](auto stream) { return stream.filter([](int x) { return x % 4 != 0; }).map(charge); });
+  expect_only_true_differences(
+      [](const auto& stream) { return stream.filter([](int x) { return x % 4 != 0; }).map(charge); });
 }
 
 TEST_F(Verify, CoversAccumulate) {
-  expect_only_true_differences([](auto stream) { return stream.accumulate(add_charge, 0); });
+  expect_only_true_differences([](const auto& stream) { return stream.accumulate(add_charge, 0); });
 }
 
 TEST_F(Verify, CoversKeyedAccumulate) {
-  expect_only_true_differences([](auto stream) { return stream.keyed_accumulate(last_digit, add_charge, 0); });
+  expect_only_true_differences([](const auto& stream) { return stream.keyed_accumulate(last_digit, add_charge, 0); });
 }
 
 TEST_F(Verify, CoversKeyedProcess) {
-  expect_only_true_differences([](auto stream) {
+  expect_only_true_differences([](const auto& stream) {
     return stream.keyed_process(last_digit, 0, [](int& sum, int x) { return sum += charge(x); });
   });
 }
