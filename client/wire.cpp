@@ -199,9 +199,10 @@ void add(ClientBatch& to, SendPlan&& action) {
     }
     add_module(stage.module);
   }
-  const auto& registered = static_cast<const RegisteredPlan&>(*action.definition);
-  for (const std::string& module : registered.needs.modules) add_module(module);
-  if (registered.needs.tenant != nullptr) definition.set_tenant(registered.needs.tenant->key);
+  if (const auto* const registered = dynamic_cast<const RegisteredPlan*>(&*action.definition)) {
+    for (const std::string& module : registered->needs.modules) add_module(module);
+    if (registered->needs.tenant != nullptr) definition.set_tenant(registered->needs.tenant->key);
+  }
   if (stages.front().node == 0) definition.clear_nodes();
   definition.set_plan(number_of(action.plan, action.form));
   definition.set_definition(plan.SerializeAsString());
