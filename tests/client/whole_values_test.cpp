@@ -33,6 +33,14 @@ TEST_F(ValuesOnWorkers, ArgumentsShareTheirObjectsAroundTheResultOfAnotherTask) 
   EXPECT_TRUE(client.submit(compare, shape, other, shape).get());
 }
 
+TEST_F(ValuesOnWorkers, AFunctionCanTakeAUniquePointerByValue) {
+  const auto append = [](std::vector<std::unique_ptr<int>> all, std::unique_ptr<int> last) {
+    all.push_back(std::move(last));
+    return *all.front();
+  };
+  EXPECT_EQ(client.submit(append, std::vector<std::unique_ptr<int>>(), std::make_unique<int>(7)).get(), 7);
+}
+
 TEST_F(ValuesOnWorkers, AClassNeedsNoDefaultConstructor) {
   const auto moved = [](const Point& point, const Point& step) { return Point(point.sum(), step.sum()); };
   EXPECT_EQ(client.submit(moved, Point(1, 2), client.broadcast(Point(3, 4))).get().sum(), 10);

@@ -38,6 +38,7 @@
 #include "penstock/codec.hpp"
 #include "penstock/detail/calls/encoded_key.hpp"
 #include "penstock/detail/calls/with_extra.hpp"
+#include "penstock/detail/graph/passing.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/tasks/accumulate_batch.hpp"
 #include "penstock/detail/tasks/function_codec.hpp"
@@ -304,12 +305,36 @@ struct [[gnu::visibility("hidden")]] BoundObjects {
   }
 };
 
+// A call that gives its arguments away, so that the function can take a std::unique_ptr by value.
+template <class F, class... Args>
+struct MovingCall {
+  using Raw = InvokeResult<const F&, Args...>;
+  using Result = ValueOf<Raw>;
+
+  static Result call(const F& function, Args&... args) {
+    if constexpr (std::is_void_v<Raw>) {
+      detail::invoke(function, std::move(args)...);
+      return {};
+    } else {
+      return detail::invoke(function, std::move(args)...);
+    }
+  }
+};
+
+// A generic function is left out, because its body might not compile with arguments that are not const.
+template <class F, class... Args>
+concept TakesOwnership =
+    (!kCopyable<Args> || ...) && std::tuple_size_v<typename ParametersOf<F>::Type> > 0 && Invocable<const F&, Args...>;
+
+template <class F, class... Args>
+using SubmittedCall = std::conditional_t<TakesOwnership<F, Args...>, MovingCall<F, Args...>, PlainCall<F, Args...>>;
+
 // Calls f(args...) once. Captures are sent with the arguments, so that lambdas which differ only in their captures
 // share one plan.
 template <class F, class... Args>
 struct [[gnu::visibility("hidden")]] CallTask
-    : TaskType<CallTask<F, Args...>, F, CallInput<F, Args...>, typename PlainCall<F, Args...>::Result> {
-  using Call = PlainCall<F, Args...>;
+    : TaskType<CallTask<F, Args...>, F, CallInput<F, Args...>, typename SubmittedCall<F, Args...>::Result> {
+  using Call = SubmittedCall<F, Args...>;
   using Result = typename Call::Result;
   using Input = CallInput<F, Args...>;
   static_assert((explain_abstract<Args>() && ...));
@@ -342,7 +367,7 @@ struct [[gnu::visibility("hidden")]] CallTask
     detail::apply([&](auto&... arg) { (void)(read_argument(in, arg) && ...); }, input.args);
   }
   static void call(const void* bound, Value& value) {
-    const Input& input = value.get<Input>();
+    auto& input = value.get<Input>();
     const F* function = nullptr;
     if constexpr (kPointer) {
       function = &static_cast<const Bound<F>*>(bound)->function.get();
@@ -350,9 +375,9 @@ struct [[gnu::visibility("hidden")]] CallTask
       function = &input.function.get();
     }
     Result result = detail::apply(
-        [&](const auto&... args) {
-          (prepare(args), ...);
-          return PlainCall<F, std::remove_cvref_t<decltype(args)>...>::call(*function, args...);
+        [&](auto&... args) {
+          (prepare(std::as_const(args)), ...);
+          return SubmittedCall<F, std::remove_cvref_t<decltype(args)>...>::call(*function, args...);
         },
         input.args);
     value.emplace<Result>(std::move(result));

@@ -43,6 +43,8 @@ template <class T>
 void construct_blank(void* address) {
   if constexpr (std::is_array_v<T>) {
     for (auto& item : *static_cast<T*>(address)) construct_blank<std::remove_extent_t<T>>(std::addressof(item));
+  } else if constexpr (std::is_abstract_v<T>) {
+    static_assert(explain_abstract<T>());  // The member is a reference.
   } else {
     ::new (address) T(detail::blank<T>());
   }
