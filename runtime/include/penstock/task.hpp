@@ -38,13 +38,13 @@
 #include "penstock/codec.hpp"
 #include "penstock/detail/calls/encoded_key.hpp"
 #include "penstock/detail/calls/with_extra.hpp"
-#include "penstock/detail/graph/passing.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/tasks/accumulate_batch.hpp"
 #include "penstock/detail/tasks/function_codec.hpp"
 #include "penstock/detail/tasks/registration.hpp"
 #include "penstock/detail/tasks/shared_values.hpp"
 #include "penstock/detail/tasks/stage.hpp"
+#include "penstock/detail/tasks/submitted_call.hpp"
 #include "penstock/detail/tasks/value.hpp"
 #include "penstock/detail/tasks/view_arguments.hpp"
 #include "penstock/detail/tasks/worker_object.hpp"
@@ -304,30 +304,6 @@ struct [[gnu::visibility("hidden")]] BoundObjects {
     return true;
   }
 };
-
-// A call that gives its arguments away, so that the function can take a std::unique_ptr by value.
-template <class F, class... Args>
-struct MovingCall {
-  using Raw = InvokeResult<const F&, Args...>;
-  using Result = ValueOf<Raw>;
-
-  static Result call(const F& function, Args&... args) {
-    if constexpr (std::is_void_v<Raw>) {
-      detail::invoke(function, std::move(args)...);
-      return {};
-    } else {
-      return detail::invoke(function, std::move(args)...);
-    }
-  }
-};
-
-// A generic function is left out, because its body might not compile with arguments that are not const.
-template <class F, class... Args>
-concept TakesOwnership =
-    (!kCopyable<Args> || ...) && std::tuple_size_v<typename ParametersOf<F>::Type> > 0 && Invocable<const F&, Args...>;
-
-template <class F, class... Args>
-using SubmittedCall = std::conditional_t<TakesOwnership<F, Args...>, MovingCall<F, Args...>, PlainCall<F, Args...>>;
 
 // Calls f(args...) once. Captures are sent with the arguments, so that lambdas which differ only in their captures
 // share one plan.

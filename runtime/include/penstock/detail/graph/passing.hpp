@@ -3,17 +3,9 @@
 
 #include <type_traits>
 
-namespace penstock::detail {
+#include "penstock/detail/calls/copyable.hpp"
 
-// Checks the elements of containers too, because std::vector<T> claims to be copyable even if T is not.
-template <class T>
-struct IsCopyable : std::is_copy_constructible<T> {};
-template <class T>
-  requires requires { typename T::value_type; } && (!std::is_same_v<typename T::value_type, T>)
-struct IsCopyable<T>
-    : std::bool_constant<std::is_copy_constructible_v<T> && IsCopyable<typename T::value_type>::value> {};
-template <class T>
-inline constexpr bool kCopyable = IsCopyable<T>::value;
+namespace penstock::detail {
 
 // Whether a node can keep a copy of an element, for a retry or a dead-letter stream.
 template <class T>
