@@ -9,6 +9,7 @@
 #include <array>
 #include <cmath>
 #include <cstdio>
+#include <ctime>
 #include <future>
 #include <iostream>
 #include <limits>
@@ -143,15 +144,21 @@ class Parallel {
   penstock::Broadcast<std::vector<Point>> shared_;
 };
 
-double cpu_seconds(int who) {
-  rusage usage{};
-  getrusage(who, &usage);
-  return static_cast<double>(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
-         static_cast<double>(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6;
+// getrusage() would lack the milliseconds since the last tick of the kernel.
+double cpu_seconds(clockid_t clock) {
+  timespec time{};
+  clock_gettime(clock, &time);
+  return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
 }
 
 // Workers count when they have exited.
-double all_cpu_seconds() { return cpu_seconds(RUSAGE_SELF) + cpu_seconds(RUSAGE_CHILDREN); }
+double all_cpu_seconds() {
+  rusage workers{};
+  getrusage(RUSAGE_CHILDREN, &workers);
+  return cpu_seconds(CLOCK_PROCESS_CPUTIME_ID) +
+         static_cast<double>(workers.ru_utime.tv_sec + workers.ru_stime.tv_sec) +
+         static_cast<double>(workers.ru_utime.tv_usec + workers.ru_stime.tv_usec) / 1e6;
+}
 
 // Runs both programs, and returns the CPU seconds of the serial one. They take turns with their iterations, because the
 // speed of a shared machine changes within seconds.
@@ -163,9 +170,9 @@ double run_pair(const std::string& form, const std::vector<Point>& points, int i
   const Parallel<Point> parallel(form, points);
   double serial_seconds = 0;
   for (int i = 0; i < iterations; ++i) {
-    const double begin = cpu_seconds(RUSAGE_THREAD);
+    const double begin = cpu_seconds(CLOCK_THREAD_CPUTIME_ID);
     move_centres(expected, serial_sums<Point>(points, expected));
-    serial_seconds += cpu_seconds(RUSAGE_THREAD) - begin;
+    serial_seconds += cpu_seconds(CLOCK_THREAD_CPUTIME_ID) - begin;
     move_centres(found, parallel.sums(found));
   }
   for (std::size_t c = 0; c < kCentres; ++c) {
