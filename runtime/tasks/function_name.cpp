@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "penstock/detail/calls/lambda_location.hpp"
@@ -15,6 +16,7 @@
 #include "penstock/detail/tasks/registration.hpp"
 #include "penstock/error.hpp"
 #include "runtime/tasks/elf_symbols.hpp"
+#include "runtime/tasks/module_cache.hpp"
 
 namespace penstock::detail {
 
@@ -78,6 +80,22 @@ std::string name_of_gnu_lambda(const std::string& name, std::size_t lambda) {
   return arguments + " in " + without_arguments(name.substr(0, lambda - 2));
 }
 
+std::string find_name_of_code(const void* address) {
+  Dl_info info{};
+  if (dladdr(address, &info) != 0 && info.dli_sname != nullptr && info.dli_saddr == address) {
+    return tidy(without_arguments(demangle(info.dli_sname)));
+  }
+  const std::optional<LoadedModule> module = module_of(address);
+  if (!module) return "function";
+  const std::uint64_t offset = reinterpret_cast<std::uintptr_t>(address) - module->base;
+  if (const std::string symbol = function_symbol(module->path, offset); !symbol.empty()) {
+    return tidy(without_arguments(demangle(symbol.c_str())));
+  }
+  char text[32];
+  std::snprintf(text, sizeof text, "+0x%llx", static_cast<unsigned long long>(offset));
+  return "code at " + module->name + text;
+}
+
 }  // namespace
 
 std::string demangle(const char* mangled) {
@@ -98,19 +116,8 @@ std::string name_of_class(const std::type_info& type, std::string_view pretty) {
 }
 
 std::string name_of_code(const void* address) {
-  Dl_info info{};
-  if (dladdr(address, &info) != 0 && info.dli_sname != nullptr && info.dli_saddr == address) {
-    return tidy(without_arguments(demangle(info.dli_sname)));
-  }
-  const std::optional<LoadedModule> module = module_of(address);
-  if (!module) return "function";
-  const std::uint64_t offset = reinterpret_cast<std::uintptr_t>(address) - module->base;
-  if (const std::string symbol = function_symbol(module->path, offset); !symbol.empty()) {
-    return tidy(without_arguments(demangle(symbol.c_str())));
-  }
-  char text[32];
-  std::snprintf(text, sizeof text, "+0x%llx", static_cast<unsigned long long>(offset));
-  return "code at " + module->name + text;
+  static auto& cache = *new ModuleCache<std::unordered_map<const void*, std::string>>;
+  return cache.get(address, find_name_of_code);
 }
 
 ExceptionText describe_exception() {

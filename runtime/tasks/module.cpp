@@ -10,15 +10,13 @@
 #include <unordered_map>
 #include <utility>
 
-#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/tasks/libraries.hpp"
+#include "runtime/tasks/module_cache.hpp"
 #include "runtime/tasks/module_list.hpp"
 
 namespace penstock::detail {
 
 namespace {
-
-constexpr std::size_t kMaxCached = 4096;
 
 bool holds(const dl_phdr_info& info, std::uintptr_t address, std::uint32_t flags) {
   for (int i = 0; i < info.dlpi_phnum; ++i) {
@@ -134,35 +132,6 @@ std::string soname_in(const dl_phdr_info& info, std::uintptr_t dynamic_section) 
   return offset && holds(info, strings + *offset, PF_R) ? reinterpret_cast<const char*>(strings + *offset) : "";
 }
 
-// Caches lookups until a module is loaded or unloaded. Each submitted call decodes a pointer, and a walk through the
-// modules takes 10 us.
-template <class Map>
-class Cache {
- public:
-  using Key = typename Map::key_type;
-  using Found = typename Map::mapped_type;
-
-  template <class Find>
-  Found get(const Key& key, Find find) {
-    const std::uint64_t now = library_generation();
-    {
-      const MutexLock lock(mutex_);
-      if (now != generation_ || found_.size() >= kMaxCached) found_.clear();
-      generation_ = now;
-      if (const auto it = found_.find(key); it != found_.end()) return it->second;
-    }
-    Found found = find(key);
-    const MutexLock lock(mutex_);
-    if (now == generation_) found_.emplace(key, found);
-    return found;
-  }
-
- private:
-  Mutex mutex_;
-  std::uint64_t generation_ PENSTOCK_GUARDED_BY(mutex_) = 0;
-  Map found_ PENSTOCK_GUARDED_BY(mutex_);
-};
-
 dl_phdr_info first_module() {
   dl_phdr_info first{};
   for_each_module([&](const dl_phdr_info& info) {
@@ -251,7 +220,7 @@ CodeReference reference_to_code(const void* address) {
   if (const auto at = reinterpret_cast<std::uintptr_t>(address); !program_id.empty() && holds(program, at, PF_X)) {
     return {std::string(program_id), at - program.dlpi_addr};
   }
-  static auto& cache = *new Cache<std::unordered_map<const void*, CodeReference>>;
+  static auto& cache = *new ModuleCache<std::unordered_map<const void*, CodeReference>>;
   CodeReference reference = cache.get(address, find_reference);
   if (reference.build_id.empty()) {
     throw std::runtime_error("module has no build-id; link with -Wl,--build-id.");
@@ -261,7 +230,7 @@ CodeReference reference_to_code(const void* address) {
 
 const void* find_code(const CodeReference& reference) {
   if (reference.build_id.empty()) return nullptr;
-  static auto& cache = *new Cache<std::map<std::pair<std::string, std::uint64_t>, const void*>>;
+  static auto& cache = *new ModuleCache<std::map<std::pair<std::string, std::uint64_t>, const void*>>;
   return cache.get({reference.build_id, reference.offset},
                    [](const auto& key) { return find_address(key.first, key.second); });
 }
