@@ -64,7 +64,9 @@ Descriptor::~Descriptor() {
 
 Mapping Mapping::create(int descriptor, std::size_t size, int protection) {
   Mapping mapping;
-  void* const begin = mmap(nullptr, size, protection, MAP_SHARED, descriptor, 0);
+  // The owner of a segment writes most of its pages, and one call maps them faster than a page fault for each.
+  const int populate = (protection & PROT_WRITE) != 0 ? MAP_POPULATE : 0;
+  void* const begin = mmap(nullptr, size, protection, MAP_SHARED | populate, descriptor, 0);
   if (begin == MAP_FAILED) return mapping;
   mapping.begin_ = static_cast<char*>(begin);
   mapping.size_ = size;
