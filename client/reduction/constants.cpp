@@ -32,9 +32,9 @@ Reduction::~Reduction() {
   for (std::size_t i = 0; i < large_.size(); ++i) {
     if (large_[i]) RecentCalls::all().keep(*port_, entry_, i, std::move(large_[i]));
   }
-  if (objects_.empty() || !plan_) return;
-  // Workers keep the objects of per_worker() while a plan has them, so the last plan lives as long as their handles.
+  if (!plan_) return;
   const auto slot = RecentCalls::all().keep(*port_, entry_, RecentCalls::kPlanSlot, std::move(plan_));
+  // Workers keep the objects of per_worker() while a plan has them, so the last plan lives as long as their handles.
   for (const auto& object : objects_) object->keep(slot);
 }
 
@@ -65,7 +65,7 @@ void Reduction::add_encoded(CallArguments encoded) {
     return;
   }
   if (!last_ || last_->bytes.view() != bytes.view()) {
-    if (!bytes.memory()) bytes = copied_payload("", bytes.view());
+    if (!bytes.memory()) bytes = copied_payload(bytes.view());
     std::string name = proto_values::unique_name();
     auto broadcast = port_->broadcast(name, bytes);
     last_ =
@@ -90,7 +90,7 @@ Payload Reduction::joined(std::vector<CallArguments::Piece> pieces) const {
     }
     if (piece.cell && piece.cell->outcome().error) std::rethrow_exception(piece.cell->outcome().error);
     const std::string_view bytes = piece.cell ? piece.cell->outcome().bytes() : piece.bytes.view();
-    if (pieces.size() == 1) return copied_payload("", bytes);
+    if (pieces.size() == 1) return copied_payload(bytes);
     all += bytes;
   }
   return all;

@@ -4,9 +4,11 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <limits>
 #include <map>
 #include <memory>
+#include <ratio>
 #include <tuple>
 
 #include "penstock/detail/mutex.hpp"
@@ -35,6 +37,14 @@ class RecentCalls {
     return slot ? slot->value : nullptr;
   }
 
+  void drop(const TaskPort& port, const TaskEntry& entry, std::size_t argument) {
+    std::shared_ptr<Slot> slot;  // both are destroyed after the lock is released
+    std::shared_ptr<const void> value;
+    const MutexLock lock(mutex_);
+    if (const auto found = slots_.find({&port, &entry, argument}); found != slots_.end()) slot = found->second.lock();
+    if (slot) slot->value.swap(value);
+  }
+
   // Replaces the value of the slot, and returns an owner of the slot.
   std::shared_ptr<const void> keep(TaskPort& port, const TaskEntry& entry, std::size_t argument,
                                    std::shared_ptr<const void> value) {
@@ -47,7 +57,9 @@ class RecentCalls {
       if (!slot) known = slot = std::make_shared<Slot>();
       slot->value.swap(value);
     }
-    port.remind(std::chrono::steady_clock::now() + kKeptAfterCall, [slot](TimePoint) {});
+    // The time is rounded, so that a thread wakes up once for the reminders of many calls.
+    using Step = std::chrono::duration<std::int64_t, std::ratio<1, 4>>;
+    port.remind(std::chrono::ceil<Step>(std::chrono::steady_clock::now() + kKeptAfterCall), [slot](TimePoint) {});
     return slot;
   }
 

@@ -12,6 +12,7 @@
 #include "penstock/detail/reduction/reduction.hpp"
 #include "penstock/detail/reduction/task.hpp"
 #include "penstock/detail/tasks/task_host.hpp"
+#include "penstock/future.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -22,7 +23,7 @@ class ReductionTasks {
  public:
   struct Task {
     CellPtr cell;
-    std::uint64_t elements = 0;
+    Positions positions;
   };
 
   explicit ReductionTasks(TaskPort& port) : port_(port) {}
@@ -43,9 +44,9 @@ class ReductionTasks {
   void add(const Task& task) {
     tasks_.push_back(task);
     ++unfinished_;
-    task.cell->watch([news = news_, cell = std::weak_ptr(task.cell), elements = task.elements] {
+    task.cell->watch([news = news_, cell = std::weak_ptr(task.cell), positions = task.positions] {
       const MutexLock lock(news->mutex);
-      news->finished.push_back({cell.lock(), elements});
+      news->finished.push_back({cell.lock(), positions});
       news->changed.notify_all();
     });
   }
@@ -64,7 +65,7 @@ class ReductionTasks {
       --unfinished_;
       if (!task.cell) continue;
       if (!task.cell->outcome().error) {
-        length.finished(task.elements, task.cell->outcome().run);
+        length.finished(task.positions.count, task.cell->outcome().run);
       } else {  // only an earlier task can have the first error
         has_failed_ = true;
         cancel_from(static_cast<std::size_t>(std::ranges::find(tasks_, task.cell, &Task::cell) - tasks_.begin()));
@@ -77,7 +78,9 @@ class ReductionTasks {
     for (; !tasks_.empty() && tasks_.front().cell->settled(); tasks_.pop_front()) {
       const Outcome& outcome = tasks_.front().cell->outcome();
       if (outcome.error) std::rethrow_exception(outcome.error);
-      take(outcome, tasks_.front().elements);
+      Decoder in = decoder_of(outcome);
+      for (Positions left = tasks_.front().positions; left.count > 0;) take(in, left.take_subtree());
+      if (!in.has_read_all()) check_decoded(in);
     }
   }
 
@@ -121,17 +124,20 @@ void Reduction::run(RangeReader& range, absl::FunctionRef<void()> wait_for_room,
     while (has_more && tasks.has_room(threads)) {
       const std::uint64_t wanted = length.at(position, threads);
       const auto [count, bytes] = range.read(wanted);
-      has_more = count == wanted;
+      has_more = count == wanted && position + count != range.length();
       if (count == 0) break;
       std::string head;
       encode(position, head);
       encode(count, head);
+      encode(!has_more, head);
       wait_for_room();
-      Encoded input(copied_payload(std::move(head), bytes));
+      Encoded input(written_payload(std::move(head), bytes, [&](char* out) { range.write(out); }));
       input.uses = uses_;
       input.deadline = deadline_;
-      tasks.add({port_->submit(plan_, std::move(input), Want::kHere), count});
-      length.sent(count, bytes.size());
+      // The end of the last call's plan travels with the first task, and so needs no messages of its own.
+      if (position == 0 && objects_.empty()) RecentCalls::all().drop(*port_, entry_, RecentCalls::kPlanSlot);
+      tasks.add({port_->submit(plan_, std::move(input), Want::kHere), {position, count, !has_more}});
+      length.sent(count, bytes);
       position += count;
     }
     if (has_more || !tasks.empty()) tasks.wait(length);
@@ -143,8 +149,9 @@ void Reduction::run(RangeReader& range, absl::FunctionRef<void()> wait_for_room,
 void decode_reduction_input(Decoder& in, Value& value) {
   auto& input = value.emplace<ReductionInput>();
   input.owner = in.owner();
-  if (!in.read(input.position) || !in.read(input.count) || !in.take(in.left(), input.elements)) return;
-  if (input.count == 0) in.fail("the task has no elements");
+  auto& [first, count, ends_range] = input.positions;
+  if (!in.read(first) || !in.read(count) || !in.read(ends_range) || !in.take(in.left(), input.elements)) return;
+  if (count == 0) in.fail("the task has no elements");
 }
 
 void throw_bad_elements(const Decoder& in) { throw BadInput(in.error()); }

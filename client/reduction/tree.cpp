@@ -13,6 +13,14 @@ std::uint64_t leaf_length(std::uint64_t position) {
   return std::clamp<std::uint64_t>(std::bit_floor(position / kLeavesOfOneLength), 1, kLongestLeaf);
 }
 
+std::uint64_t Positions::take_subtree() {
+  const std::uint64_t aligned = first == 0 ? count : std::uint64_t{1} << std::countr_zero(first);
+  const std::uint64_t length = std::min(aligned, ends_range ? count : std::bit_floor(count));
+  first += length;
+  count -= length;
+  return length;
+}
+
 void ReductionTree::added(std::uint64_t length) {
   for (; !lengths_.empty() && lengths_.back() == length; length *= 2) {
     combine_last_two();

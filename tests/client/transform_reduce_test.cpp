@@ -13,6 +13,7 @@
 #include <map>
 #include <numeric>
 #include <penstock/penstock.hpp>
+#include <random>
 #include <ranges>
 #include <set>
 #include <sstream>
@@ -328,8 +329,8 @@ TEST(TransformReduceTasks, GrowUntilTheirTimeTheirBytesOrTheirShareLimitsThem) {
   EXPECT_EQ(length.at(kPosition, 2), kPosition);
   EXPECT_EQ(length.at(kPosition + 1024, 2), 1024U);
   EXPECT_EQ(length.at(kPosition, 64), 4096U);
-  EXPECT_EQ(client::TaskLength(1 << 20, &length).at(0, 64), 8192U);
-  length.sent(2, 8192);
+  EXPECT_EQ(client::TaskLength(1 << 20, &length).at(0, 64), 16'384U);
+  length.sent(2, 16'384);
   EXPECT_EQ(length.at(kPosition, 2), 2048U);
   length.finished(600, 100ms);
   EXPECT_EQ(length.at(kPosition, 2), 512U);
@@ -338,6 +339,66 @@ TEST(TransformReduceTasks, GrowUntilTheirTimeTheirBytesOrTheirShareLimitsThem) {
   length.finished(1, 1s);
   EXPECT_EQ(length.at(64, 2), 1U);
   EXPECT_EQ(length.at(kPosition, 2), detail::leaf_length(kPosition));
+}
+
+TEST(TransformReduceTasks, AreFewAndEqualInAShortLoopThatIsRepeated) {
+  const auto lengths = [](std::chrono::milliseconds run, std::size_t bytes) {
+    client::TaskLength first(200'000);
+    first.sent(200'000, bytes);
+    first.finished(200'000, run);
+    const client::TaskLength repeated(200'000, &first);
+    std::vector<std::uint64_t> all;
+    for (std::uint64_t position = 0; position < 200'000; position += all.back())
+      all.push_back(repeated.at(position, 2));
+    return all;
+  };
+  EXPECT_EQ(lengths(40ms, 8), std::vector<std::uint64_t>(2, 102'400));
+  EXPECT_EQ(lengths(120ms, 8), std::vector<std::uint64_t>(4, 51'200));
+  EXPECT_EQ(lengths(40ms, 50'000'000), std::vector<std::uint64_t>(4, 51'200));
+  EXPECT_EQ(lengths(400ms, 8), std::vector<std::uint64_t>(13, 16'384));
+}
+
+// Divides the range at random leaves, and returns the text of the tree of combinations.
+std::string tree_with_random_tasks(std::uint64_t length, std::mt19937& random, unsigned leaves_in_task) {
+  const auto bracket = [](const std::string& a, const std::string& b) { return '(' + a + b + ')'; };
+  using Results = detail::SubtreeResults<std::string, decltype(bracket)>;
+  Results all(bracket);
+  for (std::uint64_t first = 0, end = 0; first < length; first = end) {
+    do {
+      end = std::min(length, end + detail::leaf_length(end));
+    } while (end < length && random() % leaves_in_task != 0);
+    for (detail::Positions left{first, end - first, end == length}; left.count > 0;) {
+      Results subtree(bracket);
+      const std::uint64_t begin = left.first;
+      const std::uint64_t count = left.take_subtree();
+      for (std::uint64_t leaf = begin; leaf < begin + count; leaf += detail::leaf_length(leaf))
+        subtree.add(std::to_string(leaf) + ',', std::min(detail::leaf_length(leaf), begin + count - leaf));
+      all.add(subtree.total(), count);
+    }
+  }
+  return all.total();
+}
+
+TEST(TransformReduceTree, IsTheSameWhereverTheTasksEnd) {
+  std::mt19937 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): the test is repeatable
+  for (int round = 0; round < 60; ++round) {
+    const std::uint64_t length = round < 12 ? std::uint64_t{1} << round : 1 + random() % 20'000;
+    const std::string expected = tree_with_random_tasks(length, random, 1);
+    for (const unsigned leaves : {3U, 100U, 1'000'000U})
+      ASSERT_EQ(tree_with_random_tasks(length, random, leaves), expected) << length << " elements";
+  }
+}
+
+TEST_F(TransformReduce, GivesTheSameTreeAndElementsWhenItIsRepeated) {
+  using Row = std::vector<std::vector<int>>;
+  std::vector<Row> rows(30'001);
+  for (int x = 0; x < 30'001; ++x) rows[x] = Row(x % 3, std::vector<int>(x % 4, x));
+  const auto bracket = [](const std::string& a, const std::string& b) { return '(' + a + b + ')'; };
+  const auto text = [](const Row& row) {
+    return with_comma(row.empty() || row.back().empty() ? 0 : row.back().back());
+  };
+  const auto expected = client.transform_reduce(std::list(rows.begin(), rows.end()), std::string(), bracket, text);
+  for (int call = 0; call < 5; ++call) ASSERT_EQ(client.transform_reduce(rows, std::string(), bracket, text), expected);
 }
 
 }  // namespace

@@ -118,8 +118,10 @@ T Client::transform_reduce(Range&& range, T initial, const Combine& combine, con
     detail::SubtreeResults<T, Combiner> results(combiner);
     reduction.run(
         reader, [this] { begin_task(); },
-        [&](const detail::Outcome& outcome, std::uint64_t length) {
-          results.add(detail::value_of<T>(outcome), length);
+        [&](Decoder& in, std::uint64_t length) {
+          T result = detail::blank<T>();
+          if (!in.read(result)) detail::check_decoded(in);
+          results.add(std::move(result), length);
         });
     if (results.empty()) return initial;
     T total = results.total();

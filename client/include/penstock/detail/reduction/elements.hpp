@@ -8,6 +8,7 @@
 #include <iterator>
 #include <optional>
 #include <ranges>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,13 +23,15 @@ class RangeReader {
  public:
   struct Elements {
     std::uint64_t count = 0;  // 0 at the end of the range
-    std::string_view bytes;   // valid until the next read()
+    std::size_t bytes = 0;    // of their encoding
   };
 
   RangeReader(const RangeReader&) = delete;
   RangeReader& operator=(const RangeReader&) = delete;
-  // Returns the next `most` elements, or all that remain.
+  // Takes the next `most` elements, or all that remain.
   virtual Elements read(std::uint64_t most) = 0;
+  // Writes the encoding of the elements of the last read().
+  virtual void write(char* out) const = 0;
   // The number of all elements, if the range knows it.
   std::optional<std::uint64_t> length() const { return length_; }
 
@@ -103,18 +106,17 @@ class ReaderOf final : public RangeReader {
       : RangeReader(length_of(range)), next_(std::ranges::begin(range)), end_(std::ranges::end(range)) {}
 
   Elements read(std::uint64_t most) override {
-    if constexpr (std::ranges::contiguous_range<Range> && std::ranges::common_range<Range> && kIsPlainBytes<Value>) {
-      const auto count = std::min(most, static_cast<std::uint64_t>(end_ - next_));
-      const Value* const first = std::to_address(next_);
-      next_ += static_cast<std::ptrdiff_t>(count);
-      return {count, bytes_in_memory(first, count)};
-    } else {
-      bytes_.clear();
-      std::uint64_t count = 0;
-      for (; count < most && next_ != end_; ++next_, ++count) append(*next_);
-      return {count, bytes_};
+    bytes_.clear();
+    std::uint64_t count = 0;
+    for (; count < most && next_ != end_; ++next_, ++count) {
+      append(*next_);
+      // The other elements probably have a similar size, and a growing string would copy them again and again.
+      constexpr std::size_t kMostReserved = std::size_t{32} << 20;
+      if (count == 0 && bytes_.size() < kMostReserved / most) bytes_.reserve(bytes_.size() * most);
     }
+    return {count, bytes_.size()};
   }
+  void write(char* out) const override { bytes_.copy(out, bytes_.size()); }
 
  private:
   static std::optional<std::uint64_t> length_of([[maybe_unused]] Range& range) {
@@ -137,6 +139,36 @@ class ReaderOf final : public RangeReader {
   std::string bytes_;
 };
 
+// The elements of such a range are written straight to the memory from which they are sent.
+template <class Range>
+concept PlainRange = std::ranges::contiguous_range<Range> && std::ranges::sized_range<Range> &&
+                     kIsPlainOrVectorOfIt<std::ranges::range_value_t<Range>>;
+
+template <PlainRange Range>
+class ReaderOf<Range> final : public RangeReader {
+  using Value = std::ranges::range_value_t<Range>;
+
+ public:
+  using Cursor = ValueCursor<Value>;
+  explicit ReaderOf(Range& range)
+      : RangeReader(std::ranges::size(range)), left_(std::ranges::data(range), std::ranges::size(range)) {}
+
+  Elements read(std::uint64_t most) override {
+    taken_ = left_.first(std::min<std::size_t>(most, left_.size()));
+    left_ = left_.subspan(taken_.size());
+    std::size_t size = 0;
+    for_each_piece(taken_, [&](std::string_view piece) { size += piece.size(); });
+    return {taken_.size(), size};
+  }
+  void write(char* out) const override {
+    for_each_piece(taken_, [&](std::string_view piece) { out = std::copy_n(piece.data(), piece.size(), out); });
+  }
+
+ private:
+  std::span<const Value> left_;
+  std::span<const Value> taken_;
+};
+
 template <IndexRange Range>
 class ReaderOf<Range> final : public RangeReader {
   using Index = std::ranges::range_value_t<Range>;
@@ -150,8 +182,9 @@ class ReaderOf<Range> final : public RangeReader {
   Elements read(std::uint64_t most) override {
     const std::uint64_t count = std::min(most, *length() - done_);
     next_ = static_cast<Index>(static_cast<std::uint64_t>(first_) + std::exchange(done_, done_ + count));
-    return {count, bytes_in_memory(&next_, 1)};
+    return {count, sizeof next_};
   }
+  void write(char* out) const override { bytes_in_memory(&next_, 1).copy(out, sizeof next_); }
 
  private:
   const Index first_;

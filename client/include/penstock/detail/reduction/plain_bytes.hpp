@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -22,6 +23,26 @@ inline constexpr bool kIsVectorOfPlain = false;
 template <class T>
 inline constexpr bool kIsVectorOfPlain<std::vector<T>> =
     (std::is_trivially_copyable_v<T> || kIsVectorOfPlain<T>)&&!HasCodec<std::vector<T>>;
+
+// Plain bytes, vectors of them, vectors of such vectors, and so on.
+template <class T>
+inline constexpr bool kIsPlainOrVectorOfIt = kIsPlainBytes<T>;
+template <class T>
+inline constexpr bool kIsPlainOrVectorOfIt<std::vector<T>> = kIsPlainOrVectorOfIt<T> && !HasCodec<std::vector<T>>;
+
+// Passes the encodings of such values to take(), in pieces.
+template <class T, class Take>
+[[gnu::always_inline]] inline void for_each_piece(std::span<const T> values, const Take& take) {
+  if constexpr (kIsPlainBytes<T>) {
+    take(bytes_in_memory(values.data(), values.size()));
+  } else {
+    for (const T& value : values) {
+      const std::uint64_t length = value.size();
+      take(bytes_in_memory(&length, 1));
+      for_each_piece(std::span(value), take);
+    }
+  }
+}
 
 // Removes `front` from the beginning of `bytes`. Returns false if they begin differently.
 inline bool skip_bytes(std::string_view front, std::string_view& bytes) {

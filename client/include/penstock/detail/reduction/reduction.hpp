@@ -37,9 +37,9 @@ class Reduction {
     add_encoded(std::move(encoded));
   }
 
-  // Gets the result of a task, and the number of its elements.
-  using Take = absl::FunctionRef<void(const Outcome&, std::uint64_t)>;
-  // Runs tasks for all elements, and passes their results to take() in order. Throws the first error in that order, after
+  // Reads the result of a subtree, and gets the number of its elements.
+  using Take = absl::FunctionRef<void(Decoder&, std::uint64_t)>;
+  // Runs tasks for all elements, and passes the results to take() in order. Throws the first error in that order, after
   // it has cancelled the other tasks.
   void run(RangeReader& range, absl::FunctionRef<void()> wait_for_room, Take take);
 

@@ -1,9 +1,10 @@
-// The task of transform_reduce(), which computes one subtree of tree.hpp. Its constants are the two functions and the
-// extra arguments. Its input is the position and the number of its elements, and then these elements.
+// The task of transform_reduce(), which computes subtrees of tree.hpp. Its constants are the two functions and the extra
+// arguments. Its input is its Positions, and then their elements. Its output is the results of the subtrees, one after the other.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -73,8 +74,7 @@ consteval bool stands_for() {
 }
 
 struct ReductionInput {
-  std::uint64_t position = 0;
-  std::uint64_t count = 0;
+  Positions positions;
   std::string_view elements;
   std::shared_ptr<const void> owner;  // of `elements`
 };
@@ -82,7 +82,7 @@ void decode_reduction_input(Decoder& in, Value& value);
 
 template <class F, class Combine, class T, class Cursor, class... Extra>
 struct [[gnu::visibility("hidden")]] ReductionTask
-    : TaskType<ReductionTask<F, Combine, T, Cursor, Extra...>, F, ReductionInput, T> {
+    : TaskType<ReductionTask<F, Combine, T, Cursor, Extra...>, F, ReductionInput, std::deque<T>> {
   using Element = typename Cursor::Element;
   using Call = ElementCall<F, Element, Extra...>;
   using Term = typename Call::Result;
@@ -117,6 +117,9 @@ struct [[gnu::visibility("hidden")]] ReductionTask
     return error.empty() ? std::move(owner) : nullptr;
   }
   static void decode(Decoder& input, Value& value) { decode_reduction_input(input, value); }
+  static void encode(const Value& value, std::string& output) {
+    for (const T& result : value.get<std::deque<T>>()) penstock::encode(result, output);
+  }
 
   static void call(const void* bound, Value& value) {
     const auto& constants = *static_cast<const Constants*>(bound);
@@ -124,13 +127,14 @@ struct [[gnu::visibility("hidden")]] ReductionTask
     [&]<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
       [[maybe_unused]] const std::tuple<std::shared_ptr<const Extra>...> extra{
           std::get<kIndex>(constants.extra).get()...};
-      value.emplace<T>(reduce(constants, input, without_handle<F, kIndex + 1>(*std::get<kIndex>(extra))...));
+      value.emplace<std::deque<T>>(
+          reduce(constants, input, without_handle<F, kIndex + 1>(*std::get<kIndex>(extra))...));
     }(std::index_sequence_for<Extra...>());
   }
 
  private:
   template <class... Arguments>
-  static T reduce(const Constants& constants, const ReductionInput& input, Arguments&... extra) {
+  static std::deque<T> reduce(const Constants& constants, const ReductionInput& input, Arguments&... extra) {
     const F& function = constants.function.get();
     const Combine& combine = constants.combine.get();
     const auto neutral = kNeedsNeutral ? constants.neutral.get() : nullptr;
@@ -149,19 +153,25 @@ struct [[gnu::visibility("hidden")]] ReductionTask
         return next_term();
       }
     };
-    SubtreeResults<T, Combine> results(combine);
-    for (std::uint64_t done = 0; done < input.count;) {
-      const std::uint64_t length = std::min(leaf_length(input.position + done), input.count - done);
-      T leaf = begin_leaf();
-      for (std::uint64_t i = kNeedsNeutral ? 0 : 1; i < length; ++i) {
-        std::conditional_t<Combines<Combine, T, Term>, Term, T> term = next_term();
-        combine_into(combine, leaf, term);
+    std::deque<T> subtrees;
+    for (Positions left = input.positions; left.count > 0;) {
+      std::uint64_t position = left.first;
+      const std::uint64_t end = position + left.take_subtree();
+      SubtreeResults<T, Combine> results(combine);
+      while (position < end) {
+        const std::uint64_t length = std::min(leaf_length(position), end - position);
+        T leaf = begin_leaf();
+        for (std::uint64_t i = kNeedsNeutral ? 0 : 1; i < length; ++i) {
+          std::conditional_t<Combines<Combine, T, Term>, Term, T> term = next_term();
+          combine_into(combine, leaf, term);
+        }
+        results.add(std::move(leaf), length);
+        position += length;
       }
-      results.add(std::move(leaf), length);
-      done += length;
+      subtrees.push_back(results.total());
     }
     if (!in.has_read_all()) throw_bad_elements(in);
-    return results.total();
+    return subtrees;
   }
 };
 

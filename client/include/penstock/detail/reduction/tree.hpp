@@ -2,7 +2,7 @@
 // depends on nothing but the range's length. Each subtree covers 2^k positions and begins at a multiple of 2^k, and only
 // the end of the range cuts it short. Small subtrees are *leaves*, whose values are combined from left to right.
 //
-// A task computes one subtree, and the client combines the results in the same tree. So the lengths of the tasks may
+// A task computes whole subtrees, and the client combines their results in the same tree. So the lengths of the tasks may
 // depend on the cluster and on time without changing a digit.
 #pragma once
 
@@ -18,6 +18,16 @@ namespace penstock::detail {
 
 // The number of elements in the leaf that begins at this position. It is a power of two that divides the position.
 std::uint64_t leaf_length(std::uint64_t position);
+
+// The consecutive positions of a task. They begin with a leaf, and end with a leaf or with the range.
+struct Positions {
+  std::uint64_t first = 0;
+  std::uint64_t count = 0;
+  bool ends_range = false;
+
+  // Removes the longest subtree from the front, and returns its length.
+  std::uint64_t take_subtree();
+};
 
 // Decides when the results of consecutive subtrees are combined. It stores at most one result for each level.
 class ReductionTree {
@@ -72,7 +82,7 @@ class SubtreeResults final : public ReductionTree {
   explicit SubtreeResults(const Combine& combine) : combine_(combine) {}
 
   void add(T&& result, std::uint64_t length) {
-    results_.push_back({std::move(result)});
+    results_.emplace_back(std::move(result));
     added(length);
   }
   // Requires at least one result.
@@ -89,6 +99,7 @@ class SubtreeResults final : public ReductionTree {
   }
 
   struct Result {  // std::vector<bool> has no references to its elements
+    explicit Result(T&& result) : value(std::move(result)) {}
     T value;
   };
   const Combine& combine_;
