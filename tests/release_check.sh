@@ -2,6 +2,7 @@
 # Usage: tests/release_check.sh [--list | STAGE...]
 # Runs the checks that .ci/run leaves out, and ends with a table of their results. All stages together take hours.
 # Each stage installs and builds what it needs, so it can run alone. --list shows the commands.
+# Each call begins with a new copy of the checkout in build/release-check, and with an empty compiler cache.
 #
 # The stage libraries is partial unless RESTINIO_PREFIX names RESTinio 0.7: see tests/deploy/current_libraries.sh.
 
@@ -11,9 +12,15 @@ script=$(realpath "$0")
 cd "$(dirname "$script")/.."
 # shellcheck source=tests/stages.sh
 source tests/stages.sh
+source deploy/shared-build.sh
+source tests/kept_copy.sh
 
 stage builds "Debian packages, other projects' builds, and bugs that are planted to test the tests" \
   './test.sh -L release'
+stage images "the images, Compose and run.sh, which CI may skip" \
+  './test.sh -L deploy'
+stage busy "three runs of ./test.sh beside eight busy processes" \
+  'tests/busy.sh 3'
 stage released "the programs of earlier releases with today's library and cluster" \
   './test.sh -L release -N; for commit in 2625e10 f2adee92 bb20f669; do tests/released.sh $commit build/dev; done'
 stage asan "all tests with AddressSanitizer and UndefinedBehaviorSanitizer" \
@@ -30,4 +37,15 @@ stage engines "Slurm, Docker Swarm, Kubernetes, Dask and Ray" \
   'tests/engines.sh'
 stage libraries "the newest compiler and libraries of conda-forge" \
   'deploy/install-packages.sh build test lint extended; tests/deploy/current_libraries.sh ${RESTINIO_PREFIX:+"$RESTINIO_PREFIX"}; [ -n "${RESTINIO_PREFIX:-}" ] || exit 77'
-run_stages "$@"
+read_arguments "$@"
+
+run_from_nothing() {
+  deploy/install-packages.sh test
+  rm -rf "$folder/checkout"
+  update_copy "$folder/checkout"
+  cd "$folder/checkout"
+  CCACHE_DIR=$PWD/build/ccache run_stages "$@"
+}
+
+folder=$PWD/build/release-check
+with_build_lock "$folder" run_from_nothing "$@"

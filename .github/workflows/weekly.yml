@@ -1,6 +1,6 @@
 # Runs the release check and the tests with a real Kafka broker on Debian 12, every Monday and on request.
 #
-# The container has no Docker and no micromamba. So the test packages is skipped, and the stages engines and libraries
+# The container has no Docker and no micromamba. So the tests of packages and images are skipped, and the stages engines and libraries
 # run only by hand.
 name: Weekly
 on:
@@ -17,7 +17,8 @@ jobs:
       fail-fast: false
       matrix:
         command:
-          - tests/release_check.sh builds released
+          - tests/release_check.sh builds images released
+          - tests/release_check.sh busy
           - tests/release_check.sh asan
           - tests/release_check.sh tsan
           - env CXX=g++ tests/release_check.sh asan
