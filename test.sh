@@ -90,13 +90,13 @@ say "testing"
 # Debian's wrapper of psql takes more processor time than psql itself.
 [ -n "$is_first_tier" ] || PATH=$(pg_config --bindir):$PATH
 status=0
-PENSTOCK_REQUIRE_TOOLS=1 ctest --preset dev --no-tests=error "${options[@]}" | python3 tests/report.py || status=$?
+# Most tests wait most of the time. A test that computes counts as two.
+PENSTOCK_REQUIRE_TOOLS=1 ctest --preset dev --parallel $((3 * $(cores_for_tests) + 1)) --no-tests=error "${options[@]}" | python3 tests/report.py || status=$?
 [ -z "$is_first_tier" ] || cat <<'END'
 
 This run has left out:
 - connectors, PostgreSQL, Parquet, S3, dashboard, TLS and chaos:    ./test.sh -L extended
-- these, the thorough tests and Compose:                            .ci/run
-- the unit tests and simulations with sanitizers:                   .ci/run sanitizers
+- these, the thorough tests, Compose and AddressSanitizer:          .ci/run
 - the long checks before a release:                                 tests/release_check.sh
 END
 exit $status

@@ -21,6 +21,11 @@ start_build() {
   [ -e "$1/build/dev/build.ninja" ] || configure -S "$1" --preset dev -DPENSTOCK_BUILD_{TESTS,BENCHMARKS,CONNECTORS}=OFF
 }
 
+# Prints the number of cores that the tests may use. It counts at most one core for each 2 GiB of memory, and at most 16.
+cores_for_tests() {
+  printf '%s\n' "$(nproc)" "$(awk '/^MemTotal:/ { print int($2 / 2^21) + 1 }' /proc/meminfo)" 16 | sort -n | sed -n 1p
+}
+
 # Usage: drop_stale_header BUILD
 # An upgraded package gives its headers old modification times. So Ninja keeps the precompiled header, which clang then refuses.
 drop_stale_header() {

@@ -11,6 +11,7 @@ endif()
 include(programs.cmake)
 include(single_files.cmake)
 include(tiers.cmake)
+include(watchdog.cmake)
 
 # Suppresses reports of sanitizers about code outside of Penstock. That needs a long history of stacks.
 # ThreadSanitizer reads only one file, so the tests of the cluster get one that has both lists.
@@ -20,9 +21,6 @@ file(READ tsan.supp for_all)
 file(READ tsan_grpc_tls.supp for_grpc)
 file(WRITE ${PROJECT_BINARY_DIR}/tests/tsan_cluster.supp "${for_all}${for_grpc}")
 function(penstock_sanitized_test name)
-  if(CMAKE_CXX_FLAGS_DEBUG MATCHES "--coverage")  # counting lines slows a test down as much as a sanitizer does
-    set_tests_properties(${name} PROPERTIES TIMEOUT 1800)
-  endif()
   if(NOT PENSTOCK_SANITIZE)
     return()
   endif()
@@ -33,7 +31,7 @@ function(penstock_sanitized_test name)
   endif()
   set(variables TSAN_OPTIONS=suppressions=${tsan}:die_after_fork=0:history_size=7:report_thread_leaks=0
                 LSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/lsan.supp:print_suppressions=0)
-  set_tests_properties(${name} PROPERTIES TIMEOUT 1800 ENVIRONMENT "${variables}")
+  set_tests_properties(${name} PROPERTIES ENVIRONMENT "${variables}")
 endfunction()
 
 if(PENSTOCK_SANITIZE STREQUAL "thread" AND TARGET penstock_kafka)
@@ -61,13 +59,14 @@ add_custom_target(sim_tests)  # likewise for the label sim
 # LIBRARIES ...) defines a GoogleTest program and a ctest test, or one ctest test for each shard. Prefer adding a source
 # to an existing program: each program compiles the same templates again.
 #
-# - BUSY: for tests that use much CPU time or measure time. The presets run seven tests in parallel, because most tests
-#   wait most of the time, but at most three of these. For other tests, set PROCESSORS 2 instead.
+# - BUSY: for tests that use much CPU time. The scripts run several tests for each core, because most tests wait most of
+#   the time. Such a test counts as two. For other tests, set PROCESSORS 2 instead.
 # - COST: the approximate run time of a long test, in seconds. Tests with a higher cost start first.
 # - EACH_ALONE: compiles each source on its own. By default, the sources are compiled together, which takes half of
 #   the time. Then names in their unnamed namespaces must differ.
 # - OPTIMISED: for tests whose own code runs for a long time. See programs.cmake.
 # - SAME_COMPILER: for tests of what the compiler of the libraries generates or accepts. They ignore PENSTOCK_TEST_CLANG.
+# - SHARDS: divides the cases of a long program among the tests NAME_0, NAME_1 and so on.
 function(penstock_test name)
   cmake_parse_arguments(arg "EACH_ALONE;BUSY;OPTIMISED;SAME_COMPILER" "LABEL;COST;SHARDS" "SOURCES;LIBRARIES" ${ARGN})
   penstock_program(${name} ${arg_SOURCES})
@@ -87,15 +86,15 @@ function(penstock_test name)
   if(arg_SHARDS)
     math(EXPR last "${arg_SHARDS} - 1")
     foreach(shard RANGE ${last})
-      add_test(NAME ${name}_${shard} COMMAND ${CMAKE_COMMAND} -E env GTEST_TOTAL_SHARDS=${arg_SHARDS}
-                                             GTEST_SHARD_INDEX=${shard} $<TARGET_FILE:${name}>)
+      penstock_add_test(NAME ${name}_${shard} COMMAND ${CMAKE_COMMAND} -E env GTEST_TOTAL_SHARDS=${arg_SHARDS}
+                                                      GTEST_SHARD_INDEX=${shard} $<TARGET_FILE:${name}>)
       list(APPEND tests ${name}_${shard})
     endforeach()
   else()
-    add_test(NAME ${name} COMMAND ${name})
+    penstock_add_test(NAME ${name} COMMAND ${name})
     set(tests ${name})
   endif()
-  set_tests_properties(${tests} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 300)
+  set_tests_properties(${tests} PROPERTIES LABELS ${arg_LABEL})
   if(arg_LABEL MATCHES "^(unit|sim)$")
     add_dependencies(${arg_LABEL}_tests ${name})
   elseif(arg_LABEL STREQUAL "thorough")
@@ -140,11 +139,15 @@ if(PENSTOCK_BUILD_CLUSTER)
 endif()
 
 add_subdirectory(lint)
-add_test(NAME tidy COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy_test.py)
+penstock_add_test(NAME tidy COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy_test.py)
 set_tests_properties(tidy PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
-add_test(NAME release COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/deploy/release_test.sh)
-set_tests_properties(release PROPERTIES LABELS unit TIMEOUT 120)
-add_test(NAME ci_runs_every_test
-         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/ci_test.py ${CMAKE_CTEST_COMMAND} ${PROJECT_BINARY_DIR})
+penstock_add_test(NAME release COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/deploy/release_test.sh)
+set_tests_properties(release PROPERTIES LABELS unit)
+foreach(script watchdog stages)
+  penstock_add_test(NAME ${script} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py)
+  set_tests_properties(${script} PROPERTIES LABELS unit)
+endforeach()
+penstock_add_test(NAME ci_runs_every_test
+                  COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/ci_test.py ${CMAKE_CTEST_COMMAND} ${PROJECT_BINARY_DIR})
 set_tests_properties(ci_runs_every_test PROPERTIES LABELS unit)
 penstock_extended(TESTS ci_runs_every_test)  # only then are the tests of all components defined

@@ -62,7 +62,7 @@ else
   run_tests runtime/s3
   run_tests docs -R '^docs_snippets$'
   run_tests runtime/parquet -R '^parquet_' -E any_order
-  run_tests client -R '^(blocks|joins)_test$'  # they run the parts of the runtime that serve scatter()
+  run_tests client -R '^(blocks|joins)_test'  # they run the parts of the runtime that serve scatter()
 fi
 
 say "counting"

@@ -6,7 +6,7 @@
 #   tsan     ThreadSanitizer, in build/tsan
 #   --unit   only the unit tests and the simulations
 #
-# The compiler is clang 16. Set CXX=g++ for those of GCC.
+# The compiler is clang 16. Set CXX=g++ for those of GCC. With PENSTOCK_BUILD_SECONDS, the build ends after that time, with status 124.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 case ${1:-} in
@@ -28,11 +28,13 @@ CXX=${CXX:-clang++-16} cmake --preset "$preset" --fresh --log-level=WARNING -DPE
   -DPENSTOCK_TEST_UNITS_ONLY=$units_only -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_{FORMATS,PERSIST,POSTGRES,PARQUET,S3}=ON >/dev/null
 source deploy/shared-build.sh
 drop_stale_header "build/$preset"
-GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build "build/$preset" --parallel $(($(nproc) + 1)) --target "${targets[@]}"
+GLIBC_TUNABLES=glibc.malloc.hugetlb=1 timeout --foreground "${PENSTOCK_BUILD_SECONDS:-0}" \
+  ninja -C "build/$preset" -j $(($(nproc) + 1)) "${targets[@]}"
 
 # The sanitizers of both compilers crash at random if the kernel puts more than 28 random bits into addresses.
 launcher=()
 [ "$(cat /proc/sys/vm/mmap_rnd_bits 2>/dev/null)" = 28 ] || launcher=(setarch --addr-no-randomize)
 PATH=$(pg_config --bindir):$PATH
 export PENSTOCK_REQUIRE_TOOLS=1 UBSAN_OPTIONS=print_stacktrace=1
-"${launcher[@]}" ctest --preset "$preset" --no-tests=error "$@" | python3 tests/report.py
+# Fewer tests run at once than in test.sh, because each needs several times its usual CPU time.
+"${launcher[@]}" ctest --preset "$preset" --parallel $((2 * $(cores_for_tests))) --no-tests=error "$@" | python3 tests/report.py

@@ -2,7 +2,7 @@ penstock_test(client_core_test LABEL unit
   SOURCES batching_test.cpp cell_test.cpp core_test.cpp gate_test.cpp hold_test.cpp key_batching_test.cpp ledger_test.cpp ordered_queue_test.cpp random_events_test.cpp scatter_gate_test.cpp in_flight_test.cpp snapshot_pace_test.cpp stored_state_test.cpp
   LIBRARIES penstock_client penstock_client_core)
 
-penstock_test(client_test LABEL integration BUSY COST 100
+penstock_test(client_test LABEL integration BUSY SHARDS 3 COST 40
   SOURCES arrays_test.cpp as_completed_test.cpp client_test.cpp cluster_control_test.cpp distributed_debounce_test.cpp distributed_stream_test.cpp distributed_handle_test.cpp distributed_nodes_test.cpp distributed_window_test.cpp future_chain_test.cpp futures_test.cpp gather_order_test.cpp limits_test.cpp large_values_test.cpp named_task_test.cpp shared_data_test.cpp short_tasks_test.cpp tasks_of_tasks_test.cpp back_pressure_test.cpp running_values_test.cpp waiting_tasks_test.cpp stage_figures_test.cpp foreign_text_test.cpp reachable_test.cpp ../support/cluster_main.cpp
     outage_test.cpp random_pipelines_test.cpp runs_test.cpp distributed_batches_test.cpp worker_objects_test.cpp
     distributed_time_test.cpp independent_futures_test.cpp keyed_runs_test.cpp whole_values_test.cpp
@@ -25,7 +25,7 @@ if(TARGET penstock::persist AND TARGET penstock::formats)
                 LIBRARIES penstock::penstock penstock::persist penstock::formats ${penstock_both_storages})
   # A separate program, so that a deadlock ends no other test, and planted faults link it quickly. It needs g++, which
   # evaluates the arguments of a call from right to left.
-  penstock_test(joins_test LABEL integration BUSY SAME_COMPILER COST 40
+  penstock_test(joins_test LABEL integration BUSY SAME_COMPILER SHARDS 2 COST 40
                 SOURCES join_order_test.cpp join_changes_test.cpp files_on_workers_test.cpp random_graphs/random_graphs_test.cpp ../support/cluster_main.cpp
                 LIBRARIES penstock::penstock penstock::persist penstock::formats)
   target_compile_definitions(joins_test PRIVATE
@@ -52,7 +52,7 @@ penstock_test(client_hammer_test LABEL integration BUSY
 find_program(clang_program clang++)
 if(clang_program)
   foreach(part runtime cluster)
-    add_test(NAME locks_${part} COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/locks/check.py ${part} ${clang_program}
+    penstock_add_test(NAME locks_${part} COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/locks/check.py ${part} ${clang_program}
       -std=c++20 -fsyntax-only -Wno-everything -Werror=thread-safety
       -DASIO_STANDALONE -DASIO_SEPARATE_COMPILATION -DASIO_DISABLE_STD_ALIGNED_ALLOC
       -DASIO_HAS_CO_AWAIT -DBOOST_ASIO_HAS_CO_AWAIT -DSPDLOG_COMPILED_LIB -DSPDLOG_FMT_EXTERNAL
@@ -62,8 +62,9 @@ if(clang_program)
       -I${PROJECT_SOURCE_DIR}/runtime/formats/include -I${PROJECT_SOURCE_DIR}/runtime/persist/include
       -I${PROJECT_SOURCE_DIR}/runtime/parquet/include "-I${PostgreSQL_INCLUDE_DIR}/.")
     set_tests_properties(locks_${part} PROPERTIES LABELS thorough PROCESSORS 2)
+    penstock_allow_silence(900 locks_${part})
   endforeach()
 else()
-  add_test(NAME locks COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/lint/tools.py clang++)
+  penstock_add_test(NAME locks COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/lint/tools.py clang++)
   set_tests_properties(locks PROPERTIES LABELS thorough SKIP_RETURN_CODE 77)
 endif()

@@ -148,9 +148,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT PENSTOCK_SANITIZE)
 endif()
 
 foreach(case IN LISTS compile_fail_cases)
-  add_test(NAME compile_fail_${case}
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.sh ${CMAKE_CXX_COMPILER}
-                   -I${CMAKE_CURRENT_BINARY_DIR}/compiled ${compile_fail_flags}
-                   ${CMAKE_CURRENT_SOURCE_DIR}/${case}.cpp)
+  penstock_add_test(NAME compile_fail_${case}
+                    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.sh ${CMAKE_CXX_COMPILER}
+                            -I${CMAKE_CURRENT_BINARY_DIR}/compiled ${compile_fail_flags}
+                            ${CMAKE_CURRENT_SOURCE_DIR}/${case}.cpp)
   set_tests_properties(compile_fail_${case} PROPERTIES LABELS thorough PROCESSORS 2)
 endforeach()

@@ -5,13 +5,13 @@ add_custom_target(docs
   COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/docs/build.py ${PROJECT_BINARY_DIR}/docs
   COMMENT "Documentation in ${PROJECT_BINARY_DIR}/docs/index.html" VERBATIM)
 
-add_test(NAME docs
-         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs_test.py
-                 ${CMAKE_CURRENT_BINARY_DIR}/site)
+penstock_add_test(NAME docs
+                  COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs_test.py
+                          ${CMAKE_CURRENT_BINARY_DIR}/site)
 set_tests_properties(docs PROPERTIES LABELS unit)
 
 # The test docs checks the other generated tables, which need no programs.
-add_test(NAME docs_options COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/docs/tables.py --check ${PROJECT_BINARY_DIR})
+penstock_add_test(NAME docs_options COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/docs/tables.py --check ${PROJECT_BINARY_DIR})
 penstock_sanitized_test(docs_options)
 penstock_thorough(TESTS docs_options)
 
@@ -78,8 +78,8 @@ target_link_libraries(docs_snippets PRIVATE penstock::penstock penstock::dashboa
 if(connectors)
   target_compile_definitions(docs_snippets PRIVATE PENSTOCK_DOCS_CONNECTORS)
 endif()
-add_test(NAME docs_snippets COMMAND docs_snippets)
-set_tests_properties(docs_snippets PROPERTIES TIMEOUT 120 PROCESSORS 2)
+penstock_add_test(NAME docs_snippets COMMAND docs_snippets)
+set_tests_properties(docs_snippets PROPERTIES PROCESSORS 2)
 penstock_sanitized_test(docs_snippets)
 
 # Compiled but not linked, because the examples use functions that are only declared.

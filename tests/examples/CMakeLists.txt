@@ -24,10 +24,10 @@ function(penstock_example_test name program)
   if(NOT TARGET ${program})
     return()
   endif()
-  add_test(NAME ${name}
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/run_example.py ${ARGN}
-                   $<TARGET_FILE:${program}>)
-  set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT 180 PROCESSORS 2)
+  penstock_add_test(NAME ${name}
+                    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/run_example.py ${ARGN}
+                            $<TARGET_FILE:${program}>)
+  set_tests_properties(${name} PROPERTIES LABELS integration PROCESSORS 2)
   penstock_sanitized_test(${name})
 endfunction()
 
@@ -44,9 +44,9 @@ ok      elements leave a rate limit at exact times|\
 ok      after a pause, a rate limit passes the next element immediately")
 
 if(TARGET example_service)
-  add_test(NAME example_service_loses_no_line
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/service_test.py $<TARGET_FILE:example_service>)
-  set_tests_properties(example_service_loses_no_line PROPERTIES LABELS integration TIMEOUT 180)
+  penstock_add_test(NAME example_service_loses_no_line
+                    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/service_test.py $<TARGET_FILE:example_service>)
+  set_tests_properties(example_service_loses_no_line PROPERTIES LABELS integration)
   penstock_sanitized_test(example_service_loses_no_line)
 endif()
 
@@ -71,42 +71,44 @@ penstock_example_test(example_glib_loop_runs example_glib_loop
 if(NOT PENSTOCK_BUILD_CLUSTER)
   return()
 endif()
-add_test(NAME example_blur_blurs_images
-         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/blur_test.py $<TARGET_FILE:example_blur>)
-set_tests_properties(example_blur_blurs_images PROPERTIES LABELS integration TIMEOUT 60)
+penstock_add_test(NAME example_blur_blurs_images
+                  COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/blur_test.py $<TARGET_FILE:example_blur>)
+set_tests_properties(example_blur_blurs_images PROPERTIES LABELS integration)
 penstock_sanitized_test(example_blur_blurs_images)
 foreach(application trips images web_log primes sales)
   if(TARGET example_${application})
-    add_test(NAME example_${application}_runs
-             COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/applications_test.py ${application}
-                     $<TARGET_FILE:example_${application}>)
-    set_tests_properties(example_${application}_runs PROPERTIES LABELS integration TIMEOUT 180)
+    penstock_add_test(NAME example_${application}_runs
+                      COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/applications_test.py ${application}
+                              $<TARGET_FILE:example_${application}>)
+    set_tests_properties(example_${application}_runs PROPERTIES LABELS integration)
     penstock_sanitized_test(example_${application}_runs)
   endif()
 endforeach()
-add_test(NAME example_render_gives_the_same_image
-         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/render_test.py $<TARGET_FILE:example_render_before>
-                 $<TARGET_FILE:example_render_after> $<TARGET_FILE:penstock-scheduler> $<TARGET_FILE:penstock-worker>)
-set_tests_properties(example_render_gives_the_same_image PROPERTIES LABELS integration TIMEOUT 180)
+penstock_add_test(NAME example_render_gives_the_same_image
+                  COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/render_test.py $<TARGET_FILE:example_render_before>
+                          $<TARGET_FILE:example_render_after> $<TARGET_FILE:penstock-scheduler> $<TARGET_FILE:penstock-worker>)
+set_tests_properties(example_render_gives_the_same_image PROPERTIES LABELS integration)
 penstock_sanitized_test(example_render_gives_the_same_image)
 if(TARGET example_shield)
-  add_test(NAME example_shield_converges
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/shield_test.py $<TARGET_FILE:example_shield>)
-  set_tests_properties(example_shield_converges PROPERTIES LABELS integration TIMEOUT 400)
+  penstock_add_test(NAME example_shield_converges
+                    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/shield_test.py $<TARGET_FILE:example_shield>)
+  set_tests_properties(example_shield_converges PROPERTIES LABELS integration)
+  penstock_allow_silence(400 example_shield_converges)
   penstock_sanitized_test(example_shield_converges)
 endif()
 if(PENSTOCK_ARROW_PYTHON)  # it has NumPy
   foreach(mode local workers)
-    add_test(NAME example_frames_equals_numpy_${mode}
-             COMMAND ${PENSTOCK_ARROW_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/frames_test.py $<TARGET_FILE:example_frames> ${mode})
-    set_tests_properties(example_frames_equals_numpy_${mode} PROPERTIES LABELS integration TIMEOUT 180)
+    penstock_add_test(NAME example_frames_equals_numpy_${mode}
+                      COMMAND ${PENSTOCK_ARROW_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/frames_test.py $<TARGET_FILE:example_frames> ${mode})
+    set_tests_properties(example_frames_equals_numpy_${mode} PROPERTIES LABELS integration)
     penstock_sanitized_test(example_frames_equals_numpy_${mode})
   endforeach()
 endif()
 if(TARGET example_backfill AND PENSTOCK_ARROW_PYTHON)
-  add_test(NAME example_backfill_writes_each_row_once
-           COMMAND ${PENSTOCK_ARROW_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/backfill_test.py $<TARGET_FILE:example_backfill>)
-  set_tests_properties(example_backfill_writes_each_row_once PROPERTIES LABELS integration TIMEOUT 600 COST 40)
+  penstock_add_test(NAME example_backfill_writes_each_row_once
+                    COMMAND ${PENSTOCK_ARROW_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/backfill_test.py $<TARGET_FILE:example_backfill>)
+  set_tests_properties(example_backfill_writes_each_row_once PROPERTIES LABELS integration COST 40)
+  penstock_allow_silence(600 example_backfill_writes_each_row_once)
   penstock_sanitized_test(example_backfill_writes_each_row_once)
 endif()
 set(cluster --cluster $<TARGET_FILE:penstock-scheduler> $<TARGET_FILE:penstock-worker>)

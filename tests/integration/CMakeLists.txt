@@ -12,7 +12,7 @@ penstock_program(large_value large_value.cpp)
 target_link_libraries(large_value PRIVATE penstock::penstock penstock_transport)
 # It calls init(), but not Client::local(). The test does not start it, so a sanitizer could find nothing.
 if(NOT PENSTOCK_TEST_UNITS_ONLY)
-  add_test(NAME client_contains_no_scheduler COMMAND ${CMAKE_NM} --demangle $<TARGET_FILE:large_value>)
+  penstock_add_test(NAME client_contains_no_scheduler COMMAND ${CMAKE_NM} --demangle $<TARGET_FILE:large_value>)
   set_tests_properties(client_contains_no_scheduler PROPERTIES LABELS unit FAIL_REGULAR_EXPRESSION "scheduler::Server")
   add_dependencies(unit_tests large_value)
 endif()
@@ -51,8 +51,8 @@ target_link_libraries(first_process PRIVATE penstock::penstock)
 # Replaces its own file while its workers are running.
 penstock_test_program(replaced_program replaced_program.cpp)
 target_link_libraries(replaced_program PRIVATE penstock::penstock)
-add_test(NAME replaced_program COMMAND replaced_program)
-set_tests_properties(replaced_program PROPERTIES LABELS integration TIMEOUT 60)
+penstock_add_test(NAME replaced_program COMMAND replaced_program)
+set_tests_properties(replaced_program PROPERTIES LABELS integration)
 penstock_sanitized_test(replaced_program)
 
 # Calls a task by its name, without having its code.
@@ -94,10 +94,10 @@ penstock_extended(TARGETS bottlenecks profiled profiled_functions)
 function(penstock_cluster_test case label)
   set(script cluster_test.py ${ARGN})
   list(GET script -1 script)
-  add_test(NAME cluster.${case}
-           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${script}
-                   --build ${PROJECT_BINARY_DIR} ${case})
-  set_tests_properties(cluster.${case} PROPERTIES LABELS ${label} TIMEOUT 240)
+  penstock_add_test(NAME cluster.${case}
+                    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${script}
+                            --build ${PROJECT_BINARY_DIR} ${case})
+  set_tests_properties(cluster.${case} PROPERTIES LABELS ${label})
   penstock_sanitized_test(cluster.${case})
   if(label STREQUAL "browser" OR script MATCHES "^(dashboard|elements|ended|figures|profile|row_counts)_test")
     penstock_extended(TESTS cluster.${case})
@@ -366,23 +366,27 @@ set_tests_properties(cluster.shows_a_running_stream_in_a_browser cluster.says_in
 
 # Uses an installed Penstock. Not with a sanitizer, because programs that link the libraries would need it too.
 if(NOT PENSTOCK_SANITIZE)
-  add_test(NAME install
-           COMMAND ${PROJECT_SOURCE_DIR}/tests/install/install_test.sh ${PROJECT_BINARY_DIR}
-                   ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/install_test ${CMAKE_CXX_COMPILER})
-  set_tests_properties(install PROPERTIES LABELS release TIMEOUT 600 PROCESSORS 2 FIXTURES_SETUP installed)
+  penstock_add_test(NAME install
+                    COMMAND ${PROJECT_SOURCE_DIR}/tests/install/install_test.sh ${PROJECT_BINARY_DIR}
+                            ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/install_test ${CMAKE_CXX_COMPILER})
+  set_tests_properties(install PROPERTIES LABELS release PROCESSORS 2 FIXTURES_SETUP installed)
+  penstock_allow_silence(600 install)
   if(TARGET example_sales)
     # It runs alone, because it configures this build again.
-    add_test(NAME run_script COMMAND ${PROJECT_SOURCE_DIR}/tests/install/run_test.sh ${PROJECT_BINARY_DIR})
-    set_tests_properties(run_script PROPERTIES LABELS deploy TIMEOUT 600 RUN_SERIAL ON)
+    penstock_add_test(NAME run_script COMMAND ${PROJECT_SOURCE_DIR}/tests/install/run_test.sh ${PROJECT_BINARY_DIR})
+    set_tests_properties(run_script PROPERTIES LABELS deploy RUN_SERIAL ON)
+    penstock_allow_silence(600 run_script)
   endif()
-  add_test(NAME parent_project
-           COMMAND ${PROJECT_SOURCE_DIR}/tests/install/parent_test.sh ${PROJECT_SOURCE_DIR}
-                   ${PROJECT_BINARY_DIR}/parent_test ${CMAKE_CXX_COMPILER})
-  set_tests_properties(parent_project PROPERTIES LABELS release TIMEOUT 600 PROCESSORS 2)
-  add_test(NAME builds
-           COMMAND ${PROJECT_SOURCE_DIR}/tests/builds/builds_test.sh
-                   ${PROJECT_BINARY_DIR}/install_test/prefix ${PROJECT_SOURCE_DIR}
-                   ${PROJECT_BINARY_DIR}/builds_test)
-  set_tests_properties(builds PROPERTIES LABELS release TIMEOUT 600 PROCESSORS 2 FIXTURES_REQUIRED installed)
+  penstock_add_test(NAME parent_project
+                    COMMAND ${PROJECT_SOURCE_DIR}/tests/install/parent_test.sh ${PROJECT_SOURCE_DIR}
+                            ${PROJECT_BINARY_DIR}/parent_test ${CMAKE_CXX_COMPILER})
+  set_tests_properties(parent_project PROPERTIES LABELS release PROCESSORS 2)
+  penstock_allow_silence(600 parent_project)
+  penstock_add_test(NAME builds
+                    COMMAND ${PROJECT_SOURCE_DIR}/tests/builds/builds_test.sh
+                            ${PROJECT_BINARY_DIR}/install_test/prefix ${PROJECT_SOURCE_DIR}
+                            ${PROJECT_BINARY_DIR}/builds_test)
+  set_tests_properties(builds PROPERTIES LABELS release PROCESSORS 2 FIXTURES_REQUIRED installed)
+  penstock_allow_silence(600 builds)
   set_tests_properties(install parent_project builds PROPERTIES COST 50)  # long tests start first
 endif()

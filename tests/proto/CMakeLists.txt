@@ -8,8 +8,8 @@ penstock_test(listener_test LABEL integration SOURCES listener_test.cpp idle_mem
 
 penstock_program(shared_bytes_stress shared_bytes_stress.cpp)
 target_link_libraries(shared_bytes_stress PRIVATE penstock_transport)
-add_test(NAME shared_bytes_stress COMMAND shared_bytes_stress 5)
-add_test(NAME shared_bytes_stress_finds_reuse COMMAND shared_bytes_stress 2 --ignore-readers)
+penstock_add_test(NAME shared_bytes_stress COMMAND shared_bytes_stress 5)
+penstock_add_test(NAME shared_bytes_stress_finds_reuse COMMAND shared_bytes_stress 2 --ignore-readers)
 set_tests_properties(shared_bytes_stress shared_bytes_stress_finds_reuse PROPERTIES
-  LABELS integration PROCESSORS 2 TIMEOUT 60)
+  LABELS integration PROCESSORS 2)
 set_tests_properties(shared_bytes_stress_finds_reuse PROPERTIES PASS_REGULAR_EXPRESSION "killed, [1-9][0-9]* WRONG")

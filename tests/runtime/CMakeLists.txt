@@ -44,8 +44,8 @@ penstock_test(keys_test LABEL unit SOURCES keys/hints_test.cpp keys/join_keys_te
 
 penstock_test_program(exact_sums exact_sums.cpp)
 target_link_libraries(exact_sums PRIVATE penstock_runtime)
-add_test(NAME exact_sums COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/exact_sums_test.py $<TARGET_FILE:exact_sums>)
-set_tests_properties(exact_sums PROPERTIES LABELS integration TIMEOUT 120)
+penstock_add_test(NAME exact_sums COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/exact_sums_test.py $<TARGET_FILE:exact_sums>)
+set_tests_properties(exact_sums PROPERTIES LABELS integration)
 penstock_sanitized_test(exact_sums)
 
 if(TARGET penstock::formats)
@@ -58,7 +58,7 @@ endif()
 
 if(TARGET penstock::formats AND TARGET penstock::persist)
   find_package(SQLite3 REQUIRED)
-  penstock_test(persist_test LABEL unit COST 20
+  penstock_test(persist_test LABEL unit BUSY SHARDS 2 COST 50
     SOURCES persist/advice_test.cpp persist/any_state_test.cpp persist/calendar_state_test.cpp persist/changes_test.cpp persist/crash_simulation_test.cpp persist/folder_state_test.cpp persist/format_test.cpp
             persist/fate_simulation_test.cpp persist/outbox_test.cpp persist/outbox_simulation_test.cpp
             persist/own_parts_test.cpp persist/paused_sources_test.cpp persist/persist_test.cpp persist/positions_test.cpp persist/progress_test.cpp persist/table_rows_test.cpp
@@ -69,23 +69,22 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
     LIBRARIES penstock::persist penstock::formats ${penstock_sqlite})
   target_link_libraries(persist_test PRIVATE ${penstock_both_storages})
   target_compile_definitions(persist_test PRIVATE PERSIST_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/persist/samples")
-  set_tests_properties(persist_test PROPERTIES TIMEOUT 600 COST 100)  # it also has the simulations of shards
-  penstock_sanitized_test(persist_test)  # restores the longer timeout of a build with sanitizers
   if(EXISTS /dev/shm)  # so that the snapshots of the simulation do not wait for a disk
-    set_property(TEST persist_test APPEND PROPERTY ENVIRONMENT TMPDIR=/dev/shm)
+    set_property(TEST persist_test_0 persist_test_1 APPEND PROPERTY ENVIRONMENT TMPDIR=/dev/shm)
   endif()
   add_subdirectory(rolled)
   penstock_test_program(nexmark_answers ../bench/nexmark/queries.cpp)
   target_link_libraries(nexmark_answers PRIVATE penstock::persist)
   set_target_properties(nexmark_answers PROPERTIES OUTPUT_NAME nexmark_queries)
-  add_test(NAME nexmark COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/bench/nexmark/measure.py
-                                $<TARGET_FILE_DIR:nexmark_answers> --check)
-  set_tests_properties(nexmark PROPERTIES TIMEOUT 600)
+  penstock_add_test(NAME nexmark COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/bench/nexmark/measure.py
+                                         $<TARGET_FILE_DIR:nexmark_answers> --check)
+  penstock_allow_silence(600 nexmark)
   penstock_thorough(TESTS nexmark TARGETS nexmark_answers)
   if(PENSTOCK_BUILD_CLUSTER)
-    add_test(NAME persist_planted_faults
-             COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/persist/faults.py ${PROJECT_BINARY_DIR})
-    set_tests_properties(persist_planted_faults PROPERTIES LABELS "release;rebuilds" TIMEOUT 2400 PROCESSORS 2 COST 100)
+    penstock_add_test(NAME persist_planted_faults
+                      COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/persist/faults.py ${PROJECT_BINARY_DIR})
+    set_tests_properties(persist_planted_faults PROPERTIES LABELS "release;rebuilds" PROCESSORS 2 COST 100)
+    penstock_allow_silence(2400 persist_planted_faults)
   endif()
 endif()
 

@@ -26,20 +26,20 @@ penstock_test(busy_dashboard_test LABEL integration SOURCES busy_dashboard_test.
 
 find_program(PENSTOCK_PROMTOOL promtool)
 if(PENSTOCK_PROMTOOL)
-  add_test(NAME prometheus_rules COMMAND ${PENSTOCK_PROMTOOL} test rules ${CMAKE_CURRENT_SOURCE_DIR}/prometheus_rules_test.yaml)
+  penstock_add_test(NAME prometheus_rules COMMAND ${PENSTOCK_PROMTOOL} test rules ${CMAKE_CURRENT_SOURCE_DIR}/prometheus_rules_test.yaml)
 else()
-  add_test(NAME prometheus_rules COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/lint/tools.py promtool)
+  penstock_add_test(NAME prometheus_rules COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/lint/tools.py promtool)
 endif()
 set_tests_properties(prometheus_rules PROPERTIES LABELS thorough SKIP_RETURN_CODE 77)
 
 # Serves the dashboard with example data.
 penstock_test_program(dashboard_preview dashboard_preview.cpp)
 target_link_libraries(dashboard_preview PRIVATE penstock_dashboard)
-add_test(NAME dashboard_browser_test
+penstock_add_test(NAME dashboard_browser_test
   COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/integration/dashboard_browser_test.py
-          --serve $<TARGET_FILE:dashboard_preview>)
-set_tests_properties(dashboard_browser_test PROPERTIES LABELS browser TIMEOUT 120 PROCESSORS 2)
-add_test(NAME graph_layout_test
+                   --serve $<TARGET_FILE:dashboard_preview>)
+set_tests_properties(dashboard_browser_test PROPERTIES LABELS browser PROCESSORS 2)
+penstock_add_test(NAME graph_layout_test
   COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/integration/graph_layout_test.py $<TARGET_FILE:dashboard_preview>)
-set_tests_properties(graph_layout_test PROPERTIES LABELS browser TIMEOUT 240)
+set_tests_properties(graph_layout_test PROPERTIES LABELS browser)
 penstock_extended(TESTS dashboard_browser_test graph_layout_test TARGETS dashboard_preview)

@@ -1,8 +1,8 @@
-add_test(NAME faults_can_be_planted COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/faults.py --check)
+penstock_add_test(NAME faults_can_be_planted COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/faults.py --check)
 set_tests_properties(faults_can_be_planted PROPERTIES LABELS unit)
 
 set(simulation ${PROJECT_SOURCE_DIR}/tests/support/simulation)
-penstock_test(cluster_simulation_test LABEL sim BUSY COST 50 OPTIMISED
+penstock_test(cluster_simulation_test LABEL sim BUSY SHARDS 2 COST 50 OPTIMISED
   SOURCES
     cluster_simulation_test.cpp
     own_processes_test.cpp

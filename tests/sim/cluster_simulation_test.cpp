@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/progress.hpp"
 #include "tests/support/simulation/minimise.hpp"
 #include "tests/support/simulation/world.hpp"
 
@@ -99,6 +100,7 @@ TEST_F(ClusterSimulation, DeliversEveryElementOnceAndInOrderDespiteAllFaults) {
   const std::uint64_t seeds = number_from("PENSTOCK_SIM_SEEDS").value_or(kSeeds);
   const std::uint64_t first = number_from("PENSTOCK_SIM_FIRST").value_or(1);
   for (std::uint64_t seed = first; seed < first + seeds && !HasFailure(); ++seed) {
+    report_seed(seed);
     run(seed, seed % kThoroughEach == 0);
   }
   if (HasFailure() || seeds < kSeeds) return;  // too few to expect everything

@@ -23,6 +23,7 @@
 #include "tests/client/becomes_true.hpp"
 #include "tests/client/random_graphs/builder.hpp"
 #include "tests/runtime/temp_folder.hpp"
+#include "tests/support/progress.hpp"
 
 namespace penstock::random_graphs {
 namespace {
@@ -288,6 +289,7 @@ TEST(RandomGraphs, GiveTheSameResultsErrorsAndTokensWithAndWithoutScatter) {
   const unsigned first = from_environment("PENSTOCK_FIRST_GRAPH", 1);
   const unsigned count = from_environment("PENSTOCK_GRAPHS", 200);
   for (unsigned seed = first; seed < first + count && !HasFailure(); ++seed) {
+    report_seed(seed);
     const Shape shape = ShapeDrawer(seed).draw();
     const std::string title = "seed " + std::to_string(seed) + ": " + text_of(shape);
     SCOPED_TRACE(title);

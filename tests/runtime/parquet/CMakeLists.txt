@@ -5,9 +5,9 @@ endif()
 penstock_folder_is_extended()
 
 function(penstock_parquet_test name program)
-  add_test(NAME parquet_${name}
-           COMMAND ${PENSTOCK_ARROW_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py $<TARGET_FILE:${program}>)
-  set_tests_properties(parquet_${name} PROPERTIES LABELS integration TIMEOUT 300)
+  penstock_add_test(NAME parquet_${name}
+                    COMMAND ${PENSTOCK_ARROW_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py $<TARGET_FILE:${program}>)
+  set_tests_properties(parquet_${name} PROPERTIES LABELS integration)
   penstock_sanitized_test(parquet_${name})
 endfunction()
 
@@ -31,9 +31,9 @@ if(PENSTOCK_BUILD_CLUSTER)
 
   penstock_test_program(jobs_answers ../../bench/jobs/main.cpp)
   target_link_libraries(jobs_answers PRIVATE penstock::penstock penstock::parquet penstock::persist)
-  add_test(NAME jobs_answers COMMAND ${PENSTOCK_ARROW_PYTHON} -B ${PROJECT_SOURCE_DIR}/tests/bench/jobs/measure.py
-                                     $<TARGET_FILE:jobs_answers> --check --scale 0.05)
-  set_tests_properties(jobs_answers PROPERTIES LABELS integration TIMEOUT 300 PROCESSORS 2)
+  penstock_add_test(NAME jobs_answers COMMAND ${PENSTOCK_ARROW_PYTHON} -B ${PROJECT_SOURCE_DIR}/tests/bench/jobs/measure.py
+                                              $<TARGET_FILE:jobs_answers> --check --scale 0.05)
+  set_tests_properties(jobs_answers PROPERTIES LABELS integration PROCESSORS 2)
   penstock_sanitized_test(jobs_answers)
 endif()
 
@@ -43,6 +43,6 @@ foreach(libraries "arrow;formats" "formats;arrow")
   set(name simdjson_with_${first}_first)
   penstock_test_program(${name} clash.cpp)
   target_link_libraries(${name} PRIVATE ${libraries})
-  add_test(NAME ${name} COMMAND ${name})
+  penstock_add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES LABELS integration PASS_REGULAR_EXPRESSION "^arrow 2.5 .*'0.25' is not a whole")
 endforeach()

@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "tests/runtime/persist/commit_steps.hpp"
+#include "tests/support/progress.hpp"
 
 namespace penstock::persist_tests {
 namespace {
@@ -213,6 +214,7 @@ void compare_with_undisturbed_runs(Family family, std::uint64_t usual_seeds) {
   std::uint64_t lines = 0;
   std::uint64_t crashes = 0;
   for (std::uint64_t seed = first; seed < first + seeds && !::testing::Test::HasFailure(); ++seed) {
+    report_seed(seed);
     const InFolder folder;
     SCOPED_TRACE("PENSTOCK_CRASH_FIRST=" + std::to_string(seed));
     const Outcome calm = simulate(family, seed, 0);

@@ -6,6 +6,7 @@
 #include <random>
 
 #include "tests/runtime/persist/fate_steps.hpp"
+#include "tests/support/progress.hpp"
 
 namespace penstock::persist_tests::fates {
 namespace {
@@ -207,6 +208,7 @@ TEST(CrashSimulation, EachElementHasOneFateOrTheProgramSaysWhyNot) {
   const std::uint64_t seeds = from_environment("PENSTOCK_CRASH_SEEDS", 500);
   FateTally tally;
   for (std::uint64_t seed = first; seed < first + seeds && !HasFailure(); ++seed) {
+    report_seed(seed);
     const InFolder folder;
     SCOPED_TRACE("PENSTOCK_CRASH_FIRST=" + std::to_string(seed));
     FateSeed(seed, tally).check();

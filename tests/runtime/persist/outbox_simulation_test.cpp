@@ -12,6 +12,7 @@
 #include "runtime/monitor/watch.hpp"
 #include "tests/runtime/persist/outbox_case.hpp"
 #include "tests/support/matchers.hpp"
+#include "tests/support/progress.hpp"
 
 namespace penstock::persist_tests::outbox {
 namespace {
@@ -117,6 +118,7 @@ void simulate_outboxes(long sinks, std::uint64_t seeds) {
   const std::uint64_t first = from_environment("PENSTOCK_SIM_SEED", 0);
   for (auto seed = first;
        seed < first + from_environment("PENSTOCK_SIM_SEEDS", seeds) && !::testing::Test::HasFailure(); ++seed) {
+    report_seed(seed);
     SCOPED_TRACE("PENSTOCK_SIM_SEED=" + std::to_string(seed));
     const InFolder own;
     std::filesystem::create_directory("job");

@@ -9,6 +9,7 @@
 #include <random>
 
 #include "tests/runtime/persist/sharded_job.hpp"
+#include "tests/support/progress.hpp"
 
 namespace penstock::persist_tests {
 namespace {
@@ -166,6 +167,7 @@ TEST(ShardSimulation, RowsAreThoseOfOneUndisturbedShard) {
   const std::uint64_t seeds = from_environment("PENSTOCK_SHARD_SEEDS", 6 * kShardPrograms.size());
   int kills = 0;
   for (std::uint64_t seed = first; seed < first + seeds && !HasFailure(); ++seed) {
+    report_seed(seed);
     const LoggedProblems log;
     const ShardProgram& chosen = kShardPrograms[seed % kShardPrograms.size()];
     SCOPED_TRACE("PENSTOCK_CRASH_FIRST=" + std::to_string(seed) + ", " + chosen.name);
@@ -238,6 +240,7 @@ TEST(ShardSimulation, RowsStayTheSameWhenTheNumberOfShardsChanges) {
   const std::uint64_t seeds = from_environment("PENSTOCK_SHARD_SEEDS", 4 * programs.size());
   std::uint64_t changes = 0;  // before the last row
   for (std::uint64_t seed = first; seed < first + seeds && !HasFailure(); ++seed) {
+    report_seed(seed);
     const LoggedProblems log;
     const ShardProgram& chosen = programs[seed % programs.size()];
     SCOPED_TRACE("PENSTOCK_CRASH_FIRST=" + std::to_string(seed) + ", " + chosen.name);

@@ -13,6 +13,7 @@
 
 #include "tests/runtime/rolled/faulty_disk.hpp"
 #include "tests/runtime/rolled/support.hpp"
+#include "tests/support/progress.hpp"
 
 namespace penstock::rolled_tests {
 namespace {
@@ -128,6 +129,7 @@ void play_crash_trials(bool has_threads, std::uint64_t usual) {
   const std::uint64_t seeds = persist_tests::from_environment("PENSTOCK_SEEDS", usual);
   int crashes = 0;
   for (std::uint64_t seed = first; seed < first + seeds && !::testing::Test::HasFailure(); ++seed) {
+    report_seed(seed);
     SCOPED_TRACE("PENSTOCK_SEED=" + std::to_string(seed));
     crashes += CrashTrial(seed, has_threads).play();
   }

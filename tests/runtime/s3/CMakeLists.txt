@@ -6,8 +6,8 @@ penstock_folder_is_extended()
 
 # penstock_s3_test(NAME SCRIPT ARGUMENTS...) defines the test s3_NAME.
 function(penstock_s3_test name script)
-  add_test(NAME s3_${name} COMMAND ${PENSTOCK_ARROW_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
-  set_tests_properties(s3_${name} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
+  penstock_add_test(NAME s3_${name} COMMAND ${PENSTOCK_ARROW_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
+  set_tests_properties(s3_${name} PROPERTIES LABELS integration SKIP_RETURN_CODE 77)
   penstock_sanitized_test(s3_${name})
 endfunction()
 

@@ -8,6 +8,7 @@
 #include "tests/runtime/connectors/mock_kafka.hpp"
 #include "tests/runtime/persist/sharded_job.hpp"
 #include "tests/runtime/persist/support.hpp"
+#include "tests/support/progress.hpp"
 
 namespace penstock::testing {
 namespace {
@@ -147,6 +148,7 @@ TEST(KafkaCrashes, EachElementIsInTheTopicOrInTheDeadLettersOnce) {
   const std::uint64_t seeds = persist_tests::from_environment("PENSTOCK_CRASH_SEEDS", Site::is_real() ? 3 : 60);
   int unknown_commits = 0;
   for (std::uint64_t seed = 0; seed < seeds && !HasFailure(); ++seed) {
+    report_seed(seed);
     SCOPED_TRACE("seed " + std::to_string(seed));
     std::mt19937_64 random(seed);
     Values all;
