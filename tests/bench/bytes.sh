@@ -6,9 +6,10 @@
 #
 # Installs missing packages, builds Penstock, and installs the other libraries from PyPI into build/peers. Measuring takes
 # about 2 minutes. Do not use the machine during that time.
+# Ray runs with only loopback, so this script needs the right to create a network namespace.
 set -euo pipefail
 case ${1:-} in
-  -h | --help) sed -n '2,8s/^# \{0,1\}//p' "$0"; exit 0 ;;
+  -h | --help) sed -n '2,9s/^# \{0,1\}//p' "$0"; exit 0 ;;
   ?*) echo "tests/bench/bytes.sh: unknown option $1" >&2; exit 2 ;;
 esac
 cd "$(dirname "$0")/../.."

@@ -4,6 +4,7 @@
     peers_ray.py tasks|latency|futures|chain|bytes|sizes [COUNT]
 
 These are the measurements of peers.py that Ray has an equivalent for: two worker processes of one thread each.
+Ray runs in a network namespace with only loopback: see loopback.py.
 """
 
 import json
@@ -11,10 +12,12 @@ import os
 import sys
 import time
 
+import loopback
 import peers
 
 
 def start_cluster():
+    loopback.enter()
     import ray
 
     ray.init(num_cpus=peers.WORKERS, include_dashboard=False, log_to_driver=False, logging_level="ERROR",

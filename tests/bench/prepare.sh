@@ -17,6 +17,7 @@ build_benchmarks() {
 
 # Installs the libraries to compare with, and sets `python`.
 install_peers() {
+  /usr/bin/python3 tests/bench/loopback.py true  # fails before the long download if Ray could not be started
   say "installing the libraries of tests/bench/peers.txt into build/peers"
   python=build/peers/bin/python
   [ -x "$python" ] || /usr/bin/python3 -m venv build/peers

@@ -9,11 +9,12 @@
 #
 # Installs missing packages, builds Penstock, and installs the other libraries from PyPI into build/peers.
 # Measuring takes about 15 minutes. Do not use the machine during that time.
+# Ray runs with only loopback, so this script needs the right to create a network namespace.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 
 json= quick= markdown=
-usage() { sed -n '2,11s/^# \{0,1\}//p' "$here/run.sh"; }
+usage() { sed -n '2,12s/^# \{0,1\}//p' "$here/run.sh"; }
 while [ $# -gt 0 ]; do
   case $1 in
     --json) json=$(realpath -m "${2:?--json needs a file}"); shift ;;
