@@ -102,6 +102,7 @@ void encode(const detail::CopiesReport& from, ReportTime now, v1::CopiesReport& 
   to.set_name(shortened(from.name));
   to.set_own(from.own);
   if (from.read) to.set_age_ns(age_ns(*from.read));
+  to.set_database_time_us(from.database_time_us);
   to.set_split_keys(shortened(from.split_keys));
   if (const auto& mail = from.mail) {
     to.mutable_mail()->set_incoming_bytes(mail->incoming_bytes);
@@ -210,7 +211,8 @@ detail::CopiesReport decode(const v1::CopiesReport& from, ReportTime now) {
   detail::CopiesReport to{.name = from.name(),
                           .own = from.own(),
                           .standbys = {from.standbys().begin(), from.standbys().end()},
-                          .split_keys = from.split_keys()};
+                          .split_keys = from.split_keys(),
+                          .database_time_us = from.database_time_us()};
   if (from.age_ns() > 0) to.read = time_before(now, from.age_ns());
   if (from.has_mail()) {
     const v1::CopiesReport::Mail& mail = from.mail();

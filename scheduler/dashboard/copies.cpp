@@ -7,6 +7,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "scheduler/dashboard/streams_json.hpp"
@@ -18,9 +19,14 @@ namespace {
 // Each copy reports all shards as it last saw them in the database. The most recent view counts, but a copy whose
 // snapshots fail is trusted last. A stream belongs to a shard only if both views name the same holder for it.
 CopyGroup group_of_copies(const std::vector<const StreamSnapshot*>& streams) {
-  // `copies->read` is the time at which the copy read the database. Without it, the start of its saving counts.
-  const auto freshness = [](const StreamSnapshot* one) {
-    return std::pair(one->saving->problem.empty(), one->copies->read.value_or(one->saving->began));
+  // All copies share the clock of the database, but those of earlier releases do not report it. Then `copies->read`
+  // decides, although the delay of a report makes it too late. Without that time, the start of the saving counts.
+  const bool has_database_times = std::ranges::all_of(streams, [](const StreamSnapshot* one) {
+    return one->copies->database_time_us != 0 || !one->saving->problem.empty();
+  });
+  const auto freshness = [has_database_times](const StreamSnapshot* one) {
+    return std::tuple(one->saving->problem.empty(), has_database_times ? one->copies->database_time_us : 0,
+                      one->copies->read.value_or(one->saving->began));
   };
   const CopiesReport& view = *std::ranges::max(streams, {}, freshness)->copies;
   CopyGroup group{&view, std::vector<const StreamSnapshot*>(view.shards.size())};

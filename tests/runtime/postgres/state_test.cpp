@@ -230,6 +230,7 @@ TEST_F(StateInPostgres, GivesEachCopyAFreeShardAndReportsTheOthers) {
   EXPECT_EQ(shares["a"] + " " + shares["b"] + " " + shares["c"], "0/3 1/3 2/3");
   const detail::CopiesReport report = last.pin()->snapshotter()->coordinator().report().copies.value();
   EXPECT_EQ(report.own, 2U);
+  EXPECT_GT(report.database_time_us, 0U);
   EXPECT_THAT(report.shards.at(1).holder, HasSubstr(":" + std::to_string(::getpid())));
   EXPECT_THAT(refusal_of([&] { divisible("a").persist(db, {.name = "n", .shards = 4}); }),
               AllOf(HasSubstr("is 4, but the state was saved with 3"), HasSubstr("penstock state reshard")));

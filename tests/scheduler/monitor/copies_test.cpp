@@ -144,5 +144,28 @@ TEST_F(CopiesOfAStream, InvalidAndHugeReportsAreLimited) {
   EXPECT_EQ(page()["copies"][0]["shards"].size(), 1U);
 }
 
+TEST_F(CopiesOfAStream, ADelayedReportDoesNotBringAnOlderViewBack) {
+  GraphReport informed = shard(0, {"a", "successor"});
+  informed.snapshot->copies->read = now_;
+  informed.snapshot->copies->database_time_us = 2000;
+  report(1, informed);
+  GraphReport delayed = shard(1, {"a", "b"});
+  delayed.snapshot->copies->read = now_;
+  delayed.snapshot->copies->database_time_us = 1000;
+  report(2, delayed);
+  EXPECT_EQ(page()["copies"][0]["shards"][1]["holder"], "successor");
+}
+
+TEST_F(CopiesOfAStream, ShowTheNewerViewOfACopyThatReportsNoTimeOfTheDatabase) {
+  GraphReport outdated = shard(0, {"a", ""});
+  outdated.snapshot->copies->read = now_;
+  outdated.snapshot->copies->database_time_us = 2000;
+  report(1, outdated);
+  GraphReport released = shard(1, {"a", "b"});
+  released.snapshot->copies->read = now_;
+  report(2, released);
+  EXPECT_EQ(page()["copies"][0]["shards"][1]["holder"], "b");
+}
+
 }  // namespace
 }  // namespace penstock::scheduler

@@ -12,12 +12,13 @@ namespace penstock::postgres {
 
 detail::CopiesReport CopyMembership::take(StateSession& session, std::size_t own, bool is_last) {
   // These are the columns of the first query.
-  enum Fact : std::uint8_t { kShard, kHolder, kPrevious, kAgeMs, kSample, kSnapshot };
+  enum Fact : std::uint8_t { kShard, kHolder, kPrevious, kAgeMs, kSample, kSnapshot, kTimeUs };
   due_ = Clock::now() + std::chrono::milliseconds(1000 + 20 * claim_.shards);  // each shard reads the rows of all
   detail::CopiesReport report{claim_.name, own, std::chrono::steady_clock::now()};
   const Result rows = session.ask(
       "SELECT shard, " + present_holder() +
-          ", previous_holder, (1000 * extract(epoch FROM now() - taken_over_at))::bigint, key_sample, snapshot "
+          ", previous_holder, (1000 * extract(epoch FROM now() - taken_over_at))::bigint, key_sample, snapshot, "
+          "(1000000 * extract(epoch FROM statement_timestamp()))::bigint "
           "FROM penstock_states WHERE name = $1 AND shard BETWEEN 0 AND $2::int - 1 ORDER BY shard",
       {claim_.name, std::to_string(claim_.shards)});
   report.shards.resize(claim_.shards);
@@ -25,6 +26,7 @@ detail::CopiesReport CopyMembership::take(StateSession& session, std::size_t own
   for (int row = 0; row < PQntuples(rows.get()); ++row) {
     const std::size_t index = number_in_cell(rows, row, kShard);
     detail::CopiesReport::Shard& shard = report.shards.at(index);
+    report.database_time_us = number_in_cell(rows, row, kTimeUs);
     shard.holder = cell_of(rows, row, kHolder);
     shard.previous = cell_of(rows, row, kPrevious);
     if (!cell_of(rows, row, kAgeMs).empty())

@@ -192,6 +192,7 @@ struct CopiesReport {
   std::vector<std::string> standbys = {};  // like `holder`
   std::string split_keys = {};             // says which node has keys that another shard has too, without a full stop
   std::optional<MailReport> mail = {};     // of all exchanges
+  std::uint64_t database_time_us = 0;      // `read` on the clock of the database; 0: unknown
 };
 
 // The snapshots that persist() has taken of a graph.
