@@ -1,5 +1,6 @@
 // Decides when a client or a worker connects to its scheduler, sends heartbeats, closes a silent connection, resumes its
-// session or begins a new one, and gives up. Pure: no I/O, no clock, no threads.
+// session or begins a new one, and gives up. Pure: no I/O, no clock, no threads. Its timeouts leave out the pauses of
+// this process.
 #pragma once
 
 #include <algorithm>
@@ -10,6 +11,8 @@
 #include <utility>
 #include <variant>
 #include <vector>
+
+#include "proto/awake_clock.hpp"
 
 namespace penstock::proto_link {
 
@@ -87,21 +90,25 @@ class Dialler {
   explicit Dialler(const Policy& policy) : policy_(policy), next_pause_(policy.first_pause) {}
 
   void handle(const Event& event, TimePoint now, std::vector<Action>& out) {
-    now_ = now;
+    const Duration longest_gap = state_ == State::kUp ? 2 * terms_.heartbeat : kLongestGap;
+    const Duration pause = clock_.advance(now, longest_gap);
+    now_ = clock_.now();
+    if (pause > Duration{0}) beat_at_ = now_;  // the scheduler may have been waiting all the time
     std::visit([&](const auto& specific) { on(specific, out); }, event);
   }
 
   // When it needs a Tick.
   std::optional<TimePoint> next_deadline() const {
+    const auto soon = [this](TimePoint at) { return clock_.real_time_of(std::min(at, now_ + kLongestSleep)); };
     switch (state_) {
       case State::kPausing:
-        return dial_at_;
+        return soon(dial_at_);
       case State::kDialling:
-        return heard_ + policy_.welcome_timeout;
+        return soon(heard_ + policy_.welcome_timeout);
       case State::kUp:
-        return std::min(heard_ + terms_.silence, beat_at_);
+        return clock_.real_time_of(std::min(heard_ + terms_.silence, beat_at_));
       case State::kParting:
-        return close_at_;
+        return soon(close_at_);
       default:
         return std::nullopt;
     }
@@ -109,6 +116,11 @@ class Dialler {
 
  private:
   enum class State : std::uint8_t { kIdle, kDialling, kUp, kParting, kClosing, kPausing, kOver };
+
+  // Without heartbeats, the dialler asks for a Tick this often, so that it can notice a pause. A gap may be longer than
+  // that, because a Dial can block for 2 s while it chooses an address.
+  static constexpr Duration kLongestSleep = std::chrono::seconds(1);
+  static constexpr Duration kLongestGap = std::chrono::seconds(3);
 
   void on(const Start&, std::vector<Action>& out) {
     alone_since_ = now_;
@@ -129,7 +141,7 @@ class Dialler {
     name_taken_since_.reset();
   }
 
-  void on(const Heard& event, std::vector<Action>&) { heard_ = std::max(heard_, event.at); }
+  void on(const Heard& event, std::vector<Action>&) { heard_ = std::max(heard_, clock_.awake_time_of(event.at)); }
 
   void on(const Ended& end, std::vector<Action>& out) {
     if (state_ == State::kIdle || state_ == State::kPausing || state_ == State::kOver) return;
@@ -240,6 +252,7 @@ class Dialler {
 
   const Policy policy_;
   State state_ = State::kIdle;
+  proto_clock::AwakeClock clock_;  // all times below are on this clock
   TimePoint now_{};
   TimePoint alone_since_{};  // without a scheduler
   TimePoint up_since_{};

@@ -21,10 +21,14 @@ class DiallerTest : public testing::Test {
     for (const Action& action : actions) text += (text.empty() ? "" : ", ") + name_of(action);
     return text;
   }
-  // Moves the time to the next deadline.
+  // Moves the time to the next deadline at which the dialler does something.
   std::string wait() {
-    now_ = *dialler_->next_deadline();
-    return handle(Tick{});
+    std::string actions;
+    while (actions.empty()) {
+      now_ = dialler_->next_deadline().value();
+      actions = handle(Tick{});
+    }
+    return actions;
   }
   void connect() {
     EXPECT_EQ(handle(Start{}), "dial");
@@ -222,6 +226,55 @@ TEST_F(ResumingDialler, ResumesWhileItLeavesButBeginsNoFurtherSession) {
 TEST_F(ResumingDialler, StopsAtOnceWithoutAConnection) {
   handle(lost());
   EXPECT_EQ(handle(Stop{}), "end, " + over(Ending::kStopped, ""));
+}
+
+TEST_F(DiallerTest, BeatsAfterItsOwnPauseAndWaitsForTheRestOfTheSilence) {
+  connect();
+  const TimePoint heard = now_;
+  EXPECT_EQ(wait(), "beat");
+  now_ += 7s;
+  const TimePoint resumed = now_;
+  handle(Heard{heard});
+  EXPECT_EQ(handle(Tick{}), "beat");
+  std::string action;
+  while ((action = wait()) == "beat") handle(Heard{heard});
+  EXPECT_EQ(action, "close");
+  EXPECT_EQ(now_ - resumed, 4900ms);
+}
+
+TEST_F(DiallerTest, KeepsASchedulerThatItHearsBetweenItsPauses) {
+  connect();
+  for (int i = 0; i < 200; ++i) {
+    const TimePoint heard = now_ + 1ms;
+    now_ += 7s;
+    handle(Heard{heard});
+    ASSERT_EQ(handle(Tick{}), "beat");
+  }
+}
+
+TEST_F(DiallerTest, ClosesASilentConnectionAlthoughItPausesAgainAndAgain) {
+  connect();
+  const TimePoint heard = now_;
+  for (int pauses = 1; pauses <= 50; ++pauses) {
+    now_ += 7s;
+    handle(Heard{heard});
+    ASSERT_EQ(handle(Tick{}), pauses < 50 ? "beat" : "close");
+  }
+}
+
+TEST_F(DiallerTest, DoesNotGiveUpBecauseOfItsOwnPause) {
+  dialler_.emplace(Policy{.first_timeout = 3s});
+  EXPECT_EQ(handle(Start{}), "dial");
+  now_ += 1h;
+  EXPECT_EQ(handle(Tick{}), "");
+  EXPECT_EQ(handle(lost()), "lost: broken");
+}
+
+TEST_F(ResumingDialler, KeepsItsSessionThroughItsOwnPause) {
+  EXPECT_EQ(handle(lost()), "lost: broken");
+  now_ += 1h;
+  EXPECT_EQ(handle(Tick{}), "dial");
+  EXPECT_EQ(handle(lost()), "");
 }
 
 }  // namespace
