@@ -323,7 +323,7 @@ void Driver::run_timer() {
       timer_changed_.wait_until(lock.native(), std::min(timer_at_, now() + std::chrono::hours(1)));
       continue;
     }
-    if (options_.paused_workers) excuse_paused_peers();
+    if (options_.paused_workers) excuse_debugged_workers();
     handle(Tick{});
     auto afterwards = take_afterwards();
     lock.unlock();
@@ -332,11 +332,10 @@ void Driver::run_timer() {
   }
 }
 
-// If the timer is late, this process was paused itself.
-void Driver::excuse_paused_peers() {
+void Driver::excuse_debugged_workers() {
   if (now() - excused_at_ < options_.core.heartbeat / 2) return;
   excused_at_ = now();
-  handle(PeersPaused{options_.paused_workers(), excused_at_ - timer_at_ > options_.core.heartbeat});
+  handle(PeersPaused{options_.paused_workers()});
 }
 
 void Driver::shut_down() {

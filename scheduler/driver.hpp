@@ -126,7 +126,7 @@ class Driver {
   template <class PeerType>
   void tell_revoked(PeerType& peer) PENSTOCK_REQUIRES(mutex_);
   void run_timer();
-  void excuse_paused_peers() PENSTOCK_REQUIRES(mutex_);
+  void excuse_debugged_workers() PENSTOCK_REQUIRES(mutex_);
 
   void order_profile(const ProfileRequest& request);
   // A worker that gets a plan of a stream joins the profile of that stream.

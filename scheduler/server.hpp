@@ -37,7 +37,7 @@ struct ServerOptions {
   std::vector<std::string> dashboard_allowed_hosts;  // see DashboardOptions
   std::string dashboard_allowed_hosts_option = "--dashboard-allowed-hosts";
   // For a cluster on one machine: returns the workers that a debugger holds, about once per heartbeat. They are not lost
-  // because they are silent, and neither is any peer after this process was paused.
+  // because they are silent.
   std::function<std::vector<std::string>()> paused_workers;
   std::string access = {};     // the access folder, which is created if necessary; empty: no TLS
   std::string advertise = {};  // the address in the access files; empty: one of this machine

@@ -7,7 +7,7 @@
 namespace penstock::scheduler {
 
 Core::State::State(const CoreOptions& core_options, TimePoint at)
-    : options(core_options), started(at), now(at), statistics(at), history(options.max_workers) {
+    : options(core_options), started(at), now(at), awake(at), statistics(at), history(options.max_workers) {
   PENSTOCK_CHECK(options.heartbeat > Duration{0});
   deadlines.add(at + options.heartbeat, HeartbeatDue{});
 }
@@ -20,6 +20,8 @@ void Core::handle(Event&& event, TimePoint now, std::vector<Action>& out) {
   PENSTOCK_CHECK(now >= state_->now);
   state_->now = now;
   state_->out = &out;
+  if (const Duration pause = state_->awake.advance(now, 2 * state_->options.heartbeat); pause > Duration{0})
+    state_->leave_out(pause);
   std::visit([this](auto& happened) { state_->on(happened); }, event);
   while (state_->needs_dispatch || !state_->changed_families.empty()) {
     state_->dispatch_in_families();

@@ -33,7 +33,8 @@ class Core {
   // of the core, so execute it before the next call.
   void handle(Event&& event, TimePoint now, std::vector<Action>& out);
 
-  // Returns when the next Tick is due.
+  // Returns when the next Tick is due. If no event comes for two heartbeats, the core assumes that its process was paused,
+  // and does not count that time against any peer.
   std::optional<TimePoint> next_deadline() const;
 
   Snapshot snapshot(TimePoint now) const;

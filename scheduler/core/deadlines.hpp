@@ -50,6 +50,8 @@ class Deadlines {
 
   Key add(TimePoint when, Deadline deadline);
   void cancel(const Key& key);
+  // Moves all deadlines except the heartbeat, for which peers may be waiting. Their keys stay valid.
+  void postpone(Duration time);
 
   std::optional<TimePoint> next() const;
   std::optional<Deadline> take_due(TimePoint now);  // removes and returns the earliest deadline that is due
@@ -58,6 +60,7 @@ class Deadlines {
 
  private:
   std::map<Key, Deadline> deadlines_;
+  Duration postponed_{0};  // a deadline is this much later than its key says
   std::uint64_t added_ = 0;
 };
 

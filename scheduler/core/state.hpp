@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "proto/awake_clock.hpp"
 #include "scheduler/core/client.hpp"
 #include "scheduler/core/core.hpp"
 #include "scheduler/core/credit.hpp"
@@ -349,6 +350,7 @@ struct Core::State {
   void lose_silent_launchers();
 
   // ---- ticks.cpp
+  void leave_out(Duration pause);
   void on(PeersPaused& event);
   void on(Tick& event);
   void on_due(HeartbeatDue);
@@ -368,6 +370,7 @@ struct Core::State {
   const CoreOptions options;
   const TimePoint started;
   TimePoint now;
+  proto_clock::AwakeClock awake;
   std::vector<Action>* out = nullptr;  // during handle()
 
   TaskTable tasks;

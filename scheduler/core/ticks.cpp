@@ -15,13 +15,32 @@ void Core::State::on(Tick&) {
   if (anything) dispatch_all();
 }
 
+// This process has not run for the time `pause`, so it could hear nobody. Each time from which the core waits for a peer
+// moves by that much. The deadlines of tasks and the times of statistics stay, because users mean real time there.
+void Core::State::leave_out(Duration pause) {
+  deadlines.postpone(pause);
+  workers.for_each([&](Worker& worker) {
+    worker.heard += pause;
+    worker.launcher_heard += pause;
+    worker.exit_reported += pause;
+    if (worker.absence) worker.absence->since += pause;
+  });
+  clients.for_each([&](Client& client) {
+    client.heard += pause;
+    if (client.absence) client.absence->since += pause;
+    for (auto& [key, lane] : client.lanes) {
+      if (lane->wait) lane->wait->began += pause;
+    }
+  });
+  for (auto& [name, host] : hosts) host.heard += pause;
+  for (auto& [name, launcher] : launchers) launcher.heard += pause;
+  for (auto& [sha256, program] : programs) program->progressed += pause;
+}
+
 void Core::State::on(PeersPaused& event) {
   for (const std::string& name : event.workers) {
     if (const auto worker = workers_by_name.find(name); worker != workers_by_name.end()) worker->second->heard = now;
   }
-  if (!event.all) return;
-  workers.for_each([&](Worker& worker) { worker.heard = now; });
-  clients.for_each([&](Client& client) { client.heard = now; });
 }
 
 void Core::State::on_due(HeartbeatDue) {

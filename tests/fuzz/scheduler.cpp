@@ -133,8 +133,17 @@ class Cluster {
     if (id != 0) handle(peer.is_worker ? Event(WorkerLeft{WorkerId{id}}) : Event(ClientLeft{ClientId{id}}));
   }
 
+  // The core takes a long step for a pause of its process. So short steps come first, in which its timeouts can end.
   void wait(std::uint64_t milliseconds, bool with_heartbeats) {
-    now_ += std::chrono::milliseconds(milliseconds % 1'000'000);
+    constexpr Duration kStep = std::chrono::seconds(2);
+    constexpr int kMostSteps = 64;
+    Duration left = std::chrono::milliseconds(milliseconds % 1'000'000);
+    for (int steps = 0; steps < kMostSteps && left > kStep; ++steps, left -= kStep) pass(kStep, with_heartbeats);
+    pass(left, with_heartbeats);
+  }
+
+  void pass(Duration time, bool with_heartbeats) {
+    now_ += time;
     for (const Peer& peer : peers_) {
       if (peer.id == 0 || !with_heartbeats) continue;
       handle(peer.is_worker ? Event(WorkerHeard{WorkerId{peer.id}}) : Event(ClientHeard{ClientId{peer.id}}));

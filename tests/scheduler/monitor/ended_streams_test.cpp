@@ -128,8 +128,10 @@ TEST_F(StreamEnds, AnOlderProgramIsLostOnlyIfItFallsSilent) {
   report(1, "a", {running("exits")}, false);
   report(2, "b", {running("freezes")}, false);
   leave(1);
-  now_ += 10s;
-  handle(Tick{});
+  for (int second = 0; second < 10; ++second) {
+    now_ += 1s;
+    handle(Tick{});
+  }
   EXPECT_EQ(ended(), (Lines{"freezes lost!", "exits ended"}));
 }
 
