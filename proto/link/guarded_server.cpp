@@ -2,6 +2,7 @@
 // fill its memory. It also cancels open calls that are too slow, or whose certificate is no longer trusted.
 #include "proto/link/guarded_server.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -15,6 +16,16 @@ namespace {
 
 // Each certificate has its own line in the log, unless there are more than this in a second.
 constexpr std::size_t kMaxRefusalLines = 16;
+
+// The listener ticks once a second. A longer gap than this is a pause of the process.
+constexpr std::chrono::seconds kLongestTickGap{2};
+
+// Moves the start of a wait by a pause of this process, unless the call has just changed it.
+void postpone_wait(std::atomic<Accepted::Clock::time_point>& since, Accepted::Clock::duration pause,
+                   Accepted::Clock::time_point now) {
+  auto seen = since.load();
+  if (seen != Accepted::kNever) since.compare_exchange_strong(seen, std::min(seen + pause, now));
+}
 
 // Ends a call without reading anything.
 class Refusal final : public Call {
@@ -235,12 +246,15 @@ void GuardedServer::cancel_distrusted() {
 // resets the refusals that were logged in this second.
 void GuardedServer::cancel_slow() {
   const auto now = Accepted::Clock::now();
+  const auto pause = awake_.advance(now, kLongestTickGap);
   std::vector<std::string> lines;
   {
     const detail::MutexLock lock(mutex_);
     refusals_.clear();
     std::erase_if(admitted_, [&](const auto& each) {
       Accepted& call = *each.first;
+      postpone_wait(call.silent_since, pause, now);
+      postpone_wait(call.unread_since, pause, now);
       const bool is_silent = call.silent_since.load() < now - options_.idle_timeout;
       if (!is_silent && call.unread_since.load() >= now - options_.read_timeout) return false;
       lines.push_back(drop_line(call, each.second.caller->holder,

@@ -21,6 +21,7 @@
 #include "absl/status/statusor.h"
 #include "penstock/detail/mutex.hpp"
 #include "proto/access/gate.hpp"
+#include "proto/awake_clock.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/listener.hpp"
 #include "proto/link/poller.hpp"
@@ -101,6 +102,7 @@ class GuardedServer {
   std::unique_ptr<grpc::Server> server_;
   proto_link::OperationOf<GuardedServer> accepting_{*this, &GuardedServer::accepted};
   AcceptedPtr next_;
+  proto_clock::AwakeClock awake_;  // of the listener's thread
 
   detail::Mutex mutex_;
   std::condition_variable changed_;

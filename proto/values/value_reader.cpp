@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "proto/awake_clock.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/refusals.hpp"
 
@@ -26,7 +27,8 @@ constexpr std::chrono::seconds kConnectTimeout{2};
 // After a failure, reads from that worker only glance at the connection for this time. A worker that was paused may complete it.
 constexpr std::chrono::seconds kUnreachable{2};
 constexpr std::chrono::milliseconds kGlance{10};
-constexpr std::chrono::milliseconds kLook{200};  // how often a waiting read checks for cancel()
+constexpr std::chrono::milliseconds kLook{200};     // how often a waiting read checks for cancel()
+constexpr std::chrono::seconds kLongestLookGap{1};  // a longer gap between two looks is a pause of this process
 
 // A read ends if its worker sends no piece of any value for this long. The next attempt asks for small pieces, which even a very
 // slow link delivers in time. So do all reads from that worker for a while.
@@ -99,9 +101,11 @@ class ValueReader::Reading final : public grpc::ClientBidiReactor<grpc::ByteBuff
     StartCall();
     detail::UniqueLock lock(mutex_);
     const auto has_ended = [this]() PENSTOCK_REQUIRES(mutex_) { return status_.has_value(); };
-    for (Clock::time_point heard = Clock::now(); Clock::now() < heard + patience;
-         heard = std::max(heard, line_.heard.load())) {
-      if (ended_.wait_until(lock.native(), heard + patience, has_ended)) return *status_;
+    proto_clock::AwakeClock awake(Clock::now());
+    for (Clock::time_point heard = awake.now(); awake.now() < heard + patience;) {
+      if (ended_.wait_for(lock.native(), kLook, has_ended)) return *status_;
+      awake.advance(Clock::now(), kLongestLookGap);
+      heard = std::max(heard, awake.awake_time_of(line_.heard.load()));
     }
     lock.unlock();
     context.TryCancel();
@@ -184,11 +188,14 @@ bool ValueReader::is_cancelled() {
 bool ValueReader::connects(Line& line) {
   grpc::Channel& channel = *line.channel;
   const bool has_failed = line.failed.load() != Clock::time_point::max();
-  const auto give_up = std::chrono::system_clock::now() + (has_failed ? kGlance : kConnectTimeout);
+  proto_clock::AwakeClock awake(Clock::now());
+  const auto give_up = awake.now() + (has_failed ? kGlance : kConnectTimeout);
   for (auto state = channel.GetState(true); state != GRPC_CHANNEL_READY; state = channel.GetState(true)) {
-    const auto now = std::chrono::system_clock::now();
-    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE || now >= give_up) return false;
-    channel.WaitForStateChange(state, std::min(now + kLook, give_up));
+    awake.advance(Clock::now(), kLongestLookGap);
+    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE || awake.now() >= give_up) return false;
+    const auto wait =
+        std::chrono::ceil<std::chrono::milliseconds>(std::min<Clock::duration>(kLook, give_up - awake.now()));
+    channel.WaitForStateChange(state, std::chrono::system_clock::now() + wait);
     if (is_cancelled()) return false;
   }
   line.failed = Clock::time_point::max();

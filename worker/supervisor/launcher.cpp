@@ -12,6 +12,7 @@
 #include <penstock/log.hpp>
 
 #include "cluster.grpc.pb.h"
+#include "proto/awake_clock.hpp"
 #include "proto/descriptors.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/channel.hpp"
@@ -27,6 +28,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kRound{200};
 constexpr std::chrono::seconds kOrdersTimeout{2};
+// If a step takes longer than this, the process was paused. The longest step is the search for addresses, with 5 s.
+constexpr std::chrono::seconds kLongestStep{6};
 constexpr std::chrono::seconds kWarnAfter{30};
 constexpr std::size_t kMaxLoggedCauses = 8;  // of one outage
 
@@ -98,13 +101,19 @@ class Launcher::Thread {
     ChildProcess process;
     LineTail tail;
     SecretHider hider;
-    std::optional<Clock::time_point> warn_at = Clock::now() + kWarnAfter;  // unless its worker has connected
+    std::optional<Clock::time_point> warn_at;  // unless its worker has connected
   };
+
+  // Returns the time for all timeouts. It leaves out the pauses of this process.
+  Clock::time_point awake_now() {
+    awake_.advance(Clock::now(), kLongestStep);
+    return awake_.now();
+  }
 
   // ---- the scheduler
 
   fleet::Event report() {
-    const fleet::Report state = fleet_.report(Clock::now());
+    const fleet::Report state = fleet_.report(awake_now());
     v1::LauncherReport message;
     message.set_protocol(proto_limits::kProtocolVersion);
     message.set_name(worker_.settings.launcher);
@@ -136,7 +145,7 @@ class Launcher::Thread {
       if (const auto found = commands_.find(name); found != commands_.end()) found->second.warn_at.reset();
     }
     for (auto& [name, command] : commands_) {
-      if (!command.warn_at || Clock::now() < *command.warn_at) continue;
+      if (!command.warn_at || awake_now() < *command.warn_at) continue;
       command.warn_at.reset();
       log().warn(
           "{} has not connected after {} s. If it does not wait in a queue, check that main() begins with "
@@ -154,11 +163,11 @@ class Launcher::Thread {
       stop_because(is_distrusted
                        ? fmt::format("{}{}: {}", proto_channel::kCannotJoin, worker_.settings.scheduler, why)
                        : fmt::format("the scheduler at {} refused the workers: {}", worker_.settings.scheduler, why));
-    } else if (alone_since_ && timeout.count() > 0 && Clock::now() - *alone_since_ >= timeout) {
+    } else if (alone_since_ && timeout.count() > 0 && awake_now() - *alone_since_ >= timeout) {
       stop_because(
           fmt::format("could not reach the scheduler at {} for {} s", worker_.settings.scheduler, timeout.count()));
     } else {
-      if (!alone_since_) alone_since_ = Clock::now();
+      if (!alone_since_) alone_since_ = awake_now();
       // A slow first attempt reports only its timeout, so each new cause is logged too.
       if (logged_causes_.size() < kMaxLoggedCauses && logged_causes_.insert(why).second) {
         log().warn("cannot connect to the scheduler at {}: {}. No worker starts until it answers",
@@ -226,7 +235,7 @@ class Launcher::Thread {
 
   void handle(fleet::Event event) {
     std::vector<fleet::Action> actions;
-    fleet_.handle(std::move(event), Clock::now(), actions);
+    fleet_.handle(std::move(event), awake_now(), actions);
     for (const fleet::Action& action : actions) std::visit([this](const auto& specific) { perform(specific); }, action);
   }
 
@@ -249,7 +258,8 @@ class Launcher::Thread {
     auto process = ChildProcess::spawn(spawn);
     if (!process.ok()) return handle(fleet::Ended{action.worker, std::string(process.status().message())});
     log().info("starting {}{}", action.worker, action.is_extra ? ", because tasks wait" : "");
-    commands_.emplace(action.worker, Command{*std::move(process), forwarding_tail(action.worker, hider), hider});
+    commands_.emplace(action.worker, Command{*std::move(process), forwarding_tail(action.worker, hider), hider,
+                                             awake_now() + kWarnAfter});
   }
 
   void perform(const fleet::Terminate& action) {
@@ -278,6 +288,7 @@ class Launcher::Thread {
   const SupervisorOptions worker_;
   const PinnedFile program_{worker_.program};  // for workers on this machine
   const std::vector<PinnedFile> libraries_{worker_.settings.load.begin(), worker_.settings.load.end()};
+  proto_clock::AwakeClock awake_;
   fleet::Fleet fleet_;
   std::map<std::string, Command> commands_;  // by worker
   SchedulerStub stub_{worker_};

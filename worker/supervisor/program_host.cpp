@@ -11,6 +11,7 @@
 
 #include "absl/strings/match.h"
 #include "cluster.grpc.pb.h"
+#include "proto/awake_clock.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/channel.hpp"
 #include "proto/random.hpp"
@@ -31,6 +32,8 @@ constexpr Milliseconds kUnneededGrace{1'700};
 constexpr Milliseconds kBetweenReads{500};
 // Long enough, because the scheduler answers a report with its next heartbeat at the latest.
 constexpr Milliseconds kReportTimeout{10'000};
+// If a report and the wait before it take longer than this, the process was paused.
+constexpr Milliseconds kLongestReportGap = kReportTimeout + Milliseconds{5'000};
 // How long the next piece of a program may take.
 constexpr Milliseconds kReadTimeout{10'000};
 
@@ -117,7 +120,12 @@ void ProgramHost::report() {
   Milliseconds next_pause = kFirstPause;
   SchedulerStub stub(options_.worker);
   bool complained = false;
-  auto answered = std::chrono::steady_clock::now();
+  proto_clock::AwakeClock awake;
+  const auto awake_now = [&awake] {
+    awake.advance(std::chrono::steady_clock::now(), kLongestReportGap);
+    return awake.now();
+  };
+  auto answered = awake_now();
   detail::UniqueLock lock(mutex_);
   while (!stopping_) {
     // A scheduler on a failed machine does not answer.
@@ -140,14 +148,14 @@ void ProgramHost::report() {
         log().info("{} reports to the scheduler again", options_.worker.settings.name);
       stub.note_success(context);
       next_pause = kFirstPause;
-      answered = std::chrono::steady_clock::now();
+      answered = awake_now();
       was_connected_ = true;
       obey(orders);
       continue;
     }
     if (has_new_file) continue;
     const Milliseconds limit = options_.worker.settings.reconnect_timeout;
-    if (limit.count() > 0 && std::chrono::steady_clock::now() - answered >= limit) {
+    if (limit.count() > 0 && awake_now() - answered >= limit) {
       refusal_ = fmt::format("the scheduler did not answer for {} s", std::chrono::duration<double>(limit).count());
       log().error("{} gives up: the scheduler at {} has not answered for {} s", options_.worker.settings.name,
                   options_.worker.settings.scheduler, std::chrono::duration<double>(limit).count());

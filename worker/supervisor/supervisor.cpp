@@ -17,6 +17,7 @@
 #include <penstock/log.hpp>
 
 #include "cluster.grpc.pb.h"
+#include "proto/awake_clock.hpp"
 #include "proto/link/token.hpp"
 #include "proto/printable.hpp"
 #include "proto/resources.hpp"
@@ -89,6 +90,12 @@ struct Supervisor::Life {
     return death->exit_code;
   }
 
+  // Leaves out the pauses of the supervisor, because the child has probably paused too.
+  Clock::time_point now() {
+    awake.advance(Clock::now(), 2 * kTick);
+    return awake.now();
+  }
+
   // Returns a copy, because processes that the child has forked can still write to the black box.
   std::unique_ptr<const CrashRecord> crash() const {
     const CrashRecord& record = *black_box.crash();
@@ -107,7 +114,8 @@ struct Supervisor::Life {
   BlackBox& black_box;
   OrderReceiver& orders;
   LineTail log_tail;
-  Clock::time_point born = Clock::now();
+  proto_clock::AwakeClock awake;  // the times below are on this clock
+  Clock::time_point born = now();
   Clock::time_point next_memory_check = born + kTick;
   std::optional<Clock::time_point> kill_at;  // after SIGTERM
   std::optional<Clock::time_point> killed;
@@ -294,9 +302,9 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
 void Supervisor::watch(Life& life) {
   while (true) {
     const auto tick = life.process.pidfd() >= 0 && !own_processes_->has_postponed() ? kTick : kTickWithoutPidfd;
-    Clock::time_point next = std::min(life.next_memory_check, Clock::now() + tick);
+    Clock::time_point next = std::min(life.next_memory_check, life.now() + tick);
     if (life.kill_at && !life.killed) next = std::min(next, *life.kill_at);
-    const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next - Clock::now());
+    const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next - life.now());
     std::array<pollfd, 4> wanted{{{life.process.pidfd(), POLLIN, 0},
                                   {life.process.output_fd(), POLLIN, 0},
                                   {stop_fd_, POLLIN, 0},
@@ -305,7 +313,7 @@ void Supervisor::watch(Life& life) {
     life.death = life.process.try_wait();
     if (life.black_box.was_connected()) was_connected_ = true;
     if (life.process.read_output(life.log_tail)) life.black_box.note_output(life.log_tail.last_lines());
-    if (!life.death && life.is_out_of_reach && Clock::now() > *life.killed + kKillOrderTimeout) {
+    if (!life.death && life.is_out_of_reach && life.now() > *life.killed + kKillOrderTimeout) {
       log().error("{} does not exit, and this process may not kill it: kill process {} yourself",
                   options_.settings.name, life.process.pid());
       life.death = Death{};
@@ -319,7 +327,7 @@ void Supervisor::watch(Life& life) {
     check_init(life);
   }
   life.log_tail.finish();
-  life.lived = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - life.born);
+  life.lived = std::chrono::duration_cast<std::chrono::milliseconds>(life.now() - life.born);
 }
 
 void Supervisor::obey(Life& life) {
@@ -327,7 +335,7 @@ void Supervisor::obey(Life& life) {
   std::uint64_t requests = 0;  // otherwise poll() would return at once until the child has ended
   [[maybe_unused]] const ssize_t taken = read(stop_fd_, &requests, sizeof requests);
   stop_own_processes();
-  const Clock::time_point now = Clock::now();
+  const Clock::time_point now = life.now();
   const auto extra = life.black_box.announces_exit() ? kTimeToBeginExit : std::chrono::milliseconds(0);
   if (without_grace_) life.black_box.order(BlackBox::Order::kHurry);
   if (!life.kill_at) {
@@ -346,14 +354,14 @@ void Supervisor::obey(Life& life) {
 }
 
 void Supervisor::kill_child(Life& life) {
-  if (!life.killed) life.killed = Clock::now();
+  if (!life.killed) life.killed = life.now();
   life.black_box.order(BlackBox::Order::kKill);
   life.process.kill_group();
   life.is_out_of_reach = !life.process.send(SIGKILL);
 }
 
 void Supervisor::check_memory(Life& life) {
-  const Clock::time_point now = Clock::now();
+  const Clock::time_point now = life.now();
   if (now < life.next_memory_check) return;
   life.next_memory_check = now + kTick;
   if (options_.settings.memory_limit == 0 || life.killed) return;
@@ -375,7 +383,7 @@ bool Supervisor::is_no_worker(const Life& life) const {
 }
 
 void Supervisor::check_init(Life& life) {
-  if (is_no_worker(life) && Clock::now() > life.born + options_.init_timeout) kill_child(life);
+  if (is_no_worker(life) && life.now() > life.born + options_.init_timeout) kill_child(life);
 }
 
 bool Supervisor::is_distrusted(const Life& life) const {
