@@ -260,6 +260,7 @@ foreach(case
     keeps_the_tasks_and_values_of_a_client_through_cuts_and_a_pause
     keeps_the_tasks_and_values_of_a_worker_through_cuts_and_an_outage
     keeps_all_sessions_through_a_pause_of_the_scheduler
+    blames_no_peer_if_all_processes_pause_together
     resumes_sessions_whose_cut_the_scheduler_has_not_noticed
     lets_an_idle_worker_leave_without_its_scheduler
     lets_a_leaving_worker_finish_its_task_through_a_cut

@@ -21,12 +21,12 @@ HELD = ["connected", "load", "begin task"]
 class Networked:
     """A scheduler, with one relay for its clients and one for its workers."""
 
-    def __init__(self, cluster, *options):
+    def __init__(self, cluster, *options, default_timing=False):
         self.cluster = cluster
         self.folder = pathlib.Path(cluster.folder.name)
         self.program = cluster.build / "tests/integration/networks"
         self.port = free_port()
-        self.options = ["--heartbeat", 0.4, "--silence", SILENCE, *options]
+        self.options = list(options) if default_timing else ["--heartbeat", 0.4, "--silence", SILENCE, *options]
         self.start_scheduler()
         self.of_clients, self.of_workers = Relay(cluster.address), Relay(cluster.address)
         os.environ["NOTES"] = str(self.folder)
@@ -131,6 +131,19 @@ def keeps_the_tasks_and_values_of_a_client_through_cuts_and_a_pause(cluster):
         reconnects(program, net.of_clients.cut)
     reconnects(program, lambda: pause([program.pid], 2 * SILENCE))
     net.ends_with_one_run_of_each_task(program)
+
+
+def blames_no_peer_if_all_processes_pause_together(cluster):
+    net = Networked(cluster, default_timing=True)
+    worker = net.worker(address=cluster.address)
+    program = net.holding("hold", address=cluster.address)
+    pids = [net.scheduler.pid, worker.pid, *worker.children(), program.pid]
+    for order in pids, pids[::-1]:
+        pause(order, 7)
+        time.sleep(2)  # for a wrong verdict to reach the logs
+    net.ends_with_one_run_of_each_task(program)
+    logs = net.scheduler.log() + worker.log() + program.log()
+    assert "lost the scheduler" not in logs and "silent" not in logs, logs
 
 
 def resumes_sessions_whose_cut_the_scheduler_has_not_noticed(cluster):

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <cstdio>
@@ -151,6 +152,23 @@ TEST_F(ClusterSimulation, RunsTheSameAgainFromTheSameSeed) {
   for (std::uint64_t seed = 1; seed <= kSeeds && !HasFailure(); seed += kRepeatedEach) {
     const std::uint64_t hash = run(seed, false);
     EXPECT_EQ(run(seed, true), hash) << "seed " << seed;
+  }
+}
+
+TEST_F(ClusterSimulation, KeepsEveryConnectionIfAllProcessesPauseTogether) {
+  constexpr int kScenarios = 20;
+  int left = kScenarios;
+  for (std::uint64_t seed = 1; left > 0; ++seed) {
+    Random random(seed);
+    Scenario scenario = draw_scenario(random);
+    if (!scenario.keeps_sessions) continue;
+    --left;
+    scenario.faults = {Fault::kFreezeAll};
+    scenario.fault_time += std::chrono::seconds(8);
+    World world(seed, {.scenario = scenario});
+    world.run();
+    ASSERT_FALSE(world.report().failed()) << "seed " << seed << ": " << world.report().problem();
+    EXPECT_EQ(world.interventions().resumed_sessions, 0U) << "seed " << seed;
   }
 }
 

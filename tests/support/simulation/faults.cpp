@@ -1,5 +1,6 @@
 #include "tests/support/simulation/faults.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -11,7 +12,9 @@ using std::chrono::seconds;
 
 void Faults::schedule() {
   for (const Fault fault : world_.scenario_.faults) {
-    const Duration when = random_.between(Duration{0}, world_.scenario_.fault_time);
+    // A frozen machine resumes before the end of the faults, at which a further worker starts.
+    const Duration length = fault == Fault::kFreezeAll ? seconds(8) : seconds(0);
+    const Duration when = random_.between(Duration{0}, std::max(world_.scenario_.fault_time - length, Duration{0}));
     world_.environment_.queue.after(when, nullptr, [&world = world_, fault] { Faults(world).commit(fault); });
   }
 }
@@ -38,6 +41,8 @@ void Faults::commit(Fault fault) {
     case Fault::kFreezeClient:
     case Fault::kKillClient:
       return trouble_client(fault);
+    case Fault::kFreezeAll:
+      return freeze_all();
     case Fault::kClockJump:
       return jump_clock();
     case Fault::kNewWorker:
@@ -104,6 +109,13 @@ void Faults::trouble_client(Fault fault) {
   world_.environment_.report.note("client is killed", client.process->number());
   client.dead = true;
   client.process->die(random_.chance(70));
+}
+
+void Faults::freeze_all() {
+  const auto time = [this] { return seconds(7) + random_.between(Duration{0}, world_.environment_.terms.heartbeat); };
+  if (world_.scheduler_) world_.scheduler_->freeze(time());
+  for (WorkerProcess* worker : world_.living_workers()) worker->freeze(time());
+  for (auto& client : world_.clients_) client.process->freeze(time());
 }
 
 // The cores use a monotonic clock, which never goes back.

@@ -18,6 +18,7 @@ class Faults {
   void trouble_worker(Fault fault);
   void trouble_scheduler(Fault fault);
   void trouble_client(Fault fault);
+  void freeze_all();
   void jump_clock();
   void add_worker(const WorkerProcess* twin_of);
   Duration freezing_time();

@@ -96,7 +96,7 @@ const char* name_of(Fault fault) {
                                     "leave",         "new worker",           "twin worker",        "frozen worker",
                                     "frozen client", "frozen scheduler",     "killed scheduler",   "stopped scheduler",
                                     "false report",  "stale outcomes",       "killed client",      "garbled message",
-                                    "clock jump",    "repeated cuts"};
+                                    "clock jump",    "repeated cuts",        "frozen machine"};
   return kNames[static_cast<std::size_t>(fault)];
 }
 

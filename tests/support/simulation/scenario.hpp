@@ -30,6 +30,7 @@ enum class Fault : std::uint8_t {
   kGarble,         // a message cannot be parsed
   kClockJump,      // in one process
   kCutAll,         // a proxy ends every connection, and does so again and again
+  kFreezeAll,      // the machine is suspended, and its processes resume one by one; no seed draws this
 };
 
 struct LauncherSpec {
