@@ -7,6 +7,7 @@
 #include "penstock/transactional_sink.hpp"
 #include "tests/client/door.hpp"
 #include "tests/runtime/persist/support.hpp"
+#include "tests/support/deadline.hpp"
 
 namespace penstock::persist_tests {
 namespace {
@@ -61,7 +62,7 @@ TEST_P(Backfill, KeepsTheThreadsBusyWithFewElements) {
   const auto emitted = numbers.sink_to_vector();
   const auto out = GetParam().add(numbers.scatter(client), door.name()).sink_to_vector();
   numbers.persist("state.db", {.every = 1h});
-  client.wait_for_workers(1, 1min);
+  client.wait_for_workers(1, kDeadline);
   numbers.start();
   EXPECT_TRUE(becomes_true([] { return tasks_at_door == GetParam().busy_threads; }));
   EXPECT_LE(emitted.values().size(), GetParam().most_emitted);

@@ -17,6 +17,7 @@
 #include "tests/client/becomes_true.hpp"
 #include "tests/client/door.hpp"
 #include "tests/runtime/temp_folder.hpp"
+#include "tests/support/deadline.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock {
@@ -434,7 +435,7 @@ TEST_F(DistributedStreamTest, CancelsItsTasksWhenItIsDestroyed) {
       for (int x = 0; x < 5; ++x) source.emit(x);
       std::this_thread::sleep_for(20ms);  // by now, some tasks are usually running
     }
-    EXPECT_TRUE(one.submit(add_one, 1).wait_for(20s)) << &shape - shapes.data();
+    EXPECT_TRUE(one.submit(add_one, 1).wait_for(kDeadline)) << &shape - shapes.data();
   }
 }
 

@@ -18,7 +18,7 @@ class Door {
   // A task gets this value, and waits with it.
   std::string name() const { return (folder_ / "open").string(); }
   void open() const { folder_.write("open", ""); }
-  // Waits until a task has called wait_at(). Returns false after a minute.
+  // Waits until a task has called wait_at(). Returns false after kDeadline.
   bool is_reached() const {
     return becomes_true([&] { return std::filesystem::exists(name() + ".reached"); });
   }
@@ -27,7 +27,7 @@ class Door {
   const TempFolder folder_;
 };
 
-// Returns false if the door did not open within a minute.
+// Returns false if the door did not open within kDeadline.
 inline bool wait_at(const std::string& door) {
   std::ofstream(door + ".reached").close();
   if (std::filesystem::exists(door + ".stuck")) return false;
@@ -36,7 +36,7 @@ inline bool wait_at(const std::string& door) {
   return false;
 }
 
-// Returns x when the door opens, or -1 after a minute.
+// Returns x when the door opens, or -1 after kDeadline.
 inline int when_open(int x, const std::string& door) { return wait_at(door) ? x : -1; }
 
 // Returns x when the task is asked to stop.

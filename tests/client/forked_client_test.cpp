@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "tests/client/door.hpp"
+#include "tests/support/deadline.hpp"
 #include "tests/support/in_child.hpp"
 
 // A child lacks the threads of its parent, so LeakSanitizer would report their memory when the child exits.
@@ -132,7 +133,7 @@ TEST_F(ForkedClient, LetsTheChildExit) {
   lives_longest = client;
   const pid_t child = fork();
   if (child == 0) {
-    alarm(30);
+    alarm(kDeadline.count());
     std::exit(7);
   }
   int status = 0;

@@ -15,6 +15,7 @@
 
 #include "tests/client/becomes_true.hpp"
 #include "tests/client/door.hpp"
+#include "tests/support/deadline.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock {
@@ -107,7 +108,7 @@ TEST_F(Futures, CloseWaitsForTasksThatWaitForTheirArguments) {
 
 // Waits until all clients have been destroyed.
 bool no_client_is_left() {
-  const auto deadline = std::chrono::steady_clock::now() + 20s;
+  const auto deadline = std::chrono::steady_clock::now() + kDeadline;
   while (std::chrono::steady_clock::now() < deadline) {
     try {
       Client::current();

@@ -17,6 +17,8 @@
 #include <utility>
 #include <vector>
 
+#include "tests/support/deadline.hpp"
+
 namespace penstock {
 namespace {
 
@@ -121,7 +123,7 @@ struct Hammer : testing::Test {
   }
   void with_options(int number) {
     EXPECT_EQ(client.with({.retries = 1, .pause = 1ms}).submit(fails_once, number).get(), number);
-    EXPECT_EQ(client.with({.priority = number, .timeout = 60s}).submit(square, number).get(), number * number);
+    EXPECT_EQ(client.with({.priority = number, .timeout = 1h}).submit(square, number).get(), number * number);
   }
   void as_completed(int number) {
     std::vector<int> inputs(30);
@@ -190,7 +192,7 @@ struct Hammer : testing::Test {
   }
   void wait_for_workers(int) {
     client.wait_for_workers(2);
-    client.async_wait_for_workers(2, 10s, asio::use_future).get();
+    client.async_wait_for_workers(2, kDeadline, asio::use_future).get();
     EXPECT_TRUE(client.retire_workers({"nobody"}).empty());
   }
   // A stream with a branch, a window and large values.

@@ -18,6 +18,7 @@
 
 #include "scheduler/server.hpp"
 #include "tests/client/becomes_true.hpp"
+#include "tests/support/deadline.hpp"
 #include "tests/support/matchers.hpp"
 #include "tests/support/reserved_port.hpp"
 
@@ -290,11 +291,11 @@ TEST_F(PublishedValues, InCoroutines) {
   asio::io_context context;
   const auto run = [&]() -> asio::awaitable<std::string> {
     const auto name = std::string("name");
-    co_await owner.async_wait_for_workers(1, 10s, asio::use_awaitable);
+    co_await owner.async_wait_for_workers(1, kDeadline, asio::use_awaitable);
     co_await owner.async_publish(name, 7, asio::use_awaitable);
     const auto names = co_await other.async_published(asio::use_awaitable);
     EXPECT_THAT(names, penstock::matchers::ElementsAre(name));
-    const int seven = co_await other.async_get<int>(name, 10s, asio::use_awaitable);
+    const int seven = co_await other.async_get<int>(name, kDeadline, asio::use_awaitable);
     std::string error;
     try {
       co_await other.async_get<int>("never", 20ms, asio::use_awaitable);
@@ -343,8 +344,8 @@ TEST_F(RestartedScheduler, FindsAllValuesAgain) {
   EXPECT_EQ(owner.submit(look_up, 3, table).get(), 3);
   for (int i = 0; i < 2; ++i) {
     start_anew();
-    EXPECT_EQ(other.get<int>("small", 60s), 7);
-    EXPECT_EQ(other.get<Table>("large", 60s).numbers.size(), kLarge);
+    EXPECT_EQ(other.get<int>("small", kDeadline), 7);
+    EXPECT_EQ(other.get<Table>("large", kDeadline).numbers.size(), kLarge);
     EXPECT_EQ(owner.submit(look_up, 4, table).get(), 4);
   }
 }

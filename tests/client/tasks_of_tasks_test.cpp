@@ -16,6 +16,7 @@
 
 #include "tests/client/becomes_true.hpp"
 #include "tests/client/door.hpp"
+#include "tests/support/deadline.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock {
@@ -163,7 +164,7 @@ TEST(TasksThatWait, AreOfALimitedNumber) {
   const Client client = local(Workers::kThreads, 1, 1);
   std::vector<Future<int>> all;
   for (int i = 0; i < 1010; ++i) {
-    all.push_back(client.with({.batch = 1}).submit([] { return Client::current().get<int>("go", 1min); }));
+    all.push_back(client.with({.batch = 1}).submit([] { return Client::current().get<int>("go", kDeadline); }));
   }
   EXPECT_TRUE(becomes_true([&] { return client.list_workers().at(0).waiting == 1000; }));
   for (int i = 1000; i < 1010; ++i) {

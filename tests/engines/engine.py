@@ -8,7 +8,7 @@ import sys
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
-from cluster_test import SOURCE, Cluster, alive, cases_of, wait_until  # noqa: E402, F401
+from cluster_test import DEADLINE, SOURCE, Cluster, alive, cases_of, wait_until  # noqa: E402, F401
 
 TOKEN = "a secret with 'quotes', \"more\", 100% $HOME and \udce4"
 BRIDGE = "10.99.0.1"
@@ -70,7 +70,7 @@ class EngineCluster(Cluster):
         return self.start("stream", [self.app, milliseconds, elements, *more], self.env)
 
     def metric(self, name):
-        with urllib.request.urlopen(self.dashboard + "/metrics", timeout=10) as answer:
+        with urllib.request.urlopen(self.dashboard + "/metrics", timeout=DEADLINE) as answer:
             return float(re.search(rf"^penstock_{re.escape(name)} (\S+)$", answer.read().decode(), re.M).group(1))
 
     def wait_for_metric(self, name, value):

@@ -32,7 +32,7 @@ def place(mark):
 
 def crash(cluster, kind, program=None, prefix=()):
     process = cluster.start("crashes", [*prefix, program or program_of(cluster), kind])
-    assert process.wait(120) == 0, process.log()  # so the task on the other thread was not blamed
+    assert process.wait() == 0, process.log()  # so the task on the other thread was not blamed
     return process
 
 
@@ -76,7 +76,7 @@ def ends_a_worker_whose_crash_handler_hangs(cluster):
     worker = cluster.worker("worker", app=program_of(cluster))
     cluster.wait_for_workers(1)
     process = cluster.start("crashes", [program_of(cluster), "locked", cluster.address])
-    assert process.wait(60) == 0 and "Crash in crash" in process.out(), process.out() + worker.log()
+    assert process.wait() == 0 and "Crash in crash" in process.out(), process.out() + worker.log()
 
 
 def shows_a_crash_in_the_dashboard_and_a_terminal(cluster):
@@ -85,7 +85,7 @@ def shows_a_crash_in_the_dashboard_and_a_terminal(cluster):
     worker = cluster.worker("worker", app=copy)
     cluster.wait_for_workers(1)
     os.remove(copy)  # the supervisor still has the file
-    assert cluster.start("crashes", [program_of(cluster), "abort", cluster.address]).wait(120) == 0
+    assert cluster.start("crashes", [program_of(cluster), "abort", cluster.address]).wait() == 0
     status = cluster.status()
     terminal = subprocess.run([cluster.build / "scheduler/penstock", "errors", "--dashboard", cluster.dashboard],
                               capture_output=True, text=True, check=False)

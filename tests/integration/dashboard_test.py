@@ -25,7 +25,7 @@ def shows_a_running_stream_in_a_browser(cluster):
     cluster.wait_for_done(50)
     test = SOURCE / "tests/integration/dashboard_browser_test.py"
     browser = cluster.start("browser", [sys.executable, test, cluster.dashboard + "/"])
-    assert browser.wait(100) == 0, browser.out() + browser.log()
+    assert browser.wait() == 0, browser.out() + browser.log()
 
 
 def says_in_a_browser_what_holds_each_stream_up(cluster):
@@ -49,7 +49,7 @@ def shows_in_a_browser_which_task_kills_workers(cluster):
     cluster.start("kills_workers", [cluster.demo_bin, cluster.address, "kills_workers"])
     test = SOURCE / "tests/integration/lost_workers_browser_test.py"
     browser = cluster.start("browser", [sys.executable, test, cluster.dashboard])
-    assert browser.wait(100) == 0, browser.out() + browser.log()
+    assert browser.wait() == 0, browser.out() + browser.log()
 
 
 @contextlib.contextmanager
@@ -122,7 +122,7 @@ def answers_in_a_terminal(cluster):
 
     def ask(*arguments, code=0):
         answer = subprocess.run([cluster.build / "scheduler/penstock", "--dashboard", cluster.dashboard, *arguments],
-                                capture_output=True, text=True, timeout=60)
+                                capture_output=True, text=True, timeout=cluster_test.DEADLINE)
         assert answer.returncode == code, (arguments, answer)
         return answer.stdout + answer.stderr
 
@@ -173,7 +173,7 @@ def shows_any_error_in_a_terminal(cluster):
     with http.server.HTTPServer(("127.0.0.1", 0), Answer) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         ask = [cluster.build / "scheduler/penstock", "--dashboard", "127.0.0.1:%d" % server.server_port, "errors"]
-        table, one = (subprocess.run(ask + more, capture_output=True, text=True, timeout=60, check=True).stdout
+        table, one = (subprocess.run(ask + more, capture_output=True, text=True, timeout=cluster_test.DEADLINE, check=True).stdout
                       for more in ([], ["7"]))
         server.shutdown()
     assert "worker lost  " + "\u00e9" * 48 + "...\n" in table, table
@@ -193,7 +193,7 @@ def shows_its_progress_in_a_terminal(cluster):
         while part := os.read(terminal, 10_000):
             shown += part
     os.close(terminal)
-    assert demo.wait(60) == 0, shown
+    assert demo.wait() == 0, shown
     assert re.search(rb"\r\x1b\[K500 of 500 files \(100 %\) in [\d.]+ s\r\n", shown), shown
 
 

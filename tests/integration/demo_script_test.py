@@ -43,7 +43,7 @@ def runs_the_demo_script_with_json_on_its_last_line(cluster):
 def kills_processes_in_the_demo_script_and_loses_nothing(cluster):
     words = Words(cluster.folder.name, 1000, bad=1)
     demo = cluster.start("demo.sh", [SOURCE / "demo.sh", "--kill", words.path], env={"PENSTOCK_BUILD": str(cluster.build)})
-    assert demo.wait(120) == 0, demo.log()
+    assert demo.wait() == 0, demo.log()
     assert demo.out().splitlines()[-1] == "0 lost, 0 duplicated", demo.out()
     assert "killing the scheduler" in demo.log() and "killing the program" in demo.log(), demo.log()
     continued = re.search(r"continuing after (\d+) files", demo.out())

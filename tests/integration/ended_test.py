@@ -212,7 +212,7 @@ def says_in_a_browser_that_the_login_has_ended(cluster):
         def do_GET(self):
             if refusal:
                 return self.send_error(refusal[-1])
-            with urllib.request.urlopen(cluster.dashboard + self.path, timeout=30) as answer:
+            with urllib.request.urlopen(cluster.dashboard + self.path, timeout=cluster_test.DEADLINE) as answer:
                 body, kind = answer.read(), answer.headers["Content-Type"]
             self.send_response(200)
             self.send_header("Content-Type", kind)

@@ -33,10 +33,10 @@ def is_reached_without_the_proxy_for_the_web(cluster):
 def wants_its_token(cluster):
     secret = {"PENSTOCK_TOKEN": "open sesame"}
     refused = cluster.start("scheduler", [cluster.scheduler_bin, "--address", "0.0.0.0", "--port", 0])
-    assert refused.wait(15) == 1 and "without a token" in refused.log(), refused.log()
+    assert refused.wait() == 1 and "without a token" in refused.log(), refused.log()
     scheduler = cluster.scheduler(env=secret)
     stranger = cluster.demo("/etc/hostname", workers=0, env={"PENSTOCK_TOKEN": "wrong"})
-    assert stranger.wait(15) == 1
+    assert stranger.wait() == 1
     assert "token" in stranger.log() and "PENSTOCK_TOKEN" in stranger.log(), stranger.log()
     worker = cluster.worker("no-token")
     assert worker.wait() != 0 and "token" in worker.log(), worker.log()
@@ -83,10 +83,10 @@ def leaves_no_zombies_in_a_container(cluster):
     worker = cluster.start("worker", [*apart, cluster.worker_bin, "--scheduler", cluster.address, "--app", program])
     for command in [program, cluster.address], [*apart, program, "local"]:
         client = cluster.start("client", command)
-        assert client.wait(60) == 0, client.log() + worker.log()
+        assert client.wait() == 0, client.log() + worker.log()
         assert client.out() == "100 exit statuses, 0 zombies\n", client.out()
     worker.kill()  # unshare does not forward other signals
-    worker.wait(20)
+    worker.wait()
 
 
 def leaves_no_zombies_in_a_container_that_ignores_sigchld(cluster):
@@ -96,11 +96,11 @@ def leaves_no_zombies_in_a_container_that_ignores_sigchld(cluster):
     worker = cluster.start("worker", [*apart, "env", "--ignore-signal=CHLD", cluster.worker_bin,
                                       "--scheduler", cluster.address, "--app", program])
     client = cluster.start("client", [program, cluster.address])
-    assert client.wait(60) == 0, client.log() + worker.log()
+    assert client.wait() == 0, client.log() + worker.log()
     assert client.out() == "100 exit statuses, 0 zombies\n", client.out()
     first = worker.children()[0]  # of unshare
     subprocess.run(["kill", "-TERM", str(first)], check=True)
-    assert worker.wait(20) == 0, worker.log()
+    assert worker.wait() == 0, worker.log()
 
 
 def gives_workers_of_one_host_name_names_of_their_own(cluster):
@@ -113,7 +113,7 @@ def gives_workers_of_one_host_name_names_of_their_own(cluster):
     assert len({worker["name"] for worker in cluster.status()["workers"]}) == 3, cluster.status()["workers"]
     for worker in workers:
         worker.kill()
-        worker.wait(20)
+        worker.wait()
 
 
 def passes_signals_and_the_exit_status_on_in_a_container(cluster):
@@ -124,10 +124,10 @@ def passes_signals_and_the_exit_status_on_in_a_container(cluster):
     cluster.wait_for_workers(1)
     first = worker.children()[0]  # the child of unshare
     subprocess.run(["kill", "-TERM", str(first)], check=True)
-    assert worker.wait(20) == 0, worker.log()
+    assert worker.wait() == 0, worker.log()
     assert "was told to stop" in worker.log(), worker.log()
     refused = cluster.start("refused", [*apart, cluster.worker_bin, "--scheduler", cluster.address, "--app", "/nowhere"])
-    assert refused.wait(20) == 2, refused.log()
+    assert refused.wait() == 2, refused.log()
 
 
 if __name__ == "__main__":

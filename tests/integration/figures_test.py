@@ -6,6 +6,7 @@ import pathlib
 import re
 import resource
 import subprocess
+import time
 import urllib.request
 
 import cluster_test
@@ -23,11 +24,11 @@ def start(cluster, kinds, workers=1):
 
 def ask(cluster, *command):
     return subprocess.run([cluster.build / "scheduler/penstock", "--dashboard", cluster.dashboard, *command],
-                          capture_output=True, text=True, timeout=60, check=False)
+                          capture_output=True, text=True, timeout=cluster_test.DEADLINE, check=False)
 
 
 def get(cluster, path):
-    with urllib.request.urlopen(cluster.dashboard + path, timeout=30) as answer:
+    with urllib.request.urlopen(cluster.dashboard + path, timeout=cluster_test.DEADLINE) as answer:
         return answer.read().decode()
 
 
@@ -151,6 +152,7 @@ def start_persisted(cluster, text):
 
 
 def says_when_snapshots_fail_or_are_stuck(cluster):
+    begin = time.monotonic()
     program, own = start_persisted(cluster, "1\n2\n")
     dashboards = cluster.dashboard, own
 
@@ -169,7 +171,7 @@ def says_when_snapshots_fail_or_are_stuck(cluster):
 
     def work(now):
         return (now["snapshot_stuck"] == 0 and now["snapshots_total"] > 1 and 0 < now["snapshot_bytes"] < now["state_file_bytes"]
-                and 0 < now["snapshot_duration_seconds"] <= now["snapshot_age_seconds"] < cluster_test.DEADLINE)
+                and 0 < now["snapshot_duration_seconds"] <= now["snapshot_age_seconds"] < time.monotonic() - begin)
 
     for cluster.dashboard in dashboards:
         wait_for_figures("snapshots", work)

@@ -19,7 +19,7 @@ CONTROLS = re.compile("[\0-\x08\x0b-\x1f\x7f-\x9f\u2028\u202e]")
 
 
 def penstock(cluster, dashboard, *arguments, **how):
-    return subprocess.run([cluster.build / "scheduler/penstock", "--dashboard", dashboard, *arguments], timeout=60,
+    return subprocess.run([cluster.build / "scheduler/penstock", "--dashboard", dashboard, *arguments], timeout=cluster_test.DEADLINE,
                           check=False, encoding="utf8", **{"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **how})
 
 
@@ -50,7 +50,7 @@ def chunked(status, body=b"", fields=()):
 
 
 def get(cluster, path, headers=None):
-    with contextlib.closing(http.client.HTTPConnection(cluster.dashboard[len("http://"):], timeout=60)) as connection:
+    with contextlib.closing(http.client.HTTPConnection(cluster.dashboard[len("http://"):], timeout=cluster_test.DEADLINE)) as connection:
         connection.request("GET", path, headers=headers or {})
         answer = connection.getresponse()
         return answer.status, answer.read(), [field for field in answer.getheaders() if field[0] != "Content-Length"]

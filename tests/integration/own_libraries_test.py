@@ -29,12 +29,12 @@ def products(cluster, factor, env, *options, count=50):
 
 
 def expect_product(program, product):
-    assert program.wait(120) == 0, program.log()
+    assert program.wait() == 0, program.log()
     assert program.out() in (f"product {product}\n", f"product {product}\nkafka 1\nparquet {product}\n"), program.out() + program.log()
 
 
 def expect_advice(program, cause):
-    assert program.wait(120) == 1, program.out()
+    assert program.wait() == 1, program.out()
     assert cause in program.log() and "PENSTOCK_PROJECT=FOLDER deploy/compose.sh up" in program.log(), program.log()
 
 
@@ -168,7 +168,7 @@ def gives_an_uploaded_library_to_its_program_despite_an_rpath_and_to_no_tool(clu
     for command, output in (folder / "tool", "12 11\n"), ("$PROGRAM factor", "12 12\n"):
         program = cluster.start("products", ["env", "-C", folder / "client", cluster.build / "tests/integration/products_with_rpath", "shell", command],
                                 {"PENSTOCK_SCHEDULER": cluster.address})
-        assert program.wait(120) == 0 and program.out() == output, program.out() + program.log()
+        assert program.wait() == 0 and program.out() == output, program.out() + program.log()
 
 
 def names_a_library_of_the_system_that_is_too_old(cluster):

@@ -19,7 +19,7 @@ PROGRAM = "tests/integration/profiled"
 
 
 def api(cluster, path, method="GET"):
-    with urllib.request.urlopen(urllib.request.Request(f"{cluster.dashboard}/api/v2/{path}", method=method), timeout=30) as answer:
+    with urllib.request.urlopen(urllib.request.Request(f"{cluster.dashboard}/api/v2/{path}", method=method), timeout=cluster_test.DEADLINE) as answer:
         return json.load(answer)
 
 
@@ -36,7 +36,7 @@ def start(cluster, where, *names, path=None):
 
 def command(cluster, arguments):
     return subprocess.run([cluster.build / "scheduler/penstock", "--dashboard", cluster.dashboard, "profile", *arguments],
-                          capture_output=True, text=True, timeout=100, check=False)
+                          capture_output=True, text=True, timeout=cluster_test.DEADLINE, check=False)
 
 
 def samples(stacks, *parts):
@@ -60,7 +60,7 @@ def profile_until(cluster, name, is_enough, seconds=2):
 
 
 def profiles_an_uploaded_program_with_true_shares(cluster):
-    host(cluster, cluster.scheduler("--code-timeout", "60"), "host", app=False)
+    host(cluster, cluster.scheduler("--code-timeout", "600"), "host", app=False)
     start(cluster, cluster.address, "score")
 
     def share_in(stacks):

@@ -42,7 +42,7 @@ class Server:
         self.port = int(self.process.wait_for_log(r"listening on port (\d+)").group(1))
 
     def send(self, parcels: int, deadline_ms: int) -> socket.socket:
-        connection = socket.create_connection(("127.0.0.1", self.port), timeout=100)
+        connection = socket.create_connection(("127.0.0.1", self.port), timeout=cluster_test.DEADLINE)
         connection.sendall(f"{parcels} {deadline_ms}\n".encode())
         return connection
 
@@ -81,7 +81,7 @@ class Load:
 
 def replaces_the_library_of_a_server_under_load(cluster: Cluster) -> None:
     port = cluster_test.free_port()
-    scheduler = cluster.scheduler("--code-timeout", "60", port=port)
+    scheduler = cluster.scheduler("--code-timeout", "600", port=port)
     front, back = Installation(cluster, "front", 490), Installation(cluster, "back", 490)
     old_worker = back.worker("w490")
     old = Load(Server(front), 490)
@@ -95,7 +95,7 @@ def replaces_the_library_of_a_server_under_load(cluster: Cluster) -> None:
         # The old processes describe their library again, although its file is gone.
         scheduler.kill()
         scheduler.wait()
-        scheduler = cluster.scheduler("--code-timeout", "60", port=port)
+        scheduler = cluster.scheduler("--code-timeout", "600", port=port)
         new.go_on()
         old.end()
         cluster.wait_for_workers(2)

@@ -56,7 +56,7 @@ class Shared:
 
     def command(self, name):
         command = [self.cluster.build / "scheduler/penstock", "--dashboard", self.cluster.dashboard, name]
-        return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False).stdout
+        return subprocess.run(command, capture_output=True, text=True, timeout=cluster_test.DEADLINE, check=False).stdout
 
 
 def finishes_a_job_beside_a_broken_worker_and_names_it(cluster):

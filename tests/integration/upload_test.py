@@ -28,13 +28,13 @@ def build_id(program):
 
 
 def runs_a_program_that_only_its_client_has(cluster):
-    scheduler = cluster.scheduler("--code-timeout", "30")
+    scheduler = cluster.scheduler("--code-timeout", "600")
     cluster.worker("worker-1")
     accepting = host(cluster, scheduler, "worker-2")
     accepting.wait_for_log("--accept-uploads: anyone who can submit tasks to the scheduler at")
     runs = [uploader(cluster, 20) for _ in range(2)] + [uploader(cluster, 20, "keep")]
     for program in runs:  # for the last program, the workers exist already or will soon
-        assert program.wait(60) == 0, program.log() + scheduler.log()
+        assert program.wait() == 0, program.log() + scheduler.log()
         place, count = program.out().splitlines()
         worker, file, build = place.split(" ", 2)[0], place.split(" ", 1)[1].rsplit(" ", 1)[0], place.rsplit(" ", 1)[1]
         assert re.fullmatch(r"worker-2/[0-9a-f]{8}", worker), place
@@ -62,14 +62,14 @@ def runs_an_uploaded_program_through_every_death(cluster):
     # Uses another name, because the scheduler may not have noticed for some seconds that the first host is gone.
     host(cluster, scheduler, "host-2", app=False)
     cluster.wait_for_done(60)
-    assert program.wait(60) == 0, program.log()
+    assert program.wait() == 0, program.log()
     assert program.out().splitlines()[-1] == "300", program.out()
     assert {line.split("/")[0] for line in program.out().splitlines()[:-1]} == {"host-1", "host-2"}, program.out()
 
 
 def says_why_it_does_not_run_a_clients_program(cluster):
     def failure(program):
-        assert program.wait(60) == 1, program.out()
+        assert program.wait() == 1, program.out()
         log = program.log()
         assert "code not available: " in log and ", which no worker has. " in log, log
         return log

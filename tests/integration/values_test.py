@@ -21,12 +21,12 @@ def reads_a_value_on_one_machine_and_from_others(cluster):
         workers = [cluster.start(f"worker-{n}", [*command, cluster.worker_bin, "--scheduler", cluster.address,
                                                  "--name", f"worker-{n}", "--app", program]) for n in (1, 2)]
         reader = cluster.start("reader", [program, cluster.address])
-        assert reader.wait(60) == 0, reader.log() + workers[0].log()
+        assert reader.wait() == 0, reader.log() + workers[0].log()
         assert reader.out() == (f"{machines} machines, 50000000 bytes, right on the other worker, right here\n"), \
             reader.out()
         for worker in workers:
             worker.kill()  # unshare does not forward other signals
-            worker.wait(20)
+            worker.wait()
 
 
 if __name__ == "__main__":

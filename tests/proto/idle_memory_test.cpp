@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "proto/values/shared_bytes.hpp"
+#include "tests/support/deadline.hpp"
 
 namespace penstock::proto_values {
 namespace {
@@ -15,7 +16,7 @@ TEST(IdleMemory, IsFreedAfterAMoment) {
     ASSERT_TRUE(made.ok() && read_shared((*made)->location(), 100'000).ok());
   }
   EXPECT_GT(shared_usage().idle, 0u);
-  for (int i = 0; i < 200 && shared_usage().idle + shared_usage().mappings > 0; ++i) {
+  for (int i = 0; i < 10 * kDeadline.count() && shared_usage().idle + shared_usage().mappings > 0; ++i) {
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
   EXPECT_EQ(shared_usage().idle, 0u);

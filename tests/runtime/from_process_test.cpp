@@ -231,7 +231,7 @@ TEST_F(FromProcess, AChildMayTidyUpWhenItIsStoppedEvenIfItWritesALot) {
   TempFolder folder;
   const auto source = shell("trap 'head -c 1000000 /dev/zero; echo tidy > " + (folder / "note").string() +
                                 "; exit' TERM; echo $$; while :; do sleep 0.01; done",
-                            {.kill_after = 20s});
+                            {.kill_after = 1h});
   const pid_t child = pid_in_line(0);
   source.stop();
   EXPECT_TRUE(comes_true([&] { return is_gone(child); }));

@@ -22,13 +22,13 @@ class ProgramWithChild {
     if (pid_ != 0) return;
     setpgid(0, 0);
     signal(SIGINT, SIG_DFL);
-    alarm(60);
+    alarm(2 * kDeadline.count());
     VirtualLoop loop;
     const auto source = from_process({"/bin/sh", "-c", script},
                                      {.working_directory = folder.string(), .kill_after = kill_after, .loop = loop});
     source.sink([&](const std::string& line) {
       if (forks && fork() == 0) {
-        alarm(60);
+        alarm(2 * kDeadline.count());
         for (;;) pause();
       }
       folder.write("line", line + "\n");
@@ -64,7 +64,7 @@ bool all_end(const std::vector<pid_t>& pids) {
 
 TEST(ChildOfAKilledProgram, EndsWithItsPipeline) {
   for (const int signal : {SIGINT, SIGTERM, SIGKILL}) {
-    const ProgramWithChild program("sleep 60 | sleep 60 & echo $$ $!; wait", 1h);
+    const ProgramWithChild program("sleep 1000 | sleep 1000 & echo $$ $!; wait", 1h);
     const auto pids = program.pids();
     kill(-program.pid(), signal);
     EXPECT_TRUE(all_end(pids)) << signal;
@@ -80,14 +80,14 @@ TEST(ChildOfAKilledProgram, MayTidyUp) {
 }
 
 TEST(ChildOfAKilledProgram, IsKilledIfItIgnoresTheSignal) {
-  const ProgramWithChild program("trap '' TERM; sleep 60 & echo $$ $!; wait", 100ms);
+  const ProgramWithChild program("trap '' TERM; sleep 1000 & echo $$ $!; wait", 100ms);
   const auto pids = program.pids();
   kill(program.pid(), SIGKILL);
   EXPECT_TRUE(all_end(pids));
 }
 
 TEST(ChildOfAKilledProgram, EndsAlthoughAForkOfTheProgramStillRuns) {
-  const ProgramWithChild program("echo $$; exec sleep 60", 1h, true);
+  const ProgramWithChild program("echo $$; exec sleep 1000", 1h, true);
   const auto pids = program.pids();
   kill(program.pid(), SIGKILL);
   EXPECT_TRUE(all_end(pids));

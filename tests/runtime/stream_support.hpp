@@ -22,16 +22,15 @@
 
 #include "penstock/runtime.hpp"
 #include "penstock/virtual_loop.hpp"
+#include "tests/support/deadline.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock::testing {
 
 using namespace std::chrono_literals;  // NOLINT: for tests
+using penstock::kDeadline;
 using penstock::matchers::ElementsAre;
 using ::testing::IsEmpty;
-
-// How long a test waits for another thread.
-constexpr auto kDeadline = 20s;
 
 // Waits for another thread. Returns false after the deadline.
 template <class T>

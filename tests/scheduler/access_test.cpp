@@ -13,6 +13,7 @@
 #include "proto/link/listener.hpp"
 #include "scheduler/access/tickets.hpp"
 #include "tests/scheduler/secure_cluster.hpp"
+#include "tests/support/deadline.hpp"
 #include "tests/support/silent_peer.hpp"
 #include "worker/values/value_server.hpp"
 
@@ -262,7 +263,7 @@ TEST_F(SlowPeers, TakeALimitedNumberOfDescriptorsWhileOthersAreServed) {
   EXPECT_TRUE(log_in(credentials_of("client")).ok());
   for (std::size_t i = 0; i < kKept; ++i) EXPECT_TRUE(strangers[i].is_closed()) << i;
   // gRPC closes its descriptor a moment after the connection has ended.
-  const auto deadline = std::chrono::steady_clock::now() + 30s;
+  const auto deadline = std::chrono::steady_clock::now() + kDeadline;
   const std::size_t limit = before + strangers.size() + 2 * kKept;
   while (sockets() > limit && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
   EXPECT_LE(sockets(), limit);

@@ -14,6 +14,7 @@
 
 #include "scheduler/dashboard/server.hpp"
 #include "tests/scheduler/dashboard_snapshot.hpp"
+#include "tests/support/deadline.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -36,7 +37,7 @@ class Peer {
  public:
   explicit Peer(std::uint16_t port) : Peer() { connect(port); }
   Peer() : fd_(::socket(AF_INET, SOCK_STREAM, 0)) {
-    const timeval patience = {10, 0};
+    const timeval patience = {kDeadline.count(), 0};
     ::setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
     ::setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
   }
@@ -113,6 +114,7 @@ class DashboardServer : public ::testing::Test {
     DashboardOptions options;
     options.port = 0;
     options.reuse_snapshot = milliseconds(0);
+    options.read_timeout = std::chrono::hours(1);
     return options;
   }
 
@@ -140,7 +142,7 @@ class DashboardServer : public ::testing::Test {
   // Waits for the counters, because the server counts the end of a connection after its client has seen it.
   template <typename Predicate>
   bool wait_for(Predicate predicate) {
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+    const auto deadline = std::chrono::steady_clock::now() + kDeadline;
     while (!predicate(dashboard_->counters())) {
       if (std::chrono::steady_clock::now() > deadline) return false;
       std::this_thread::yield();

@@ -13,6 +13,7 @@
 
 #include "penstock/runtime.hpp"
 #include "scheduler/cli/report.hpp"
+#include "tests/support/deadline.hpp"
 
 namespace penstock {
 namespace {
@@ -41,7 +42,7 @@ TEST(LocalDashboard, SaysWhichNodeIsTheBottleneck) {
       .sink([](int) { std::this_thread::sleep_for(2ms); })
       .named("store");
   const Dashboard dashboard(source, {.port = 0});
-  const auto end = std::chrono::steady_clock::now() + 60s;
+  const auto end = std::chrono::steady_clock::now() + kDeadline;
   json overview;
   do {
     for (int i = 0; i < 100; ++i) source.emit(i);
@@ -66,7 +67,7 @@ TEST(LocalDashboard, ShowsEventTimeAndTheInputThatHoldsItBack) {
   const Dashboard dashboard(trades, {.port = 0});
   trades.emit(EventTime(10min));
   for (const auto time : {2min, 0min}) quotes.emit(EventTime(time));
-  const auto end = std::chrono::steady_clock::now() + 60s;
+  const auto end = std::chrono::steady_clock::now() + kDeadline;
   json overview;
   const auto is_shown = [&] {
     return overview["streams"][0]["words"] == "waits for quotes" && overview["streams"][0]["event_time"]["late"] == 1;

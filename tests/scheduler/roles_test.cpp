@@ -17,6 +17,7 @@
 #include "absl/strings/str_split.h"
 #include "proto/limits.hpp"
 #include "tests/scheduler/secure_cluster.hpp"
+#include "tests/support/deadline.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -53,7 +54,7 @@ class RawSession {
   template <class Open>
   RawSession(const Credentials& credentials, const std::string& address, Open open, const Up& hello)
       : stub_(v1::Cluster::NewStub(credentials.connect(address))) {
-    context_.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(60));
+    context_.set_deadline(std::chrono::system_clock::now() + kDeadline);
     stream_ = std::invoke(open, *stub_, &context_);
     send(hello);
   }

@@ -19,6 +19,7 @@
 #include "scheduler/log.hpp"
 #include "scheduler/server.hpp"
 #include "tests/runtime/temp_folder.hpp"
+#include "tests/support/deadline.hpp"
 
 namespace penstock::scheduler {
 
@@ -38,7 +39,7 @@ class CapturedLog {
   ::testing::AssertionResult shows(const std::string& part) const {
     std::unique_lock lock(lines_->mutex);
     const auto is_there = [&] { return lines_->text.find(part) != std::string::npos; };
-    if (lines_->changed.wait_for(lock, std::chrono::seconds(30), is_there)) return ::testing::AssertionSuccess();
+    if (lines_->changed.wait_for(lock, kDeadline, is_there)) return ::testing::AssertionSuccess();
     return ::testing::AssertionFailure() << "the log lacks \"" << part << "\":\n" << lines_->text;
   }
 
@@ -90,7 +91,7 @@ class SecureCluster : public ::testing::Test {
 
   static std::unique_ptr<grpc::ClientContext> new_call() {
     auto context = std::make_unique<grpc::ClientContext>();
-    context->set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(60));
+    context->set_deadline(std::chrono::system_clock::now() + kDeadline);
     return context;
   }
 

@@ -13,6 +13,7 @@
 #include "proto/features.hpp"
 #include "proto/link/channel.hpp"
 #include "proto/link/token.hpp"
+#include "tests/support/deadline.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -38,7 +39,7 @@ TEST_F(BadPeers, AreDroppedWhenTheyStopReading) {
   testing::internal::CaptureStderr();
   start({.max_waiting_bytes = 1 << 20});
   grpc::ClientContext context;
-  context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(60));
+  context.set_deadline(std::chrono::system_clock::now() + kDeadline);
   auto session = stub_->ClientSession(&context);
   v1::ClientBatch batch;
   batch.mutable_hello()->set_protocol(proto_limits::kProtocolVersion);
@@ -66,7 +67,7 @@ TEST_F(BadPeers, AreToldThatTheirProtocolIsTooOld) {
   start({});
   const std::string ours = std::to_string(proto_limits::kProtocolVersion);
   grpc::ClientContext contexts[3];
-  for (auto& context : contexts) context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(60));
+  for (auto& context : contexts) context.set_deadline(std::chrono::system_clock::now() + kDeadline);
   const auto client = stub_->ClientSession(&contexts[0]);
   v1::ClientBatch of_client;
   of_client.mutable_hello()->set_protocol(6);
@@ -100,7 +101,7 @@ TEST_F(LaterPeers, AreServedAndLearnTheFeaturesOfTheScheduler) {
     return inbox.welcome();
   };
   grpc::ClientContext contexts[3];
-  for (auto& context : contexts) context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(60));
+  for (auto& context : contexts) context.set_deadline(std::chrono::system_clock::now() + kDeadline);
   for (const v1::Welcome& welcome :
        {welcome_of(stub_->ClientSession(&contexts[0]), v1::ClientBatch(), v1::ClientInbox()),
         welcome_of(stub_->WorkerSession(&contexts[1]), v1::WorkerBatch(), v1::WorkerInbox())}) {
@@ -121,7 +122,7 @@ TEST_F(BadPeers, AreToldThatTheirTokenIsWrong) {
   start({.token = "open sesame"});
   for (const char* token : {"", "wrong"}) {
     grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(60));
+    context.set_deadline(std::chrono::system_clock::now() + kDeadline);
     if (*token != 0) context.AddMetadata(proto_token::kMetadataKey, token);
     auto session = stub_->ClientSession(&context);
     v1::ClientInbox inbox;
@@ -141,7 +142,7 @@ std::string log_of_a_lost_worker(bool expected) {
   const auto stub = v1::Cluster::NewStub(proto_channel::connect("127.0.0.1:" + std::to_string((*server)->port())));
   grpc::ClientContext contexts[2];
   for (auto& context : contexts) {
-    context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(60));
+    context.set_deadline(std::chrono::system_clock::now() + kDeadline);
   }
   auto witness = stub->ClientSession(&contexts[0]);
   v1::ClientBatch joins;

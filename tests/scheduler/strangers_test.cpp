@@ -15,6 +15,7 @@
 #include "proto/link/listener.hpp"
 #include "proto/link/token.hpp"
 #include "scheduler/server.hpp"
+#include "tests/support/deadline.hpp"
 #include "tests/support/silent_peer.hpp"
 
 namespace penstock::scheduler {
@@ -52,7 +53,7 @@ class Strangers : public ::testing::Test {
                            const grpc::ByteBuffer& request, const std::string& token = "guess") {
     grpc::GenericStub stub(channel);
     grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(60));
+    context.set_deadline(std::chrono::system_clock::now() + kDeadline);
     proto_token::show(context, token);
     grpc::ByteBuffer response;
     std::promise<grpc::Status> ended;

@@ -16,6 +16,7 @@
 #include "scheduler/access/dashboard_login.hpp"
 #include "scheduler/dashboard/router.hpp"
 #include "tests/scheduler/secure_cluster.hpp"
+#include "tests/support/deadline.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -39,7 +40,7 @@ class IdleSession {
  public:
   IdleSession(const Credentials& credentials, const std::string& address, const std::string& key)
       : stub_(v1::Cluster::NewStub(credentials.connect(address))) {
-    context_.set_deadline(std::chrono::system_clock::now() + 60s);
+    context_.set_deadline(std::chrono::system_clock::now() + kDeadline);
     context_.AddMetadata(proto_link::kSessionKey, key);
     stream_ = stub_->ClientSession(&context_);
     v1::ClientBatch first;
@@ -162,7 +163,7 @@ TEST_F(Withdrawal, NewFolderEndsTheSessionsAndTheRevocationsOfTheOldOne) {
   EXPECT_TRUE(old.is_cancelled());
   EXPECT_TRUE(log_.shows("is from another authority"));
   // gRPC takes the scheduler's new certificate within a second.
-  const auto deadline = std::chrono::steady_clock::now() + 30s;
+  const auto deadline = std::chrono::steady_clock::now() + kDeadline;
   while (!log_in(credentials_of("admin")).ok() && std::chrono::steady_clock::now() < deadline) {
   }
   EXPECT_EQ(log_in(credentials_of("admin")).error_message(), "");

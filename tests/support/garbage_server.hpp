@@ -11,6 +11,8 @@
 #include <mutex>
 #include <string>
 
+#include "tests/support/deadline.hpp"
+
 namespace penstock {
 
 class GarbageServer final : public grpc::CallbackGenericService {
@@ -42,7 +44,7 @@ class GarbageServer final : public grpc::CallbackGenericService {
   // Returns false if the calls have not arrived within 20 s.
   bool wait_for_calls(int count) {
     std::unique_lock lock(mutex_);
-    return called_.wait_for(lock, std::chrono::seconds(20), [&] { return calls_ >= count; });
+    return called_.wait_for(lock, kDeadline, [&] { return calls_ >= count; });
   }
 
  private:

@@ -10,6 +10,8 @@
 #include <exception>
 #include <string>
 
+#include "tests/support/deadline.hpp"
+
 namespace penstock {
 
 // Returns the result of `call` in the child, or the what() of its exception, or "no end" if it hangs. The child ends
@@ -21,7 +23,7 @@ std::string in_child(Call call) {
   const pid_t child = fork();
   if (child == 0) {
     signal(SIGALRM, SIG_DFL);
-    alarm(30);
+    alarm(kDeadline.count());
     std::string text;
     try {
       text = call();

@@ -5,10 +5,13 @@
 
 #include <array>
 #include <asio.hpp>
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <system_error>
+
+#include "tests/support/deadline.hpp"
 
 namespace penstock {
 
@@ -24,13 +27,13 @@ class SilentPeer {
     asio::write(socket_, asio::buffer(greeting));
   }
 
-  // Waits until the server has closed the connection. Returns false after 20 s.
+  // Waits until the server has closed the connection. Returns false after kDeadline.
   bool is_closed() {
     std::array<char, 1000> answer;
     std::error_code error;
     while (!error) {
       pollfd wanted{socket_.native_handle(), POLLIN, 0};
-      if (poll(&wanted, 1, 20'000) <= 0) return false;
+      if (poll(&wanted, 1, static_cast<int>(std::chrono::milliseconds(kDeadline).count())) <= 0) return false;
       socket_.read_some(asio::buffer(answer), error);
     }
     return true;

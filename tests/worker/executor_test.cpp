@@ -21,12 +21,6 @@
 namespace penstock::worker {
 namespace {
 
-#ifdef __SANITIZE_THREAD__
-constexpr auto kPatienceForResults = 6 * kPatience;  // a result of 512 MiB needs gigabytes of shadow memory
-#else
-constexpr auto kPatienceForResults = kPatience;
-#endif
-
 // Takes batches on a separate thread, as a session does.
 class CollectingOutbox : public Outbox {
  public:
@@ -45,7 +39,7 @@ class CollectingOutbox : public Outbox {
   void remind(Duration) override {}  // not needed, because the last thread without a task sends everything
   std::vector<SendDone> wait_for(std::size_t count) {
     std::unique_lock lock(mutex_);
-    more_.wait_for(lock, kPatienceForResults, [&] { return done_.size() >= count; });
+    more_.wait_for(lock, kPatience, [&] { return done_.size() >= count; });
     return std::move(done_);
   }
 

@@ -21,10 +21,11 @@
 
 #include "proto/limits.hpp"
 #include "proto/link/in_process_channel.hpp"
+#include "tests/support/deadline.hpp"
 
 namespace penstock::worker {
 
-inline constexpr std::chrono::seconds kPatience{20};
+inline constexpr std::chrono::seconds kPatience = kDeadline;
 
 // A queue between gRPC's threads and the thread of the test.
 template <typename T>

@@ -7,11 +7,12 @@
 #include <string>
 #include <utility>
 
+#include "tests/support/deadline.hpp"
 #include "worker/driver.hpp"
 
 namespace penstock::worker {
 
-inline constexpr std::chrono::seconds kPatience{20};
+inline constexpr std::chrono::seconds kPatience = kDeadline;
 
 inline std::shared_ptr<const RunnablePlan> plan(PlanFunction function, bool keeps = true) {
   return std::make_shared<const RunnablePlan>(RunnablePlan{std::move(function), keeps, "last"});

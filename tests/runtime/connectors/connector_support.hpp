@@ -18,13 +18,10 @@
 
 namespace penstock::testing {
 
-// Longer than kDeadline, because other programs take part and Kafka's groups need seconds to form.
-constexpr auto kOutsideDeadline = 60s;
-
 // Waits until the condition is true. Returns false after the deadline.
 template <class Condition>
 bool eventually(Condition condition) {
-  const auto deadline = std::chrono::steady_clock::now() + kOutsideDeadline;
+  const auto deadline = std::chrono::steady_clock::now() + kDeadline;
   while (!condition()) {
     if (std::chrono::steady_clock::now() > deadline) return false;
     std::this_thread::sleep_for(5ms);
@@ -60,7 +57,7 @@ class Inbox {
   // Removes and returns the first value. Throws if none arrives in time.
   T next() {
     std::unique_lock lock(mutex_);
-    if (!changed_.wait_for(lock, kOutsideDeadline, [this] { return !values_.empty(); })) {
+    if (!changed_.wait_for(lock, kDeadline, [this] { return !values_.empty(); })) {
       throw std::runtime_error("no value arrived in time");
     }
     T value = std::move(values_.front());
@@ -79,7 +76,7 @@ class Inbox {
   }
   bool is(const std::function<bool(const std::deque<T>&)>& condition) {
     std::unique_lock lock(mutex_);
-    return changed_.wait_for(lock, kOutsideDeadline, [&] { return condition(values_); });
+    return changed_.wait_for(lock, kDeadline, [&] { return condition(values_); });
   }
 
   std::vector<T> values() const {

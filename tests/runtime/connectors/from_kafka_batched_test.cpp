@@ -143,7 +143,7 @@ TEST_F(FromKafkaBatched, StopCommitsTheBatchInTheSinkWhenItIsDone) {
   kafka.create("t", 1);
   kafka.fill("t", 0, 30);
   auto small = options();
-  small.close_timeout = 1min;
+  small.close_timeout = 1h;
   small.max_batch = 10;
   small.poll_interval = 1h;
   const auto source = from_kafka_batched({"t"}, small);

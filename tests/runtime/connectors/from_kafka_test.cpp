@@ -431,7 +431,7 @@ TEST_F(FromKafka, RunsOnTheLoopOfAnApplicationWhichEndsAfterTheStop) {
     if (seen.size() == 100) source->stop();
   });
   source->start();
-  io.run_for(kOutsideDeadline);
+  io.run_for(kDeadline);
   EXPECT_TRUE(io.stopped());
   EXPECT_EQ(seen.size(), 100u);
   EXPECT_EQ(committed(), 100);
@@ -453,7 +453,7 @@ TEST_F(FromKafka, ALoopThatIsDestroyedCommitsNothingMore) {
   });
   source->start();
   source.reset();
-  const auto deadline = std::chrono::steady_clock::now() + kOutsideDeadline;
+  const auto deadline = std::chrono::steady_clock::now() + kDeadline;
   while (seen.size() < 4 && std::chrono::steady_clock::now() < deadline) io->run_for(10ms);
   ASSERT_EQ(seen.size(), 4u);
   io.reset();

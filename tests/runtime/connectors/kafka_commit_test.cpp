@@ -60,7 +60,7 @@ TEST_F(KafkaCommits, UpToAnOutageAndStartContinuesThere) {
 }
 
 TEST_F(KafkaCommits, TheElementsThatAreInFlightAtStopBeforeDrainReturns) {
-  lazy.close_timeout = 1min;
+  lazy.close_timeout = 1h;
   const auto source = from_kafka({"t"}, lazy);
   source.sink(note_value());
   source.buffer(100).sink([&](const KafkaMessage&) { return valve.pass(); });
@@ -75,7 +75,7 @@ TEST_F(KafkaCommits, TheElementsThatAreInFlightAtStopBeforeDrainReturns) {
 
 TEST_F(KafkaCommits, TheElementInTheSinkAtStop) {
   auto patient = options();
-  patient.close_timeout = 1min;
+  patient.close_timeout = 1h;
   const auto source = from_kafka({"t"}, patient);
   source.sink([&](const KafkaMessage& message) -> asio::awaitable<void> {
     seen.add(message.value);
@@ -97,7 +97,7 @@ TEST_F(KafkaCommits, TheElementInTheSinkAtStop) {
 
 TEST_F(KafkaCommits, TheWindowThatCloseEmitsBeforeCloseReturns) {
   kafka.create("out", 1);
-  lazy.close_timeout = 1min;
+  lazy.close_timeout = 1h;
   const auto source = from_kafka({"t"}, lazy);
   source.sink(note_value());
   source.map(&KafkaMessage::value).partition(4).flatten().pipe(to_kafka("out", {.brokers = kafka.addresses()}));
@@ -122,7 +122,7 @@ TEST_F(KafkaCommits, AndLeavesAfterStopAloneAlthoughAWindowHoldsMessages) {
 }
 
 TEST_F(KafkaCommits, TheElementsAfterAUnionBeforeCloseReturns) {
-  lazy.close_timeout = 1min;
+  lazy.close_timeout = 1h;
   const auto source = from_kafka({"t"}, lazy);
   source.sink(note_value());
   const Stream<KafkaMessage> other;

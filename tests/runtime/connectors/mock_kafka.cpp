@@ -14,8 +14,8 @@
 namespace penstock::testing {
 namespace {
 
-constexpr int kTimeout = 20'000;  // milliseconds
-constexpr int16_t kProduce = 0;   // identifies this request in Kafka's protocol
+constexpr int kTimeout = static_cast<int>(std::chrono::milliseconds(kDeadline).count());
+constexpr int16_t kProduce = 0;  // identifies this request in Kafka's protocol
 
 using Settings = std::vector<std::pair<std::string, std::string>>;
 

@@ -85,7 +85,7 @@ void MqttBroker::kill() {
 std::string MqttBroker::to_broker() const { return " -h 127.0.0.1 -p " + std::to_string(port()) + " "; }
 
 void MqttBroker::run(const std::string& command) const {
-  ASSERT_EQ(std::system(("timeout 30 " + command).c_str()), 0) << command;
+  ASSERT_EQ(std::system(("timeout " + std::to_string(kDeadline.count()) + " " + command).c_str()), 0) << command;
 }
 
 void MqttBroker::publish(const std::string& topic, const std::vector<std::string>& lines, const std::string& more) {
@@ -107,9 +107,9 @@ void MqttBroker::keep(const std::string& session, const std::string& filter, int
 std::vector<std::string> MqttBroker::kept(const std::string& session, const std::string& filter, int count,
                                           const std::string& format, int seconds) {
   const auto path = folder_ / "kept";
-  const std::string command = "timeout 30 mosquitto_sub" + to_broker() + "-c -i " + session + " -t '" + filter +
-                              "' -q 2 -C " + std::to_string(count) + " -W " + std::to_string(seconds) + " -F '" +
-                              format + "' > " + path.string() + " 2> /dev/null";
+  const std::string command = "timeout " + std::to_string(seconds + 10) + " mosquitto_sub" + to_broker() + "-c -i " +
+                              session + " -t '" + filter + "' -q 2 -C " + std::to_string(count) + " -W " +
+                              std::to_string(seconds) + " -F '" + format + "' > " + path.string() + " 2> /dev/null";
   if (std::system(command.c_str()) < 0) throw std::runtime_error("no shell");
   std::vector<std::string> lines;
   std::ifstream file(path);
@@ -119,7 +119,7 @@ std::vector<std::string> MqttBroker::kept(const std::string& session, const std:
 
 std::string MqttBroker::retained(const std::string& topic) {
   const auto path = folder_ / "retained";
-  run("mosquitto_sub" + to_broker() + "-t '" + topic + "' -C 1 -W 20 -F '%r %p' > " + path.string());
+  run("mosquitto_sub" + to_broker() + "-t '" + topic + "' -C 1 -F '%r %p' > " + path.string());
   std::string line;
   std::ifstream file(path);
   std::getline(file, line);

@@ -39,7 +39,7 @@ class MqttBroker {
   // Returns the messages that the broker has kept for the session: `count` of them, or those that arrive within
   // `seconds`. Each is formatted with mosquitto_sub's `format`.
   std::vector<std::string> kept(const std::string& session, const std::string& filter, int count,
-                                const std::string& format = "%p", int seconds = 20);
+                                const std::string& format = "%p", int seconds = kDeadline.count());
   // Returns "1 " and the retained message that a new subscriber receives.
   std::string retained(const std::string& topic);
   // Waits until the broker has logged this text.

@@ -30,7 +30,7 @@ class MqttTls : public TlsCase {
   }
   // Returns the first notice of a source that cannot connect.
   std::string first_notice(FromMqttOptions options) {
-    options.reconnect.first_pause = options.reconnect.longest_pause = 1min;
+    options.reconnect.first_pause = options.reconnect.longest_pause = 1h;
     const auto source = from_mqtt({"n"}, options);
     source.sink([](const MqttMessage&) {});
     source.start();

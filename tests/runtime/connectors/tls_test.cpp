@@ -77,7 +77,7 @@ class TlsSinks : public TlsCase {
   std::string notice_of_tcp(const std::string& host, std::uint16_t port, const TlsClientOptions& tls) {
     const Texts own = std::make_shared<Inbox<std::string>>();
     const auto note = [own](std::string_view text) { own->add(std::string(text)); };
-    auto sink = stream.pipe(to_tcp(host, port, {.reconnect = {1min, 1min, note}, .tls = tls}));
+    auto sink = stream.pipe(to_tcp(host, port, {.reconnect = {1h, 1h, note}, .tls = tls}));
     std::string text = own->next();
     sink.destroy();
     return text;

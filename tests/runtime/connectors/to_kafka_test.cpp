@@ -83,7 +83,7 @@ TEST_F(ToKafkaTest, OneKeyStaysInOnePartition) {
 TEST_F(ToKafkaTest, ABrokenConnectionNeitherDuplicatesNorReordersRecords) {
   NEEDS_MOCK_KAFKA();
   KafkaSinkOptions whole_batches = options();
-  whole_batches.config = {{"batch.num.messages", "500"}, {"linger.ms", "60000"}};
+  whole_batches.config = {{"batch.num.messages", "500"}, {"linger.ms", "240000"}};
   source.pipe(to_kafka("t", whole_batches));
   // The first two batches fail at first. A duplicate of either would displace the third.
   for (int x = 0; x < 1500; ++x) {
@@ -316,7 +316,7 @@ TEST_F(ToKafkaTest, DestroyedItDoesNotWaitForABrokerThatDoesNotAnswer) {
   auto sink = source.pipe(to_kafka("t", options()));
   source.emit("0");
   source.drain();
-  kafka.answer_after(1min);
+  kafka.answer_after(10min);
   std::atomic<int> released{0};
   for (int x = 0; x < 10; ++x) source.emit("lost", Token([&] { ++released; }));
   EXPECT_TRUE(stays([&] { return released == 0; }));
@@ -346,7 +346,7 @@ TEST_F(ToKafkaTest, AnIoContextRunsOutOfWorkWhenAllHasArrived) {
   Outcome closed;
   for (int x = 0; x < 10; ++x) here.async_emit(std::to_string(x), asio::detached);
   here.async_close(closed.token());
-  io.run_for(kOutsideDeadline);
+  io.run_for(kDeadline);
   EXPECT_TRUE(io.stopped());
   EXPECT_TRUE(closed.done());
   EXPECT_EQ(arrived(10), numbers(0, 10));

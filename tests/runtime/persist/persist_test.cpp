@@ -67,7 +67,7 @@ TEST_F(Persist, Program4ContinuesAfterEachKill) {
     }
     const pid_t child = fork();
     if (child == 0) {
-      alarm(60);
+      alarm(kDeadline.count());
       program_4();
       for (;;) pause();
     }

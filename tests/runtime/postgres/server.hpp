@@ -17,6 +17,7 @@
 
 #include "penstock/connectors/postgres.hpp"
 #include "tests/runtime/persist/support.hpp"
+#include "tests/support/deadline.hpp"
 
 namespace penstock::postgres_tests {
 
@@ -27,7 +28,7 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 
 inline bool soon(const std::function<bool()>& condition) {
-  for (const auto end = std::chrono::steady_clock::now() + 60s; !condition(); std::this_thread::sleep_for(10ms)) {
+  for (const auto end = std::chrono::steady_clock::now() + kDeadline; !condition(); std::this_thread::sleep_for(10ms)) {
     if (std::chrono::steady_clock::now() > end) return false;
   }
   return true;
