@@ -234,6 +234,8 @@ TEST(Client, SettlesFuturesWithAnErrorWhenItIsDestroyed) {
   EXPECT_THROW(future.get(), TaskCancelled);
 }
 
+TEST(Client, WaitsFiveSecondsForASchedulerByDefault) { EXPECT_EQ(Duration(ClientOptions().connect_timeout), 5s); }
+
 TEST(Client, NamesTheAddressIfNoSchedulerAnswers) {
   try {
     Client::connect("127.0.0.1:1", {.connect_timeout = 500ms});
@@ -266,15 +268,13 @@ TEST(Client, ReportsAFailedConnectionToTheCompletionToken) {
 
 TEST(Client, RejectsInvalidAddressesAtOnce) {
   for (const char* wrong : {"", "127.0.0.1:99999", ":8786", "mill:abc", "http://mill:8786"}) {
-    const auto start = std::chrono::steady_clock::now();
     try {
-      Client::connect(wrong);
+      Client::connect(wrong, {.connect_timeout = 1h});
       FAIL() << wrong;
     } catch (const Error& error) {
       EXPECT_THAT(error.what(), HasSubstr("is not the address of a scheduler"));
       EXPECT_THAT(error.what(), HasSubstr(wrong));
     }
-    EXPECT_LT(std::chrono::steady_clock::now() - start, 2s);
   }
 }
 

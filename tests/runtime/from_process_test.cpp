@@ -222,9 +222,27 @@ TEST_F(FromProcess, AChildThatIgnoresTheSignalIsKilledAfterAWhile) {
   const auto before = std::chrono::steady_clock::now();
   source.stop();
   EXPECT_TRUE(comes_true([&] { return is_gone(child); }));
-  const auto took = std::chrono::steady_clock::now() - before;
-  EXPECT_GE(took, 200ms);
-  EXPECT_LT(took, 10s);
+  EXPECT_GE(std::chrono::steady_clock::now() - before, 200ms);
+}
+
+TEST_F(FromProcess, AChildThatIgnoresTheSignalIsKilledExactlyAtKillAfter) {
+  const TempFolder folder;
+  VirtualLoop loop;
+  const auto runs_until = [&](auto done) { return comes_true([&] { return loop.run_pending(), done(); }); };
+  const auto source = from_process(
+      {"/bin/sh", "-c", "trap ': > asked' TERM; echo $$; while :; do [ -e ping ] && : > pong; sleep 0.01; done"},
+      {.working_directory = folder.string(), .kill_after = 1h, .loop = loop});
+  pid_t child = 0;
+  source.sink([&](const std::string& line) { child = std::stoi(line); });
+  source.start();
+  ASSERT_TRUE(runs_until([&] { return child != 0; }));
+  source.stop();
+  ASSERT_TRUE(runs_until([&] { return std::filesystem::exists(folder / "asked"); }));
+  loop.advance(1h - 1ms);
+  folder.write("ping", "");
+  EXPECT_TRUE(runs_until([&] { return std::filesystem::exists(folder / "pong"); })) << "it was killed too early";
+  loop.advance(1ms);
+  EXPECT_TRUE(runs_until([&] { return is_gone(child) && !has_children(); }));
 }
 
 TEST_F(FromProcess, AChildMayTidyUpWhenItIsStoppedEvenIfItWritesALot) {

@@ -21,7 +21,6 @@ namespace penstock::worker {
 namespace {
 
 using std::chrono::milliseconds;
-using std::chrono::seconds;
 using Clock = std::chrono::steady_clock;
 
 bool alive(pid_t pid) {
@@ -49,7 +48,8 @@ class WorkerSupervisor : public ::testing::Test {
             .args = std::move(arguments),
             .settings = {.scheduler = scheduler_.address(), .name = "w1", .threads = 2},
             .first_pause = milliseconds(5),
-            .longest_pause = milliseconds(20)};
+            .longest_pause = milliseconds(20),
+            .quick_exit = kPatience};
   }
   void start(SupervisorOptions options) {
     supervisor_ = std::make_unique<Supervisor>(std::move(options));
@@ -87,16 +87,17 @@ TEST_F(WorkerSupervisor, RaisesTheLimitOnOpenFilesOfItsWorker) {
   EXPECT_EQ(limit.rlim_cur, ours.rlim_max);
 }
 
-TEST_F(WorkerSupervisor, StopsItsWorkerInTime) {
-  start(options({"serve"}));
+TEST_F(WorkerSupervisor, StopsAnIdleWorkerWithoutWaitingForTheGracePeriod) {
+  SupervisorOptions patient = options({"serve"});
+  patient.settings.grace = std::chrono::hours(1);
+  start(std::move(patient));
   const auto session = scheduler_.accept();
   ASSERT_TRUE(
       session->batches
           .take());  // waits until the worker is connected, because otherwise it has nobody to tell that it leaves
   const pid_t pid = supervisor_->child();
-  const Clock::time_point begin = Clock::now();
   EXPECT_EQ(supervisor_->stop().reason, SupervisorEnd::Reason::kStopped);
-  EXPECT_LT(Clock::now() - begin, seconds(2));
+  EXPECT_FALSE(scheduler_.exits.take(milliseconds(0))) << "the worker was killed";
   EXPECT_FALSE(alive(pid));
   ASSERT_TRUE(session->wait_until_closed());  // everything that the worker has sent was read
   bool said_goodbye = false;
@@ -104,16 +105,24 @@ TEST_F(WorkerSupervisor, StopsItsWorkerInTime) {
   EXPECT_TRUE(said_goodbye);
 }
 
-TEST_F(WorkerSupervisor, KillsAChildThatDoesNotStop) {
+TEST_F(WorkerSupervisor, KillsAChildThatDoesNotStopAfterItsGracePeriod) {
   SupervisorOptions deaf = options({"deaf"});
+  deaf.settings.grace = std::chrono::hours(1);
+  Supervisor patient(deaf);
+  patient.start();
+  EXPECT_TRUE(scheduler_.accept());
+  patient.request_stop();
+
   deaf.settings.grace = milliseconds(300);
   start(std::move(deaf));
-  ASSERT_TRUE(scheduler_.accept());
+  EXPECT_TRUE(scheduler_.accept());
   const pid_t pid = supervisor_->child();
   const Clock::time_point begin = Clock::now();
   supervisor_->stop();
-  EXPECT_LT(Clock::now() - begin, seconds(2));
+  EXPECT_GE(Clock::now() - begin, milliseconds(300));
   EXPECT_FALSE(alive(pid));
+  EXPECT_TRUE(alive(patient.child())) << "it was asked to stop earlier, but has more time";
+  patient.request_stop(true);
 }
 
 // Without the report, the scheduler would blame the running tasks. The supervisor tries to send it for 0.3 s, which can be too
@@ -280,7 +289,9 @@ TEST_F(WorkerSupervisor, EndsWhenItsWorkerHasNoSchedulerForTooLong) {
 // The system may send SIGTERM to all processes of a service. Then the worker gets it twice, because the supervisor
 // forwards it.
 TEST_F(WorkerSupervisor, ItsWorkerMayReceiveSigtermTwice) {
-  start(options({"serve"}));
+  SupervisorOptions patient = options({"serve"});
+  patient.settings.grace = std::chrono::hours(1);
+  start(std::move(patient));
   const auto session = scheduler_.accept();
   ASSERT_TRUE(session->batches.take());
   kill(supervisor_->child(), SIGTERM);
@@ -314,17 +325,15 @@ class WorkerProgram : public ::testing::Test {
 };
 
 TEST_F(WorkerProgram, StopsWithAllItsWorkersOnSigterm) {
-  ChildProcess program = serve({"--workers", "2", "--name", "w"});
+  ChildProcess program = serve({"--workers", "2", "--name", "w", "--grace", "3600"});
   const auto first = scheduler_.accept();
   const auto second = scheduler_.accept();
   ASSERT_TRUE(first && second);
   EXPECT_NE(first->hello().name(), second->hello().name());
-  const Clock::time_point begin = Clock::now();
   program.send(SIGTERM);
   const auto how = death(program);
   ASSERT_TRUE(how);
   EXPECT_EQ(how->exit_code, kExitLeft);
-  EXPECT_LT(Clock::now() - begin, seconds(2));
   EXPECT_TRUE(first->wait_until_closed());
   EXPECT_TRUE(second->wait_until_closed());
 }

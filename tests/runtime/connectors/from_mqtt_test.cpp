@@ -226,6 +226,24 @@ TEST_F(FromMqtt, ReconnectsWhileItsQueueIsFull) {
   source.drain();
 }
 
+TEST_F(FromMqtt, GivesUpAnAttemptExactlyAtConnectTimeout) {
+  broker.stop();
+  const SilentServer silent(broker.port());
+  VirtualLoop loop;
+  auto patient = options();
+  patient.connect_timeout = 1h;
+  patient.loop = loop;
+  const auto source = from_mqtt({"ready"}, patient);
+  source.sink(inbox.note());
+  source.start();
+  loop.advance(1h - 1ms);
+  EXPECT_THAT(notices.values(), IsEmpty());
+  loop.advance(1ms);
+  EXPECT_THAT(notices.values(), ElementsAre(::testing::HasSubstr("no answer in time")));
+  source.stop();
+  loop.run_pending();
+}
+
 TEST_F(FromMqtt, ReconnectsIfTheBrokerDoesNotAnswerWithinConnectTimeout) {
   broker.stop();
   std::optional<SilentServer> silent(broker.port());
@@ -236,9 +254,7 @@ TEST_F(FromMqtt, ReconnectsIfTheBrokerDoesNotAnswerWithinConnectTimeout) {
   const auto begin = std::chrono::steady_clock::now();
   source.start();
   ASSERT_TRUE(notices.has(1));
-  const auto took = std::chrono::steady_clock::now() - begin;
-  EXPECT_GE(took, 300ms);
-  EXPECT_LT(took, 5s) << "10 s are the default";
+  EXPECT_GE(std::chrono::steady_clock::now() - begin, 300ms);
   EXPECT_EQ(notices.values()[0], "from_mqtt(): no connection to 127.0.0.1:" + std::to_string(broker.port()) +
                                      ": no answer in time; trying again");
   EXPECT_TRUE(eventually([&] { return silent->connections() >= 3; }));

@@ -1,4 +1,5 @@
 // Tests consumers while a broker is down, while the stream is slow, and with other members in the group.
+#include <future>
 #include <map>
 #include <set>
 
@@ -146,6 +147,7 @@ TEST_F(KafkaGroup, TwoMembersShareThePartitionsAndLoseNothing) {
 TEST_F(KafkaGroup, AMissingBrokerIsReportedOnceAndStopDoesNotWaitForIt) {
   auto nowhere = options();
   nowhere.brokers = "127.0.0.1:1";
+  nowhere.close_timeout = 1h;
   Inbox<std::string> notices;
   nowhere.reconnect.on_notice = [&](std::string_view text) { notices.add(std::string(text)); };
   const auto source = from_kafka({"t"}, nowhere);
@@ -154,10 +156,31 @@ TEST_F(KafkaGroup, AMissingBrokerIsReportedOnceAndStopDoesNotWaitForIt) {
   ASSERT_TRUE(eventually([&] { return notices.size() == 1; }));
   EXPECT_THAT(notices.values()[0], HasSubstr("127.0.0.1:1"));
   EXPECT_TRUE(stays([&] { return notices.size() == 1; }));
-  const auto start = std::chrono::steady_clock::now();
   source.stop();
   source.drain();
-  EXPECT_LT(std::chrono::steady_clock::now() - start, 6s);
+}
+
+// The loop is blocked during this time. Every other timeout that could end the wait is longer than kDeadline.
+TEST_F(KafkaGroup, StopWaitsNoLongerThanCloseTimeoutForABrokerThatDoesNotAnswer) {
+  NEEDS_MOCK_KAFKA();
+  kafka.create("t", 1);
+  kafka.fill("t", 0, 10);
+  auto patient = options();
+  patient.commit_interval = 1h;
+  patient.close_timeout = 6s;
+  patient.config["session.timeout.ms"] = patient.config["socket.timeout.ms"] = "300000";
+  const auto source = from_kafka({"t"}, patient);
+  source.sink([&](const KafkaMessage& message) { seen.add(message.value); });
+  source.start();
+  ASSERT_TRUE(seen.has(10));
+  kafka.answer_after(10min);
+  const auto start = std::chrono::steady_clock::now();
+  const auto stopped = std::async(std::launch::async, [&] {
+    source.stop();
+    source.drain();
+  });
+  ASSERT_TRUE(arrives(stopped));
+  EXPECT_GE(std::chrono::steady_clock::now() - start, 6s) << "5 s are the default";
 }
 
 }  // namespace

@@ -98,6 +98,23 @@ TEST_F(ToMqttSink, EmitWaitsAtTheInFlightLimitWhileTheBrokerIsAway) {
   EXPECT_THAT(broker.kept("check", "x", 4), ElementsAre("0", "1", "2", "3"));
 }
 
+TEST_F(ToMqttSink, GivesUpAnAttemptExactlyAtConnectTimeout) {
+  broker.stop();
+  const SilentServer silent(broker.port());
+  VirtualLoop loop;
+  auto patient = options();
+  patient.connect_timeout = 1h;
+  const Stream<std::string> texts(loop);
+  auto sink = texts.pipe(to_mqtt(patient));
+  texts.emit("waits");
+  loop.advance(1h - 1ms);
+  EXPECT_THAT(notices.values(), IsEmpty());
+  loop.advance(1ms);
+  EXPECT_THAT(notices.values(), ElementsAre(::testing::HasSubstr("no answer in time")));
+  sink.destroy();
+  loop.run_pending();
+}
+
 TEST_F(ToMqttSink, ReconnectsIfTheBrokerDoesNotAnswerWithinConnectTimeout) {
   broker.keep("check", "x");
   broker.stop();
@@ -108,9 +125,7 @@ TEST_F(ToMqttSink, ReconnectsIfTheBrokerDoesNotAnswerWithinConnectTimeout) {
   const auto begin = std::chrono::steady_clock::now();
   source.emit("waits");
   ASSERT_TRUE(notices.has(1));
-  const auto took = std::chrono::steady_clock::now() - begin;
-  EXPECT_GE(took, 300ms);
-  EXPECT_LT(took, 5s) << "10 s are the default";
+  EXPECT_GE(std::chrono::steady_clock::now() - begin, 300ms);
   EXPECT_EQ(notices.values()[0], "to_mqtt(): no connection to 127.0.0.1:" + std::to_string(broker.port()) +
                                      ": no answer in time; trying again");
   EXPECT_TRUE(eventually([&] { return silent->connections() >= 3; }));
