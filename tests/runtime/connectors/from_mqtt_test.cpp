@@ -163,9 +163,11 @@ TEST_F(FromMqtt, StopsReadingWhileTheStreamIsSlow) {
 
 // After the broker has stopped, the source emits only the messages that it had received.
 TEST_F(FromMqtt, StopsReadingAtMaxWaitingBytes) {
+  MqttBroker narrow("allow_anonymous true\nmax_inflight_messages 5\n");
   for (const int qos : {1, 2}) {
     const std::string id = "slow" + std::to_string(qos);
     auto few = options(id);
+    few.port = narrow.port();
     few.qos = qos;
     few.max_waiting_bytes = 1'000;
     Inbox<MqttMessage> got;
@@ -173,23 +175,24 @@ TEST_F(FromMqtt, StopsReadingAtMaxWaitingBytes) {
     const auto source = from_mqtt({"n"}, few);
     source.sink(sink_behind(valve, got));
     source.start();
-    ASSERT_TRUE(broker.logs(id + " " + std::to_string(qos) + " n"));
+    ASSERT_TRUE(narrow.logs(id + " " + std::to_string(qos) + " n"));
     std::vector<std::string> lines;
     for (int x = 0; x < 100; ++x) lines.push_back(std::to_string(100 + x) + std::string(397, '.'));
-    broker.publish("n", lines, "-q 2");
+    narrow.publish("n", lines, "-q 2 -V 5");  // only MQTT 5 tells the publisher of the limit
     // One message is in the sink. The third waiting message exceeds the limit.
     const std::string acknowledged = qos == 1 ? "Received PUBACK from " : "Received PUBCOMP from ";
-    ASSERT_TRUE(broker.logs(acknowledged + id + " (Mid: 4"));
+    ASSERT_TRUE(narrow.logs(acknowledged + id + " (Mid: 4"));
     source.stop();
-    ASSERT_TRUE(broker.logs("Client " + id + " disconnected"));
-    broker.stop();
+    ASSERT_TRUE(narrow.logs("Client " + id + " disconnected"));
+    narrow.stop();
     source.start();
     valve.open();
     ASSERT_TRUE(got.has(4));
-    // At QoS 2, messages in flight still arrive. The broker sends 20 at a time.
-    const std::size_t most = qos == 1 ? 4 : 4 + 20;
+    // At QoS 2, messages in flight still arrive. Mosquitto 2.0.11 sends 5 at first, and up to 5 more for each
+    // completed one. Three are complete before the source stops reading.
+    const std::size_t most = qos == 1 ? 4 : 5 + 3 * 5;
     EXPECT_TRUE(stays([&] { return got.size() <= most; })) << got.size() << " at QoS " << qos;
-    broker.start();
+    narrow.start();
     ASSERT_TRUE(got.is([&](const auto& all) { return !all.empty() && all.back().payload == lines.back(); }));
     std::set<std::string> payloads;
     for (const auto& message : got.values()) payloads.insert(message.payload);
