@@ -36,12 +36,13 @@ struct BackPressure : testing::Test {
     waiting_to_end = 0;
     opened = 0;
   }
-  // Returns the count when it has stopped growing.
-  static int settled(const std::atomic<int>& count) {
+  // Waits until the count has reached `expected`, and returns it when it stays. A pause before that is not the end.
+  static int settled(const std::atomic<int>& count, int expected) {
+    EXPECT_TRUE(becomes_true([&] { return count >= expected; })) << count << " of " << expected;
     int before = -1;
     while (before != count) {
       before = count;
-      std::this_thread::sleep_for(100ms);
+      std::this_thread::sleep_for(300ms);
     }
     return before;
   }
@@ -77,8 +78,7 @@ TEST_F(BackPressure, PassesThroughAChainOfScatters) {
   Emitter emitter([&] {
     for (int x = 0; x < 200; ++x) source.emit(x);
   });
-  ASSERT_TRUE(becomes_true([&] { return between >= 5; }));
-  EXPECT_EQ(settled(between), 5) << "four are in flight, and one waits";
+  EXPECT_EQ(settled(between, 5), 5) << "four are in flight, and one waits";
   emitter.join();
   source.drain();
   EXPECT_EQ(out.values().size(), 200u);
@@ -98,7 +98,7 @@ TEST_F(BackPressure, PassesThroughFlatten) {
     for (int x = 0; x < 8; ++x) source.emit(x);
   });
   ASSERT_TRUE(becomes_true([] { return waiting_to_end == 16; }));
-  EXPECT_LE(settled(opened), 4 + 50) << "the elements in flight, and the items of the first one";
+  EXPECT_LE(settled(opened, 2), 4 + 50) << "the elements in flight, and the items of the first one";
   emitter.join();
   source.drain();
   EXPECT_EQ(out.values().size(), 8u * 50 * 50);
@@ -118,7 +118,7 @@ TEST_F(BackPressure, OfAJoinReachesAllItsInputs) {
     for (; emitted < 100; ++emitted) second.emit(emitted);
   });
   ASSERT_TRUE(becomes_true([&] { return waiting_to_end >= 4; }));
-  EXPECT_LE(settled(emitted), 12);
+  EXPECT_LE(settled(emitted, 3), 12);
   emitter.join();
   first.drain();
   second.drain();
@@ -148,8 +148,7 @@ TEST_F(BackPressure, AlsoLimitsLargeResults) {
   Emitter emitter([&] {
     for (int x = 100; x < 200; ++x) source.emit(x);
   });
-  ASSERT_TRUE(becomes_true([&] { return begun > before; }));
-  EXPECT_LE(settled(begun) - before, 10);
+  EXPECT_LE(settled(begun, before + 1) - before, 10);
   emitter.join();
   source.drain();
   EXPECT_EQ(begun, 150);
@@ -166,8 +165,7 @@ TEST_F(BackPressure, AStreamForOneWorkerDoesNotExceedItsQueue) {
   Emitter emitter([&] {
     for (; emitted < 3000; ++emitted) source.emit(emitted);
   });
-  ASSERT_TRUE(becomes_true([&] { return emitted >= 2048; }));
-  EXPECT_EQ(settled(emitted), 2048);
+  EXPECT_EQ(settled(emitted, 2048), 2048);
   emitter.join();
   source.drain();
   EXPECT_EQ(out.values().size(), 3000u);

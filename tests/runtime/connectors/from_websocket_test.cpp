@@ -200,7 +200,8 @@ TEST(FromWebsocket, ASlowStreamMakesTheSenderWait) {
   std::thread thread([&] {
     for (std::size_t x = 0; x < kMessages; ++x, ++emitted) sender.emit(std::string(100'000, 'x'));
   });
-  for (std::size_t before = 1; before != emitted;) {  // until no more elements arrive
+  EXPECT_TRUE(eventually([&] { return emitted >= 15; }));
+  for (std::size_t before = 0; before != emitted;) {  // until no more elements arrive
     before = emitted;
     std::this_thread::sleep_for(300ms);
   }

@@ -278,17 +278,18 @@ TEST(ToTcp, ResendsWholeElementsAfterABrokenConnection) {
     for (int x = 0; x < kElements; ++x) sender.stream.emit(text_of(x), Token([&] { ++taken; }));
   });
   auto silent = acceptor->accept();
-  for (int before = -1; before != taken;) {  // until no more elements are taken
+  EXPECT_TRUE(eventually([&] { return silent.available() > 0; }));
+  for (int before = -1; before != taken;) {  // usually until the buffers of the system are full
     before = taken;
     std::this_thread::sleep_for(500ms);
   }
-  const int first = taken;
-  ASSERT_LT(first, kElements - 3) << "little more than the buffers of the system";
   acceptor.reset();
   silent.set_option(tcp::socket::linger(true, 0));
   silent.close();
   EXPECT_THAT(sender.notices->next(), AllOf(HasSubstr("to_tcp(127.0.0.1:" + std::to_string(port) + ")"),
                                             HasSubstr("no connection ("), HasSubstr("connecting again")));
+  const int first = taken;  // it cannot grow without a connection
+  ASSERT_LT(first, kElements - 3) << "little more than the buffers of the system";
   Running<std::string> receiver(tcp_server(port));
   EXPECT_THAT(sender.notices->next(), HasSubstr("connected again"));
   for (int x = first; x < kElements; ++x) {
@@ -309,7 +310,8 @@ TEST(ToTcp, ASlowReceiverMakesItWait) {
   std::thread thread([&] {
     for (; emitted < 400; ++emitted) sender.stream.emit(std::string(100'000, 'x'));
   });
-  for (int before = 1; before != emitted;) {  // until no more elements are emitted
+  EXPECT_TRUE(eventually([&] { return emitted >= 3; }));
+  for (int before = -1; before != emitted;) {  // until no more elements are emitted
     before = emitted;
     std::this_thread::sleep_for(300ms);
   }
