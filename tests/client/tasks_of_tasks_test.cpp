@@ -111,7 +111,7 @@ TEST(TasksThatWait, ReleaseTheirThreads) {
 TEST(TasksThatWait, AreAskedToStopAsOthers) {
   const Client client = local(Workers::kThreads, 1, 1);
   const auto waits_for_ever = [] { return Client::current().submit(until_stopped, 1).get(); };
-  EXPECT_THAT([&] { client.with({.timeout = 100ms}).submit(waits_for_ever).get(); },
+  EXPECT_THAT([&] { client.with({.timeout = 100ms, .grace = 1h}).submit(waits_for_ever).get(); },
               testing::ThrowsMessage<TaskTimedOut>(HasSubstr("longer than 100 ms")));
   // The task that it waited for was cancelled too.
   const auto is_idle = [&] {

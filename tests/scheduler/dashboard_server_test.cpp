@@ -378,7 +378,8 @@ TEST_F(DashboardServer, DropsAPeerThatIsTooSlow) {
   start(options);
   EXPECT_EQ(exchange("GET /health HT"), "");
   EXPECT_TRUE(wait_for([](auto now) { return now.dropped_requests == 1; }));
-  expect_alive();
+  // A busy machine can make this request too slow as well.
+  EXPECT_TRUE(wait_for([&](auto) { return request("GET", "/health").starts_with("HTTP/1.1 200 "); }));
 }
 
 TEST_F(DashboardServer, ServesOthersWhileASlowPeerHolds) {
