@@ -110,7 +110,8 @@ TEST_F(WorkerSupervisor, KillsAChildThatDoesNotStopAfterItsGracePeriod) {
   deaf.settings.grace = std::chrono::hours(1);
   Supervisor patient(deaf);
   patient.start();
-  EXPECT_TRUE(scheduler_.accept());
+  const auto session = scheduler_.accept();
+  EXPECT_TRUE(session);
   patient.request_stop();
 
   deaf.settings.grace = milliseconds(300);
