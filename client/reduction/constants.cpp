@@ -5,8 +5,10 @@
 #include <chrono>
 #include <limits>
 
+#include "client/log.hpp"
 #include "client/reduction/copied_payload.hpp"
 #include "client/reduction/recent_calls.hpp"
+#include "penstock/detail/reduction/associativity.hpp"
 #include "penstock/detail/reduction/reduction.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/detail/tasks/task_context.hpp"
@@ -114,6 +116,14 @@ bool are_same_in_any_order(std::string first, std::string second) {
   std::ranges::sort(first);
   std::ranges::sort(second);
   return first == second;
+}
+
+void warn_of_grouping(long double from_left, long double from_right) {
+  client::log().warn(
+      "transform_reduce(): `combine` is not associative, so the result differs from that of a loop. For three partial "
+      "results, (a, b), c gives {} but a, (b, c) gives {}. Move all work on a single value into the function, and let "
+      "`combine` only merge two results, as std::plus<>() does",
+      from_left, from_right);
 }
 
 void throw_no_neutral_value() {

@@ -4,6 +4,7 @@
 #include <array>
 #include <atomic>
 #include <bitset>
+#include <cmath>
 #include <csignal>
 #include <filesystem>
 #include <forward_list>
@@ -23,6 +24,7 @@
 
 #include "client/reduction/task_length.hpp"
 #include "tests/client/door.hpp"
+#include "tests/support/logged_problems.hpp"
 
 namespace penstock::reduction_test {
 namespace {
@@ -148,6 +150,25 @@ TEST_F(TransformReduce, AddsResultsOfAnotherTypeWithASecondOverload) {
   } catch (const Error& error) {
     EXPECT_NE(std::string(error.what()).find("Pass a neutral `initial`"), std::string::npos) << error.what();
   }
+}
+
+TEST_F(TransformReduce, WarnsOfNumbersWhoseCombinationIsNotAssociative) {
+  const auto warns = [&](auto initial, auto combine, int length) {
+    const LoggedProblems problems;
+    const auto term = [](int x) { return static_cast<decltype(initial)>(x) / 3 + 2; };
+    client.transform_reduce(iota(1, 1 + length), initial, combine, term);
+    return problems.text.find("`combine` is not associative") != std::string::npos;
+  };
+  EXPECT_TRUE(warns(
+      0U, [](unsigned sum, unsigned x) { return sum + x * x; }, 100));
+  EXPECT_TRUE(warns(
+      0.0, [](double a, double b) { return (a + b) / 2; }, 2));
+  EXPECT_TRUE(warns(0L, std::minus<>(), 10'000));
+  EXPECT_FALSE(warns(0.1F, std::plus<>(), 10'000));
+  EXPECT_FALSE(warns(1.0, std::multiplies<>(), 10'000));
+  EXPECT_FALSE(warns(7U, std::bit_xor<>(), 10'000));
+  EXPECT_FALSE(warns(
+      -HUGE_VAL, [](double a, double b) { return std::max(a, b); }, 100));
 }
 
 TEST_F(TransformReduce, MovesItsResults) {

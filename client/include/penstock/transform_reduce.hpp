@@ -6,7 +6,8 @@
 //
 // Penstock divides the range into tasks. It keeps the order of the values, so `combine` must be associative, but need not be
 // commutative. The grouping depends only on the length of the range. So a floating-point result has the same digits on
-// any cluster, although they may differ from those of the loop.
+// any cluster, although they may differ from those of the loop. If T is a number, the client tries both groupings of its
+// first results, and logs a warning if they differ.
 //
 // Parameters:
 // - range: any range, also a single-pass one. Its values are sent with the tasks, but std::views::iota is never expanded.
@@ -40,6 +41,7 @@
 
 #include "penstock/client.hpp"
 #include "penstock/detail/nodes/accumulate_check.hpp"
+#include "penstock/detail/reduction/associativity.hpp"
 #include "penstock/detail/reduction/reduction.hpp"
 #include "penstock/detail/reduction/task.hpp"
 
@@ -116,11 +118,13 @@ T Client::transform_reduce(Range&& range, T initial, const Combine& combine, con
     if constexpr (Task::kNeedsNeutral) reduction.add(detail::neutral_value(initial, combiner));
     (reduction.add(extra), ...);
     detail::SubtreeResults<T, Combiner> results(combiner);
+    detail::AssociativityCheck<T, Combiner> associativity(initial, combiner);
     reduction.run(
         reader, [this] { begin_task(); },
         [&](Decoder& in, std::uint64_t length) {
           T result = detail::blank<T>();
           if (!in.read(result)) detail::check_decoded(in);
+          associativity.add(result);
           results.add(std::move(result), length);
         });
     if (results.empty()) return initial;
