@@ -15,7 +15,6 @@ namespace penstock::detail::s3 {
 namespace {
 
 constexpr std::chrono::seconds kMetadataTimeout{5};
-constexpr std::chrono::seconds kProcessTimeout{60};
 constexpr int kProcessPollMilliseconds = 5;
 
 // `field` returns the text with a name in the answer. No message quotes the answer, which may contain secrets.
@@ -58,7 +57,8 @@ std::string output_of(const std::string& command, const std::string& source, con
   std::string output;
   for (const auto start = std::chrono::steady_clock::now();; ::poll(&pipe, 1, kProcessPollMilliseconds)) {
     check_stop(stop);
-    if (std::chrono::steady_clock::now() > start + kProcessTimeout) throw Unavailable(source + " has timed out");
+    if (std::chrono::steady_clock::now() > start + timeouts.credential_process)
+      throw Unavailable(source + " has timed out");
     if (output.size() > kMostSettingBytes) throw Error(source + " prints too much. It must print only credentials");
     const bool has_exited = child.exits_by(start);
     char buffer[4096];

@@ -67,7 +67,7 @@ class Transfer {
     set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_QUICK_EXIT, 1L);  // Otherwise a stop would wait for the thread that resolves the host.
-    set(CURLOPT_CONNECTTIMEOUT, static_cast<long>(kConnectTimeout.count()));
+    set(CURLOPT_CONNECTTIMEOUT, static_cast<long>(timeouts.connect.count()));
     set(CURLOPT_OPENSOCKETFUNCTION, open_private_socket);
     set(CURLOPT_ERRORBUFFER, reason_);
     set(CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);

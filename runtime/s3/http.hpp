@@ -13,11 +13,10 @@
 #include "runtime/s3/authorities.hpp"
 #include "runtime/s3/credentials.hpp"
 #include "runtime/s3/encoding.hpp"
+#include "runtime/s3/timeouts.hpp"
 
 namespace penstock::detail::s3 {
 
-inline constexpr std::chrono::seconds kConnectTimeout{10};
-inline constexpr std::chrono::seconds kStallTimeout{20};
 inline constexpr std::size_t kMostAnswerBytes = 16 << 20;
 inline constexpr std::size_t kMostHeaderBytes = 256 << 10;
 inline constexpr std::size_t kMostIdleHandles = 64;
@@ -29,7 +28,7 @@ struct HttpRequest {
   std::string body = {};
   FileRange upload = {};      // With a file, this is the body.
   std::span<char> into = {};  // Unless it is empty, it receives the body of a successful answer.
-  std::chrono::seconds stall_timeout = kStallTimeout;
+  std::chrono::seconds stall_timeout = timeouts.stall;
   int* sends = nullptr;  // Unless it is null, it counts how often the request may have reached the server.
   bool avoids_proxy = false;
   const Credentials* signer = nullptr;

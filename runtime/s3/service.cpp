@@ -15,7 +15,6 @@
 namespace penstock::detail::s3 {
 namespace {
 
-constexpr std::chrono::seconds kRetryTime{30};
 constexpr std::chrono::seconds kQuietRetryTime{3};
 constexpr std::chrono::milliseconds kFirstBackoff{100};
 constexpr std::chrono::milliseconds kLongestBackoff{3000};
@@ -47,11 +46,11 @@ class Service {
       } catch (const Unavailable& error) {
         check_stop(stop);
         const auto now = std::chrono::steady_clock::now();
-        if (attempts == 1) deadline = now + kRetryTime;
+        if (attempts == 1) deadline = now + timeouts.retries;
         if (settings_.max_attempts() == 0 ? now >= deadline : attempts == settings_.max_attempts()) {
           throw Unavailable(error.what() + (attempts == 1 ? "" : " (" + std::to_string(attempts) + " attempts)"));
         }
-        if (now >= deadline - kRetryTime + kQuietRetryTime) warn_of_retries(error, now);
+        if (now >= deadline - timeouts.retries + kQuietRetryTime) warn_of_retries(error, now);
       }
       pause_for(backoff * (50 + std::random_device()() % 51) / 100, stop);
     }

@@ -15,8 +15,6 @@ namespace {
 constexpr std::uint64_t kUsualPartBytes = 8 << 20;
 constexpr std::uint64_t kMostParts = 10'000;
 constexpr std::size_t kPartsAtOnce = 4;
-constexpr std::chrono::seconds kWriteStallTimeout{60};
-constexpr std::chrono::milliseconds kAbortTime{3000};
 constexpr std::chrono::milliseconds kAbortTimeAfterStop{50};
 
 Call upload_call(const char* method, const ObjectUpload& upload, const char* action, const char* permission) {
@@ -24,7 +22,7 @@ Call upload_call(const char* method, const ObjectUpload& upload, const char* act
   if (upload.id.empty()) throw Error("the upload to '" + upload.path + "' has no ID");
   Call call{.action = action, .permission = permission, .path = upload.path};
   call.query["uploadId"] = upload.id;
-  call.request = {.method = method, .stall_timeout = kWriteStallTimeout};
+  call.request = {.method = method, .stall_timeout = timeouts.write_stall};
   return call;
 }
 
@@ -98,7 +96,7 @@ void send_parts(ObjectUpload& upload, const DiskFile& content, const std::stop_t
 void abandon(Store& store, const ObjectUpload& upload, const std::stop_token& stop) try {
   std::stop_source timeout;
   const std::jthread timer([&](const std::stop_token& done) {
-    for (auto rest = kAbortTime; rest.count() > 0; rest -= kAbortTimeAfterStop) {
+    for (std::chrono::milliseconds rest = timeouts.abort; rest.count() > 0; rest -= kAbortTimeAfterStop) {
       pause_for(kAbortTimeAfterStop, done);
       if (stop.stop_requested()) break;
     }

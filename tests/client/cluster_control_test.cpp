@@ -364,34 +364,26 @@ TEST(Retries, ARetriedTaskRunsBeforeThoseSubmittedAfterIt) {
   EXPECT_THAT(one.gather(order), ElementsAre(1, 0, 2, 3, 4));
 }
 
-// Runs a stream on one worker that has one thread. Returns how many tasks did not follow their predecessor.
-int tasks_out_of_order(bool is_pinned) {
+// With one worker that has one thread, the tasks of a stream must run in this order. They are pinned, because a worker
+// that the system has delayed returns its other tasks. tests/sim/sharing_test.cpp checks those in virtual time.
+TEST(Fairness, AStreamIsFirstInFirstOut) {
   const auto client = Client::local({.mode = LocalOptions::Workers::kThreads, .workers = 1, .dashboard = false});
   static std::atomic<int> last, out_of_order;
   last = -1;
   out_of_order = 0;
-  const auto check = [](int x) {
-    if (last.exchange(x) != x - 1) ++out_of_order;
-    return x;
-  };
   Stream<int> source;
-  const auto checked = source.scatter(client).map(check);
-  (is_pinned ? checked.with({.batch = 1, .worker = client.list_workers().at(0).name}) : checked).gather().sink([](int) {
-  });
+  source.scatter(client)
+      .map([](int x) {
+        if (last.exchange(x) != x - 1) ++out_of_order;
+        return x;
+      })
+      .with({.batch = 1, .worker = client.list_workers().at(0).name})
+      .gather()
+      .sink([](int) {});
   for (int x = 0; x < 5000; ++x) source.emit(x);
   source.drain();
-  if (out_of_order == 0) {
-    EXPECT_EQ(last, 4999);
-  }
-  return out_of_order;
-}
-
-TEST(Fairness, AStreamForOneWorkerIsFirstInFirstOut) { EXPECT_EQ(tasks_out_of_order(true), 0); }
-
-// A worker whose thread was delayed returns its queue, and later tasks can overtake the returned ones. So this test
-// needs one run without such a delay.
-TEST(Fairness, AStreamIsFirstInFirstOut) {
-  EXPECT_TRUE(becomes_true([] { return tasks_out_of_order(false) == 0; }));
+  EXPECT_EQ(last, 4999);
+  EXPECT_EQ(out_of_order, 0);
 }
 
 }  // namespace

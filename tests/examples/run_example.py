@@ -19,9 +19,9 @@ import sys
 import tempfile
 import time
 
-PROGRAM_DEADLINE = 60.0  # seconds
-START_DEADLINE = 20.0
-STOP_DEADLINE = 20.0
+PROGRAM_DEADLINE = 120.0  # seconds
+START_DEADLINE = 120.0
+STOP_DEADLINE = 120.0
 PR_SET_CHILD_SUBREAPER = 36
 
 

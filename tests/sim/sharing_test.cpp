@@ -65,6 +65,29 @@ TEST(SharingSimulation, GivesShortTasksTheirShareBesideLongOnesAndBesideTasksOfT
   }
 }
 
+TEST(SharingSimulation, RunsTheTasksOfAStreamInTheirOrderOnOneThread) {
+  for (std::uint64_t seed = 1; seed <= kSharingSeeds; ++seed) {
+    StreamSpec stream{.number = 1,
+                      .elements = 5000,
+                      .function = {.salt = 2, .mean_run = std::chrono::microseconds(10 * seed)},
+                      .modules = {"a"}};
+    stream.window.elements = 500;
+    if (seed % 2 == 0) stream.terms.batch = 1;
+    Scenario scenario{.typical_latency = std::chrono::microseconds(300),
+                      .batch_limit = 1000,
+                      .workers = {{.name = "w", .threads = 1, .modules = {"a"}}},
+                      .clients = {{stream}},
+                      .fault_time = std::chrono::seconds(1),
+                      .limit = std::chrono::minutes(10)};
+    scenario.calm = true;
+    World world(seed, {.scenario = scenario});
+    world.run();
+    EXPECT_EQ(world.report().problem(), "") << "seed " << seed;
+    EXPECT_EQ(world.delivered(), 5000U) << "seed " << seed;
+    EXPECT_EQ(world.overtaken(), 0U) << "seed " << seed;
+  }
+}
+
 // Without a reservation, one of the two GPUs would always be in use.
 TEST(SharingSimulation, RunsTasksThatNeedAllGpusBesideSmallOnes) {
   for (std::uint64_t seed = 1; seed <= kSharingSeeds; ++seed) {

@@ -8,6 +8,7 @@
 #include "penstock/connectors/detail/kafka_producer.hpp"
 #include "runtime/connectors/kafka/brokers.hpp"
 #include "runtime/connectors/kafka/event_fd.hpp"
+#include "runtime/connectors/kafka/sink/purge_timeout.hpp"
 #include "runtime/connectors/kafka/sink/records.hpp"
 #include "runtime/connectors/kafka/sink/refusals.hpp"
 #include "runtime/connectors/kafka/sink/stall_reason.hpp"
@@ -20,7 +21,6 @@ using detail::KafkaDelivery;
 using detail::KafkaPayload;
 using detail::KafkaSinkSetup;
 
-constexpr auto kPurgeTimeout = std::chrono::seconds{5};
 // A record that is in flight for this time, in addition to linger.ms, causes a notice.
 constexpr auto kStallTime = std::chrono::seconds{5};
 // librdkafka's thread reports the batch that has caused an implicit acknowledgement right after it. The loop waits at
@@ -97,7 +97,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
     if (client_ == nullptr) return;
     rd_kafka_queue_io_event_enable(events_.get(), -1, nullptr, 0);
     rd_kafka_purge(client_, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
-    const auto deadline = std::chrono::steady_clock::now() + kPurgeTimeout;
+    const auto deadline = std::chrono::steady_clock::now() + purge_timeout.load();
     while (rd_kafka_outq_len(client_) > 0 && std::chrono::steady_clock::now() < deadline) {
       const Event event(rd_kafka_queue_poll(events_.get(), 100));
     }

@@ -1,6 +1,7 @@
 // Tests to_kafka().
 #include "penstock/connectors/to_kafka.hpp"
 
+#include "runtime/connectors/kafka/sink/purge_timeout.hpp"
 #include "tests/runtime/connectors/mock_kafka.hpp"
 
 namespace penstock {
@@ -320,10 +321,10 @@ TEST_F(ToKafkaTest, DestroyedItDoesNotWaitForABrokerThatDoesNotAnswer) {
   std::atomic<int> released{0};
   for (int x = 0; x < 10; ++x) source.emit("lost", Token([&] { ++released; }));
   EXPECT_TRUE(stays([&] { return released == 0; }));
-  const auto start = std::chrono::steady_clock::now();
+  const auto usual = penstock::kafka::purge_timeout.exchange(1h);
   sink.destroy();
   EXPECT_TRUE(eventually([&] { return released == 10; }));
-  EXPECT_LT(std::chrono::steady_clock::now() - start, 4s);
+  penstock::kafka::purge_timeout = usual;
 }
 
 TEST_F(ToKafkaTest, ADestroyedGraphReleasesItsElementsInFlight) {

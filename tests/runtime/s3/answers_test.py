@@ -173,7 +173,7 @@ class Failures(StoreCase):
 class Stops(StoreCase):
     def test_a_stop_ends_the_retries(self):
         self.relay.hook = fail(503, "SlowDown")
-        store = self.tool()
+        store = self.tool(LONG_TIMEOUTS="1")
         store.begin("head")
         wait_until(lambda: len(self.relay.log) > 3)
         self.assert_stops(store)
@@ -182,14 +182,14 @@ class Stops(StoreCase):
         end = threading.Event()
         self.addCleanup(end.set)
         self.script(answer(200, BEGUN), *[lambda request: (end.wait(), request.answer(500))] * 9)
-        store = self.tool()
+        store = self.tool(LONG_TIMEOUTS="1")
         store.begin("upload", file=self.file("file", "x" * (33 << 20)), mark="mark")
         wait_until(lambda: len(self.relay.log) >= 5)
         self.assert_stops(store)
         self.assertEqual([request.operation for request in self.relay.log].count("part"), 4)
 
     def test_a_stop_does_not_wait_for_the_resolver(self):
-        store = self.tool(AWS_ENDPOINT_URL="http://storage.invalid")  # The tool's own resolver gets this name.
+        store = self.tool(LONG_TIMEOUTS="1", AWS_ENDPOINT_URL="http://storage.invalid")  # Its own resolver gets this name.
         self.assertEqual(store("head"), "resolving")
         self.assert_stops(store)
 

@@ -170,8 +170,8 @@ class Credentials(StoreCase):
         self.assertIn("result", store.result()[-1])
 
     def test_a_stop_ends_a_credential_process(self):
-        self.file(".aws/config", "[default]\ncredential_process = touch ~/started; sleep 100")
-        store = self.store()
+        self.file(".aws/config", "[default]\ncredential_process = touch ~/started; sleep 3600")
+        store = self.store(LONG_TIMEOUTS="1")
         store.begin("head")
         wait_until((self.folder / "started").exists)
         self.assert_stops(store)

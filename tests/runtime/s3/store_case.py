@@ -109,9 +109,7 @@ class StoreCase(unittest.TestCase):
         return self.assertRaisesRegex(Outage, pattern)
 
     def assert_stops(self, tool):
-        """The limit allows for a busy machine, and is shorter than each timeout of the store."""
-        start = time.monotonic()
+        """The tool needs LONG_TIMEOUTS, so that only the stop can end its call."""
         tool.stop()
         with self.outage("was stopped"):
             tool.result()
-        self.assertLess(time.monotonic() - start, 4)

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cstdlib>
 #include <future>
 #include <iostream>
 #include <nlohmann/json.hpp>
@@ -11,6 +12,7 @@
 
 #include "runtime/s3/credential_services.hpp"
 #include "runtime/s3/store.hpp"
+#include "runtime/s3/timeouts.hpp"
 
 // This replaces the resolver, so no name reaches DNS. It tells the test about the first call, and never answers.
 extern "C" [[gnu::visibility("default")]] int getaddrinfo(const char*, const char*, const addrinfo*, addrinfo**) {
@@ -116,6 +118,10 @@ Json reply_to(const Json& call, const std::stop_token& stop) try {
 }  // namespace penstock::detail
 
 int main() {
+  if (std::getenv("LONG_TIMEOUTS") != nullptr) {  // NOLINT(concurrency-mt-unsafe): there is no other thread yet
+    constexpr std::chrono::hours kHour{1};
+    penstock::detail::s3::timeouts = {kHour, kHour, kHour, kHour, kHour, kHour};
+  }
   std::cin.tie(nullptr);
   std::jthread running;
   for (std::string line; std::getline(std::cin, line);) {

@@ -94,6 +94,7 @@ struct Environment {
   std::uint64_t runs = 0;         // the same
   std::uint64_t formed_runs = 0;  // of several elements, by a gate
   std::uint64_t stuck = 0;        // tasks that ignored their timeout
+  std::uint64_t overtaken = 0;    // how often a worker began a task after a later one
   std::uint64_t missed = 0;       // how often a worker did not have a broadcast value
   // The world provides these functions. Reads a value from a worker, if one still has it and can be reached.
   std::function<std::optional<std::string>(const ValuePlace&)> read_value;

@@ -241,6 +241,8 @@ void WorkerProcess::apply(worker::Execute& action) {
   if (jobs_[action.thread]) return environment_.report.fail("a thread has two tasks");
   environment_.report.note("execute (worker, task, attempt)", number_, static_cast<std::uint64_t>(action.task),
                            action.attempt);
+  const auto task = static_cast<std::uint64_t>(action.task);
+  if (task < std::exchange(last_task_, task)) ++environment_.overtaken;
   jobs_[action.thread] = Job{action.task,
                              action.attempt,
                              std::string(action.input),

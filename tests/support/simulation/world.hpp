@@ -48,6 +48,7 @@ class World {
   std::uint64_t formed_runs() const { return environment_.formed_runs; }
   std::uint64_t batches() const { return environment_.batches; }                  // of tasks
   std::uint64_t launched() const { return launcher_ ? launcher_->starts() : 0; }  // workers
+  std::uint64_t overtaken() const { return environment_.overtaken; }              // tasks
   std::uint64_t stuck() const { return environment_.stuck; }
   const Interventions& interventions() const { return environment_.interventions; }
   std::uint64_t missed() const { return environment_.missed; }  // broadcast values, on workers
