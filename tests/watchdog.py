@@ -26,15 +26,17 @@ def share_of_a_core():
     return cores / max(cores, os.getloadavg()[0])
 
 
-def with_descendants(root):
-    children = {}
-    for file in pathlib.Path("/proc").glob("[0-9]*/stat"):
+def processes_of(test, mark):
+    """Returns the test and its descendants. Those whose parent has exited still have the mark in their environment."""
+    found, children = [test.pid], {}
+    for folder in pathlib.Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
-            children.setdefault(int(file.read_bytes().rpartition(b")")[2].split()[1]), []).append(int(file.parent.name))
-    found = [root]
+            children.setdefault(int((folder / "stat").read_bytes().rpartition(b")")[2].split()[1]), []).append(int(folder.name))
+            if mark.encode() in (folder / "environ").read_bytes():
+                found.append(int(folder.name))
     for process in found:
-        found.extend(children.get(process, []))
-    return found
+        found.extend(children.pop(process, []))
+    return sorted(set(found))
 
 
 def watch(test, limit):
@@ -63,10 +65,12 @@ def watch(test, limit):
 def main():
     limit = float(os.environ.pop("PENSTOCK_TEST_SILENCE", "300")) * float(sys.argv[1])
     signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C reaches the test too, which may have to clean up
-    with subprocess.Popen(sys.argv[2:], stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as test:
+    mark = os.urandom(16).hex()
+    with subprocess.Popen(sys.argv[2:], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          env=os.environ | {"WATCHDOG_MARK": mark}) as test:
         if not watch(test, limit):
             print(f"\nThe test hangs: it has reported no progress for {limit:g} s. These processes are killed:")
-            for process in with_descendants(test.pid):
+            for process in processes_of(test, mark):
                 with contextlib.suppress(OSError):
                     print(process, pathlib.Path(f"/proc/{process}/cmdline").read_bytes().replace(b"\0", b" "))
                     os.kill(process, signal.SIGKILL)

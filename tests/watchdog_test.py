@@ -5,6 +5,7 @@ import contextlib
 import io
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 import unittest
@@ -63,12 +64,17 @@ class Watchdog(unittest.TestCase):
         self.assertEqual(ended.returncode, 143)
         self.assertIn("signal 15", ended.stdout)
 
-    def test_kills_a_test_that_hangs_and_its_children_in_other_sessions(self):
-        ended = run("setsid sleep 3600 & echo $!; while :; do echo waiting; sleep 0.1; done", silence=2)
+    def test_kills_a_test_that_hangs_with_its_children_and_its_daemons(self):
+        ended = run("env -i setsid sleep 3600 & echo $!; (setsid sleep 3600 & echo $!); while sleep 0.1; do echo waiting; done", silence=2)
         self.assertEqual(ended.returncode, 1)
         self.assertIn("The test hangs", ended.stdout)
-        while is_running(int(ended.stdout.split()[0])):
+        while any(is_running(int(process)) for process in ended.stdout.split()[:2]):
             os.sched_yield()
+
+    def test_does_not_wait_for_a_child_that_keeps_the_output_open(self):
+        ended = run("sleep 3600 & echo $!")
+        os.kill(int(ended.stdout), signal.SIGKILL)
+        self.assertEqual(ended.returncode, 0)
 
     def test_other_output_is_no_progress(self):
         self.assertTrue(ends_in_time([b"waiting\n"] * 39, limit=10))
