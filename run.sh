@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Usage: ./run.sh SOURCE... [-- ARGUMENT...]
+# Usage: ./run.sh [--build-only] SOURCE... [-- ARGUMENT...]
 #
 # Builds a program from your C++ sources, and runs it in the current folder.
+# With --build-only, it prints the path of the program instead of running it.
 # Installs missing packages, and builds only the components whose headers the sources include.
 # Include penstock/formats.hpp for compressed files, and penstock/connectors/postgres.hpp for a state in PostgreSQL.
 # Include penstock/s3.hpp for objects in S3, unless a source contains a text that begins with s3://.
@@ -12,13 +13,15 @@ build=${PENSTOCK_BUILD:-$root/build/dev}
 # shellcheck source=deploy/shared-build.sh
 source "$root/deploy/shared-build.sh"
 say() { echo "==> $*"; }
-usage() { sed -n '2,8s/^# \{0,1\}//p' "$0"; }
+usage() { sed -n '2,9s/^# \{0,1\}//p' "$0"; }
 refuse() { echo "run.sh: $*" >&2; usage >&2; exit 2; }
 
 sources=()
+build_only=false
 while [ $# -gt 0 ]; do
   case $1 in
     -h | --help) usage; exit 0 ;;
+    --build-only) build_only=true; shift; continue ;;
     --) shift; break ;;
     *.cpp | *.cc | *.cxx) [ -f "$1" ] || refuse "the file $1 does not exist" ;;
     *.h | *.hpp) refuse "'$1' is a header. Name only the .cpp files, which include their headers" ;;
@@ -157,4 +160,8 @@ build_program() {
 
 # The program gets standard input and output for itself. Two calls in one pipeline build one after the other.
 with_build_lock "$build" build_program </dev/null >&2
+if $build_only; then
+  echo "$program"
+  exit 0
+fi
 exec "$program" "$@"

@@ -28,6 +28,7 @@ int main(int, char** arguments) {
 END
 expect "input, arguments and status" "$(printf 'a ' | run "my job"/{main,status}.cpp -- 'b c ')" "a b c status 3"
 expect "the components of a local program" "$(components)" "formats runtime"
+expect "a program that is only built" "$(run --build-only "my job"/{main,status}.cpp)" "$PENSTOCK_BUILD/programs/main"
 
 echo 'not C++' >main.cpp
 expect "a compiler error, after a program with the same name" "$(run main.cpp)" "status 1"
