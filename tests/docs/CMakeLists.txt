@@ -16,7 +16,7 @@ penstock_sanitized_test(docs_options)
 penstock_thorough(TESTS docs_options)
 
 # The examples on pages about connectors need all of these libraries.
-set(pages learn/streams learn/back-pressure learn/errors learn/windows learn/dashboard
+set(pages learn/streams learn/back-pressure learn/errors learn/workers learn/dashboard
           do/commits do/finite-jobs do/testing do/loops do/distributed-streams do/futures do/task-problems do/request-server do/graphs
           do/images-and-arrays do/detector-frames do/models-and-batches do/event-time do/keyed-state do/keys
           learn/batches-and-totals do/top-keys do/retries-and-timeouts do/gpus-and-resources do/large-values
@@ -31,7 +31,7 @@ endif()
 set(formats)
 if(TARGET penstock_formats)
   set(formats penstock::formats)
-  list(APPEND pages learn/files learn/workers do/records do/bad-rows-and-hot-keys)
+  list(APPEND pages learn/files learn/windows do/records do/bad-rows-and-hot-keys)
 endif()
 
 if(TARGET penstock_parquet)
