@@ -20,7 +20,7 @@ set(pages learn/streams learn/back-pressure learn/errors learn/workers learn/das
           do/commits do/finite-jobs do/testing do/loops do/distributed-streams do/futures do/task-problems do/request-server do/graphs
           do/images-and-arrays do/detector-frames do/models-and-batches do/event-time do/keyed-state do/keys
           learn/batches-and-totals do/top-keys do/retries-and-timeouts do/gpus-and-resources do/large-values
-          do/own-sinks do/worker-processes look-up/extensions look-up/tasks
+          do/own-sinks do/worker-processes look-up/extensions look-up/tasks look-up/differences
           operate/services operate/compose operate/cluster-managers look-up/worker-process)
 set(connectors)
 if(PENSTOCK_BUILD_CONNECTORS)
