@@ -59,7 +59,9 @@ DISTRIBUTED = {"distributed_stream": "DistributedStream", "scatter_options": "Sc
                "broadcast": "Broadcast", "per_worker": "per_worker and per_thread", "task_options": "TaskOptions", "task_error": "TaskError", "task": "Functions on workers",
                "named_task": "Named tasks", "dashboard": "Dashboard", "this_task": "Inside a task", "init": "init", "worker": "Worker"}
 PROJECT = {"README.md": "README", "ARCHITECTURE.md": "Architecture", "CONTRIBUTING.md": "Contributing",
-           "CHANGELOG.md": "Changelog", "docs/README.md": "About these pages"}
+           "CHANGELOG.md": "Changelog", "docs/README.md": "About these pages",
+           "docs/look-up/older-upgrades.md": "Upgrading from 0.1", "runtime/persist/state-file.md": "The state file",
+           "runtime/formats/rolled-state.md": "The state of rolled output"}
 ALIASES = {"union_with": "merge"}
 MORE_TESTS = {"distributed_stream": ["distributed_nodes", "gather_order"], "future": ["futures", "large_values"],
               "task_options": ["futures", "cluster_control"], "this_task": ["cluster_control"],
@@ -106,7 +108,7 @@ class Site:
                 if (path := (index.parent / target).resolve()).exists():  # link() reports the others
                     self.add(path.relative_to(ROOT), part, title)
         for path in sorted(index.parent.rglob("*.md")):
-            if path != index and str(path.relative_to(ROOT)) not in self.pages:
+            if str(path.relative_to(ROOT)) not in {*self.pages, *PROJECT}:
                 self.problems.append(f"{path.relative_to(ROOT)} is in no part: add a row for it to docs/README.md")
 
     def collect(self):
