@@ -18,6 +18,7 @@ except ModuleNotFoundError:
              "(for /usr/bin/python3)")
 
 import headers
+import highlighting
 import marbles
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
@@ -66,6 +67,7 @@ ALIASES = {"union_with": "merge"}
 MORE_TESTS = {"distributed_stream": ["distributed_nodes", "gather_order"], "future": ["futures", "large_values"],
               "task_options": ["futures", "cluster_control"], "this_task": ["cluster_control"],
               "client": ["client", "cluster_control", "large_values"]}
+LONG_PAGE_WORDS = 1000
 # The sections of a header comment, in this order: see CONTRIBUTING.md.
 SECTIONS = ("Parameters", "Returns", "Errors", "Thread safety", "Example")
 SECTION = re.compile(rf"({'|'.join(SECTIONS)}):(?: |$)")
@@ -104,9 +106,9 @@ class Site:
         index = ROOT / "docs/README.md"
         for part in PARTS:
             table = index.read_text().partition(f"\n## {part}\n")[2].partition("\n## ")[0]
-            for title, target in re.findall(r"^\| \[(.+?)\]\((.+?)\)", table, re.M):
+            for title, target, summary in re.findall(r"^\| \[(.+?)\]\((.+?)\) \| (.*) \|$", table, re.M):
                 if (path := (index.parent / target).resolve()).exists():  # link() reports the others
-                    self.add(path.relative_to(ROOT), part, title)
+                    self.add(path.relative_to(ROOT), part, title).summary = summary
         for path in sorted(index.parent.rglob("*.md")):
             if str(path.relative_to(ROOT)) not in {*self.pages, *PROJECT}:
                 self.problems.append(f"{path.relative_to(ROOT)} is in no part: add a row for it to docs/README.md")
@@ -161,9 +163,9 @@ class Site:
 
     def markdown(self, page):
         text = re.sub(r"<!-- snippet:.*?-->\n?", "", page.text, flags=re.S)
-        body = markdown.markdown(text, extensions=["fenced_code", "tables", "toc"])
-        plain = re.search(r"<p>(.*?)</p>", body, re.S)
-        page.summary = html.unescape(re.sub(r"<.*?>", "", plain[1])) if plain else ""
+        return self.with_links(page, with_contents(html_of(text), len(text.split())))
+
+    def with_links(self, page, body):
         return re.sub(r'(href|src)="([^"#]+)(#[^"]*)?"', lambda found: self.link(page, found), body)
 
     def link(self, page, found):
@@ -262,7 +264,7 @@ class Site:
         except ValueError as error:
             self.problems.append(f"{page.path}: {error}")
             drawn = ""
-        return f'<div class="marble">{drawn}{code(block)}</div>'
+        return f'<div class="marble">{drawn}{code(block, "text")}</div>'
 
     # ---- the files ----
 
@@ -291,12 +293,16 @@ class Site:
                 continue
             links = "".join(f'<li><a href="{page.file}"{" aria-current=page" if page is current else ""}>'
                             f"{html.escape(page.title)}</a></li>" for page in pages)
-            parts.append(f"<section><h2>{group}</h2><ul>{links}</ul></section>")
+            is_open = current in pages if current else group == PARTS[0]
+            parts.append(f'<details{" open" if is_open else ""}><summary>{group}</summary><ul>{links}</ul></details>')
         return "\n".join(parts)
 
     def overview(self):
-        parts = ["<h1>Penstock</h1><p>Time-aware streams for C++20, with functions that run on a cluster of worker "
-                 "processes. Start with Learn. The reference has a page for every node, source and sink.</p>"]
+        readme = self.pages["README.md"]
+        # The README begins with its introduction, a program, and the output of that program.
+        opening = re.match(r".*?```console\n.*?```\n", readme.text, re.S)[0]
+        start = "Start with [Learn](docs/learn/how-it-works.md). The reference has a page for every node, source and sink."
+        parts = [self.with_links(readme, html_of(f"{opening}\n{start}"))]
         for group in GROUPS:
             pages = [page for page in self.pages.values() if page.group == group]
             if pages and group not in ("Files", "Project"):
@@ -304,6 +310,19 @@ class Site:
                                f"<td>{inline(page.summary)}</td></tr>" for page in pages)
                 parts.append(f"<h2>{group}</h2><table>{rows}</table>")
         return "\n".join(parts)
+
+
+def html_of(text):
+    return highlighting.blocks_in(markdown.markdown(text, extensions=["fenced_code", "tables", "toc"]))
+
+
+def with_contents(body, word_count):
+    """Puts a table of contents before the first section of a long page."""
+    sections = re.findall(r'<h2 id="([^"]+)">(.*?)</h2>', body)
+    if word_count < LONG_PAGE_WORDS or len(sections) < 4:
+        return body
+    links = "".join(f'<li><a href="#{anchor}">{re.sub(r"</?a(?: [^>]*)?>", "", title)}</a></li>' for anchor, title in sections)
+    return body.replace("<h2 ", f'<ul class="contents" aria-label="Contents">{links}</ul>\n<h2 ', 1)
 
 
 def paragraphs(lines):
@@ -365,8 +384,8 @@ def inline(text):
     return CODE.sub(lambda found: f"<code>{found[1].strip('`')}</code>", text)
 
 
-def code(parts):
-    return f"<pre>{html.escape(chr(10).join(parts).rstrip(), quote=False)}</pre>"
+def code(parts, language="cpp"):
+    return highlighting.block("\n".join(parts), language)
 
 
 def include_of(path):

@@ -16,7 +16,7 @@ jobs:
     timeout-minutes: 10
     steps:
       - uses: actions/checkout@v4
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends python3-markdown
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends python3-markdown python3-pygments
       - name: Build the site and check its links
         run: /usr/bin/python3 tests/docs/docs_test.py build/site
       - uses: actions/upload-pages-artifact@v3

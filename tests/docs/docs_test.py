@@ -2,6 +2,7 @@
 """docs_test.py OUT builds the documentation in the folder OUT and checks that it is complete."""
 
 import html.parser
+import importlib.util
 import pathlib
 import re
 import subprocess
@@ -243,6 +244,27 @@ def check_a_missing_package_is_named():
         problems.append(f"docs/build.py does not say that python3-markdown is missing:\n{run.stderr}")
 
 
+def check_the_first_page_has_a_program(site):
+    text = (site / "index.html").read_text()
+    if "count_primes" not in text:
+        problems.append("index.html lacks the first program of the README")
+    if importlib.util.find_spec("pygments") and '<span class="k">return</span>' not in text:
+        problems.append("the program in index.html is not highlighted")
+
+
+def check_the_sidebar_opens_only_the_group_of_the_page(site):
+    for name, group in (("index.html", "Learn"), ("filter.html", "Filter")):
+        if re.findall(r"<details open><summary>(.*?)<", (site / name).read_text()) != [group]:
+            problems.append(f"the sidebar of {name} must open only the group {group}")
+
+
+def check_code_stays_plain_without_pygments():
+    code = "import sys; sys.modules['pygments'] = None; import highlighting; print(highlighting.block('a < b', 'cpp'))"
+    run = subprocess.run([sys.executable, "-c", code], cwd=ROOT / "docs", capture_output=True, text=True)
+    if ">a &lt; b</code>" not in run.stdout:
+        problems.append(f"docs/highlighting.py does not work without python3-pygments:\n{run.stdout}{run.stderr}")
+
+
 def main():
     site = pathlib.Path(sys.argv[1])
     built = subprocess.run([sys.executable, ROOT / "docs/build.py", site], capture_output=True, text=True)
@@ -266,6 +288,9 @@ def main():
     check_messages_of_the_compiler_are_tested()
     check_generated_tables_are_current()
     check_a_missing_package_is_named()
+    check_the_first_page_has_a_program(site)
+    check_the_sidebar_opens_only_the_group_of_the_page(site)
+    check_code_stays_plain_without_pygments()
     print("\n".join(problems) or f"{len(pages)} pages, all in order")
     sys.exit(1 if problems else 0)
 
