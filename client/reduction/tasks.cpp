@@ -110,12 +110,22 @@ class ReductionTasks {
   bool has_failed_ = false;
 };
 
+// What a call leaves for the next one. Pointers to different functions can have the same type of task.
+struct Measured {
+  std::string function;
+  client::TaskLength length;
+};
+
 }  // namespace
 
 void Reduction::run(RangeReader& range, absl::FunctionRef<void()> wait_for_room, Take take) {
   plan_ = make_plan();
-  const auto last_call = RecentCalls::all().find(*port_, entry_, RecentCalls::kTaskLengthSlot);
-  client::TaskLength length(range.length(), static_cast<const client::TaskLength*>(last_call.get()));
+  const std::string& function = plan_->stages().front().function;
+  const auto last_call =
+      std::static_pointer_cast<const Measured>(RecentCalls::all().find(*port_, entry_, RecentCalls::kTaskLengthSlot));
+  // Other arguments may make the same function much slower, and then a long task would exceed its timeout.
+  const bool is_alike = last_call && last_call->function == function && options_.timeout <= Duration::zero();
+  client::TaskLength length(range.length(), is_alike ? &last_call->length : nullptr);
   ReductionTasks tasks(*port_);
   std::uint64_t position = 0;
   bool has_more = true;
@@ -143,7 +153,8 @@ void Reduction::run(RangeReader& range, absl::FunctionRef<void()> wait_for_room,
     if (has_more || !tasks.empty()) tasks.wait(length);
     tasks.deliver(take);
   }
-  RecentCalls::all().keep(*port_, entry_, RecentCalls::kTaskLengthSlot, std::make_shared<client::TaskLength>(length));
+  RecentCalls::all().keep(*port_, entry_, RecentCalls::kTaskLengthSlot,
+                          std::make_shared<Measured>(Measured{function, length}));
 }
 
 void decode_reduction_input(Decoder& in, Value& value) {

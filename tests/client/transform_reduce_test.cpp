@@ -329,6 +329,25 @@ TEST_F(TransformReduce, UsesTheOptionsOfItsClient) {
   late.cancel();
 }
 
+std::string in_digits(int x) { return std::to_string(x); }
+
+// A call without measurements begins with many short tasks, whose results the client combines.
+TEST_F(TransformReduce, MeasuresAnotherFunctionOfTheSameTypeAnew) {
+  static int combined_here = 0;
+  const auto count = [](const std::string& a, const std::string& b) {
+    ++combined_here;
+    return a + b;
+  };
+  const auto combinations = [&](const Client& with, std::string (*function)(int)) {
+    combined_here = 0;
+    with.transform_reduce(iota(0, 4096), std::string(), count, function);
+    return combined_here;
+  };
+  combinations(client, with_comma);
+  EXPECT_GT(combinations(client, in_digits), 10);
+  EXPECT_GT(combinations(client.with({.timeout = 1h}), in_digits), 10);
+}
+
 TEST_F(TransformReduce, WorksWithinItsOwnTasks) {
   const auto inner = [](int length) {
     return Client::current().transform_reduce(iota(0, length), 0L, add, look_up, std::vector<long>(20'000, length));
