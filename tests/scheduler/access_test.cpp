@@ -236,6 +236,10 @@ TEST_F(SlowPeers, AreDroppedIfTheyDoNotReadAValue) {
   const auto store = std::make_shared<worker::ValueStore>(worker::ValueStoreLimits{1 << 30});
   const auto server = worker::ValueServer::start(store, "127.0.0.1", {}, 1s).value();
   store->hold({}, {}, std::make_shared<const worker::StoredValue>(std::string(100 << 20, 'x')));
+  const auto patient_server = worker::ValueServer::start(store, "127.0.0.1", {}, 1h).value();
+  const auto earlier_context = new_call();
+  const auto earlier_stub = v1::Values::NewStub(proto_access::Credentials().connect(patient_server->address()));
+  const auto earlier = earlier_stub->Read(earlier_context.get(), {});
   const auto context = new_call();
   const auto stub = v1::Values::NewStub(proto_access::Credentials().connect(server->address()));
   const auto reader = stub->Read(context.get(), {});
@@ -243,6 +247,9 @@ TEST_F(SlowPeers, AreDroppedIfTheyDoNotReadAValue) {
   for (v1::ValuePiece piece; reader->Read(&piece);) {
   }
   EXPECT_EQ(reader->Finish().error_code(), grpc::StatusCode::CANCELLED);
+  for (v1::ValuePiece piece; earlier->Read(&piece);) {
+  }
+  EXPECT_TRUE(earlier->Finish().ok());
 }
 
 TEST_F(SlowPeers, TakeALimitedNumberOfDescriptorsWhileOthersAreServed) {
