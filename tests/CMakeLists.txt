@@ -147,6 +147,12 @@ foreach(script watchdog stages)
   penstock_add_test(NAME ${script} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py)
   set_tests_properties(${script} PROPERTIES LABELS unit)
 endforeach()
+# A build that CI has kept has all components, but the first ./test.sh of a clone has only these.
+penstock_add_test(NAME first_tier_configures
+                  COMMAND ${CMAKE_COMMAND} --fresh -S ${PROJECT_SOURCE_DIR} -B ${CMAKE_CURRENT_BINARY_DIR}/first_tier --preset dev
+                          -DPENSTOCK_BUILD_CONNECTORS=OFF -DPENSTOCK_BUILD_BENCHMARKS=OFF)
+set_tests_properties(first_tier_configures PROPERTIES LABELS lint)
+penstock_thorough(TESTS first_tier_configures)
 penstock_add_test(NAME ci_runs_every_test
                   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/ci_test.py ${CMAKE_CTEST_COMMAND} ${PROJECT_BINARY_DIR})
 set_tests_properties(ci_runs_every_test PROPERTIES LABELS unit)

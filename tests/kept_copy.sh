@@ -7,7 +7,7 @@
 update_copy() {
   mkdir -p "$1/build"
   rsync --recursive --links --perms --checksum --delete-excluded --force \
-    --filter='protect /build/***' --filter='include /.git/***' --exclude-from=.gitignore ./ "$1"
+    --filter='protect /build/***' --filter='include /.git/***' --filter=':- .gitignore' ./ "$1"
 }
 
 # Prints what the compiled files depend on without Ninja knowing it. An upgraded package has old modification times, CMake

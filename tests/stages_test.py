@@ -13,9 +13,11 @@ REAL = (".ci/run", ".gitignore", "deploy/shared-build.sh", "tests/kept_copy.sh",
 EMPTY = (".dockerignore", "CMakeLists.txt", "CMakePresets.json", "deploy/Dockerfile", "deploy/cmake/compile.sh",
          "deploy/install-arrow.sh", "deploy/install-packages.sh", "tests/deploy/test", "tests/engines/billing.py",
          "tests/engines/engine.py", "tests/install/test", "tests/integration/deploy.cmake",
+         "tests/integration/cluster_test.py", "examples/sales.cpp",
          "tests/integration/own_libraries_test.py", "tests/lint/install.sh", "tests/lint/lint.py", "tests/onnxruntime.sh",
          "tests/s3_servers.sh", "tests/sanitizers.sh", "tests/support/use_clang.sh",
          *(f"{folder}/CMakeLists.txt" for folder in ("client", "examples", "proto", "runtime", "scheduler", "worker")))
+IMAGES = "'-L deploy -E run_script'"
 TEST_SH = """#!/bin/sh -e
 mkdir -p build/dev
 printf 'rule copy\\n  command = echo compiled && cp $in $out\\nbuild object: copy ../../source\\n' >build/dev/build.ninja
@@ -60,13 +62,23 @@ class Stages(unittest.TestCase):
         self.assertIn("compiled\n", self.run_in_new_clone({"CMakeLists.txt": 'option(CHECKS "" OFF)\n'}))
 
     def test_the_images_are_skipped_only_after_they_have_passed_with_the_same_files(self):
-        self.assertIn("'-L deploy'", self.run_in_new_clone(failing="-L deploy"))
-        self.assertIn("'-L deploy'", self.run_in_new_clone())
+        self.assertIn(IMAGES, self.run_in_new_clone(failing=IMAGES.strip("'")))
+        self.assertIn(IMAGES, self.run_in_new_clone())
         output = self.run_in_new_clone({"source": "other"})
-        self.assertNotIn("'-L deploy'", output)
+        self.assertNotIn(IMAGES, output)
         self.assertIn("The stage deploy has NOT run", output.splitlines()[-1])
-        self.assertIn("'-L deploy'", self.run_in_new_clone(command=(".ci/run", "deploy")))
-        self.assertIn("'-L deploy'", self.run_in_new_clone({"deploy/Dockerfile": "changed"}))
+        self.assertIn(IMAGES, self.run_in_new_clone(command=(".ci/run", "deploy")))
+        self.assertIn(IMAGES, self.run_in_new_clone({"deploy/Dockerfile": "changed"}))
+
+    def test_images_that_have_failed_or_lacked_docker_run_again(self):
+        self.run_in_new_clone()
+        self.run_in_new_clone(command=(".ci/run", "deploy"), failing=IMAGES.strip("'"))
+        self.assertIn(IMAGES, self.run_in_new_clone({"source": "***Skipped"}))
+        self.assertIn(IMAGES, self.run_in_new_clone())
+
+    def test_files_that_git_ignores_are_not_copied(self):
+        self.run_in_new_clone({"deploy/.gitignore": "/.env\n", "deploy/.env": "a token"})
+        self.assertEqual([file.name for file in (self.folder / "cache").rglob("deploy/.*")], [".gitignore"])
 
     def test_the_last_line_says_if_the_sanitizers_were_not_compiled_in_time(self):
         output = self.run_in_new_clone({"tests/sanitizers.sh": '#!/bin/sh\n[ -z "$PENSTOCK_BUILD_SECONDS" ] || exit 124\n'})

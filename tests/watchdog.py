@@ -17,13 +17,14 @@ import sys
 import time
 
 PROGRESS = re.compile(rb"\[(       OK |  FAILED  |  SKIPPED | PROGRESS )\]")
+LEAST_SHARE = 1 / 16
 TICK = 0.2  # seconds between two looks at the test
 
 
 def share_of_a_core():
-    """Returns the share that a process gets if it wants a whole core."""
+    """Returns the share that a process gets if it wants a whole core. In a container, the load may be that of a large host."""
     cores = len(os.sched_getaffinity(0))
-    return cores / max(cores, os.getloadavg()[0])
+    return max(cores / max(cores, os.getloadavg()[0]), LEAST_SHARE)
 
 
 def processes_of(test, mark):

@@ -21,7 +21,7 @@ jobs:
           - .ci/run quick
           - .ci/run extended
           - .ci/run thorough clang-tidy
-          - .ci/run deploy
+          - .ci/run run-script deploy
           - .ci/run sanitizers
     runs-on: ubuntu-latest
     container:
