@@ -72,7 +72,7 @@ TEST(SharingSimulation, RunsTheTasksOfAStreamInTheirOrderOnOneThread) {
                       .function = {.salt = 2, .mean_run = std::chrono::microseconds(10 * seed)},
                       .modules = {"a"}};
     stream.window.elements = 500;
-    if (seed % 2 == 0) stream.terms.batch = 1;
+    stream.terms.batch = 1;
     Scenario scenario{.typical_latency = std::chrono::microseconds(300),
                       .batch_limit = 1000,
                       .workers = {{.name = "w", .threads = 1, .modules = {"a"}}},
@@ -81,10 +81,15 @@ TEST(SharingSimulation, RunsTheTasksOfAStreamInTheirOrderOnOneThread) {
                       .limit = std::chrono::minutes(10)};
     scenario.calm = true;
     World world(seed, {.scenario = scenario});
+    int next = 0;
+    int out_of_order = 0;
+    world.look_at_inputs([&](const std::string& input) {  // such as "1/17...", for the element 17 of the stream 1
+      if (std::stoi(input.substr(2)) != next++) ++out_of_order;
+    });
     world.run();
     EXPECT_EQ(world.report().problem(), "") << "seed " << seed;
-    EXPECT_EQ(world.delivered(), 5000U) << "seed " << seed;
-    EXPECT_EQ(world.overtaken(), 0U) << "seed " << seed;
+    EXPECT_EQ(next, 5000) << "seed " << seed;
+    EXPECT_EQ(out_of_order, 0) << "seed " << seed;
   }
 }
 

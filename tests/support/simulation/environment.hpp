@@ -89,13 +89,13 @@ struct Environment {
   unsigned garbled_percent = 0;    // of the results that clients get
   ValueCounts values;
   Interventions interventions;
-  std::uint64_t asked = 0;        // how many tasks were submitted by other tasks
-  std::uint64_t batches = 0;      // that clients have sent
-  std::uint64_t runs = 0;         // the same
-  std::uint64_t formed_runs = 0;  // of several elements, by a gate
-  std::uint64_t stuck = 0;        // tasks that ignored their timeout
-  std::uint64_t overtaken = 0;    // how often a worker began a task after a later one
-  std::uint64_t missed = 0;       // how often a worker did not have a broadcast value
+  std::uint64_t asked = 0;                                // how many tasks were submitted by other tasks
+  std::uint64_t batches = 0;                              // that clients have sent
+  std::uint64_t runs = 0;                                 // the same
+  std::uint64_t formed_runs = 0;                          // of several elements, by a gate
+  std::uint64_t stuck = 0;                                // tasks that ignored their timeout
+  std::function<void(const std::string&)> look_at_input;  // of each task that a worker begins; may be empty
+  std::uint64_t missed = 0;                               // how often a worker did not have a broadcast value
   // The world provides these functions. Reads a value from a worker, if one still has it and can be reached.
   std::function<std::optional<std::string>(const ValuePlace&)> read_value;
   // Returns whether a client still needs the value.

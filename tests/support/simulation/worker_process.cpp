@@ -241,8 +241,6 @@ void WorkerProcess::apply(worker::Execute& action) {
   if (jobs_[action.thread]) return environment_.report.fail("a thread has two tasks");
   environment_.report.note("execute (worker, task, attempt)", number_, static_cast<std::uint64_t>(action.task),
                            action.attempt);
-  const auto task = static_cast<std::uint64_t>(action.task);
-  if (task < std::exchange(last_task_, task)) ++environment_.overtaken;
   jobs_[action.thread] = Job{action.task,
                              action.attempt,
                              std::string(action.input),
@@ -284,6 +282,7 @@ void WorkerProcess::read_input(std::uint32_t thread) {
 void WorkerProcess::begin(std::uint32_t thread) {
   jobs_[thread]->running_since = environment_.queue.now();
   const Job& job = *jobs_[thread];
+  if (environment_.look_at_input) environment_.look_at_input(job.input);
   if (job.function.is_heavy) environment_.queue.after(Duration{0}, life_, [this] { check_memory(); });
   if (spec_.is_broken) return end_after(thread, std::chrono::microseconds(5));
   const Duration run = run_time(job);

@@ -149,7 +149,6 @@ class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
   std::vector<worker::Action> actions_;
   std::unordered_map<worker::PlanId, Function> plans_;
   std::unordered_map<std::string, worker::PlanId> models_;  // broadcast values, and the plans that stored them
-  std::uint64_t last_task_ = 0;                             // that has begun
   std::vector<std::optional<Job>> jobs_;                    // by thread
   std::unique_ptr<ClientProcess> client_;
   std::optional<Job> finished_;  // the last one

@@ -37,6 +37,8 @@ class World {
 
   // Before run(): calls `look` at this virtual time, if there is a scheduler then.
   void look_at(Duration time, std::function<void(const scheduler::Snapshot&)> look);
+  // Before run(): calls `look` with the input of each task that a worker begins.
+  void look_at_inputs(std::function<void(const std::string&)> look) { environment_.look_at_input = std::move(look); }
   void run();
 
   const Report& report() const { return environment_.report; }
@@ -48,7 +50,6 @@ class World {
   std::uint64_t formed_runs() const { return environment_.formed_runs; }
   std::uint64_t batches() const { return environment_.batches; }                  // of tasks
   std::uint64_t launched() const { return launcher_ ? launcher_->starts() : 0; }  // workers
-  std::uint64_t overtaken() const { return environment_.overtaken; }              // tasks
   std::uint64_t stuck() const { return environment_.stuck; }
   const Interventions& interventions() const { return environment_.interventions; }
   std::uint64_t missed() const { return environment_.missed; }  // broadcast values, on workers
