@@ -87,13 +87,12 @@ TEST(LiteralKeys, TwoPointersIntoOneTextKeepTheirDistance) {
 }
 
 TEST(LiteralKeys, TheViewsInAStateOutliveTheirElement) {
-  using Counts = std::map<std::string_view, int>;
+  using ViewCounts = std::map<std::string_view, int>;
   const Stream<Row> source;
-  Counts counts;
+  ViewCounts counts;
   Grade best{};
-  source.accumulate([](Counts& all, const Row& each) { ++all[each.name]; }, Counts()).sink([&](const Counts& all) {
-    counts = all;
-  });
+  source.accumulate([](ViewCounts& all, const Row& each) { ++all[each.name]; }, ViewCounts())
+      .sink([&](const ViewCounts& all) { counts = all; });
   source
       .keyed_accumulate(
           &Row::colour, [](const Grade& old, const Row& each) { return std::max(old, grade_of(each)); }, Grade{})
