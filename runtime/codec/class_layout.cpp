@@ -179,7 +179,7 @@ void Scaffold::fill(std::span<const MemberPlace> members) {
   }
   // A standard exception among the bases has written its own table.
   if (tags_.empty()) return;
-  tags_.resize(1);
+  tags_.erase(tags_.begin() + 1, tags_.end());
   write_tags();
 }
 
