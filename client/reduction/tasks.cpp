@@ -110,7 +110,7 @@ class ReductionTasks {
   bool has_failed_ = false;
 };
 
-// What a call leaves for the next one. Pointers to different functions can have the same type of task.
+// A call leaves this for the next one. Pointers to different functions can have the same type of task.
 struct Measured {
   std::string function;
   client::TaskLength length;

@@ -332,7 +332,7 @@ TEST_F(TransformReduce, UsesTheOptionsOfItsClient) {
 std::string in_digits(int x) { return std::to_string(x); }
 
 // A call without measurements begins with many short tasks, whose results the client combines.
-TEST_F(TransformReduce, MeasuresAnotherFunctionOfTheSameTypeAnew) {
+TEST_F(TransformReduce, DoesNotUseTheMeasurementsOfAnotherFunction) {
   static int combined_here = 0;
   const auto count = [](const std::string& a, const std::string& b) {
     ++combined_here;

@@ -77,7 +77,7 @@ TEST(SharingSimulation, RunsTheTasksOfAStreamInTheirOrderOnOneThread) {
                       .batch_limit = 1000,
                       .workers = {{.name = "w", .threads = 1, .modules = {"a"}}},
                       .clients = {{stream}},
-                      .fault_time = std::chrono::seconds(1),
+                      .fault_time = kSharedTime,  // then a second worker starts
                       .limit = std::chrono::minutes(10)};
     scenario.calm = true;
     World world(seed, {.scenario = scenario});
