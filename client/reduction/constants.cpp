@@ -121,9 +121,8 @@ bool are_same_in_any_order(std::string first, std::string second) {
 void warn_of_grouping(long double from_left, long double from_right) {
   client::log().warn(
       "transform_reduce(): `combine` is not associative, so the result differs from that of a loop. For three partial "
-      "results, combine(combine(a, b), c) is {}, but combine(a, combine(b, c)) is {}. Move all work on a single value "
-      "into the function, and let "
-      "`combine` only merge two results, as std::plus<>() does",
+      "results, combine(combine(a, b), c) is {:.15g}, but combine(a, combine(b, c)) is {:.15g}. Move all work on a "
+      "single value into the function, and let `combine` only merge two results, as std::plus<>() does",
       from_left, from_right);
 }
 
