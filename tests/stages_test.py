@@ -30,6 +30,9 @@ echo "tested $(cat build/dev/object) with '$*'" $(ls . build/dev)
 class Stages(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="stages with spaces ")))
+        # On a busy machine, a process with the lowest priority would take minutes.
+        (self.folder / "nice").write_text('#!/bin/sh\nshift 2\nexec "$@"\n')
+        (self.folder / "nice").chmod(0o755)
 
     def run_in_new_clone(self, files=None, command=(".ci/run",), failing="nothing"):
         clone = pathlib.Path(tempfile.mkdtemp(dir=self.folder))
@@ -40,7 +43,8 @@ class Stages(unittest.TestCase):
             (clone / name).chmod(0o644 if name == "source" else 0o755)
             os.utime(clone / name, (0, 0))  # only the contents can tell that a file has changed
         ended = subprocess.run(command, cwd=clone, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
-                               env=os.environ | {"XDG_CACHE_HOME": str(self.folder / "cache"), "FAILING": failing})
+                               env=os.environ | {"XDG_CACHE_HOME": str(self.folder / "cache"), "FAILING": failing,
+                                                 "PATH": f"{self.folder}:{os.environ['PATH']}"})
         shutil.rmtree(clone)
         self.assertEqual(ended.returncode, int(failing != "nothing"), ended.stdout)
         return ended.stdout
