@@ -37,6 +37,8 @@ stage engines "Slurm, Docker Swarm, Kubernetes, Dask and Ray" \
   'tests/engines.sh'
 stage libraries "the newest compiler and libraries of conda-forge" \
   'deploy/install-packages.sh build test lint extended; tests/deploy/current_libraries.sh ${RESTINIO_PREFIX:+"$RESTINIO_PREFIX"}; [ -n "${RESTINIO_PREFIX:-}" ] || exit 77'
+stage libcurl "S3 with the libcurl of RHEL 9, Ubuntu 22.04 and Debian 13" \
+  './test.sh -L extended -N; tests/other_libcurl.sh'
 read_arguments "$@"
 
 run_from_nothing() {

@@ -6,7 +6,7 @@ if(PENSTOCK_BUILD_S3)
 elseif(DEFINED PENSTOCK_BUILD_S3)
   return()
 endif()
-foreach(package "CURL;7.88" pugixml "OpenSSL;3.0" nlohmann_json)
+foreach(package "CURL;7.76" pugixml "OpenSSL;3.0" nlohmann_json)
   find_package(${package} ${wanted})
   list(GET package 0 name)
   if(NOT ${name}_FOUND)
@@ -27,6 +27,7 @@ penstock_public_library(penstock_s3
   profiles.cpp
   service.cpp
   settings.cpp
+  signature.cpp
   store.cpp
   uploads.cpp)
 target_include_directories(penstock_s3 PUBLIC

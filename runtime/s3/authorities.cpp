@@ -10,10 +10,15 @@
 namespace penstock::detail::s3 {
 namespace {
 
-bool curl_has_our_openssl() {
+const curl_version_info_data& curl_build() {
   // curl_version_info() writes to static buffers, so it is called only once.
+  static const curl_version_info_data* const build = curl_version_info(CURLVERSION_NOW);
+  return *build;
+}
+
+bool curl_has_our_openssl() {
   static const bool result = [] {
-    const char* name = curl_version_info(CURLVERSION_NOW)->ssl_version;
+    const char* name = curl_build().ssl_version;
     return name != nullptr && std::string_view(name).starts_with("OpenSSL/" + std::to_string(OPENSSL_VERSION_MAJOR));
   }();
   return result;
@@ -25,16 +30,14 @@ CURLcode verify_with_store(CURL*, void* context, void* store) {
 
 }  // namespace
 
-Authorities::Store Authorities::load(CURL* handle) const {
+Authorities::Store Authorities::load() const {
   Store store(X509_STORE_new(), X509_STORE_free);
   if (!store) throw std::bad_alloc();
   X509_STORE_set_flags(store.get(), X509_V_FLAG_PARTIAL_CHAIN);  // libcurl also trusts intermediate authorities.
   const char* file = bundle_.c_str();
   if (bundle_.empty()) {
-    const char* folder = nullptr;
-    curl_easy_getinfo(handle, CURLINFO_CAINFO, &file);
-    curl_easy_getinfo(handle, CURLINFO_CAPATH, &folder);
-    if (folder != nullptr) X509_STORE_load_path(store.get(), folder);
+    file = curl_build().cainfo;
+    if (curl_build().capath != nullptr) X509_STORE_load_path(store.get(), curl_build().capath);
   }
   const bool has_loaded = file != nullptr && X509_STORE_load_file(store.get(), file) == 1;
   if (!has_loaded && bundle_.empty()) X509_STORE_set_default_paths(store.get());
@@ -47,7 +50,7 @@ void Authorities::apply_to(CURL* handle) {
   constexpr const char* kNone = nullptr;
   if (curl_has_our_openssl()) {
     const MutexLock lock(mutex_);
-    if (!store_) store_ = load(handle);
+    if (!store_) store_ = load();
     curl_easy_setopt(handle, CURLOPT_CAINFO, kNone);
     curl_easy_setopt(handle, CURLOPT_CAPATH, kNone);
     curl_easy_setopt(handle, CURLOPT_SSL_CTX_FUNCTION, verify_with_store);

@@ -23,7 +23,7 @@ class Authorities {
 
  private:
   using Store = std::unique_ptr<X509_STORE, decltype(&X509_STORE_free)>;
-  Store load(CURL* handle) const;
+  Store load() const;
 
   const std::string bundle_;
   Mutex mutex_;

@@ -100,7 +100,8 @@ Credentials CredentialServices::ask_sts(Query form, const Credentials& signer) c
                             .headers = {"Content-Type: application/x-www-form-urlencoded"},
                             .body = query_text(form),
                             .signer = &signer,
-                            .scope = settings_.region() + ":sts"};
+                            .region = settings_.region(),
+                            .service = "sts"};
   const std::string source = "the role '" + form["RoleArn"] + "'";
   const Answer answer = ask(request, source, {signer.key, signer.secret, signer.token, form["WebIdentityToken"]});
   const std::string& action = form["Action"];

@@ -1,6 +1,7 @@
 #include "runtime/s3/encoding.hpp"
 
 #include <openssl/evp.h>
+#include <openssl/hmac.h>
 
 #include <algorithm>
 #include <charconv>
@@ -14,23 +15,25 @@
 namespace penstock::detail::s3 {
 namespace {
 
+void require_digest(bool has_worked) {
+  if (!has_worked) throw Error("S3 needs MD5 and SHA-256, but OpenSSL refuses one of them. Check its configuration");
+}
+
 // Computes one digest with libcrypto.
 class Digest {
  public:
-  explicit Digest(const EVP_MD* kind) { require(context_ && EVP_DigestInit(context_.get(), kind) == 1); }
-  void add(std::string_view bytes) { require(EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size()) == 1); }
+  explicit Digest(const EVP_MD* kind) { require_digest(context_ && EVP_DigestInit(context_.get(), kind) == 1); }
+  void add(std::string_view bytes) {
+    require_digest(EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size()) == 1);
+  }
   std::string finish() {
     unsigned char bytes[EVP_MAX_MD_SIZE];
     unsigned size = 0;
-    require(EVP_DigestFinal(context_.get(), bytes, &size) == 1);
+    require_digest(EVP_DigestFinal(context_.get(), bytes, &size) == 1);
     return {bytes, bytes + size};
   }
 
  private:
-  static void require(bool has_worked) {
-    if (!has_worked) throw Error("S3 needs MD5 and SHA-256, but OpenSSL refuses one of them. Check its configuration");
-  }
-
   std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> context_{EVP_MD_CTX_new(), EVP_MD_CTX_free};
 };
 
@@ -94,6 +97,14 @@ std::string sha256_hex(std::string_view bytes) {
   Digest digest(EVP_sha256());
   digest.add(bytes);
   return absl::BytesToHexString(digest.finish());
+}
+
+std::string hmac_sha256(std::string_view key, std::string_view bytes) {
+  unsigned char code[EVP_MAX_MD_SIZE];
+  unsigned size = 0;
+  require_digest(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
+                      reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), code, &size) != nullptr);
+  return {code, code + size};
 }
 
 std::string content_md5(const FileRange& range, const std::stop_token& stop) {

@@ -12,7 +12,7 @@
 
 namespace penstock::detail::s3 {
 
-// The parameters are sorted, because libcurl 7.88 signs a query as it is.
+// The parameters are sorted, as a signature requires it.
 using Query = std::map<std::string, std::string>;
 
 // Encodes all bytes as a signature requires it, except those in `kept`.
@@ -36,6 +36,8 @@ struct FileRange {
 };
 
 std::string sha256_hex(std::string_view bytes);
+// Returns the 32 bytes of the code.
+std::string hmac_sha256(std::string_view key, std::string_view bytes);
 // Returns the value of the header Content-MD5. The result is meaningless after a stop request.
 std::string content_md5(const FileRange& range, const std::stop_token& stop);
 

@@ -7,13 +7,17 @@
 #include <memory>
 
 #include "absl/strings/ascii.h"
+#include "absl/time/clock.h"
+#include "runtime/s3/signature.hpp"
 
 namespace penstock::detail::s3 {
 namespace {
 
 constexpr long kTransferBufferBytes = 256 << 10;
 constexpr long kConnectionsPerHandle = 3;
-// This is CURLMOPT_QUICK_EXIT, which older headers lack. Older versions of libcurl ignore it.
+// These are CURLOPT_QUICK_EXIT and CURLMOPT_QUICK_EXIT, which older headers lack. Older versions of libcurl ignore them.
+// NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange)
+constexpr auto kQuickExit = static_cast<CURLoption>(322);
 // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange)
 constexpr auto kQuickExitOfMulti = static_cast<CURLMoption>(21);
 
@@ -34,7 +38,6 @@ class Transfer {
   Transfer& operator=(const Transfer&) = delete;
 
   HttpResponse run(const std::stop_token& stop) {
-    set_url();
     set_connection();
     set_headers();
     set_bodies();
@@ -52,34 +55,29 @@ class Transfer {
       throw Error("libcurl refuses option " + std::to_string(option) + ": " + curl_easy_strerror(code));
   }
 
-  // A key may contain "..", which must stay in the path. Newer versions of libcurl refuse to sign a request with
-  // CURLOPT_PATH_AS_IS, but they leave the path of a parsed URL unchanged.
-  void set_url() {
-    if (!url_) throw std::bad_alloc();
-    const CURLUcode code =
-        curl_url_set(url_.get(), CURLUPART_URL, request_.url.c_str(), CURLU_PATH_AS_IS | CURLU_GUESS_SCHEME);
-    if (code == CURLUE_OUT_OF_MEMORY) throw std::bad_alloc();
-    if (code != CURLUE_OK) fail(code == CURLUE_UNSUPPORTED_SCHEME ? CURLE_UNSUPPORTED_PROTOCOL : CURLE_URL_MALFORMAT);
-    set(CURLOPT_CURLU, url_.get());
-  }
-
   void set_connection() {
+    set(CURLOPT_URL, request_.url.c_str());
+    set(CURLOPT_PATH_AS_IS, 1L);  // A key may contain "..", which must stay in the path.
     set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
     set(CURLOPT_NOSIGNAL, 1L);
-    set(CURLOPT_QUICK_EXIT, 1L);  // Otherwise a stop would wait for the thread that resolves the host.
+    curl_easy_setopt(easy_, kQuickExit, 1L);  // Otherwise a stop would wait for the thread that resolves the host.
     set(CURLOPT_CONNECTTIMEOUT, static_cast<long>(timeouts.connect.count()));
     set(CURLOPT_OPENSOCKETFUNCTION, open_private_socket);
     set(CURLOPT_ERRORBUFFER, reason_);
     set(CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
     if (request_.avoids_proxy) set(CURLOPT_PROXY, "");
-    set(CURLOPT_PREREQFUNCTION, &count_send);
-    set(CURLOPT_PREREQDATA, request_.sends);
+    if (request_.sends == nullptr) return;
+    set(CURLOPT_DEBUGFUNCTION, &count_send);
+    set(CURLOPT_DEBUGDATA, this);
+    set(CURLOPT_VERBOSE, 1L);
   }
 
-  // This also counts the requests that libcurl repeats by itself, after a connection of the pool was closed.
-  static int count_send(void* sends, char*, char*, int, int) {
-    if (sends != nullptr) ++*static_cast<int*>(sends);
-    return CURL_PREREQFUNC_OK;
+  // This also counts the requests that libcurl repeats by itself, after a connection of the pool was closed. Before
+  // version 7.80, only the function for traces learns of them.
+  static int count_send(CURL*, curl_infotype kind, char* bytes, std::size_t size, void* self) {
+    const HttpRequest& request = static_cast<Transfer*>(self)->request_;
+    if (kind == CURLINFO_HEADER_OUT && std::string_view(bytes, size).starts_with(request.method)) ++*request.sends;
+    return 0;
   }
 
   void add_header(const std::string& line) {
@@ -92,15 +90,7 @@ class Transfer {
   }
 
   void set_headers() {
-    for (const std::string& line : request_.headers) add_header(line);
-    if (const Credentials* signer = request_.signer; signer != nullptr && !signer->key.empty()) {
-      set(CURLOPT_AWS_SIGV4, ("aws:amz:" + request_.scope).c_str());
-      set(CURLOPT_USERNAME, signer->key.c_str());
-      set(CURLOPT_PASSWORD, signer->secret.c_str());
-      if (!signer->token.empty()) add_header("x-amz-security-token: " + signer->token);
-      // The signature covers a file through its Content-MD5, which saves a second digest.
-      add_header("x-amz-content-sha256: " + (request_.upload.file ? "UNSIGNED-PAYLOAD" : sha256_hex(request_.body)));
-    }
+    for (const std::string& line : signed_headers(request_, absl::Now())) add_header(line);
     set(CURLOPT_USERAGENT, "penstock");
     set(CURLOPT_HTTPHEADER, headers_);
     set(CURLOPT_HEADERFUNCTION, &callback<&Transfer::receive_header>);
@@ -221,7 +211,6 @@ class Transfer {
   CURLM* const multi_;
   CURL* const easy_;
   const HttpRequest& request_;
-  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> url_{curl_url(), curl_url_cleanup};
   curl_slist* headers_ = nullptr;
   HttpResponse response_;
   std::uint64_t sent_ = 0;

@@ -1,4 +1,4 @@
-// Sends single HTTP requests with libcurl, which also signs them.
+// Sends single HTTP requests with libcurl.
 #pragma once
 
 #include <chrono>
@@ -32,7 +32,8 @@ struct HttpRequest {
   int* sends = nullptr;  // Unless it is null, it counts how often the request may have reached the server.
   bool avoids_proxy = false;
   const Credentials* signer = nullptr;
-  std::string scope = {};  // This is "REGION:SERVICE" for the signature.
+  std::string region = {};  // The signature names this region and this service.
+  std::string service = {};
 };
 
 struct HttpResponse {

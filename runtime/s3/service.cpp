@@ -96,7 +96,8 @@ class Service {
     HttpRequest request = call.request;
     request.url = settings_.url_of(name, region) + (call.query.empty() ? "" : "?" + query_text(call.query));
     request.signer = &credentials;
-    request.scope = region + ":s3";
+    request.region = region;
+    request.service = "s3";
     Answer answer(http_.send(request, stop));
     const bool is_missing = answer.status == 404 && !answer.header("x-amz-request-id").empty();
     if (request.method != "HEAD" || answer.status / 100 != 4 || is_missing || answer.may_pass()) return answer;

@@ -18,7 +18,7 @@ target_link_libraries(s3_tool_code PRIVATE penstock::s3 penstock_warnings)
 
 penstock_program(s3_tool $<TARGET_OBJECTS:s3_tool_code>)
 target_link_libraries(s3_tool PRIVATE penstock::s3)
-foreach(name servers answers credentials settings)
+foreach(name servers answers credentials settings signatures)
   penstock_s3_test(store_${name} ${name}_test.py $<TARGET_FILE:s3_tool>)
 endforeach()
 

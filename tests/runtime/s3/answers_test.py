@@ -4,7 +4,7 @@ import threading
 import unittest
 import urllib.parse
 
-from servers import SECRET
+from servers import SECRET, needs_libcurl
 from store_case import PATH, StoreCase, digest, wait_until
 
 UPLOAD = {"path": PATH, "id": "a+b/c=", "mark": "mark", "etags": ["tag"]}
@@ -123,6 +123,15 @@ class Writes(StoreCase):
             self.assertEqual(self.tool()("complete", upload=UPLOAD), "taken")
         self.assertEqual([request.headers["if-none-match"] for request in self.relay.log], ["*"] * 4)
 
+    def test_a_completion_that_libcurl_repeats_by_itself_may_have_succeeded(self):
+        def drop(request):
+            request.answer(200)
+            request.drop_answer = True
+
+        store = self.tool(AWS_MAX_ATTEMPTS=1)
+        self.script(fail(404, "NoSuchUpload"), drop, fail(404, "NoSuchUpload"))
+        self.assertEqual([store("complete", upload=UPLOAD) for _ in range(2)], ["lost", "no upload"])
+
     def test_a_lost_upload_is_an_outage(self):
         self.script(answer(200, BEGUN), fail(404, "NoSuchUpload"))
         with self.outage("lost or aborted"):
@@ -188,6 +197,7 @@ class Stops(StoreCase):
         self.assert_stops(store)
         self.assertEqual([request.operation for request in self.relay.log].count("part"), 4)
 
+    @needs_libcurl(7, 87)
     def test_a_stop_does_not_wait_for_the_resolver(self):
         store = self.tool(LONG_TIMEOUTS="1", AWS_ENDPOINT_URL="http://storage.invalid")  # Its own resolver gets this name.
         self.assertEqual(store("head"), "resolving")

@@ -7,14 +7,17 @@
         subprocess.run([program], env=relay.environment())
 
 The programs are in the folder PENSTOCK_S3_SERVERS, or else where tests/s3_servers.sh installs them. Importing this
-module removes the user's settings for AWS and for proxies from the environment.
+module removes the user's settings for AWS and for proxies from the environment. If PENSTOCK_TEST_LIBCURL names a
+folder in which another libcurl is installed, the tested programs use that one.
 """
 
 import contextlib
+import hashlib
 import http.client
 import itertools
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -22,11 +25,15 @@ import sys
 import tempfile
 import threading
 import time
+import unittest
 import urllib.parse
 from pathlib import Path
 
 import boto3
+import botocore.auth
+import botocore.awsrequest
 import botocore.config
+import botocore.credentials
 import botocore.exceptions
 
 PROGRAMS = Path(os.environ.get("PENSTOCK_S3_SERVERS") or Path(__file__).resolve().parents[3] / "build/s3-servers/bin")
@@ -34,6 +41,7 @@ KEY = "AKIAQ7TESTZ4KEY9X2"
 SECRET = "wJ4lr+XUtnF/K7MDENGbPxRfiCYz8Qq"
 REGION = "us-east-1"
 RESERVED_PORTS = []
+LIBCURL = os.environ.get("PENSTOCK_TEST_LIBCURL")
 
 for variable in list(os.environ):
     if variable.startswith(("AWS_", "MINIO_", "WEED_", "PENSTOCK_S3_CREDENTIALS")) or variable.lower().endswith("_proxy"):
@@ -46,6 +54,12 @@ def require_servers():
     if not (PROGRAMS / "minio").exists() or not (PROGRAMS / "weed").exists():
         print("skipped: MinIO and SeaweedFS are missing. Run tests/s3_servers.sh")
         sys.exit(77)
+
+
+def needs_libcurl(*version):
+    """Skips a test if PENSTOCK_TEST_LIBCURL has an older version."""
+    found = LIBCURL and re.search(r'LIBCURL_VERSION "(\d+)\.(\d+)', Path(LIBCURL, "include/curl/curlver.h").read_text())
+    return unittest.skipIf(found and tuple(map(int, found.groups())) < version, "this libcurl is too old")
 
 
 def free_port():
@@ -70,7 +84,7 @@ class Endpoint:
     def environment(self, **changes):
         """Returns the whole environment for a program that uses this endpoint. The value None removes a variable."""
         values = {**os.environ, "AWS_ENDPOINT_URL": self.url, "AWS_REGION": self.region, "AWS_ACCESS_KEY_ID": KEY,
-                  "AWS_SECRET_ACCESS_KEY": SECRET, **changes}
+                  "AWS_SECRET_ACCESS_KEY": SECRET, **({"LD_LIBRARY_PATH": LIBCURL + "/lib"} if LIBCURL else {}), **changes}
         return {name: str(value) for name, value in values.items() if value is not None}
 
     def __enter__(self):
@@ -241,6 +255,24 @@ class Request:
             return {"PUT": "part", "GET": "parts", "POST": "complete", "DELETE": "abort"}[self.method]
         return "begin" if "uploads" in self.query else "list" if "list-type" in self.query else self.method.lower()
 
+    def has_wrong_signature(self):
+        """Decodes the request as a server does, and lets botocore sign it again. An anonymous request has no signature."""
+        authorization = self.headers.get("authorization", "")
+        if not authorization.startswith("AWS4"):
+            return False
+        key, date, region, service, names, signature = re.fullmatch(
+            r"AWS4-HMAC-SHA256 Credential=(.+)/(\d{8})/(.+)/(.+)/aws4_request, SignedHeaders=(.+), Signature=(.+)", authorization).groups()
+        headers = {name: value for name, value in self.headers.items() if name in names.split(";") or name.startswith("x-amz-")}
+        origin = "http://" + self.headers["host"]
+        path = self.path.removeprefix(origin)  # A proxy gets the whole URL.
+        request = botocore.awsrequest.AWSRequest(self.method, origin + urllib.parse.quote(path), headers, params=self.query)
+        request.context["timestamp"] = headers["x-amz-date"]
+        kind = botocore.auth.S3SigV4Auth if service == "s3" else botocore.auth.SigV4Auth
+        signer = kind(botocore.credentials.Credentials(key, SECRET), service, region)
+        expected = signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request)
+        covers_body = "content-md5" in headers or headers["x-amz-content-sha256"] == hashlib.sha256(self.body).hexdigest()
+        return signature != expected or not covers_body or not headers["x-amz-date"].startswith(date)
+
     def answer(self, status, body=b"", headers=None):
         """Answers in place of the server."""
         body = body.encode() if isinstance(body, str) else body
@@ -272,7 +304,8 @@ def headers_of(head):
 
 
 class Relay(Endpoint):
-    """Forwards HTTP to a server at once, with a thread for each connection. Without a server, the hook must answer.
+    """Forwards HTTP to a server at once, with a thread for each connection. Without a server, the relay is a mock:
+    it verifies each signature, and then the hook must answer.
 
     `delay` is in seconds, and `hook` gets each Request. Both may change at any time. `log` has all requests, and
     `bytes_up` and `bytes_down` count the bytes of their bodies and of the server's. If the server is down, the relay
@@ -308,7 +341,9 @@ class Relay(Endpoint):
                 request = Request(head, connection)
                 self._receive(request, client, reader)
                 time.sleep(self.delay)
-                if hook := self.hook:
+                if not self.server and request.has_wrong_signature():
+                    request.fail(403, "SignatureDoesNotMatch")
+                elif hook := self.hook:
                     hook(request)
                 response = None
                 if not request.own_answer:

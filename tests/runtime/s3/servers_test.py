@@ -7,7 +7,7 @@ import threading
 import time
 import unittest
 
-from servers import Minio, Seaweed, require_servers
+from servers import Minio, Seaweed, needs_libcurl, require_servers
 from store_case import StoreCase, digest, wait_until
 
 CONTENT = random.Random(1).randbytes(1 << 20)
@@ -172,6 +172,7 @@ class OnMinio(EachServer, OnServer):
                 self.tool(AWS_REGION="us-west-2")(call, self.path)
         self.check_round_trip(self.tool(AWS_REGION=None), "key")
 
+    @needs_libcurl(7, 85)
     def test_the_bucket_may_be_in_the_host_name(self):
         # libcurl itself resolves all names below localhost to loopback.
         config = self.file("config", "[default]\ns3 =\n  addressing_style = virtual\n")
@@ -223,6 +224,7 @@ class WithTls(OnServer):
         bundle.unlink()
         self.assertEqual(store("threads", calls=[{"call": "read", **self.put()}] * 16), [{"result": digest(CONTENT)}] * 16)
 
+    @needs_libcurl(7, 77)  # It resolves localhost by itself.
     def test_a_wrong_authority_or_host_is_refused(self):
         other_host = {"AWS_CA_BUNDLE": self.server.certificate, "AWS_ENDPOINT_URL": f"https://localhost:{self.server.port}"}
         for variables in ({}, other_host, {"AWS_CA_BUNDLE": self.folder / "missing"}):

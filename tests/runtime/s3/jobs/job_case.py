@@ -4,6 +4,7 @@ import contextlib
 import gzip
 import io
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -91,7 +92,8 @@ class JobCase(unittest.TestCase):
         return self.process
 
     def log(self):
-        return Path("log").read_text()
+        # The loader prints such a line if the libcurl is not that of the build.
+        return re.sub(".*libcurl.*no version information available.*\n", "", Path("log").read_text())
 
     def finish(self, status=0):
         self.assertEqual(self.process.wait(PATIENCE), status, self.log())
