@@ -52,8 +52,8 @@ class ObjectStore {
   // Returns nothing if there is no such object. It may also do so if the whole bucket is missing.
   virtual std::optional<ObjectInfo> head(const std::string& path, const std::stop_token& stop) = 0;
   // Fills the buffer with a range of the object, which must lie within its size and must not be empty. Returns false if
-  // the object is gone or has another ETag.
-  virtual bool read(const std::string& path, const std::string& etag, std::uint64_t offset, std::span<char> buffer,
+  // the object is gone or has another ETag. Throws Error unless the server sends the bytes as they are stored.
+  virtual bool read(const ObjectInfo& object, std::uint64_t offset, std::span<char> buffer,
                     const std::stop_token& stop) = 0;
   // Does nothing if there is no such object.
   virtual void remove(const std::string& path, const std::stop_token& stop) = 0;

@@ -103,7 +103,7 @@ void OpenObject::fetch(std::uint64_t offset, std::span<char> buffer, const std::
   Problem problem;
   try {
     request_for(reader_, stop, [&] {
-      if (object_store().read(path_, etag_, offset, buffer, stop)) return;
+      if (object_store().read({.path = path_, .size = size_, .etag = etag_}, offset, buffer, stop)) return;
       if (const auto now = object_store().head(path_, stop)) problem.successor = stamp_of_object(*now);
       problem.has_changed = true;
       throw Error("the object '" + path_ +

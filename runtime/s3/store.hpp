@@ -13,7 +13,7 @@ class Store final : public ObjectStore {
   void list(const std::string& prefix, Depth depth, absl::FunctionRef<bool(ObjectInfo)> visit,
             const std::stop_token& stop) override;
   std::optional<ObjectInfo> head(const std::string& path, const std::stop_token& stop) override;
-  bool read(const std::string& path, const std::string& etag, std::uint64_t offset, std::span<char> buffer,
+  bool read(const ObjectInfo& object, std::uint64_t offset, std::span<char> buffer,
             const std::stop_token& stop) override;
   void remove(const std::string& path, const std::stop_token& stop) override;
 

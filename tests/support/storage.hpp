@@ -47,7 +47,7 @@ inline Contents objects_in(const std::string& folder) {
   const auto add = [&](const detail::ObjectInfo& object) {
     if (object.path.ends_with('/')) return true;
     std::string& bytes = all[object.path.substr(prefix.size())] = std::string(object.size, '\0');
-    return bytes.empty() || detail::object_store().read(object.path, object.etag, 0, bytes, {});
+    return bytes.empty() || detail::object_store().read(object, 0, bytes, {});
   };
   detail::object_store().list(prefix, detail::ObjectStore::Depth::kAll, add, {});
   return all;

@@ -1,5 +1,6 @@
 """Tests the store with a mock, for answers that AWS or a proxy may give, but the real servers of the tests do not."""
 
+import gzip
 import threading
 import unittest
 import urllib.parse
@@ -8,7 +9,7 @@ from servers import SECRET, needs_libcurl
 from store_case import PATH, StoreCase, digest, wait_until
 
 UPLOAD = {"path": PATH, "id": "a+b/c=", "mark": "mark", "etags": ["tag"]}
-RANGE = {"etag": "tag", "offset": 2, "size": 3}
+RANGE = {"etag": "tag", "offset": 2, "size": 3, "total": 7}
 BEGUN = "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>"
 
 
@@ -24,6 +25,11 @@ def page(keys=(), token=None, more=""):
     entries = "".join(f"<Contents><Key>{key}</Key><Size>5000000000</Size><ETag>&quot;tag&quot;</ETag></Contents>" for key in keys)
     return answer(200, f"<ListBucketResult>{entries}{more}<IsTruncated>{str(token is not None).lower()}</IsTruncated>"
                        f"<NextContinuationToken>{token or ''}</NextContinuationToken></ListBucketResult>")
+
+
+def in_chunks(request, body, headers):
+    """Answers without a Content-Length."""
+    request.answer(200, b"%x\r\n%s\r\n0\r\n\r\n" % (len(body), body), {"Content-Length": None, "Transfer-Encoding": "chunked", **headers})
 
 
 class Listings(StoreCase):
@@ -84,6 +90,47 @@ class Reads(StoreCase):
         for _ in range(2):
             with self.refusal("has not sent the range 2-4"):
                 store("read", **RANGE)
+
+    def test_an_object_that_the_server_would_decompress_is_read_as_it_is_stored(self):
+        # See rclone/rclone#8137 and apache/arrow-rs-object-store#774.
+        text = b"".join(b"%d\n" % number for number in range(1000))
+        stored = gzip.compress(text)
+        tag = {"ETag": 'W/"tag"'}
+        store = self.tool()
+        for decompress in (lambda request: in_chunks(request, text, tag), lambda request: in_chunks(request, text, {}),
+                           answer(200, text[:len(stored)], {**tag, "x-goog-stored-content-encoding": "gzip"})):
+            def serve(request, decompress=decompress):
+                if request.headers.get("accept-encoding") != "gzip":
+                    return decompress(request)
+                # Google changes this header on its way: see rclone/rclone#6670.
+                self.assertNotIn("accept-encoding", request.headers["authorization"])
+                headers = {"ETag": '"tag"', "Content-Encoding": "gzip", "x-goog-stored-content-encoding": "gzip"}
+                if request.method == "HEAD":
+                    return request.answer(200, stored, headers)
+                first, last = map(int, request.headers["range"].removeprefix("bytes=").split("-"))
+                return request.answer(206, stored[first:last + 1], {**headers, "Content-Range": f"bytes {first}-{last}/{len(stored)}"})
+
+            self.relay.hook = serve
+            self.assertEqual(store("head")["size"], len(stored))
+            for offset, size in (0, len(stored)), (0, 10), (10, 20):
+                self.assertEqual(store("read", etag="tag", offset=offset, size=size, total=len(stored)), digest(stored[offset:offset + size]))
+
+    def test_other_objects_are_requested_without_compression(self):
+        # Cloudflare would omit their length: see async-aws/aws#2077.
+        store = self.tool()
+        store("head")
+        self.relay.hook = lambda request: in_chunks(request, b"content", {"ETag": '"tag"'})
+        self.assertEqual(store("read", **{**RANGE, "offset": 0, "size": 7}), digest(b"content"))
+        self.assertEqual([request.headers.get("accept-encoding") for request in self.relay.log], [None, None])
+
+    def test_an_answer_for_another_length_than_the_listed_one_is_refused(self):
+        tag = {"ETag": '"tag"'}
+        store = self.tool()
+        for self.relay.hook in (answer(200, "longer content", tag), answer(200, "short", tag),
+                                lambda request: in_chunks(request, b"longer content", tag),
+                                *(answer(206, "content", {**tag, "Content-Range": f"bytes 0-6/{total}"}) for total in (14, "*"))):
+            with self.refusal("has 7 bytes.*Content-Encoding"):
+                store("read", **{**RANGE, "offset": 0, "size": 7})
 
     def test_a_wrong_length_is_retried(self):
         self.script(*(answer(206, body, {"ETag": 'W/"tag"', "Content-Range": "bytes 2-4/7"}) for body in ("x", "xxxx", "abc")))

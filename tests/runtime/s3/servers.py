@@ -274,9 +274,10 @@ class Request:
         return signature != expected or not covers_body or not headers["x-amz-date"].startswith(date)
 
     def answer(self, status, body=b"", headers=None):
-        """Answers in place of the server."""
+        """Answers in place of the server. The value None removes a header."""
         body = body.encode() if isinstance(body, str) else body
-        lines = "".join(f"{name}: {value}\r\n" for name, value in {"Content-Length": len(body), **(headers or {})}.items())
+        lines = "".join(f"{name}: {value}\r\n" for name, value in {"Content-Length": len(body), **(headers or {})}.items()
+                        if value is not None)
         self.status = status
         self.own_answer = f"HTTP/1.1 {status} Relay\r\n{lines}\r\n".encode(), b"" if self.method == "HEAD" else body
 

@@ -27,7 +27,8 @@ class OnServer(StoreCase):
 
     def put(self, content=CONTENT, **options):
         """Returns the arguments that read the whole object."""
-        return {"path": self.path, "etag": self.server.put(self.bucket, "key", content, **options), "offset": 0, "size": len(content)}
+        return {"path": self.path, "etag": self.server.put(self.bucket, "key", content, **options), "offset": 0, "size": len(content),
+                "total": len(content)}
 
     def check_round_trip(self, store, key, content=b"content"):
         path = self.root + key
@@ -42,7 +43,8 @@ class OnServer(StoreCase):
         self.assertAlmostEqual(info["modified"], time.time(), delta=600)
         self.assertEqual(store("list", path), [{**info, "mark": ""}])
         if content:
-            self.assertEqual(store("read", path, etag=info["etag"], offset=1, size=len(content) - 2), digest(content[1:-1]))
+            self.assertEqual(store("read", path, etag=info["etag"], offset=1, size=len(content) - 2, total=len(content)),
+                             digest(content[1:-1]))
         for _ in range(2):
             store("remove", path)
         self.assertEqual(store.paths(path), [])

@@ -46,8 +46,9 @@ Json list(const Json& call, const std::stop_token& stop) {
 // Returns the digest of the bytes, or null if the object has changed.
 Json read(const Json& call, const std::stop_token& stop) {
   std::string buffer(call.at("size").get<std::size_t>(), '?');
+  const ObjectInfo object{.path = call.at("path"), .size = call.at("total"), .etag = call.at("etag")};
   for (int rest = call.value("times", 1); rest > 0; --rest) {
-    if (!penstock_object_store()->read(call.at("path"), call.at("etag"), call.at("offset"), buffer, stop)) return {};
+    if (!penstock_object_store()->read(object, call.at("offset"), buffer, stop)) return {};
   }
   return s3::sha256_hex(buffer);
 }
