@@ -62,6 +62,11 @@ bool Answer::is_expired_token() const {
   return is_among(code(), {"ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired"});
 }
 
+bool Answer::refuses_credentials() const {
+  return is_expired_token() ||
+         is_among(code(), {"InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "InvalidTokenId"});
+}
+
 bool Answer::may_pass() const {
   if (status == 408 || status == 429 || (status >= 500 && status != 501) || is_expired_token()) return true;
   return is_among(code(), {"InternalError", "ServiceUnavailable", "SlowDown", "Throttling", "ThrottlingException",

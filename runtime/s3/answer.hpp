@@ -26,6 +26,8 @@ class Answer : public HttpResponse {
 
   bool may_pass() const;
   bool is_expired_token() const;
+  // Returns whether other credentials of the same source could help.
+  bool refuses_credentials() const;
 
   // Returns the status, the code and the server's message, without any word that has a piece of a secret.
   std::string summary(const std::vector<std::string>& secrets) const;

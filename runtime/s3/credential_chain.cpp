@@ -21,7 +21,11 @@ std::optional<Credentials> fixed_keys(absl::FunctionRef<std::string(const char*)
   return keys;
 }
 
-std::optional<Credentials> environment_keys() { return fixed_keys(variable, "the environment"); }
+std::optional<Credentials> environment_keys() {
+  std::optional<Credentials> keys = fixed_keys(variable, "the environment");
+  if (keys) keys->has_fixed_token = !keys->token.empty();
+  return keys;
+}
 
 std::optional<Credentials> keys_in(const Profile& profile) {
   return fixed_keys([&](const char* name) { return profile.get(absl::AsciiStrToLower(name)); },

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <random>
+#include <utility>
 
 #include "penstock/detail/utf8.hpp"
 #include "penstock/log.hpp"
@@ -19,6 +20,7 @@ constexpr std::chrono::seconds kQuietRetryTime{3};
 constexpr std::chrono::milliseconds kFirstBackoff{100};
 constexpr std::chrono::milliseconds kLongestBackoff{3000};
 constexpr std::size_t kMostBucketRegions = 1000;
+constexpr int kMostRenewals = 3;
 
 // The settings, connections and credentials of one process. It is thread-safe, and never destroyed.
 class Service {
@@ -64,31 +66,39 @@ class Service {
       log(LogLevel::kWarning, "s3", printable(std::string("a request is being retried: ") + error.what()));
   }
 
+  // The renewals are counted here, because a caller that waits for the end of an outage would repeat them without end.
   void attempt(const Call& call, const ObjectName& name, const std::stop_token& stop, Acceptor accept) {
-    const auto credentials = credentials_.get(stop);
-    std::string region = region_of(name.bucket);
-    Answer answer = send(call, name, region, *credentials, stop);
-    if (const auto other = answer.expected_region(); !settings_.has_region() && !other.empty() && other != region) {
-      region = other;
-      remember_region(name.bucket, region);
-      answer = send(call, name, region, *credentials, stop);
-    }
-    if (accept(answer)) return;
+    auto credentials = credentials_.get(stop);
+    for (int renewals = 0;; pause_for(kFirstBackoff * renewals++, stop)) {
+      std::string region = region_of(name.bucket);
+      Answer answer = send(call, name, region, *credentials, stop);
+      if (const auto other = answer.expected_region(); !settings_.has_region() && !other.empty() && other != region) {
+        region = other;
+        remember_region(name.bucket, region);
+        answer = send(call, name, region, *credentials, stop);
+      }
+      if (accept(answer)) return;
 
-    // A proxy answers 404 without a code while it has no server. A failure after a 200 is the server's own.
-    const std::string code = answer.code();
-    bool may_pass =
-        answer.may_pass() || (answer.status == 404 && code.empty()) || (answer.is_success() && code != "AccessDenied");
-    if (answer.is_expired_token()) credentials_.forget(credentials);
-    if (code == "InvalidAccessKeyId" || code == "SignatureDoesNotMatch" || code.starts_with("InvalidToken")) {
+      const std::string text = answer.explanation(*credentials, region, call.permission);
+      if (!answer.refuses_credentials()) {
+        // A proxy answers 404 without a code while it has no server. A failure after a 200 is the server's own.
+        const std::string code = answer.code();
+        if (answer.may_pass() || (answer.status == 404 && code.empty()) ||
+            (answer.is_success() && code != "AccessDenied"))
+          throw Unavailable(text);
+        throw Error(text);
+      }
       // The keys in a file may have been rotated, and MinIO forgets a temporary key when it expires.
       credentials_.forget(credentials);
-      const auto fresh = credentials_.get(stop);
-      may_pass = fresh->key != credentials->key || fresh->secret != credentials->secret;
+      if (renewals == kMostRenewals) throw Error(text);
+      const auto refused = std::exchange(credentials, credentials_.get(stop));
+      if (credentials->key != refused->key || credentials->secret != refused->secret ||
+          credentials->token != refused->token)
+        continue;
+      // Another program may be late with the renewal of a token.
+      if (answer.is_expired_token() && !refused->has_fixed_token) throw Unavailable(text);
+      throw Error(text);
     }
-    const std::string text = answer.explanation(*credentials, region, call.permission);
-    if (may_pass) throw Unavailable(text);
-    throw Error(text);
   }
 
   Answer send(const Call& call, const ObjectName& name, const std::string& region, const Credentials& credentials,

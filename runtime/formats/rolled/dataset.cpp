@@ -310,11 +310,16 @@ void Dataset::finish(const DiskWork& work, std::uint64_t next_save) {
 // Forgets an object that was published, or else builds it again.
 void Dataset::finish_upload(Part& part, Moved moved, std::uint64_t save) {
   constexpr int kMostLostUploads = 10;
+  constexpr int kMostTakenNames = 30;  // Each job that writes at the same time may take one.
   // A single file keeps its name, so it would be uploaded without end if the storage refused each completion.
   const bool keeps_name = moved == Moved::kSourceIsMissing || (moved == Moved::kNameIsTaken && replaces(part.number));
   if (keeps_name && ++part.lost_uploads >= kMostLostUploads)
     throw Error("the storage loses each upload of '" + part.upload->path +
                 "'. Check which program or rule aborts uploads, or writes the same object");
+  if (moved == Moved::kNameIsTaken && ++part.taken_names >= kMostTakenNames)
+    throw Error("the storage has refused " + std::to_string(kMostTakenNames) +
+                " names in a row as taken, the last being '" + part.upload->path +
+                "'. Give each job its own names, or check whether the server or a proxy refuses If-None-Match");
   unused_.emplace_back(save, part.staged);
   if (moved == Moved::kDone) return forget(part, save);
   if (!keeps_name) {

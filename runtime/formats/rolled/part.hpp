@@ -46,6 +46,7 @@ struct Part {
   std::uint64_t save = 0;          // the snapshot that must be durable before the part is published
   bool is_renamed = false;         // the file is renamed, but its folders are not synced yet
   int lost_uploads = 0;
+  int taken_names = 0;
   std::optional<SavedTable<Part*>::Row> saved;  // its entry in the table of parts that snapshots save
 };
 

@@ -125,6 +125,26 @@ class Credentials(StoreCase):
         self.script(*[lambda request: request.fail(403, "InvalidAccessKeyId")] * 2)
         self.assertEqual(self.key_of(store), "new")
 
+    def test_a_refusal_that_outlasts_three_renewals_is_an_error(self):
+        for status, code in (403, "SignatureDoesNotMatch"), (403, "InvalidAccessKeyId"), (400, "InvalidToken"), (400, "ExpiredToken"):
+            for attempts in 1, None:
+                self.service.log.clear()
+                self.relay.hook = lambda request, failure=(status, code): request.fail(*failure)
+                with self.refusal(code):
+                    self.store(AWS_MAX_ATTEMPTS=attempts, **self.web)("remove")
+                self.assertEqual(len(self.service.log), 4)
+            self.script(*[self.relay.hook] * 3)
+            self.store(AWS_MAX_ATTEMPTS=1, **self.web)("remove")
+
+    def test_an_expired_token_is_an_outage_only_if_it_can_be_renewed(self):
+        self.relay.hook = lambda request: request.fail(400, "ExpiredToken")
+        variables = {"AWS_ACCESS_KEY_ID": "variable", "AWS_SECRET_ACCESS_KEY": SECRET, "AWS_SESSION_TOKEN": "old"}
+        with self.refusal("from the environment has expired"):
+            self.store(**variables)("head")
+        self.file(".aws/credentials", "[default]\naws_session_token = old\n" + keys("file"))
+        with self.outage("has expired"):
+            self.store(AWS_MAX_ATTEMPTS=1)("head")
+
     def test_credentials_are_renewed_without_a_refusal(self):
         self.lifetime = 2
         store = self.store(**self.web)

@@ -121,6 +121,16 @@ class Output(JobCase):
         self.run_job(*DATASET)
         self.expect_prices(self.prices(), range(10))
 
+    def test_a_storage_that_refuses_each_name_is_an_error(self):
+        for status, code in (409, "ConditionalRequestConflict"), (412, "PreconditionFailed"):
+            job = "copy", "in", f"out{status}/%F.csv", f"state={status}.db"
+            self.relay.hook = lambda request, failure=(status, code): request.operation == "complete" and request.fail(*failure)
+            self.assertIn("has refused 30 names in a row", self.run_job(*job, status=1))
+            self.assertEqual(sum(request.status == status for request in self.relay.log), 30)
+            self.relay.hook = None
+            self.run_job(*job)
+            self.expect_prices(self.prices(f"out{status}"), range(10))
+
     def test_a_name_that_is_taken_at_the_last_moment_is_not_overwritten(self):
         self.once("complete", lambda request: self.put_sales(DAY, 99, 100))
         self.assertIn("its rows are there twice", self.run_job(*DATASET))
