@@ -1,6 +1,7 @@
 #include "runtime/s3/answer.hpp"
 
 #include <algorithm>
+#include <new>
 #include <sstream>
 
 #include "penstock/detail/utf8.hpp"
@@ -30,8 +31,10 @@ bool reveals(std::string_view word, std::string_view secret) {
 Answer::Answer(HttpResponse response) : HttpResponse(std::move(response)) {
   // These options preserve keys that consist of spaces or contain carriage returns.
   constexpr unsigned kOptions = pugi::parse_cdata | pugi::parse_escapes | pugi::parse_ws_pcdata_single;
-  if (!body.empty() && !document_.load_buffer(body.data(), body.size(), kOptions, pugi::encoding_utf8))
-    document_.reset();
+  if (body.empty()) return;
+  const pugi::xml_parse_result parsed = document_.load_buffer(body.data(), body.size(), kOptions, pugi::encoding_utf8);
+  if (parsed.status == pugi::status_out_of_memory) throw std::bad_alloc();
+  if (!parsed) document_.reset();
 }
 
 pugi::xml_node Answer::error() const {

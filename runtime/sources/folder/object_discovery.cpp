@@ -2,6 +2,7 @@
 #include "runtime/sources/folder/object_discovery.hpp"
 
 #include <algorithm>
+#include <new>
 #include <utility>
 
 #include "runtime/sources/inputs/source_pattern.hpp"
@@ -13,9 +14,16 @@ BackgroundCall* ObjectDiscovery::look() {
   if (!call_) return nullptr;
   // A loop with virtual time waits for each listing, so that its runs are repeatable.
   if (!call_->is_ready()) return is_first_look() || loop_.has_virtual_time() ? &*call_ : nullptr;
-  call_->get();
-  call_.reset();
-  apply(std::exchange(listing_, {}));
+  try {
+    call_->get();
+    call_.reset();
+    apply(std::exchange(listing_, {}));
+  } catch (const std::bad_alloc&) {
+    // The listing is destroyed by now, so there is memory for the message.
+    throw UnreadableFile(setup_.subject() +
+                         ": the program is out of memory for the list of the objects that match. Use a narrower "
+                         "pattern, move old objects away, or give the program more memory");
+  }
   return nullptr;
 }
 

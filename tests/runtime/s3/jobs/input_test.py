@@ -2,6 +2,7 @@
 
 import json
 import random
+import resource
 import signal
 import threading
 import unittest
@@ -190,6 +191,23 @@ class Input(JobCase):
         self.put_sales("in/b.csv", 1, 2)
         wait_until(lambda: 1 in local_prices())
         self.expect_prices(local_prices(), [0, 1])
+
+    def test_a_listing_that_exceeds_the_memory_is_explained(self):
+        def serve(request):
+            if request.number == 0:
+                wait_until(lambda: hasattr(self, "process"))
+                size = int(Path(f"/proc/{self.process.pid}/statm").read_text().split()[0]) * resource.getpagesize()
+                if size > 1 << 40:
+                    return request.fail(403, "HasSanitizer")
+                resource.prlimit(self.process.pid, resource.RLIMIT_AS, (size + (16 << 20),) * 2)
+            entries = "".join(f"<Contents><Key>in/{request.number:06}{n:0900}.csv</Key><Size>1</Size><ETag>a</ETag></Contents>" for n in range(1000))
+            return request.answer(200, f"<ListBucketResult>{entries}<NextContinuationToken>{request.number}</NextContinuationToken></ListBucketResult>")
+
+        self.relay.hook = serve
+        log = self.run_job("copy", "in/*.csv", "./out.csv", status=1)
+        if "HasSanitizer" in log:
+            self.skipTest("a sanitizer reserves its memory in advance")
+        self.assertIn("out of memory for the list of the objects", log)
 
     def test_the_loop_runs_during_each_request(self):
         blocked = []
