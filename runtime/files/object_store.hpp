@@ -58,7 +58,7 @@ class ObjectStore {
   // Does nothing if there is no such object.
   virtual void remove(const std::string& path, const std::stop_token& stop) = 0;
 
-  // Throws unless this process may begin an upload to the path. It leaves nothing behind.
+  // Throws unless this process may begin, examine and abort an upload to the path. It leaves nothing behind.
   virtual void check_upload(const std::string& path, const std::stop_token& stop) = 0;
   // Uploads the file, which may be empty. `mark` consists of letters, digits and hyphens. It also throws DiskError.
   virtual ObjectUpload upload(const std::string& path, const DiskFile& content, const std::string& mark,

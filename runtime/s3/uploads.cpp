@@ -26,6 +26,10 @@ Call upload_call(const char* method, const ObjectUpload& upload, const char* act
   return call;
 }
 
+Call parts_call(const ObjectUpload& upload) {
+  return upload_call("GET", upload, "check the upload to", "s3:ListMultipartUploadParts");
+}
+
 ObjectUpload begin_upload(const std::string& path, const std::string& mark, const std::stop_token& stop) {
   Call call{.action = "write", .permission = "s3:PutObject", .path = path};
   call.query["uploads"] = "";
@@ -154,9 +158,11 @@ std::uint64_t part_size_for(std::uint64_t file_size) {
 void Store::check_upload(const std::string& path, const std::stop_token& stop) {
   const ObjectUpload trial = begin_upload(path, "", stop);
   try {
+    perform(parts_call(trial), stop,
+            [](const Answer& answer) { return !answer.has_failed() || answer.code() == "NoSuchUpload"; });
     abort(trial, stop);
-  } catch (const Unavailable&) {
-    if (stop.stop_requested()) abandon(*this, trial, stop);
+  } catch (const Error&) {
+    abandon(*this, trial, stop);
     throw;
   }
 }
@@ -174,7 +180,7 @@ ObjectUpload Store::upload(const std::string& path, const DiskFile& content, con
 }
 
 bool Store::is_open(const ObjectUpload& upload, const std::stop_token& stop) {
-  Call call = upload_call("GET", upload, "check the upload to", "s3:ListMultipartUploadParts");
+  Call call = parts_call(upload);
   call.query["max-parts"] = "1";
   std::optional<bool> has_parts;
   perform(call, stop, [&](const Answer& answer) {

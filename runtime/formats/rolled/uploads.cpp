@@ -250,9 +250,11 @@ void check_uploads_to(const std::string& path, bool may_replace) {
   if (Loop::current() != nullptr) return;
   BackgroundCall call([&](const std::stop_token& stop) {
     object_store().check_upload(path, stop);
+    // Each sink looks its names up later, so this also checks that permission.
+    const std::optional<ObjectInfo> present = object_store().head(path, stop);
     // An object with a mark may be of an earlier run, which only the state can tell.
-    const std::optional<ObjectInfo> present = may_replace ? std::nullopt : object_store().head(path, stop);
-    if (present && (present->mark.empty() || &penstock_may_persist == nullptr)) refuse_existing_object(path);
+    if (present && !may_replace && (present->mark.empty() || &penstock_may_persist == nullptr))
+      refuse_existing_object(path);
   });
   try {
     if (call.wait_for(kPatienceForExtras)) call.get();

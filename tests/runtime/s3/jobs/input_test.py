@@ -213,7 +213,9 @@ class Input(JobCase):
         blocked = []
 
         def hold(request):
-            if request.operation not in ("begin", "abort"):  # pipe() makes these before the loop has work
+            # pipe() makes these before the loop has work.
+            is_of_check = request.operation in ("begin", "trial", "abort") or (request.operation == "head" and not Path("ticks").stat().st_size)
+            if not is_of_check:
                 ticks = Path("ticks").stat().st_size
                 blocked.append(request)
                 wait_until(lambda: Path("ticks").stat().st_size > ticks + 10 or self.process.poll() is not None)

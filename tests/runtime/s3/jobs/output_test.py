@@ -43,6 +43,14 @@ class Output(JobCase):
         for secret in servers.KEY, servers.SECRET:
             self.assertNotIn(secret.encode(), b"".join(path.read_bytes() for path in Path().glob("state.db*")))
 
+    def test_a_missing_permission_stops_the_job_before_it_reads(self):
+        for denied, permission in (("head", "get"), "s3:GetObject"), (("trial", "parts"), "s3:ListMultipartUploadParts"):
+            self.relay.hook = lambda request, denied=denied: request.operation in denied and request.fail(403, "AccessDenied")
+            for sink in "out/%F.csv", "out.csv":
+                self.assertRegex(self.run_job("copy", "in/", sink, status=1), "to_csv.*" + permission)
+        self.assertNotIn("list", {request.operation for request in self.relay.log})
+        self.expect_no_open_uploads()
+
     def test_a_failed_job_replaces_nothing(self):
         self.put("in/b.csv.gz", content_of(sales(10, 9000), "a.csv.gz")[:-100])
         for key in "out.csv", "out.parquet":
