@@ -70,6 +70,9 @@ class ObjectStore {
   // that the server lacks a part, or that the upload was not open at the first attempt.
   enum class Completion : std::uint8_t { kDone, kNameIsTaken, kNoUpload, kLost };
   virtual Completion complete(const ObjectUpload& upload, bool replaces, const std::stop_token& stop) = 0;
+  // Logs a warning unless the server keeps complete() from overwriting an object that has just appeared. Call it after
+  // this upload was completed. Only the first call of a process makes requests. It throws no Error.
+  virtual void check_exclusion(const ObjectUpload& completed, const std::stop_token& stop) = 0;
   // Does nothing unless the upload is open.
   virtual void abort(const ObjectUpload& upload, const std::stop_token& stop) = 0;
 };

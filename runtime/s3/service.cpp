@@ -36,6 +36,8 @@ class Service {
     return latest.compare_exchange_strong(known, fresh.get()) ? *fresh.release() : *known;
   }
 
+  const Settings& settings() const { return settings_; }
+
   void retry(const Call& call, const ObjectName& name, const std::stop_token& stop, Acceptor accept) {
     std::chrono::steady_clock::time_point deadline;
     std::chrono::milliseconds backoff = kFirstBackoff;
@@ -166,6 +168,8 @@ void perform(const Call& call, const std::stop_token& stop, Acceptor accept) {
     throw Error(message(error));
   }
 }
+
+bool is_server_of_aws() { return Service::of_process().settings().is_aws(); }
 
 void pause_for(std::chrono::milliseconds time, const std::stop_token& stop) {
   Mutex mutex;

@@ -24,6 +24,9 @@ struct Call {
 using Acceptor = absl::FunctionRef<bool(const Answer&)>;
 void perform(const Call& call, const std::stop_token& stop, Acceptor accept);
 
+// Returns whether the requests go to AWS, because no other endpoint is set.
+bool is_server_of_aws();
+
 // Returns after this time, or as soon as a stop is requested.
 void pause_for(std::chrono::milliseconds time, const std::stop_token& stop);
 

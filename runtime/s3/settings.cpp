@@ -99,13 +99,12 @@ Endpoint Settings::aws_endpoint(const std::string& service, const std::string& r
 }
 
 std::string Settings::url_of(const ObjectName& name, const std::string& region) const {
-  const bool is_aws = s3_.host.empty();
-  Endpoint endpoint = is_aws ? aws_endpoint("s3", region) : s3_;
+  Endpoint endpoint = is_aws() ? aws_endpoint("s3", region) : s3_;
   // AWS's certificates cover only one label for the bucket, and the names of old buckets are no valid labels.
   const bool fits_host = is_label(name.bucket) && std::ranges::none_of(name.bucket, [](unsigned char c) {
                            return c == '_' || absl::ascii_isupper(c);
                          });
-  if (fits_host && (is_aws ? addressing_style_ != "path" : addressing_style_ == "virtual")) {
+  if (fits_host && (is_aws() ? addressing_style_ != "path" : addressing_style_ == "virtual")) {
     endpoint.host.insert(0, name.bucket + ".");
     endpoint.path += "/";
   } else {

@@ -36,6 +36,7 @@ class Settings {
   // Throws Error if a setting is invalid.
   Settings();
 
+  bool is_aws() const { return s3_.host.empty(); }
   bool has_region() const { return !region_.empty(); }
   std::string region() const { return has_region() ? region_ : "us-east-1"; }
   const std::string& ca_bundle() const { return ca_bundle_; }

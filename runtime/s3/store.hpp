@@ -1,13 +1,15 @@
 // The ObjectStore for S3. listing.cpp and uploads.cpp define their functions, and store.cpp the others.
 #pragma once
 
+#include <atomic>
+
 #include "runtime/files/object_store.hpp"
 
 namespace penstock::detail::s3 {
 
 inline constexpr const char* kMarkHeader = "x-amz-meta-penstock-mark";
 
-// Translates each function into calls of S3's API. It has no state.
+// Translates each function into calls of S3's API.
 class Store final : public ObjectStore {
  public:
   void list(const std::string& prefix, Depth depth, absl::FunctionRef<bool(ObjectInfo)> visit,
@@ -22,7 +24,14 @@ class Store final : public ObjectStore {
                       const std::stop_token& stop) override;
   bool is_open(const ObjectUpload& upload, const std::stop_token& stop) override;
   Completion complete(const ObjectUpload& upload, bool replaces, const std::stop_token& stop) override;
+  void check_exclusion(const ObjectUpload& completed, const std::stop_token& stop) override;
   void abort(const ObjectUpload& upload, const std::stop_token& stop) override;
+
+ private:
+  void warn_of_overwriting(const std::string& cause);
+
+  std::atomic<bool> has_checked_exclusion_{false};
+  std::atomic<bool> has_warned_{false};
 };
 
 // Returns the size of all parts but the last. It grows for large files, because S3 allows only 10,000 parts.

@@ -5,7 +5,9 @@
 #include <sstream>
 #include <system_error>
 #include <thread>
+#include <utility>
 
+#include "penstock/log.hpp"
 #include "runtime/s3/service.hpp"
 #include "runtime/s3/store.hpp"
 
@@ -16,6 +18,7 @@ constexpr std::uint64_t kUsualPartBytes = 8 << 20;
 constexpr std::uint64_t kMostParts = 10'000;
 constexpr std::size_t kPartsAtOnce = 4;
 constexpr std::chrono::milliseconds kAbortTimeAfterStop{50};
+constexpr const char* kFalseEtag = "00000000000000000000000000000000";
 
 Call upload_call(const char* method, const ObjectUpload& upload, const char* action, const char* permission) {
   // Without an ID, a DELETE could remove the object.
@@ -96,8 +99,8 @@ void send_parts(ObjectUpload& upload, const DiskFile& content, const std::stop_t
   if (first_failure) std::rethrow_exception(first_failure);
 }
 
-// Tries for a short time to abort an upload that has failed, even after a stop request.
-void abandon(Store& store, const ObjectUpload& upload, const std::stop_token& stop) try {
+// Tries for a short time to remove what a failure has left behind, even after a stop request.
+void clean_up(const std::stop_token& stop, absl::FunctionRef<void(const std::stop_token&)> remove) try {
   std::stop_source timeout;
   const std::jthread timer([&](const std::stop_token& done) {
     for (std::chrono::milliseconds rest = timeouts.abort; rest.count() > 0; rest -= kAbortTimeAfterStop) {
@@ -106,9 +109,13 @@ void abandon(Store& store, const ObjectUpload& upload, const std::stop_token& st
     }
     timeout.request_stop();
   });
-  store.abort(upload, timeout.get_token());
+  remove(timeout.get_token());
 } catch (const std::exception&) {
   // The caller reports the first failure, and a lifecycle rule of the bucket can remove the parts.
+}
+
+void abandon(Store& store, const ObjectUpload& upload, const std::stop_token& stop) {
+  clean_up(stop, [&](const std::stop_token& soon) { store.abort(upload, soon); });
 }
 
 std::string part_list(const ObjectUpload& upload) {
@@ -140,13 +147,35 @@ Call completion_call(const ObjectUpload& upload) {
 // Tells whether an upload that lists no parts still exists. SeaweedFS lists none for a closed upload, and MinIO for one
 // whose completion was interrupted. A completion with a false ETag cannot succeed, and its error shows the difference.
 bool exists_without_parts(ObjectUpload upload, const std::stop_token& stop) {
-  upload.etags = {"00000000000000000000000000000000"};
+  upload.etags = {kFalseEtag};
   bool exists = false;
   perform(completion_call(upload), stop, [&](const Answer& answer) {
     exists = answer.code() == "InvalidPart";
     return exists || !answer.has_failed() || answer.code() == "NoSuchUpload";
   });
   return exists;
+}
+
+// Publishes an empty object twice, removes it, and returns whether the server has refused the second time.
+bool refuses_taken_name(Store& store, const std::string& path, const std::stop_token& stop) {
+  store.remove(path, stop);  // Without that permission, the object would stay.
+  ObjectUpload upload;
+  const auto publish = [&] {
+    upload = begin_upload(path, "", stop);
+    upload.etags = {send_part(upload, 0, {}, stop)};
+    return store.complete(upload, false, stop);
+  };
+  try {
+    publish();
+    const bool refuses = publish() == Store::Completion::kNameIsTaken;
+    store.remove(path, stop);
+    store.abort(upload, stop);
+    return refuses;
+  } catch (const Error&) {
+    clean_up(stop, [&](const std::stop_token& soon) { store.remove(path, soon); });
+    abandon(store, upload, stop);
+    throw;
+  }
 }
 
 }  // namespace
@@ -197,7 +226,8 @@ Store::Completion Store::complete(const ObjectUpload& upload, bool replaces, con
   int sends = 0;
   call.request.sends = &sends;
   Completion result = Completion::kDone;
-  perform(call, stop, [&](const Answer& answer) {
+  bool refuses_condition = false;
+  const auto accept = [&](const Answer& answer) {
     const std::string code = answer.code();
     if (!answer.has_failed()) {
       answer.result("CompleteMultipartUploadResult");
@@ -208,12 +238,45 @@ Store::Completion Store::complete(const ObjectUpload& upload, bool replaces, con
       result = sends > 1 ? Completion::kNoUpload : Completion::kLost;
     } else if (code == "InvalidPart" || code == "EntityTooSmall") {
       result = Completion::kLost;
+    } else if (!replaces && (code == "NotImplemented" || answer.status == 501)) {
+      return !std::exchange(refuses_condition, true);
     } else {
       return false;
     }
     return true;
-  });
+  };
+  perform(call, stop, accept);
+  if (!refuses_condition) return result;
+  // Google Cloud Storage allows no conditions for multipart uploads. The refused request cannot have had an effect.
+  call.request.headers.pop_back();
+  --sends;
+  perform(call, stop, accept);
+  has_checked_exclusion_ = true;
+  warn_of_overwriting("the server refuses the header If-None-Match");
   return result;
+}
+
+void Store::check_exclusion(const ObjectUpload& completed, const std::stop_token& stop) {
+  if (is_server_of_aws() || has_checked_exclusion_.exchange(true)) return;
+  try {
+    // This completion cannot succeed. Some servers check its condition first, which spares them the trial object.
+    if (complete({completed.path, completed.id, "", {kFalseEtag}}, false, stop) == Completion::kNameIsTaken) return;
+    const std::string folder = completed.path.substr(0, completed.path.rfind('/') + 1);
+    if (!refuses_taken_name(*this, folder + ".penstock-" + completed.mark, stop))
+      warn_of_overwriting("the server ignores the header If-None-Match");
+  } catch (const Error& error) {
+    if (stop.stop_requested()) return has_checked_exclusion_.store(false);
+    warn_of_overwriting(std::string("the server may ignore the header If-None-Match. The check has failed: ") +
+                        error.what());
+  }
+}
+
+void Store::warn_of_overwriting(const std::string& cause) {
+  if (has_warned_.exchange(true)) return;
+  log(LogLevel::kWarning, "s3",
+      cause +
+          ". If two jobs publish the same name at the same moment, one may overwrite the rows of the other. Give each "
+          "job its own names");
 }
 
 void Store::abort(const ObjectUpload& upload, const std::stop_token& stop) {

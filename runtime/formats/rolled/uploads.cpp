@@ -136,6 +136,7 @@ class Completer {
     note(moved == Moved::kDone ? Stage::kPublished : Stage::kUploaded);
     // The sink of a single file now stops, so it cannot leave this upload to its next attempt.
     if (moved == Moved::kNameIsTaken && move_.replaces) store_.abort(upload_, stop_);
+    if (has_claimed_name_) store_.check_exclusion(upload_, stop_);
     return moved;
   }
 
@@ -155,6 +156,7 @@ class Completer {
     if (present && !overwrites) return Moved::kNameIsTaken;
     using enum ObjectStore::Completion;
     const ObjectStore::Completion result = complete(overwrites);
+    has_claimed_name_ = result == kDone && !overwrites;
     if (result == kNoUpload) return judge_vanished();
     if (result == kDone || is_present(upload_)) return Moved::kDone;
     return result == kNameIsTaken ? Moved::kNameIsTaken : Moved::kSourceIsMissing;
@@ -232,6 +234,7 @@ class Completer {
   const std::stop_token& stop_;
   const std::filesystem::path receipt_;
   ObjectStore& store_ = object_store();
+  bool has_claimed_name_ = false;  // This call has published the object on the condition that its name is free.
 };
 
 }  // namespace

@@ -102,6 +102,15 @@ class EachServer:
         self.assertEqual(self.store("complete", upload=upload, replaces=True), "done")
         self.assertEqual(self.server.get(self.bucket, "key"), b"new")
 
+    def test_the_check_of_the_condition_needs_one_request_and_changes_nothing(self):
+        upload = self.store.upload(self.path, b"new")
+        self.store("complete", upload=upload)
+        self.relay.log.clear()
+        for _ in range(2):
+            self.store("check_exclusion", upload=upload)
+        self.assertEqual([request.status for request in self.relay.log], [412])
+        self.assertEqual(self.server.get(self.bucket, "key"), b"new")
+
     def test_an_upload_is_completed_only_once(self):
         upload = self.store.upload(self.path, b"new")
         self.script(drop, operation="complete")

@@ -101,6 +101,8 @@ Json result_of(const Json& call, const std::stop_token& stop) {
     store.remove(path, stop);
   } else if (name == "check_upload") {
     store.check_upload(path, stop);
+  } else if (name == "check_exclusion") {
+    store.check_exclusion(upload, stop);
   } else if (name == "abort") {
     store.abort(upload, stop);
   } else {

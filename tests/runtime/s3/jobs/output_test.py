@@ -1,5 +1,6 @@
 """Sinks that write objects."""
 
+import hashlib
 import http.client
 import os
 import shutil
@@ -143,6 +144,57 @@ class Output(JobCase):
         self.once("complete", lambda request: self.put_sales(DAY, 99, 100))
         self.assertIn("its rows are there twice", self.run_job(*DATASET))
         self.assertEqual(self.keys(), [DAY, "out/2026-03-01.part000002.csv"])
+        self.expect_prices(self.prices(), [99, *range(10)])
+        self.expect_no_open_uploads()
+
+    def play_server(self, honours_condition):
+        """Makes the relay a server that looks for the upload first, and then perhaps at the condition."""
+        parts = {}
+
+        def serve(request):
+            upload = request.query.get("uploadId")
+            if request.operation == "part":
+                parts[upload] = request.body
+            elif request.operation != "complete":
+                return
+            elif upload not in parts:
+                request.fail(404, "NoSuchUpload")
+            elif not honours_condition:
+                etag = hashlib.md5(parts.pop(upload)).hexdigest()
+                self.server.client.complete_multipart_upload(Bucket=self.bucket, Key=request.key, UploadId=upload,
+                                                             MultipartUpload={"Parts": [{"ETag": etag, "PartNumber": 1}]})
+                request.answer(200, "<CompleteMultipartUploadResult/>")
+            else:
+                del parts[upload]
+
+        self.relay.hook = serve
+        return serve
+
+    def test_a_server_that_ignores_the_condition_is_reported_once(self):
+        # See getmoto/moto#9209 and ministackorg/ministack#1435.
+        for honours_condition, folder in (True, "out1"), (False, "out2"):
+            self.play_server(honours_condition)
+            log = self.run_job("copy", "in", folder + "/%F.csv", "rows=2")
+            self.assertRegex(log, r"\A\Z" if honours_condition else r"\A.*ignores the header If-None-Match.*its own names\n\Z")
+            self.assertEqual(len(self.keys(folder)), 5)
+            self.expect_prices(self.prices(folder), range(10))
+            self.expect_no_open_uploads()
+
+    def test_the_check_of_the_condition_writes_nothing_that_it_cannot_remove(self):
+        serve = self.play_server(False)
+        self.relay.hook = lambda request: request.fail(403, "AccessDenied") if request.operation == "delete" else serve(request)
+        self.assertRegex(self.run_job(*DATASET), "may ignore the header If-None-Match.*s3:DeleteObject")
+        self.assertEqual(self.keys(), [DAY])
+
+    def test_a_server_that_refuses_the_condition_gets_the_objects_without_it(self):
+        # Google Cloud Storage does that: see apache/opendal#8040.
+        def refuse(request):
+            if request.operation == "complete" and "if-none-match" in request.headers:
+                request.fail(400, "NotImplemented")
+
+        self.put_sales(DAY, 99, 100)
+        self.relay.hook = refuse
+        self.assertEqual(self.run_job(*DATASET, "rows=2").count("refuses the header If-None-Match"), 1)
         self.expect_prices(self.prices(), [99, *range(10)])
         self.expect_no_open_uploads()
 
