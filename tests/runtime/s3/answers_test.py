@@ -102,7 +102,7 @@ class Reads(StoreCase):
             def serve(request, decompress=decompress):
                 if request.headers.get("accept-encoding") != "gzip":
                     return decompress(request)
-                # Google changes this header on its way: see rclone/rclone#6670.
+                # Google changes this header before it checks the signature: see rclone/rclone#6670.
                 self.assertNotIn("accept-encoding", request.headers["authorization"])
                 headers = {"ETag": '"tag"', "Content-Encoding": "gzip", "x-goog-stored-content-encoding": "gzip"}
                 if request.method == "HEAD":
