@@ -6,7 +6,7 @@ import string
 import unittest
 
 from servers import SECRET
-from store_case import StoreCase, found
+from store_case import StoreCase
 
 PIECES = [*string.printable, *"+ /%=&?#" * 4, "//", "/../", "/./", "%2B", "%20", "%2f", "ä", "東京", "😀", "\x01", "\x7f"]
 ANSWERS = {"begin": "<InitiateMultipartUploadResult><UploadId>1+/=</UploadId></InitiateMultipartUploadResult>",
@@ -15,7 +15,7 @@ ANSWERS = {"begin": "<InitiateMultipartUploadResult><UploadId>1+/=</UploadId></I
 
 
 def serve(request):
-    request.answer(200, ANSWERS[request.operation]) if request.operation in ANSWERS else found(request)
+    request.answer(200, ANSWERS.get(request.operation, "content"), {"ETag": '"tag"', "x-amz-request-id": "1"})
 
 
 class Signatures(StoreCase):
