@@ -204,11 +204,15 @@ TEST_F(Changes, SqliteStaysLockedOutWhateverOpensAndClosesTheFile) {
 
 TEST_F(Changes, AFileThatSqliteHasOpenIsRefused) {
   add(1L);
-  sqlite3* database = nullptr;
-  sqlite3_open("state.db", &database);
-  EXPECT_EQ(sqlite3_exec(database, "SELECT count(*) FROM node", nullptr, nullptr, nullptr), SQLITE_OK);
+  // A reader in another process locks these bytes. One in this process would lose its lock at any close().
+  struct flock shared_bytes {};
+  shared_bytes.l_type = F_RDLCK;
+  shared_bytes.l_start = 0x40000002;
+  shared_bytes.l_len = 510;
+  const int file = open("state.db", O_RDONLY | O_CLOEXEC);
+  ASSERT_EQ(fcntl(file, F_OFD_SETLK, &shared_bytes), 0);
   EXPECT_THAT(refusal_of([] { add(1L); }), HasSubstr("is in use"));
-  sqlite3_close(database);
+  close(file);
   EXPECT_EQ(add(1L), 2);
 }
 
