@@ -98,6 +98,7 @@ penstock_public_library(penstock_runtime
   graph/watermarks.cpp
   graph/write_burst.cpp
   loop/blocking_threads.cpp
+  loop/concurrency_check.cpp
   loop/coroutine.cpp
   loop/interrupts.cpp
   loop/interval.cpp

@@ -22,6 +22,7 @@
 #include "penstock/detail/loop/spin.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
+#include "runtime/loop/concurrency_check.hpp"
 #include "runtime/loop/loop_waits.hpp"
 #include "runtime/loop/timers.hpp"
 #include "runtime/loop/turn.hpp"
@@ -145,7 +146,7 @@ std::size_t threads_of_pool(const asio::any_io_executor& executor, std::integer_
   return threads;
 }
 
-// An io_context does not tell how many threads run it, so it is not checked.
+// An io_context does not tell how many threads run it, so ConcurrencyCheck watches it instead.
 void check_one_at_a_time(const asio::any_io_executor& executor) {
   using Variants = std::integer_sequence<unsigned, 0, 2, 8, 10>;  // the bits of blocking and outstanding work
   const bool system = target_of<asio::system_executor>(executor) != nullptr;
@@ -206,7 +207,13 @@ class AsioLoop : public Loop {
     if (posted_.push(std::move(callback))) wake_up();
   }
 
-  bool on_loop_thread() const override { return !ended_ && (current() == this || executor_runs_here(executor_)); }
+  bool on_loop_thread() const override {
+    if (ended_) return false;
+    if (current() == this) return true;
+    if (!executor_runs_here(executor_)) return false;
+    threads_.note_thread(executor_);
+    return true;
+  }
 
   asio::any_io_executor executor() override { return executor_; }
 
@@ -217,6 +224,7 @@ class AsioLoop : public Loop {
     timer_->async_wait([weak = weak_from_this(), this](const std::error_code& error) {
       auto self = weak.lock();
       if (!self || error) return;
+      threads_.note_thread(executor_);
       run_due_timers();
     });
   }
@@ -236,6 +244,7 @@ class AsioLoop : public Loop {
         if (!loop->posted_.fall_asleep()) loop->wake_up();
       }
     } go_on{this};
+    threads_.note_thread(executor_);
     const detail::LoopTurn turn;
     for (int i = 0; i < kInARow; ++i) {
       auto callback = posted_.take();
@@ -250,6 +259,7 @@ class AsioLoop : public Loop {
   const std::shared_ptr<LoopsOfContext> others_;
   std::optional<asio::steady_timer> timer_;  // empty after the end of the context
   std::atomic<bool> ended_{false};           // whether the context has ended
+  mutable detail::ConcurrencyCheck threads_;
 };
 
 void LoopService::shutdown() {

@@ -9,6 +9,8 @@
 #include <thread>
 
 #include "tests/runtime/stream_support.hpp"
+#include "tests/support/deadline.hpp"
+#include "tests/support/logged_problems.hpp"
 
 namespace penstock {
 namespace {
@@ -242,6 +244,46 @@ TEST_F(Strand, APoolWithoutOneIsRefusedAndTheErrorNamesIt) {
   EXPECT_THAT(refusal(asio::system_executor()), HasSubstr("strand"));
   Stream<int> source;
   EXPECT_THROW(source.rate_limit(1ms, {.loop = executor}), LoopError);
+}
+
+TEST(ContextOfSeveralThreads, IsReported) {
+  std::atomic<bool> has_warned{false};
+  set_log_handler([&](LogLevel /*level*/, std::string_view line) {
+    if (line.find("several threads run the io_context") != std::string_view::npos) has_warned = true;
+  });
+  asio::io_context io;
+  const LoopRef loop(io);
+  auto work = asio::make_work_guard(io);
+  std::thread runners([&] { from_threads(3, [&](int /*thread*/) { io.run(); }); });
+  const auto end = std::chrono::steady_clock::now() + kDeadline;
+  while (!has_warned && std::chrono::steady_clock::now() < end) {
+    std::promise<void> done;
+    auto answer = done.get_future();
+    loop.get()->post([done = std::move(done)]() mutable { done.set_value(); });
+    answer.wait();
+  }
+  work.reset();
+  runners.join();
+  set_log_handler(nullptr);
+  EXPECT_TRUE(has_warned);
+}
+
+TEST(ContextOfSeveralThreads, IsFineWithAStrandOrIfTheThreadsTakeTurns) {
+  const LoggedProblems log;
+  asio::io_context io;
+  const auto emit_from_threads = [&io](const LoopRef& loop, int threads) {
+    Stream<int> source{loop};
+    const auto out = source.delay(10us).sink_to_vector();
+    for (int x = 0; x < 20; ++x) {
+      source.async_emit(x, asio::detached);
+      io.restart();
+      from_threads(threads, [&](int /*thread*/) { io.run(); });
+    }
+    return out.values().size();
+  };
+  EXPECT_EQ(emit_from_threads(io, 1), 20);
+  EXPECT_EQ(emit_from_threads(asio::make_strand(io), 3), 20);
+  EXPECT_EQ(log.text, "");
 }
 
 TEST(PoolOfOneThread, IsALoop) {
