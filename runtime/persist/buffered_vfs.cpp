@@ -111,6 +111,14 @@ int control_buffered(sqlite3_file* file, int operation, void* argument) {
                                         : call_inner_file<kControl>(file, operation, argument);
 }
 
+// SQLite's locks would conflict with the lock that the caller has on the whole file.
+int flush_instead_of_locking(sqlite3_file* file, int /*level*/) { return BufferedSqliteFile::of(file).flush(); }
+
+int find_no_other_writer(sqlite3_file* /*file*/, int* is_reserved) {
+  *is_reserved = 0;
+  return SQLITE_OK;
+}
+
 int close_buffered(sqlite3_file* file) {
   const int flushed = BufferedSqliteFile::of(file).flush();
   const int closed = call_inner_file<&sqlite3_io_methods::xClose>(file);
@@ -126,9 +134,9 @@ constexpr sqlite3_io_methods kBufferedMethods{
     .xTruncate = call_after_flush<&sqlite3_io_methods::xTruncate>,
     .xSync = call_after_flush<&sqlite3_io_methods::xSync>,
     .xFileSize = call_after_flush<&sqlite3_io_methods::xFileSize>,
-    .xLock = call_after_flush<&sqlite3_io_methods::xLock>,
-    .xUnlock = call_after_flush<&sqlite3_io_methods::xUnlock>,
-    .xCheckReservedLock = call_inner_file<&sqlite3_io_methods::xCheckReservedLock>,
+    .xLock = flush_instead_of_locking,
+    .xUnlock = flush_instead_of_locking,
+    .xCheckReservedLock = find_no_other_writer,
     .xFileControl = control_buffered,
     .xSectorSize = call_inner_file<&sqlite3_io_methods::xSectorSize>,
     .xDeviceCharacteristics = call_inner_file<&sqlite3_io_methods::xDeviceCharacteristics>,

@@ -11,6 +11,8 @@ namespace penstock::detail {
 //
 // A connection needs `locking_mode = EXCLUSIVE`, because the VFS has no shared memory. To write, it also needs
 // `synchronous = FULL`, because only the sync of a commit writes its last bytes and reports their errors.
+//
+// The VFS takes no locks, so the caller must exclude all other users of the file, as StateFile does.
 const char* buffered_vfs();
 
 }  // namespace penstock::detail

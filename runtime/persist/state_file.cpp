@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <new>
+#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -31,10 +32,10 @@ constexpr const char* kTables =
     " flags INTEGER, position TEXT, keys INTEGER, checksum INTEGER, watermarks BLOB, recorded BLOB, state BLOB);";
 
 // Snapshots write most bytes once and do not read them again, so a small cache suffices. Debian's SQLite would also
-// overwrite each deleted piece with zeros. Larger pages of SQLite save system calls, but only a new file gets them.
-// buffered_vfs() relies on the sync of each commit.
+// overwrite each deleted piece with zeros. buffered_vfs() relies on the sync of each commit. SQLite's pages keep their
+// default size, because each snapshot writes several whole pages, however little has changed.
 constexpr const char* kSettingsForWriting =
-    "PRAGMA page_size = 16384; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -4096;"
+    "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -4096;"
     " PRAGMA secure_delete = FAST; PRAGMA journal_size_limit = 67108864";
 
 std::uint32_t checksum_of_node(const FileNodeHeader& header, std::string_view position, std::uint64_t keys,
@@ -66,19 +67,19 @@ StateFile::Claim::~Claim() {
   if (file_ >= 0) ::close(file_);
 }
 
-// The claim locks the first byte of the file, which SQLite's own locks leave free.
+// Each attempt opens the path again, because the program that is ending may have replaced the file.
 bool StateFile::Claim::take(const std::string& path) {
-  if (file_ < 0) file_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-  struct flock first_byte {};
-  first_byte.l_type = F_WRLCK;
-  first_byte.l_len = 1;
-  if (file_ < 0 || ::fcntl(file_, F_OFD_SETLK, &first_byte) == 0) return true;
-  // SQLite would report this as the lock of another program.
-  if (errno == ENOLCK) {
-    throw DatabaseError(DatabaseError::Kind::kSystem,
-                        "its file system has no locks, as NFS without a lock manager. Put the file on a local disk");
-  }
-  return errno != EAGAIN && errno != EACCES;
+  if (file_ >= 0) ::close(file_);
+  file_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+  if (file_ < 0) throw DatabaseError(DatabaseError::Kind::kSystem, std::generic_category().message(errno));
+  struct flock whole_file {};
+  whole_file.l_type = F_WRLCK;
+  if (::fcntl(file_, F_OFD_SETLK, &whole_file) == 0) return true;
+  // Some sandboxes have only the locks of a process.
+  if (errno == EINVAL && ::fcntl(file_, F_SETLK, &whole_file) == 0) return true;
+  if (errno == EAGAIN || errno == EACCES) return false;
+  throw DatabaseError(DatabaseError::Kind::kSystem,
+                      "its file system has no locks, as NFS without a lock manager. Put the file on a local disk");
 }
 
 StateFile::StateFile(const std::string& path, const std::string& shown)
@@ -95,8 +96,7 @@ StateFile::StateFile(const std::string& path, const std::string& shown)
   }
 }
 
-// The exclusive mode comes first. So SQLite keeps the lock after the transaction, and needs no shared memory for its
-// log.
+// The exclusive mode comes first, so that SQLite needs no shared memory for its log.
 void StateFile::open() {
   if (!claim_.take(path_)) throw DatabaseError(DatabaseError::Kind::kBusy, "");
   Database& database = database_.emplace(path_);

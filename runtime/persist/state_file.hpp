@@ -37,8 +37,8 @@ class StateFile final : public StateStore {
   static void replace(const std::string& path, const std::function<void(const std::string& partial)>& write);
 
  private:
-  // A lock on the file in addition to that of SQLite. A process loses SQLite's locks when it closes any descriptor of
-  // the file, such as that of a backup. This lock stays.
+  // A lock on the whole file, which also excludes other users of SQLite. It replaces SQLite's own locks, because a
+  // process loses those when it closes any descriptor of the file, such as that of a backup. This lock stays.
   class Claim {
    public:
     Claim() = default;
@@ -46,7 +46,7 @@ class StateFile final : public StateStore {
     Claim(const Claim&) = delete;
     Claim& operator=(const Claim&) = delete;
 
-    // Returns false if somebody else has the lock. It leaves other errors to SQLite.
+    // Returns false if somebody else has the lock. Throws DatabaseError after other errors.
     bool take(const std::string& path);
     int file() const { return file_; }
 
@@ -74,7 +74,7 @@ class StateFile final : public StateStore {
 
   const std::string path_;
   const std::string shown_;
-  // The claim outlives the database, because closing a descriptor ends SQLite's locks.
+  // The claim outlives the database, which still writes while it closes.
   Claim claim_;
   std::optional<Database> database_;
   // The file has no tables yet.

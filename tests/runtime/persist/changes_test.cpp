@@ -174,6 +174,44 @@ TEST_F(Changes, TheFileStaysLockedAfterTheProgramHasReadIt) {
   close(file);
 }
 
+TEST_F(Changes, SqliteStaysLockedOutWhateverOpensAndClosesTheFile) {
+  // A reader that gets in deletes the log when it closes, and with it the later snapshots.
+  const auto query = [] {
+    sqlite3* database = nullptr;
+    sqlite3_open("state.db", &database);
+    const int result = sqlite3_exec(database, "SELECT count(*) FROM node", nullptr, nullptr, nullptr);
+    sqlite3_close(database);
+    return result;
+  };
+  const std::vector<std::function<void()>> uses{
+      [] { content_of("state.db"); },
+      [] { EXPECT_THAT(refusal_of([] { Stream<long>().persist("state.db"); }), HasSubstr("is in use")); },
+      [] {
+        const Persistence other = Stream<long>().persist("other.db");
+        EXPECT_THAT(refusal_of([&] { other.copy_to("state.db"); }), HasSubstr("is in use"));
+      }};
+  {
+    const Persistence state = Stream<long>().persist("state.db");
+    for (const auto& use : uses) {
+      use();
+      EXPECT_EQ(query(), SQLITE_BUSY);
+      state.save();
+      EXPECT_TRUE(std::filesystem::exists("state.db-wal"));
+    }
+  }
+  EXPECT_EQ(query(), SQLITE_OK);
+}
+
+TEST_F(Changes, AFileThatSqliteHasOpenIsRefused) {
+  add(1L);
+  sqlite3* database = nullptr;
+  sqlite3_open("state.db", &database);
+  EXPECT_EQ(sqlite3_exec(database, "SELECT count(*) FROM node", nullptr, nullptr, nullptr), SQLITE_OK);
+  EXPECT_THAT(refusal_of([] { add(1L); }), HasSubstr("is in use"));
+  sqlite3_close(database);
+  EXPECT_EQ(add(1L), 2);
+}
+
 TEST_F(Changes, ASnapshotFailsIfAFileWasDeleted) {
   for (const std::string name : {"out", "state.db"}) {
     const InFolder own;
