@@ -75,6 +75,7 @@ class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
     if (std::all_of(items_.begin(), last, [](const Item& item) { return item.done; })) return {.why = "is full"};
     return {.why = "awaits its functions", .from_outside = true};
   }
+  std::size_t queued_elements() const override { return backlog_.size(); }
 
  private:
   struct Item {
@@ -96,10 +97,9 @@ class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
     // Keeps the graph and the node, which owns the function and its argument, while the coroutine runs.
     spawn(*this->loop(), run_function(this, &item),
           [running = WhileRunning<MapAsyncNode>(*this, std::move(self)), &item](std::exception_ptr error) mutable {
-            MapAsyncNode& node = running.over();
             if (error) item.error = std::move(error);
             item.done = true;
-            node.send_results();
+            running.over([](MapAsyncNode& node) { node.send_results(); });
           });
   }
 
