@@ -99,8 +99,8 @@ struct GrowingWindows : PersistCase {
   using Lines = std::vector<std::string>;
 
   // One run of a program, which adds its results to `lines`.
-  struct Run {
-    Run(Layout layout, Lines& lines, const std::string& path, Duration size = 200ms) {
+  struct Program {
+    Program(Layout layout, Lines& lines, const std::string& path, Duration size = 200ms) {
       stored_in(layout, in, size).sink([&lines](const Parcel& result) { lines.push_back(text_of_parcel(result)); });
       if (!path.empty()) state.emplace(in.persist(path, {.every = 1h}));
     }
@@ -119,7 +119,7 @@ struct GrowingWindows : PersistCase {
 
   static Lines undisturbed(Layout layout, const std::vector<Parcel>& all) {
     Lines lines;
-    const Run run(layout == Layout::kEvicted ? Layout::kTumbling : layout, lines, "");
+    const Program run(layout == Layout::kEvicted ? Layout::kTumbling : layout, lines, "");
     for (const Parcel& parcel : all) run.in.emit(parcel);
     run.in.close();
     return lines;
@@ -157,7 +157,7 @@ TEST_F(GrowingWindows, HaveTheSameResultsAfterSnapshotsThatSucceedOrFailAndAfter
     const std::vector<Parcel> all = parcels(seed, 700);
     std::mt19937_64 random(seed);
     Lines lines;
-    std::optional<Run> run(std::in_place, layout, lines, "state.db");
+    std::optional<Program> run(std::in_place, layout, lines, "state.db");
     for (const Parcel& parcel : all) {
       run->in.emit(parcel);
       if (random() % (seed / kLayouts % 2 == 0 ? 6 : 25) != 0) continue;
@@ -182,7 +182,7 @@ TEST_F(GrowingWindows, CostAtMostThreeTimesAsMuchAsKeys) {
   const std::int64_t limit = 3 * cost_of(keys, keys.persist("keys.db"), forwards);
   Lines lines;
   for (int layout = 0; layout < kLayouts; ++layout) {
-    const Run run(static_cast<Layout>(layout), lines, std::to_string(layout) + ".db", 24h);
+    const Program run(static_cast<Layout>(layout), lines, std::to_string(layout) + ".db", 24h);
     EXPECT_LE(cost_of(run.in, *run.state, forwards), limit) << layout;
   }
   // Each second element begins a session before the large one, and the next element merges them. The gap is 1 s.
@@ -196,7 +196,7 @@ TEST_F(GrowingWindows, LeaveNoEntriesWhenTheyClose) {
   for (const Layout layout : {Layout::kSlices, Layout::kSessions}) {
     const InFolder own;
     Lines lines;
-    std::optional<Run> run(std::in_place, layout, lines, "state.db");
+    std::optional<Program> run(std::in_place, layout, lines, "state.db");
     for (const Parcel& parcel : parcels(1, 400)) {
       run->in.emit(parcel);
       if (parcel.value % 20 == 0) run->state->save();
