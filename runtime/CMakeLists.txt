@@ -151,6 +151,7 @@ penstock_public_library(penstock_runtime
   sources/emit_lines.cpp
   sources/file_source.cpp
   sources/filenames.cpp
+  sources/folder/absent_files.cpp
   sources/folder/changed_folder.cpp
   sources/folder/disk_discovery.cpp
   sources/folder/file_discovery.cpp
@@ -159,6 +160,7 @@ penstock_public_library(penstock_runtime
   sources/folder/file_queue.cpp
   sources/folder/file_reader.cpp
   sources/folder/folder_input.cpp
+  sources/folder/merged_files.cpp
   sources/folder/object_discovery.cpp
   sources/folder/object_listing.cpp
   sources/folder/object_positions.cpp

@@ -68,7 +68,7 @@ std::vector<std::string> DiskDiscovery::list(SeenFiles& seen) {
     if (is_own(name)) seen.insert_or_assign(seen.end(), name, version_at(pattern_.path_of(name)));
   }
   if (shard_.count > 1) warn_of_links_in_other_shards(seen);
-  positions_.check_changed_folder(listed_, shard_);
+  positions_.follow_folder(listed_, seen, shard_);
   positions_.add_known(seen);
   settling_.forget_writers([&](const std::string& name) { return !seen.contains(name); });
   return std::exchange(listed_, {});
@@ -151,6 +151,8 @@ void DiskDiscovery::note_all(SeenFiles& seen) {
   for (int round = 0; watch_ && round < kMostRounds && (add_changes(seen) || lacks_folders_); ++round) {
     if (lacks_folders_ && std::ranges::any_of(seen, has_left)) list(seen);
   }
+  // The first files of a folder that was empty show whether it is the former one.
+  if (watch_ && !seen.empty() && positions_.has_another_folder()) list(seen);
   positions_.follow(seen);
   for (const auto& [name, version] : seen) note(name, version);
   settling_.promote(now_, [this](const std::string& name, const FileStamp& version) {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/codec/encoding.hpp"
 #include "penstock/log.hpp"
 #include "runtime/files/checksum.hpp"
 #include "runtime/sources/content_digest.hpp"
@@ -26,14 +27,19 @@ void transfer_position_row(SavedState& saved, FilePositions::File& file) {
   saved.numbers(file.version.inode, file.version.size, file.version.modified, file.version.born, file.sample,
                 file.stage, file.division, file.records, file.place.records);
   saved.text(file.place.notes);
-  file.bad.saves(saved, file.digest != 0);
-  if (saved.is_loading() ? saved.has_more() : file.digest != 0) saved.numbers(file.digest);
-  saved.require(file.stage <= FilePositions::Stage::kGone && file.place.records <= file.records);
+  const bool has_opening = !file.opening.is_empty();
+  file.bad.saves(saved, file.digest != 0 || has_opening);
+  if (saved.is_loading() ? saved.has_more() : file.digest != 0 || has_opening) saved.numbers(file.digest);
+  if (saved.is_loading() ? saved.has_more() : has_opening)
+    saved.numbers(file.opening.lines, file.opening.first, file.opening.all);
+  saved.require(file.stage <= FilePositions::Stage::kOutside && file.place.records <= file.records);
 }
 
-// Whether the file still begins with its known bytes, as far as the sample can tell. It may have grown.
-bool begins_as_before(const FilePositions::File& known, const FollowedFile& file) {
-  return file.status().size >= known.version.size && sample_of_ends(file, known.version.size) == known.sample;
+// A path that did not exist was taken for one file. That state begins with a time instead of a number of files.
+bool is_state_of_one_file(Decoder state) {
+  constexpr std::uint64_t kMostBegunFiles = std::uint64_t{1} << 40;
+  std::uint64_t first = 0;
+  return state.read(first) && first > kMostBegunFiles;
 }
 
 }  // namespace
@@ -41,7 +47,8 @@ bool begins_as_before(const FilePositions::File& known, const FollowedFile& file
 FilePositions::FilePositions(const FileSetup& setup, const FilePattern& pattern)
     : setup_(setup),
       pattern_(pattern),
-      division_(setup.make_parser ? Checksum().add(setup.make_parser()->division()).value() : 0) {}
+      division_(setup.make_parser ? Checksum().add(setup.make_parser()->division()).value() : 0),
+      merged_(setup, pattern) {}
 
 const FilePositions::File* FilePositions::find(const std::string& name) const {
   const auto row = rows_.find(name);
@@ -49,12 +56,10 @@ const FilePositions::File* FilePositions::find(const std::string& name) const {
 }
 
 void FilePositions::add_known(SeenFiles& seen) {
-  const std::uint64_t folder = id_of_folder(pattern_.path_of(""));
   // An empty folder with another inode is probably a mount point without its file system. Its files have not left.
-  if (seen.empty() && folder != folder_) return;
-  folder_ = folder;
+  if ((seen.empty() && !has_read_folder()) || (!folder_.path.empty() && has_another_folder())) return;
   for (const auto& [name, row] : rows_) {
-    if (!seen.contains(name)) seen[name] = version_at(pattern_.path_of(name));
+    if (!seen.contains(name)) seen[name] = is_outside(name) ? std::nullopt : version_at(pattern_.path_of(name));
   }
 }
 
@@ -62,9 +67,7 @@ FilePositions::Row* FilePositions::put(std::unique_ptr<Row> row) {
   // When the index by inode has grown too large, remove its entries that are out of date.
   if (names_.size() > 2 * (rows_.size() + kMostAbsent)) {
     std::erase_if(names_, [this](const auto& each) {
-      const auto absent = absent_.find(each.second);
       const auto present = rows_.find(each.second);
-      if (absent != absent_.end()) return absent->second.version.inode != each.first;
       return present == rows_.end() || !present->second || (*present->second)->version.inode != each.first;
     });
   }
@@ -72,7 +75,6 @@ FilePositions::Row* FilePositions::put(std::unique_ptr<Row> row) {
   // Another file may have the inode of one that is gone.
   if (file.stage != Stage::kGone || !names_.contains(file.version.inode)) names_[file.version.inode] = file.name;
   if (file.stage == Stage::kGone && file.digest != 0) gone_names_[file.digest] = file.name;
-  absent_.erase(file.name);
   return (rows_[file.name] = std::move(row)).get();
 }
 
@@ -108,45 +110,6 @@ void FilePositions::add_second_names(SeenFiles& seen) {
   }
 }
 
-void FilePositions::note_absence(File file) {
-  const std::string name = departures_.emplace_back(file.name);
-  absent_[name] = std::move(file);
-  if (departures_.size() <= kMostAbsent) return;
-  if (const auto oldest = absent_.extract(departures_.front()))
-    newest_forgotten_ = std::max(newest_forgotten_, std::optional(oldest.mapped().version.modified));
-  departures_.pop_front();
-}
-
-// Warns once of a new file that is so old that it may be one that absent_ has evicted. The eviction itself needs no
-// warning, because most files never come back.
-void FilePositions::warn_if_maybe_forgotten(const File& file) {
-  if (!newest_forgotten_ || file.version.modified > *newest_forgotten_ || std::exchange(has_warned_of_age_, true))
-    return;
-  log(LogLevel::kWarning, "stream",
-      subject_of(file.name) + ": this old file is read as a new one. The source remembers only the last " +
-          std::to_string(kMostAbsent) +
-          " files that have left the folder. If it was here before those, its records come twice");
-}
-
-// Recognises a finished file that has come back to the folder. A file that was on another file system has a new inode,
-// but its old time.
-void FilePositions::follow_return(const std::string& name, const FileStamp& version) {
-  const auto old_name = names_.find(version.inode);
-  auto old = old_name != names_.end() ? absent_.find(old_name->second) : absent_.end();
-  if (old == absent_.end() || !was_renamed_to(old->second, name)) {
-    old = absent_.find(name);
-    const bool is_newly_written = std::cmp_equal(version.changed, version.modified);
-    if (old == absent_.end() || old->second.version.modified != version.modified || is_newly_written) return;
-    const auto file = FollowedFile::open(pattern_.path_of(name), true);
-    if (!file || !begins_as_before(old->second, *file)) return;
-  }
-  File file = std::move(absent_.extract(old).mapped());
-  file.name = name;
-  warn_of_input(subject_of(name) + ": the file has come back, and its " + std::to_string(file.records) +
-                " old records are not read again. To read them again, copy it to another name");
-  put(std::make_unique<Row>(table_, std::move(file)));
-}
-
 // Handles the known files that have left their names. A rotation renames several files at once, so all of them leave
 // their names first.
 void FilePositions::follow_departures(const SeenFiles& seen) {
@@ -177,6 +140,8 @@ void FilePositions::follow_departures(const SeenFiles& seen) {
   std::vector<std::string> gone;
   for (auto& [name, row] : moved) {
     if (is_added_up_ && rows_.contains(name)) keep_overwritten(name, gone);
+    if (const File* const overwritten = find(name); overwritten != nullptr && overwritten->is_finished())
+      note_absence(*overwritten);
     row->change().name = name;
     if ((*row)->stage == Stage::kGone) row->change().stage = Stage::kFinished;
     put(std::move(row));
@@ -187,6 +152,7 @@ void FilePositions::follow_departures(const SeenFiles& seen) {
     if (!seen.at(name)) {  // otherwise begin() compares the file that has replaced it
       std::unique_ptr<Row> row = std::move(rows_.extract(name).mapped());
       if (!pattern_.is_of_objects() && follow_compression(row)) continue;
+      if ((*row)->stage == Stage::kFinished) merged_.note_departure((*row)->summary());
       if (!(*row)->is_finished()) {
         note_loss(std::move(row));
       } else if (is_added_up_ && (*row)->records > 0) {
@@ -202,6 +168,7 @@ void FilePositions::follow_departures(const SeenFiles& seen) {
     warn_of_archives(name, seen);
   }
   warn_of_gone_files(gone);
+  merged_.end_look();
 }
 
 // Another known file has been renamed to this name. The overwritten file may come back, so its row gets a name that no
@@ -264,7 +231,7 @@ bool FilePositions::was_renamed_to(const File& known, const std::string& name) c
   if (!file || (known.version.generation != 0 && generation_of_open(file->handle()) != known.version.generation))
     return false;
   return (known.version.born != 0 ? file->status().born == known.version.born : file->status() == known.version) &&
-         begins_as_before(known, *file);
+         known.is_start_of(*file);
 }
 
 // Moves the row to the compressed or decompressed form of its file, and returns whether there is one. gzip and zstd
@@ -299,7 +266,7 @@ void FilePositions::note_loss(std::unique_ptr<Row> row) {
             " of its records were read. To get the others, put it back");
     const auto is_lost = [](const auto& each) { return (*each.second)->stage == Stage::kLost; };
     if (std::cmp_greater_equal(std::ranges::count_if(rows_, is_lost), kMostLost))
-      rows_.erase(std::ranges::find_if(rows_, is_lost));
+      note_forgotten(**rows_.extract(std::ranges::find_if(rows_, is_lost)).mapped());
     row->change().stage = Stage::kLost;
   }
   rows_[name] = std::move(row);
@@ -309,6 +276,8 @@ FilePositions::Row* FilePositions::begin(const std::string& name, FollowedFile& 
   const File* const known = find(name);
   File now = known != nullptr ? *known : File{.name = name};
   const bool is_wanted = known == nullptr || has_news(now, file);
+  // The replaced file may have been moved away, and may come back under another name.
+  if (known != nullptr && now.records == 0 && known->version.inode != file.status().inode) note_absence(*known);
   now.version = file.status();
   if (known == nullptr) warn_if_maybe_forgotten(now);
   // The generation is not saved.
@@ -321,6 +290,7 @@ FilePositions::Row* FilePositions::begin(const std::string& name, FollowedFile& 
     const bool has_digest = is_added_up_ && (!setup_.make_reader || file.object() != nullptr);
     now.digest = has_digest ? ContentDigest().of(file, now.version.size) : 0;
     if (known == nullptr) warn_if_restored(now);
+    if (known == nullptr && file.object() == nullptr) warn_if_copied_back(now);
     now.stage = Stage::kBegun;
     now.division = division_;
     ++begun_;
@@ -328,6 +298,21 @@ FilePositions::Row* FilePositions::begin(const std::string& name, FollowedFile& 
   }
   Row* const row = put(std::make_unique<Row>(table_, std::move(now)));
   return is_wanted ? row : nullptr;
+}
+
+// The row drops the notes of its place, which can be long. A file seldom grows, and then its records are counted again.
+void FilePositions::finish(Row& row, std::uint64_t records, const FollowedFile& file, std::string_view first_bytes) {
+  const auto has_left = [this](const std::string& name) {
+    const File* const known = find(name);
+    return known != nullptr ? known->stage == Stage::kGone : !is_outside(name);
+  };
+  File& finished = row.change();
+  if (finished.opening.is_empty() && !is_table_)
+    finished.opening =
+        merged_.examine({finished.name, records, finished.version.modified}, file, first_bytes, has_left);
+  finished.stage = Stage::kFinished;
+  finished.records = records;
+  finished.place = {.records = records};
 }
 
 // Whether the file has records that were not read. Moves `known` back to the start if the file is another one. Throws
@@ -338,7 +323,7 @@ bool FilePositions::has_news(File& known, const FollowedFile& file) const {
   const std::string records = std::to_string(known.records);
   // Case 1: the known bytes have changed. The file is read from its start, unless its old records are in a total, it is
   // a correction whose good records would come again, or the old file was read only in part.
-  if (!begins_as_before(known, file) || known.bad.has_changed(file) ||
+  if (!known.is_start_of(file) || known.bad.has_changed(file) ||
       (known.digest != 0 && known.digest != ContentDigest().of(file, known.version.size))) {
     if (is_added_up_ && known.records > 0 && known.bad.is_empty()) {
       throw UnreadableFile(subject + ": the file has changed after it was read, and its records would count twice. " +
@@ -365,6 +350,7 @@ bool FilePositions::has_news(File& known, const FollowedFile& file) const {
     known.bad = {};
     known.records = 0;
     known.place = {};
+    known.opening = {};
     return true;
   }
   // Case 2: the file was finished, and has not grown.
@@ -405,12 +391,24 @@ bool FilePositions::is_in_shard(std::string_view name, Shard shard) const {
 
 void FilePositions::saves(SavedState& saved) {
   offer_reshard_mode(saved, ReshardMode::kMerged);
-  // A path that did not exist was taken for one file, whose state is longer.
-  if (saved.is_loading() && restore_of(saved).peek().left() > sizeof begun_ + sizeof folder_) {
+  if (!is_describing(saved) && job_folder_.empty()) {
+    note_state_file(context_of(saved).state_file);
+    is_table_ = context_of(saved).may_read_again;
+  }
+  if (saved.is_loading() && is_state_of_one_file(restore_of(saved).peek())) {
     load_no_files(saved);
   } else {
     saved.counter(begun_);
-    saved.numbers(folder_);
+    // A former shard may not have seen any file yet.
+    Folder folder = saved.is_loading() ? Folder() : folder_;
+    saved.numbers(folder.id);
+    if (saved.has_more()) {
+      saved.numbers(folder.born);
+      saved.text(folder.path);
+      saved.text(folder.from_job);
+      saved.counter(newest_forgotten_);
+    }
+    if (saved.is_loading() && folder.id != 0) folder_ = std::move(folder);
   }
   const auto write = [&](File& file) { transfer_position_row(saved, file); };
   // After a reshard, is_merging() is true, and the rows of all former shards are loaded. This shard keeps its own
@@ -419,6 +417,10 @@ void FilePositions::saves(SavedState& saved) {
     File file;
     transfer_position_row(saved, file);
     if (is_merging(saved) && file.is_begun()) file.stage = Stage::kInherited;
+    if (file.is_absent()) {
+      if (!is_merging(saved) || is_in_shard(file.name, saved.shard())) add_absent(std::move(file));
+      return;
+    }
     // Two shards know a file that was compressed into the share of another one.
     const File* const known = find(file.name);
     const bool is_wanted =
@@ -426,11 +428,13 @@ void FilePositions::saves(SavedState& saved) {
                           : known == nullptr;
     if (is_wanted) put(std::make_unique<Row>(table_, std::move(file)));
   };
-  table_.saves(saved, rows_.size(), write, read, is_merging(saved) ? EqualKeys::kMerge : EqualKeys::kRefuse);
+  table_.saves(saved, rows_.size() + absent_.size(), write, read,
+               is_merging(saved) ? EqualKeys::kMerge : EqualKeys::kRefuse);
   // The first call of saves() neither saves nor loads, and the graph is complete by then.
   if (is_describing(saved)) is_added_up_ = !setup_.watch && feeds_totals(*context_of(saved).node);
   if (saved.is_loading()) {
     has_loaded_ = true;
+    index_finished_files();
     warn_of_bad_records();
   }
   if (saved.is_saving()) keep_journal(saved);
@@ -439,11 +443,14 @@ void FilePositions::saves(SavedState& saved) {
 void FilePositions::warn_of_bad_records() const {
   std::uint64_t records = 0;
   const std::string* first = nullptr;
+  // The names are still relative to the folder of the last run.
+  const std::string former = has_another_folder() ? former_path() : "";
+  std::error_code gone;
+  const bool remains = pattern_.is_of_objects() ? !former.empty() : std::filesystem::exists(former, gone);
+  const auto path_of = [&](const std::string& name) { return remains ? former + name : pattern_.path_of(name); };
   for (const auto& [name, row] : rows_) {
     if ((*row)->bad.raised() == 0) continue;
-    std::error_code gone;
-    if (pattern_.is_of_objects() ? (*row)->stage == Stage::kGone
-                                 : !std::filesystem::exists(pattern_.path_of(name), gone))
+    if (pattern_.is_of_objects() ? (*row)->stage == Stage::kGone : !std::filesystem::exists(path_of(name), gone))
       continue;
     records += (*row)->bad.raised();
     if (first == nullptr || name < *first) first = &name;
@@ -451,7 +458,7 @@ void FilePositions::warn_of_bad_records() const {
   if (first == nullptr) return;
   log(LogLevel::kWarning, "persist",
       setup_.subject() + ": the results lack " + std::to_string(records) +
-          " of its records, which have failed in earlier runs, first in '" + pattern_.path_of(*first) +
+          " of its records, which have failed in earlier runs, first in '" + path_of(*first) +
           "'. After you have corrected the file or the program, " + kStartAfresh);
 }
 

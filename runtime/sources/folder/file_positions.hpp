@@ -4,12 +4,13 @@
 //
 // A row stays as long as its file exists, or its records are in a *total*: a result of the whole input that later runs
 // continue, such as a sum. A file that has left the folder is *lost* if it was not finished, *gone* if its records are
-// in a total, and otherwise *absent*. A *second name* is a link to a file that is read under another name.
+// in a total, and otherwise *absent*. A finished file is *outside* if the pattern has moved on to another folder. Its
+// name then begins with "../". A *second name* is a link to a file that is read under another name.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <filesystem>
 #include <map>
 #include <memory>
 #include <optional>
@@ -17,6 +18,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "penstock/detail/state/saved_table.hpp"
@@ -24,6 +26,7 @@
 #include "runtime/files/file_version.hpp"
 #include "runtime/sources/folder/bad_records.hpp"
 #include "runtime/sources/folder/file_reader.hpp"
+#include "runtime/sources/folder/merged_files.hpp"
 #include "runtime/sources/folder/unsaved_files.hpp"
 
 namespace penstock::detail {
@@ -31,6 +34,8 @@ namespace penstock::detail {
 // The names that a look at the folder has seen, each with the present stamp of its file. A name without a file has no
 // stamp.
 using SeenFiles = std::map<std::string, std::optional<FileStamp>>;
+// The paths of objects in former folders, by the checksums of their ETags.
+using FormerObjects = std::unordered_map<std::uint64_t, std::string>;
 
 // Knows how far each file was read, and follows files that are renamed, compressed, replaced or removed. So the source
 // neither repeats nor loses records, or else it warns or refuses the file. Names are relative to the folder of the
@@ -39,8 +44,7 @@ class FilePositions {
  public:
   // This number of files that have vanished in the middle of their reading are remembered, in case they come back.
   static constexpr std::size_t kMostLost = 16;
-  // This number of finished files that have left the folder are remembered, if their records are in no total. They are
-  // not saved.
+  // This number of files that are absent or outside are remembered. A job with a total remembers all of them.
   static constexpr std::size_t kMostAbsent = 10'000;
 
   enum class Stage : std::uint8_t {
@@ -52,12 +56,25 @@ class FilePositions {
     // A shard has begun the file before a reshard. That shard may have been ahead, so the file does not come first.
     kInherited = 3,
     kGone = 4,  // the file was finished and has left the folder, but its records are in a total
+    kAbsent = 5,
+    kOutside = 6,
   };
   // The saved row of one file. `version` has its inode, size and times. `sample` is a checksum of both its ends, from
   // sample_of_ends() for the size in `version`.
   struct File {
     bool is_begun() const { return stage == Stage::kBegun || stage == Stage::kInherited; }
     bool is_finished() const { return stage == Stage::kFinished || stage == Stage::kGone; }
+    bool is_absent() const { return stage == Stage::kAbsent || stage == Stage::kOutside; }
+    // Whether the file still begins with the known bytes, as far as the sample can tell. It may have grown.
+    bool is_start_of(const FollowedFile& file) const {
+      return file.status().size >= version.size && sample_of_ends(file, version.size) == sample;
+    }
+    // Whether the other file was created later, but has the time of this one, as after `cp -p`.
+    bool has_given_its_time_to(const FileStamp& other) const {
+      return other.modified == version.modified &&
+             std::cmp_greater(other.born != 0 ? other.born : other.changed, other.modified);
+    }
+    MergedFiles::File summary() const { return {name, records, version.modified, opening}; }
 
     std::string name;
     FileStamp version;
@@ -69,6 +86,7 @@ class FilePositions {
     FileReader::Place place;     // where a reader continues after the emitted records
     BadRecords bad = {};
     std::uint64_t digest = 0;  // the ContentDigest of all bytes, or 0 if it is not known
+    FileOpening opening = {};
   };
   using Row = SavedTable<File>::Row;
 
@@ -79,9 +97,17 @@ class FilePositions {
   const File* find(const std::string& name) const;
   bool has_read_any() const { return begun_ > 0; }
 
-  // Warns, or throws UnreadableFile, if records could come twice because the pattern begins at another depth than in
-  // the last run. Call it before the following functions, with the names of all shards, so that these decide alike.
-  void check_changed_folder(const std::vector<std::string>& names, Shard shard) const;
+  // Renames the known files if the pattern begins at another folder than before. Call it before the following
+  // functions, with the names of all shards, so that these decide alike. `has_former_objects` says that some
+  // of former_objects() still exist. Throws UnreadableFile if another shard could read a known file again.
+  void follow_folder(const std::vector<std::string>& names, const SeenFiles& seen, Shard shard,
+                     bool has_former_objects = false);
+  // Whether follow_folder() must run before the files of the present folder can be compared with the known ones.
+  bool has_another_folder() const { return present_folder().path != folder_.path; }
+  // Returns the known objects that a listing of the present folder cannot show.
+  FormerObjects former_objects() const;
+  // Warns of an object that has the content of one that no longer exists.
+  void warn_of_moved_object(const std::string& name, const std::string& former) const;
   // Adds the other known names to `seen`, which must have all files that match. It adds none if the folder seems not to
   // be mounted.
   void add_known(SeenFiles& seen);
@@ -91,7 +117,7 @@ class FilePositions {
   // Does the work of both functions for a complete listing of objects.
   void follow_objects(SeenFiles& seen);
   // Whether the files that were found last were in the present folder of the pattern.
-  bool has_read_folder() const { return folder_ == id_of_folder(pattern_.path_of("")); }
+  bool has_read_folder() const { return folder_.id == id_of_folder(pattern_.path_of("")); }
 
   // Returns false if the file is certainly new.
   bool knows(const FileStamp& file) const { return names_.contains(file.inode); }
@@ -102,30 +128,34 @@ class FilePositions {
   // Returns where to continue, or null if the file has nothing new. The row is valid until the next follow(). Throws
   // UnreadableFile if records would be repeated or lost.
   Row* begin(const std::string& name, FollowedFile& file);
+  // Notes that all records of the file were emitted. `first_bytes` is from its FileReader, if it had one.
+  void finish(Row& row, std::uint64_t records, const FollowedFile& file, std::string_view first_bytes);
   // Undoes begin() for a file that has proved to be gone before its first record.
   void forget(const std::string& name) { rows_.erase(name); }
-  void forget_all() { rows_.clear(); }
+  void forget_all();
 
   void saves(SavedState& saved);
   bool is_in_shard(std::string_view name, Shard shard) const;
 
  private:
   using Rows = std::unordered_map<std::string, std::unique_ptr<Row>>;
+  // The fixed folder of a pattern. Paths end with a slash. The states of earlier releases have only the id.
+  struct Folder {
+    std::uint64_t id = 0;  // from id_of_folder()
+    std::uint64_t born = 0;
+    std::string path = {};      // It is absolute, and has no symbolic links.
+    std::string from_job = {};  // This is the same path, relative to the folder of the state file.
+  };
+  // Files that have this many bytes are seldom equal by chance.
+  static constexpr std::uint64_t kConvincingBytes = 4096;
 
   std::string subject_of(const std::string& name) const { return setup_.subject_of(pattern_.path_of(name)); }
   // Stores the row under its name, and updates the indexes.
   Row* put(std::unique_ptr<Row> row);
   void add_second_names(SeenFiles& seen);
   void follow_departures(const SeenFiles& seen);
-  // Remembers an absent file, and evicts the oldest one beyond kMostAbsent.
-  void note_absence(File file);
-  void warn_if_maybe_forgotten(const File& file);
-  void follow_return(const std::string& name, const FileStamp& version);
-  std::uint64_t id_of_folder(const std::string& path) const;
-  bool is_former_folder(const std::string& path) const;
-  void follow_changed_pattern(const SeenFiles& seen);
   void warn_of_moved_objects(const SeenFiles& seen) const;
-  void follow_returned_object(const std::string& name, const FileStamp& version);
+  void index_finished_files();
   void follow_replaced(const SeenFiles& seen);
   bool was_renamed_to(const File& known, const std::string& name) const;
   bool follow_compression(std::unique_ptr<Row>& row);
@@ -140,23 +170,53 @@ class FilePositions {
   void keep_journal(SavedState& saved);
   void warn_of_unsaved_files(absl::FunctionRef<bool(const std::string& name)> exists);
 
+  // ---- absent_files.cpp. Absent files have numbers, which count from 1.
+  void add_absent(File file);
+  File take_absent(std::uint64_t number);
+  // Returns the number of the newest absent file that has this key and passes the test, or 0. The keys of a file stand
+  // for its identity, and for its name and time. The third one is its sample.
+  std::uint64_t find_absent(std::uint64_t key, absl::FunctionRef<bool(const File&)> is_it) const;
+  // Remembers an absent file, and evicts the oldest one beyond kMostAbsent.
+  void note_absence(File file, Stage stage = Stage::kAbsent);
+  void note_forgotten(const File& file);
+  void warn_if_maybe_forgotten(const File& file);
+  void follow_return(const std::string& name, const FileStamp& version);
+  void follow_returned_object(const std::string& name, const FileStamp& version);
+  void warn_if_copied_back(const File& file) const;
+
+  // ---- changed_folder.cpp
+  static bool is_outside(std::string_view name);
+  std::uint64_t id_of_folder(const std::string& path) const;
+  Folder present_folder() const;
+  void note_state_file(const std::filesystem::path& path);
+  std::string former_path() const;
+  bool is_former_folder(const std::string& path) const;
+  std::string find_former_folder(const std::string& present, const std::vector<std::string>& names) const;
+  bool is_copy_of(const std::string& former, bool remains, const SeenFiles& seen) const;
+  void check_shard(const std::string& former, const std::string& present, bool is_nested, Shard shard) const;
+  void rename_files(const std::string& former, const std::string& present);
+
   const FileSetup& setup_;
   const FilePattern& pattern_;
   const std::uint64_t division_;
   SavedTable<File> table_;
   Rows rows_;
-  std::unordered_map<std::string, File> absent_;
-  std::deque<std::string> departures_;  // the names in absent_, oldest first
-  // The names in rows_ or absent_, by inode. Some of them are out of date.
+  std::map<std::uint64_t, Row> absent_;  // the files that are absent or outside, by their numbers
+  std::set<std::pair<std::uint64_t, std::uint64_t>> absent_keys_;  // Each key has the number of its file.
+  std::uint64_t departures_ = 0;                                   // the last number
+  MergedFiles merged_;
+  // The names in rows_, by inode. Some of them are out of date.
   std::unordered_map<std::uint64_t, std::string> names_;
   std::unordered_map<std::uint64_t, std::set<std::string>> second_names_;  // by inode
   std::unordered_map<std::uint64_t, std::string> gone_names_;              // by digest
-  std::uint64_t begun_ = 0;   // the number of files that were begun in all runs
-  std::uint64_t folder_ = 0;  // id_of_folder() of the folder when it last had files
-  // This is the latest time of modification among the files that absent_ has evicted.
-  std::optional<decltype(FileStamp::modified)> newest_forgotten_;
+  std::uint64_t begun_ = 0;  // the number of files that were begun in all runs
+  Folder folder_;            // the folder that had files last, to which all names are relative
+  std::string job_folder_;   // It is empty without persist().
+  // This is the latest time of modification among the files that were evicted, or 0.
+  std::uint64_t newest_forgotten_ = 0;
   bool has_warned_of_age_ = false;
   bool has_loaded_ = false;
+  bool is_table_ = false;     // the records only fill look_up(), so repeated ones do no harm
   bool is_added_up_ = false;  // a finite job keeps the records of earlier runs in totals or open windows
   // This lists the files that were begun after the last snapshot. It is null without persist().
   std::shared_ptr<UnsavedFiles> unsaved_;

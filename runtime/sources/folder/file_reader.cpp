@@ -42,6 +42,7 @@ class TextFileReader final : public FileReader {
   std::uint64_t done_bytes() const override {
     return file_->position() - std::min(content_.unparsed_bytes(), file_->position());
   }
+  std::string_view first_bytes() const override { return first_bytes_; }
   void allow_blocks() override { setup_.find_executor = source_.find_executor; }
 
  private:
@@ -71,6 +72,7 @@ class TextFileReader final : public FileReader {
     const std::string_view bytes = file_->read(file_->status().size - file_->position());
     if (bytes.empty())
       throw UnreadableFile(setup_.subject() + ": lost bytes, because the file was truncated before they were read");
+    if (object != nullptr && file_->position() == bytes.size()) first_bytes_ = bytes;
     content_.append(bytes);
     return nullptr;
   }
@@ -79,6 +81,7 @@ class TextFileReader final : public FileReader {
   const std::shared_ptr<FollowedFile> file_;
   FileSetup setup_;
   FileContent content_;
+  std::string first_bytes_;
   bool has_ended_ = false;
 };
 

@@ -45,6 +45,8 @@ class FileReader : public BatchReader {
   virtual void resume(std::string_view /*notes*/) {}
   // Returns how many bytes of the file were read, for reports of the progress.
   virtual std::uint64_t done_bytes() const { return 0; }
+  // Returns the first bytes of an object if this reader has fetched them, so that they need no second request.
+  virtual std::string_view first_bytes() const { return {}; }
   // From now on, next() may also return the results of blocks.
   virtual void allow_blocks() {}
 };

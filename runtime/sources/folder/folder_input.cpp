@@ -221,17 +221,13 @@ void FolderInput::prepare_reader() {
   }
 }
 
-// The row of a finished file drops the notes of its place, which can be long. A file seldom grows, and then its records
-// are counted again.
 void FolderInput::finish_file() {
   const FollowedFile& file = *current_->file;
-  FilePositions::File& row = current_->row->change();
+  const FilePositions::File& row = **current_->row;
   if (file.status_now().modified != file.status().modified && sample_of_ends(file, row.version.size) != row.sample)
     throw UnreadableFile(setup_.subject_of(file.path()) +
                          ": the file was overwritten while it was read. Give new files new names");
-  row.stage = FilePositions::Stage::kFinished;
-  row.records = current_->records;
-  row.place = {.records = row.records};
+  positions_.finish(*current_->row, current_->records, file, current_->reader ? current_->reader->first_bytes() : "");
   done_bytes_ += row.version.size;
   changes_ = 0;
   current_.reset();

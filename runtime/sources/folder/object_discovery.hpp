@@ -39,7 +39,8 @@ class ObjectDiscovery final : public FileDiscovery {
   TimePoint began_at_;  // The last listing has begun at this time.
   TimePoint due_at_ = TimePoint::min();
   Duration pause_ = kLeastPause;
-  ObjectListing listing_;  // The call writes its result here.
+  FormerObjects former_objects_;  // The call reads them.
+  ObjectListing listing_;         // The call writes its result here.
   std::optional<BackgroundCall> call_;
 };
 

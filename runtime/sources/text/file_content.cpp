@@ -64,6 +64,38 @@ bool is_cut_off(const FollowedFile& file, std::uint64_t most_bytes) {
   return false;
 }
 
+StartOfText start_of_text(const FollowedFile& file, std::string_view fetched, std::size_t most) {
+  // zstd gives no text before the end of its first block, which can have 128 KiB.
+  constexpr std::uint64_t kMostCompressedBytes = std::uint64_t{160} << 10;
+  const std::uint64_t size = file.status().size;
+  const bool is_local = file.object() == nullptr;
+  std::string bytes = is_local ? file.bytes_at(0, std::min<std::uint64_t>(size, most)) : std::string(fetched);
+  const Magic* const magic = magic_of(bytes);
+  if (magic == nullptr || penstock_new_decompressor == nullptr)
+    return {.text = bytes.substr(0, most), .is_all = bytes.size() == size && size <= most};
+  const std::unique_ptr<Decompressor> decompressor(penstock_new_decompressor(magic->compression));
+  StartOfText start;
+  std::uint64_t position = bytes.size();
+  for (std::string_view input = bytes; start.text.size() <= most;) {
+    const std::size_t before = input.size();
+    std::string_view output;
+    try {
+      output = decompressor->take(input);
+    } catch (const Error&) {
+      return {};  // The reader of the file reports the damage.
+    }
+    start.text += output;
+    if (!output.empty() || input.size() < before) continue;
+    start.is_all = position >= size;
+    if (start.is_all || !is_local || position >= kMostCompressedBytes) break;
+    bytes = std::string(input) + file.bytes_at(position, most);
+    position += most;
+    input = bytes;
+  }
+  start.text.resize(std::min(start.text.size(), most));
+  return start;
+}
+
 // Moves bookmark_ to the next element if its offset in the file is known. Otherwise, as in a compressed file, the old
 // offset stays, and `taken` counts the elements since.
 const FileContent::Bookmark& FileContent::bookmark(std::uint64_t position) {

@@ -117,4 +117,12 @@ bool is_within_a_line(const FileSetup& setup, const FollowedFile& file, std::uin
 // out.
 bool is_cut_off(const FollowedFile& file, std::uint64_t most_bytes);
 
+struct StartOfText {
+  std::string text = {};
+  bool is_all = false;  // The file has no more text.
+};
+// Returns at most `most` bytes at the start of the file, after decompression. It makes no request for an object, and
+// uses only `fetched`, which has some of its first bytes.
+StartOfText start_of_text(const FollowedFile& file, std::string_view fetched, std::size_t most);
+
 }  // namespace penstock::detail

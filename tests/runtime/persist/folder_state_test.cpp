@@ -135,7 +135,7 @@ TEST_F(FolderState, AFileThatWasDeletedBeforeItsSnapshotIsNamed) {
   EXPECT_THAT(problems.text, HasSubstr("has lost the records of '" + storage::path_of("in/a") + "'"));
 }
 
-TEST_F(FolderState, FilesThatAreGoneLeaveTheStateUnlessTheFolderIsNotMounted) {
+TEST_F(FolderState, FilesThatAreGoneAreRememberedAndHaveNotLeftIfTheFolderIsNotMounted) {
   for (int i = 0; i < 20; ++i) put(std::to_string(i), i, i);
   read_for(1min);
   shell("mv in away && mkdir in");
@@ -143,10 +143,10 @@ TEST_F(FolderState, FilesThatAreGoneLeaveTheStateUnlessTheFolderIsNotMounted) {
   EXPECT_EQ(saved_rows(), 20);
   shell("rmdir in && mv away in && rm in/1*");
   read_for(5s, {.watch = true});
-  EXPECT_EQ(saved_rows(), 9);
+  EXPECT_EQ(problems.text, "") << "no file has come back";
   shell("rm in/*");
   read_for(5s);
-  EXPECT_EQ(saved_rows(), 0);
+  EXPECT_EQ(saved_rows(), 20);
 }
 
 TEST_F(FolderState, ChangesThatWouldMoveThePositionAreRefused) {
@@ -204,14 +204,15 @@ TEST_F(FolderState, AWiderPatternRepeatsNothing) {
   EXPECT_EQ(read_for(1min, {}, "in/*/*"), "2 1 ");
 }
 
-TEST_F(FolderState, ANarrowerPatternRepeatsNothingAndWarnsOfTheFilesThatItLeaves) {
+TEST_F(FolderState, ANarrowerPatternRepeatsNothingAndRemembersTheFilesThatItLeaves) {
   shell("mkdir in/2025 in/2026");
   put("2025/a", 1, 1);
   put("2026/a", 2, 2);
   EXPECT_EQ(read_for(1min), "1 2 ");
   put("2026/b", 3, 3);
   EXPECT_EQ(read_for(1min, {}, "in/2026/**"), "1 2 3 ");
-  EXPECT_THAT(problems.text, HasSubstr("If you widen the pattern again"));
+  EXPECT_EQ(read_for(1min), "1 2 3 ");
+  EXPECT_EQ(problems.text, "");
 }
 
 TEST_F(FolderState, AShardRefusesAPatternThatWouldGiveItTheFilesOfOtherShards) {

@@ -46,8 +46,8 @@
 //   settle_time. If it ends within a line, it waits five times as long. An incomplete file holds later names back for five
 //   settle times at most. The source sees no writers on other machines. For files of other users, it sees only the writers that
 //   have written since start().
-// - The source remembers the files that it has read, as long as they exist. It continues a file that has grown, and reads a
-//   replaced one from the start. It compares the size and 4 KiB at each end.
+// - The source remembers the files that it has read, and the last 10,000 that have left. It continues a file that has grown,
+//   and reads a replaced one from the start. It compares the size and 4 KiB at each end.
 // - The source stops at a file that it cannot read, whatever its policy. Without watch, it also fails if it has never found a
 //   file. start() throws Error if the pattern matches the output of a sink after the source.
 //

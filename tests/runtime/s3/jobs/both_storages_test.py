@@ -38,7 +38,7 @@ class BothStorages(unittest.TestCase):
         self.check("runtime/formats_test", "ManyFiles.*:NamesOfFolders.*")
 
     def test_folders_across_restarts(self):
-        self.check("runtime/persist_test", "FolderState.*")
+        self.check("runtime/persist_test", "FolderState.*:FormerFiles.*")
 
     def test_folders_on_workers(self):
         self.check("client/blocks_test", "FolderBlocks.*")
