@@ -52,13 +52,13 @@ class ObjectStore {
   // Returns nothing if there is no such object. It may also do so if the whole bucket is missing.
   virtual std::optional<ObjectInfo> head(const std::string& path, const std::stop_token& stop) = 0;
   // Fills the buffer with a range of the object, which must lie within its size and must not be empty. Returns false if
-  // the object is gone or has another ETag.
-  virtual bool read(const std::string& path, const std::string& etag, std::uint64_t offset, std::span<char> buffer,
+  // the object is gone or has another ETag. Throws Error unless the server sends the bytes as they are stored.
+  virtual bool read(const ObjectInfo& object, std::uint64_t offset, std::span<char> buffer,
                     const std::stop_token& stop) = 0;
   // Does nothing if there is no such object.
   virtual void remove(const std::string& path, const std::stop_token& stop) = 0;
 
-  // Throws unless this process may begin an upload to the path. It leaves nothing behind.
+  // Throws unless this process may begin, examine and abort an upload to the path. It leaves nothing behind.
   virtual void check_upload(const std::string& path, const std::stop_token& stop) = 0;
   // Uploads the file, which may be empty. `mark` consists of letters, digits and hyphens. It also throws DiskError.
   virtual ObjectUpload upload(const std::string& path, const DiskFile& content, const std::string& mark,
@@ -70,6 +70,9 @@ class ObjectStore {
   // that the server lacks a part, or that the upload was not open at the first attempt.
   enum class Completion : std::uint8_t { kDone, kNameIsTaken, kNoUpload, kLost };
   virtual Completion complete(const ObjectUpload& upload, bool replaces, const std::stop_token& stop) = 0;
+  // Logs a warning unless the server keeps complete() from overwriting an object that has just appeared. Call it after
+  // this upload was completed. Only the first call of a process makes requests. It throws no Error.
+  virtual void check_exclusion(const ObjectUpload& completed, const std::stop_token& stop) = 0;
   // Does nothing unless the upload is open.
   virtual void abort(const ObjectUpload& upload, const std::stop_token& stop) = 0;
 };

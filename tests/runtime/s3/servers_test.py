@@ -7,7 +7,7 @@ import threading
 import time
 import unittest
 
-from servers import Minio, Seaweed, require_servers
+from servers import Minio, Seaweed, needs_libcurl, require_servers
 from store_case import StoreCase, digest, wait_until
 
 CONTENT = random.Random(1).randbytes(1 << 20)
@@ -27,7 +27,8 @@ class OnServer(StoreCase):
 
     def put(self, content=CONTENT, **options):
         """Returns the arguments that read the whole object."""
-        return {"path": self.path, "etag": self.server.put(self.bucket, "key", content, **options), "offset": 0, "size": len(content)}
+        return {"path": self.path, "etag": self.server.put(self.bucket, "key", content, **options), "offset": 0, "size": len(content),
+                "total": len(content)}
 
     def check_round_trip(self, store, key, content=b"content"):
         path = self.root + key
@@ -42,7 +43,8 @@ class OnServer(StoreCase):
         self.assertAlmostEqual(info["modified"], time.time(), delta=600)
         self.assertEqual(store("list", path), [{**info, "mark": ""}])
         if content:
-            self.assertEqual(store("read", path, etag=info["etag"], offset=1, size=len(content) - 2), digest(content[1:-1]))
+            self.assertEqual(store("read", path, etag=info["etag"], offset=1, size=len(content) - 2, total=len(content)),
+                             digest(content[1:-1]))
         for _ in range(2):
             store("remove", path)
         self.assertEqual(store.paths(path), [])
@@ -98,6 +100,15 @@ class EachServer:
         self.assertEqual(self.server.get(self.bucket, "key"), b"old")
         self.assertTrue(self.store("is_open", upload=upload))
         self.assertEqual(self.store("complete", upload=upload, replaces=True), "done")
+        self.assertEqual(self.server.get(self.bucket, "key"), b"new")
+
+    def test_the_check_of_the_condition_needs_one_request_and_changes_nothing(self):
+        upload = self.store.upload(self.path, b"new")
+        self.store("complete", upload=upload)
+        self.relay.log.clear()
+        for _ in range(2):
+            self.store("check_exclusion", upload=upload)
+        self.assertEqual([request.status for request in self.relay.log], [412])
         self.assertEqual(self.server.get(self.bucket, "key"), b"new")
 
     def test_an_upload_is_completed_only_once(self):
@@ -172,6 +183,7 @@ class OnMinio(EachServer, OnServer):
                 self.tool(AWS_REGION="us-west-2")(call, self.path)
         self.check_round_trip(self.tool(AWS_REGION=None), "key")
 
+    @needs_libcurl(7, 85)
     def test_the_bucket_may_be_in_the_host_name(self):
         # libcurl itself resolves all names below localhost to loopback.
         config = self.file("config", "[default]\ns3 =\n  addressing_style = virtual\n")
@@ -223,6 +235,7 @@ class WithTls(OnServer):
         bundle.unlink()
         self.assertEqual(store("threads", calls=[{"call": "read", **self.put()}] * 16), [{"result": digest(CONTENT)}] * 16)
 
+    @needs_libcurl(7, 77)  # It resolves localhost by itself.
     def test_a_wrong_authority_or_host_is_refused(self):
         other_host = {"AWS_CA_BUNDLE": self.server.certificate, "AWS_ENDPOINT_URL": f"https://localhost:{self.server.port}"}
         for variables in ({}, other_host, {"AWS_CA_BUNDLE": self.folder / "missing"}):
