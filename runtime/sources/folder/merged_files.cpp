@@ -12,9 +12,9 @@
 namespace penstock::detail {
 namespace {
 
-constexpr std::size_t kBytesOfOpening = 4096;
+constexpr std::size_t kMostOpeningBytes = 4096;
 // The source searches this much text, so a whole opening fits in after a short file.
-constexpr std::size_t kSearchedForOpenings = 2 * kBytesOfOpening;
+constexpr std::size_t kSearchedForOpenings = 2 * kMostOpeningBytes;
 // Of the known files that begin with the same line, only this many are compared.
 constexpr std::size_t kMostEqualFirstLines = 8;
 // This many equal lines in a row are no coincidence. Fewer ones must make up half of the searched text.
@@ -75,7 +75,7 @@ FileOpening MergedFiles::examine(File file, const FollowedFile& content, std::st
     std::size_t end = begin;
     for (std::size_t bytes = 0; end < lines.size(); ++end) {
       bytes += lines[end].size() + 1;
-      if (bytes > kBytesOfOpening) break;
+      if (bytes > kMostOpeningBytes) break;
     }
     file.opening = opening_of_lines(std::span(sums).subspan(begin, end - begin));
     has_warned = warn_of_lines(file, sums, has_left);
