@@ -9,7 +9,7 @@ from job_case import PROGRAM, servers
 ONLY_LOCAL = {
     "links": ["*SeveralNames*", "*ALinkToTheNewestFile*", "*GetsASecondName"],
     "renames and old times": ["*AfterItWasRenamed*", "*MayHaveForgotten", "*OnlyIfItIsAbandoned", "*HasItsOldName",
-                              "*WithTheInodeAndContent*", "*InACopyOfTheFolder"],
+                              "*WithTheInodeAndContent*", "*InACopyOfTheFolder", "*ACopyThatComesBack*"],
     "files that are written or grow": ["*AStalledCopy*", "*MustSettle", "*WaitsLonger", "*UntilItIsComplete", "*FilesMayGrow*",
                                        "*OverwrittenWhileItIsRead*", "*PeekedBytes*"],
     "real folders and mounts": ["*NoMatchIsAnError", "*IsNotMounted", "*StopsIfItCannotPublish*", "*ExplainsMistakes",
