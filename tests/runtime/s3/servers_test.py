@@ -6,8 +6,9 @@ import random
 import threading
 import time
 import unittest
+from pathlib import Path
 
-from servers import Minio, Seaweed, needs_libcurl, require_servers
+from servers import LIBCURL, Minio, Seaweed, needs_libcurl, require_servers
 from store_case import StoreCase, digest, wait_until
 
 CONTENT = random.Random(1).randbytes(1 << 20)
@@ -232,6 +233,8 @@ class WithTls(OnServer):
         bundle.symlink_to(self.server.certificate)
         store = self.tool(self.server, AWS_CA_BUNDLE=bundle)
         self.check_round_trip(store, "key", CONTENT)
+        if LIBCURL and not Path(LIBCURL, "lib/libssl.so.3").exists():
+            self.skipTest("this libcurl has another OpenSSL, so it reads the bundle itself")
         bundle.unlink()
         self.assertEqual(store("threads", calls=[{"call": "read", **self.put()}] * 16), [{"result": digest(CONTENT)}] * 16)
 
