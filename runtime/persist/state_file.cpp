@@ -67,10 +67,11 @@ StateFile::Claim::~Claim() {
   if (file_ >= 0) ::close(file_);
 }
 
-// Each attempt opens the path again, because the program that is ending may have replaced the file.
+// The program that is ending may replace the file. Otherwise the descriptor stays open between the attempts, because
+// closing it would end the locks of a connection that this process has to the file.
 bool StateFile::Claim::take(const std::string& path) {
-  if (file_ >= 0) ::close(file_);
-  file_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+  if (file_ >= 0 && is_deleted(file_)) ::close(std::exchange(file_, -1));
+  if (file_ < 0) file_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
   if (file_ < 0) throw DatabaseError(DatabaseError::Kind::kSystem, std::generic_category().message(errno));
   struct flock whole_file {};
   whole_file.l_type = F_WRLCK;
