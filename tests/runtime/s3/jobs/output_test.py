@@ -133,6 +133,7 @@ class Output(JobCase):
     def test_a_storage_that_refuses_each_name_is_an_error(self):
         for status, code in (409, "ConditionalRequestConflict"), (412, "PreconditionFailed"):
             job = "copy", "in", f"out{status}/%F.csv", f"state={status}.db"
+            self.relay.log.clear()
             self.relay.hook = lambda request, failure=(status, code): request.operation == "complete" and request.fail(*failure)
             self.assertIn("has refused 30 names in a row", self.run_job(*job, status=1))
             self.assertEqual(sum(request.status == status for request in self.relay.log), 30)
