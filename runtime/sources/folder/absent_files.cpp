@@ -31,6 +31,7 @@ std::array<std::uint64_t, 3> keys_of_absent(const FilePositions::File& file) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): try_emplace() moves the file into its row
 void FilePositions::add_absent(File file) {
   ++departures_;
   for (const std::uint64_t key : keys_of_absent(file)) absent_keys_.emplace(key, departures_);
