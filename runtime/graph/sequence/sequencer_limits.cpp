@@ -6,6 +6,7 @@
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/graph/waiter.hpp"
 #include "runtime/graph/sequence/sequencer_input.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
 namespace {
