@@ -66,6 +66,7 @@ penstock_public_library(penstock_runtime
   graph/errors/retries.cpp
   graph/errors/shortage.cpp
   graph/graph.cpp
+  graph/graph_end.cpp
   graph/graph_sources.cpp
   graph/input_end.cpp
   graph/node.cpp

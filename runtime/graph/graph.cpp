@@ -49,6 +49,15 @@ bool any_stayed_in_parent(const std::vector<NodePtr>& nodes) {
          });
 }
 
+// Returns the loop of these nodes if it runs on another thread, or else null.
+std::shared_ptr<Loop> other_loop_of(const std::vector<NodePtr>& nodes) {
+  for (const NodePtr& node : nodes) {
+    std::shared_ptr<Loop> loop = node->context().domain->shared_loop();
+    if (loop) return loop->on_loop_thread() || loop->has_virtual_time() ? nullptr : loop;
+  }
+  return nullptr;
+}
+
 void wake_all(const std::vector<std::weak_ptr<GraphWatcher>>& watchers) {
   for (const auto& each : watchers) {
     if (const auto watcher = each.lock()) watcher->wake();
@@ -82,7 +91,7 @@ struct Graph::Errors {
 
 Shared<Graph> Graph::create() { return Shared(new Graph); }
 
-Graph::Graph() : nodes_(new Nodes()) {}
+Graph::Graph() : made_at_(next_thread_number()), nodes_(new Nodes()) {}
 Graph::~Graph() = default;
 
 Graph& Graph::root() {
@@ -149,6 +158,9 @@ void Graph::join(Graph& other) {
   errors = std::move(from.errors_);
   from.forward_ = Shared(&to);
   to.weight_ += from.weight_;
+  to.owned_objects_ += from.owned_objects_;
+  to.user_calls_ += from.user_calls_;
+  to.phase_ = std::min(to.phase_, from.phase_);
   for (const GraphObserver* const observer : to.nodes_->observers) nodes->add_observer(*observer);
   for (const GraphObserver* const observer : nodes->observers) to.nodes_->add_observer(*observer);
   to.nodes_->merge(*nodes);
@@ -181,40 +193,91 @@ bool Graph::take_up(Count Graph::*count) {
   return false;
 }
 
-bool Graph::acquire(bool only_if_alive) {
-  if (holds_.add_to_some()) return true;
-  const MutexLock lock(shape_mutex());
-  if (only_if_alive && !root().holds_.any()) return false;
-  add_up(&Graph::holds_);
-  return true;
-}
-
-void Graph::release() {
-  if (holds_.take_from_several()) return;
-  std::vector<NodePtr> freed;  // freed without the lock, because nodes may hold graphs
+struct Graph::Remains {
+  std::vector<NodePtr> nodes;
   std::exception_ptr unseen;
   std::uint64_t unlogged = 0;
-  {
-    const MutexLock lock(shape_mutex());
-    if (!take_up(&Graph::holds_)) return;
-    Graph& whole = root();
-    for (const GraphObserver* const observer : std::exchange(whole.nodes_->observers, {})) observer->graph_ends(whole);
-    freed.assign(whole.nodes_->begin(), whole.nodes_->end());
-    whole.nodes_->clear();
-    if (Errors* const errors = whole.errors_.get()) {
-      if (!errors->handler && !errors->first_is_logged) unseen = std::exchange(errors->first, nullptr);
-      if (errors->log) unlogged = errors->log->unlogged();
-    }
+  bool is_first = false;  // a destructor of a node may own the graph for a moment, which ends it again
+  bool is_in_user_call = false;
+};
+
+Graph::Remains Graph::take_remains() {
+  Graph& whole = root();
+  for (const GraphObserver* const observer : std::exchange(whole.nodes_->observers, {})) observer->graph_ends(whole);
+  Remains remains{.nodes = {whole.nodes_->begin(), whole.nodes_->end()}, .unseen = nullptr};
+  whole.nodes_->clear();
+  if (Errors* const errors = whole.errors_.get()) {
+    if (!errors->handler && !errors->first_is_logged) remains.unseen = std::exchange(errors->first, nullptr);
+    if (errors->log) remains.unlogged = errors->log->unlogged();
   }
+  remains.is_first = whole.phase_ == Phase::kAlive;
+  if (remains.is_first) whole.phase_ = Phase::kEnding;
+  remains.is_in_user_call = is_among(InGraph::innermost());
+  return remains;
+}
+
+// It runs without the lock, because nodes may hold graphs.
+void Graph::end(Remains remains) {
+  auto& [freed, unseen, unlogged, is_first, is_in_user_call] = remains;
+  const bool is_leaked = any_stayed_in_parent(freed);
+  // A node's destructor may wait for the thread of a callback such as oauth_token, so the loop takes over from that.
+  if (const auto loop = std::exchange(is_in_user_call, false) && !is_leaked ? other_loop_of(freed) : nullptr)
+    return loop->post([self = Shared(this), later = std::move(remains)]() mutable { self->end(std::move(later)); });
+  const UserCall destructors{Shared(this)};
   if (unlogged > 0) log(LogLevel::kError, "stream", "errors that were not logged: " + std::to_string(unlogged));
   if (unseen) {
     log(LogLevel::kError, "stream",
         "destroyed with an unhandled error: " + message_with_origin(unseen) +
             ". Call drain() before the stream is destroyed, or set_error_handler()");
   }
-  if (any_stayed_in_parent(freed)) return never_free(new auto(std::move(freed)));
-  log_unflushed(freed);
-  free_nodes(std::move(freed));
+  if (is_leaked) {
+    never_free(new auto(std::move(freed)));
+  } else {
+    log_unflushed(freed);
+    free_nodes(std::move(freed));
+  }
+  if (!is_first) return;
+  ErrorHandler handler;  // declared before the lock, so that its captures are destroyed without it
+  const MutexLock lock(shape_mutex());
+  root().phase_ = Phase::kEnded;
+  if (root().errors_ && !is_leaked) handler.swap(root().errors_->handler);
+}
+
+void Graph::add_owner() {
+  if (owners_.add_to_some()) return;
+  const MutexLock lock(shape_mutex());
+  if (!owners_.add()) return;
+  add_up(&Graph::holds_);
+  if (root().owned_objects_++ == 0) wake_end_waits();
+}
+
+bool Graph::remove_owner() {
+  if (owners_.take_from_several()) return false;
+  UniqueLock lock(shape_mutex());
+  if (!owners_.take()) return false;
+  const bool was_last = --root().owned_objects_ == 0;
+  if (!take_up(&Graph::holds_)) return was_last;
+  Remains remains = take_remains();
+  lock.unlock();
+  end(std::move(remains));
+  return true;
+}
+
+bool Graph::begin_visit() {
+  if (holds_.add_to_some()) return true;
+  const MutexLock lock(shape_mutex());
+  if (!root().holds_.any()) return false;
+  add_up(&Graph::holds_);
+  return true;
+}
+
+void Graph::end_visit() {
+  if (holds_.take_from_several()) return;
+  UniqueLock lock(shape_mutex());
+  if (!take_up(&Graph::holds_)) return;
+  Remains remains = take_remains();
+  lock.unlock();
+  end(std::move(remains));
 }
 
 void Graph::check_after_fork() {
@@ -254,13 +317,14 @@ void Graph::end_flight() {
 void Graph::report(std::exception_ptr error) {
   // The rate limit uses the real clock, so the log of a test in virtual time would depend on the machine.
   const bool logs = Loop::current() == nullptr || !Loop::current()->has_virtual_time();
+  const UserCall call{Shared(this)};
   ErrorHandler handler;
   std::optional<std::string> remark;
   {
     const MutexLock lock(shape_mutex());
     Errors& errors = this->errors();
     ++errors.count;
-    handler = errors.handler;
+    if (call) handler = errors.handler;
     if (!handler && logs) remark = (errors.log ? *errors.log : errors.log.emplace()).admit(ErrorLog::Clock::now());
     if (!errors.first) {
       errors.first = error;
@@ -373,19 +437,13 @@ void Graph::when_drained(Waiter waiter, Loop* loop, const void* key) {
 }
 
 GraphHold::GraphHold(Shared<Graph> graph) : graph_(std::move(graph)) {
-  if (graph_) graph_->acquire(false);
-}
-
-GraphHold GraphHold::if_alive(const Shared<Graph>& graph) {
-  GraphHold hold;
-  if (graph && graph->acquire(true)) hold.graph_ = graph;
-  return hold;
+  if (graph_) graph_->add_owner();
 }
 
 GraphHold::GraphHold(const GraphHold& other) : GraphHold(other.graph_) {}
 
 GraphHold::~GraphHold() {
-  if (graph_) graph_->release();
+  if (graph_) graph_->remove_owner();
 }
 
 }  // namespace penstock::detail

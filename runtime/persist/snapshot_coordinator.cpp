@@ -3,6 +3,7 @@
 #include "runtime/persist/snapshot_coordinator.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <utility>
 
@@ -64,16 +65,39 @@ void on_thread_of(NodeBase& node, Loop::Callback action) {
   node.loop() != nullptr ? node.loop()->post(node.while_alive(std::move(action))) : action();
 }
 
-// Returns a function that passes an error of the writer to the graph's error handler, on the node's loop if it has one.
-std::function<void(std::exception_ptr)> reporter_for(NodeBase& node) {
-  return [graph = node.graph(), weak = std::weak_ptr(node.context().domain->shared_loop())](std::exception_ptr error) {
-    const std::shared_ptr<Loop> loop = weak.lock();
-    if (!loop) return graph->report(std::move(error));
-    loop->post([graph, error = std::move(error), flight = Flight(graph)] { graph->report(error); });
-  };
-}
-
 }  // namespace
+
+// Passes the errors of the writer to the graph's error handler, on the loop of a node if it has one. If the graph ends
+// before that loop gets to an error, the coordinator's destructor passes it on. The class is thread-safe.
+class SnapshotCoordinatorImpl::Reporter : public std::enable_shared_from_this<Reporter> {
+ public:
+  explicit Reporter(const NodeBase& node) : graph_(node.graph()), loop_(node.context().domain->shared_loop()) {}
+
+  void report(std::exception_ptr error) {
+    {
+      const MutexLock lock(mutex_);
+      waiting_.push_back(std::move(error));
+    }
+    const std::shared_ptr<Loop> loop = loop_.lock();
+    if (!loop) return pass_on();
+    loop->post([self = shared_from_this(), flight = Flight(graph_)] {
+      if (const GraphVisit visit{self->graph_}) self->pass_on();
+    });
+  }
+
+  void pass_on() {
+    UniqueLock lock(mutex_);
+    const std::vector<std::exception_ptr> errors = std::exchange(waiting_, {});
+    lock.unlock();
+    for (const std::exception_ptr& error : errors) graph_->report(error);
+  }
+
+ private:
+  const Shared<Graph> graph_;
+  const std::weak_ptr<Loop> loop_;
+  Mutex mutex_;
+  std::vector<std::exception_ptr> waiting_ PENSTOCK_GUARDED_BY(mutex_);
+};
 
 std::shared_ptr<SnapshotCoordinatorImpl> SnapshotCoordinatorImpl::start(
     SnapshotPlan graph_plan, Replay replay, std::unique_ptr<StateStore> store, FileHeader header, const Snapshot& first,
@@ -94,8 +118,9 @@ std::shared_ptr<SnapshotCoordinatorImpl> SnapshotCoordinatorImpl::start(
   self->due_ = std::chrono::steady_clock::now() + every;
   self->lease_ = store->lease();
   self->drain_order_ = store->drain_order();
-  self->writer_ =
-      Writer::start(std::move(store), std::move(header), first, crash_detector, !has_virtual_time, reporter_for(root));
+  self->reporter_ = std::make_shared<Reporter>(root);
+  self->writer_ = Writer::start(std::move(store), std::move(header), first, crash_detector, !has_virtual_time,
+                                std::bind_front(&Reporter::report, self->reporter_));
   // 2. The last snapshot must wait for the end of each root, and of each exchange, where other shards add elements.
   {
     const MutexLock own(self->mutex_);
@@ -136,6 +161,7 @@ SnapshotCoordinatorImpl::~SnapshotCoordinatorImpl() {
   if (lease_) lease_->hurry();
   if (drain_order_) drain_order_->watch(nullptr);
   if (writer_) writer_->stop();
+  if (reporter_) reporter_->pass_on();
 }
 
 NodeSnapshotterImpl& SnapshotCoordinatorImpl::snapshotter(std::size_t index) const {

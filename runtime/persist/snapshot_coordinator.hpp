@@ -78,6 +78,8 @@ class SnapshotCoordinatorImpl final : public SnapshotCoordinator,
   bool step_down();
 
  private:
+  class Reporter;
+
   SnapshotCoordinatorImpl(SnapshotPlan graph_plan, Duration every)
       : plans_(std::move(graph_plan.nodes)), counts_(std::move(graph_plan.counts)), every_(every) {}
 
@@ -117,6 +119,7 @@ class SnapshotCoordinatorImpl final : public SnapshotCoordinator,
   std::size_t parts_ = 0;
   // This node has the timer. It is null unless all roots have loops.
   NodeBase* clock_ = nullptr;
+  std::shared_ptr<Reporter> reporter_;
   std::shared_ptr<Writer> writer_;
   // The lease and the order are null with a state file.
   std::shared_ptr<Lease> lease_;

@@ -249,6 +249,7 @@ void CoroutineNode::start_source() {
   set_wanted(true);
   if (!outlet().downstreams().anybody_listens()) return stop_source();
   need_loop({}).post(while_alive([this, hold = GraphHold(graph()), flight = Flight(graph())]() mutable {
+    hold = {};
     begin(finite_ ? std::move(flight) : Flight());
   }));
 }
@@ -370,6 +371,7 @@ void CoroutineNode::stop(bool cuts_emit_short) {
   set_wanted(false);
   if (loop() == nullptr) return;  // never started
   loop()->post(while_alive([this, cuts_emit_short, hold = GraphHold(graph()), flight = Flight(graph())]() mutable {
+    hold = {};
     if (wanted_) return;
     if (emitting_ && awaits_own_position()) return stop_with(SourceEvent::kStopBeforePosition, std::move(flight));
     if (cuts_emit_short || !emitting_) interrupt(std::move(flight));  // otherwise emit() does
@@ -400,7 +402,12 @@ void CoroutineNode::begin(Flight flight) {
   spawn(
       *loop(), with_call_after_start(*loop(), std::move(has_begun), run_body()),
       [this, self = std::move(self), hold = GraphHold(graph()),
-       flight = std::move(flight)](std::exception_ptr error) mutable { ended(std::move(error), std::move(flight)); },
+       flight = std::move(flight)](std::exception_ptr error) mutable {
+        const GraphVisit visit(graph());
+        hold = {};
+        const NodePtr pinned = std::move(self);
+        ended(std::move(error), std::move(flight));
+      },
       cancel_->slot());
   if (!own_position_) note_end_of_backlog();  // built-in sources say it in run_body()
 }

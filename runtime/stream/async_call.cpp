@@ -42,24 +42,28 @@ class AsyncCall {
     if (!delivery.immediate()) return tell_when_over(std::move(delivery));
     auto error = outcome(*hold_, closes_, delivery.take_error());
     delivery = {};
+    hold_ = {};
     flight_ = {};
     (std::move(completion_).*tell)(std::move(error));
   }
 
   void tell_when_over(Delivery delivery) {
-    finish_while_lasts(life_->loop(), std::move(delivery),
-                       [hold = std::move(hold_), closes = closes_, done = std::move(completion_).until_later(),
-                        flight = std::move(flight_)](std::exception_ptr error) mutable {
-                         flight = {};
-                         done(outcome(*hold, closes, std::move(error)));
-                       });
+    finish_while_lasts(
+        life_->loop(), std::move(delivery),
+        [life = life_, hold = std::move(hold_), closes = closes_, done = std::move(completion_).until_later(),
+         flight = std::move(flight_)](std::exception_ptr error) mutable {
+          const GraphVisit visit(life->graph());
+          hold = {};
+          flight = {};
+          done(outcome(*life->graph(), closes, std::move(error)));
+        });
   }
 
   static std::exception_ptr outcome(Graph& graph, bool closes, std::exception_ptr error) {
     return closes && !error ? graph.take_error() : error;
   }
 
-  GraphHold hold_;  // keeps the graph until the handler was called
+  GraphHold hold_;  // keeps the graph until the delivery is over
   Shared<NodeLife> life_;
   Flight flight_;
   Token token_;

@@ -10,6 +10,7 @@
 #include "penstock/detail/time/nanos.hpp"
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/connectors/kafka/consumer.hpp"
+#include "runtime/connectors/kafka/oauth.hpp"
 #include "runtime/graph/errors/origins.hpp"
 #include "runtime/graph/topology/topology.hpp"
 #include "runtime/state/state_spec.hpp"
@@ -184,7 +185,8 @@ Source<T> source_of(const char* kind, SetupPtr setup) {
       make_health_probe(setup->call, setup->options.brokers, setup->options.config, setup->options.oauth_token)};
   return detail::make_coroutine_source<T>(kind,
                                           [setup = std::move(setup), memory](Emitter<T> out) {
-                                            return consume(out, setup, memory, begin_table(out.node(), *setup, memory));
+                                            return consume(out, setup_in(out.node().graph(), *setup), memory,
+                                                           begin_table(out.node(), *setup, memory));
                                           },
                                           {.loop = loop,
                                            .winds_down = true,

@@ -138,4 +138,13 @@ void serve_tokens(const char* call, rd_kafka_t* client, KafkaTokenSource source)
     rd_kafka_oauthbearer_set_token_failure(client, rd_kafka_error_string(error.get()));
 }
 
+KafkaTokenSource while_graph_lasts(const detail::Shared<detail::Graph>& graph, KafkaTokenSource source) {
+  if (!source) return nullptr;
+  return [graph, source = std::move(source)] {
+    const detail::UserCall call(graph);
+    if (!call) throw Error("the stream was destroyed");
+    return source();
+  };
+}
+
 }  // namespace penstock::kafka

@@ -8,6 +8,7 @@
 #include "penstock/connectors/detail/kafka_producer.hpp"
 #include "runtime/connectors/kafka/brokers.hpp"
 #include "runtime/connectors/kafka/event_fd.hpp"
+#include "runtime/connectors/kafka/oauth.hpp"
 #include "runtime/connectors/kafka/sink/purge_timeout.hpp"
 #include "runtime/connectors/kafka/sink/records.hpp"
 #include "runtime/connectors/kafka/sink/refusals.hpp"
@@ -354,6 +355,7 @@ namespace penstock::detail {
 
 std::shared_ptr<KafkaProducer> KafkaProducer::create(std::shared_ptr<const KafkaSinkSetup> setup,
                                                      std::shared_ptr<Loop> loop, Shared<Graph> graph) {
+  setup = kafka::setup_in(graph, *setup);
   return std::make_shared<kafka::Producer>(std::move(setup), std::move(loop), std::move(graph));
 }
 

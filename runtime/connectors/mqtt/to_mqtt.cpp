@@ -11,6 +11,7 @@
 #include "runtime/connectors/mqtt/connection.hpp"
 #include "runtime/connectors/stall_watch.hpp"
 #include "runtime/connectors/tcp_reach.hpp"
+#include "runtime/connectors/while_graph_lasts.hpp"
 #include "runtime/state/state_spec.hpp"
 
 namespace penstock {
@@ -241,6 +242,11 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
   connectors::StallWatch stalls_;
 };
 
+std::shared_ptr<Publisher> make_publisher(const detail::Shared<detail::Graph>& graph, ToMqttOptions options) {
+  options.reconnect = connectors::while_graph_lasts(graph, std::move(options.reconnect));
+  return Publisher::make(options);
+}
+
 template <class T>
 class MqttSink : public detail::SendingSink<MqttSink<T>, T> {
   using Base = detail::SendingSink<MqttSink<T>, T>;
@@ -249,7 +255,7 @@ class MqttSink : public detail::SendingSink<MqttSink<T>, T> {
   MqttSink(detail::NodeContext context, std::shared_ptr<const ToMqttOptions> options)
       : Base(std::move(context), "to_mqtt", options->max_in_flight),
         options_(std::move(options)),
-        publisher_(Publisher::make(*options_)) {}
+        publisher_(make_publisher(this->graph(), *options_)) {}
 
   void start() override { this->need_loop(options_->loop); }
   void saves(SavedState& saved) override {

@@ -67,9 +67,8 @@ ToTcp::ToTcp(std::string host, std::uint16_t port, ToTcpOptions options)
 Sink ToTcp::attach(const Stream<std::string>& stream) const {
   return stream.attach_sink<net::UplinkSink>(
       "to_tcp", options_.max_in_flight,
-      [destination = tcp_destination(host_, port_, options_.tls), options = options_](const auto& executor) {
-        return std::make_shared<TcpUplink>(executor, destination, options);
-      });
+      [destination = tcp_destination(host_, port_, options_.tls), options = net::options_after(stream, options_)](
+          const auto& executor) { return std::make_shared<TcpUplink>(executor, destination, options); });
 }
 
 }  // namespace penstock

@@ -238,7 +238,8 @@ Sink ToWebsocket::attach(const Stream<std::string>& stream) const {
   const net::Destination destination{"to_websocket(" + origin + ")", host_, port_,
                                      connectors::TlsContext::of_client("to_websocket()", options_.tls, host_)};
   return stream.attach_sink<net::UplinkSink>(
-      "to_websocket", options_.max_in_flight, [destination, path = path_, options = options_](const auto& executor) {
+      "to_websocket", options_.max_in_flight,
+      [destination, path = path_, options = net::options_after(stream, options_)](const auto& executor) {
         return std::make_shared<WebsocketUplink>(executor, destination, path, options);
       });
 }

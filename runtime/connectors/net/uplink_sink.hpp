@@ -12,6 +12,7 @@
 #include "penstock/detail/nodes/sending_sink.hpp"
 #include "penstock/error.hpp"
 #include "penstock/stream.hpp"
+#include "runtime/connectors/while_graph_lasts.hpp"
 #include "runtime/state/state_spec.hpp"
 
 namespace penstock::net {
@@ -52,6 +53,13 @@ class UplinkSink : public detail::SendingSink<UplinkSink, std::string> {
   const Make make_;
   std::shared_ptr<Uplink> uplink_;
 };
+
+// Returns the options for the Uplink of a sink after this stream.
+template <class Options>
+Options options_after(const Stream<std::string>& stream, Options options) {
+  options.reconnect = connectors::while_graph_lasts(stream.outlet().node().graph(), std::move(options.reconnect));
+  return options;
+}
 
 // Throws Error for invalid options. `call` begins the message: "to_tcp".
 inline void check_sink(const char* call, Size max_in_flight, const ReconnectOptions& reconnect) {

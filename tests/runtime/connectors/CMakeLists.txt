@@ -13,7 +13,7 @@ target_link_libraries(kafka_consumer PRIVATE penstock::kafka)
 # The cases mostly wait, for example until a consumer group has formed.
 penstock_test(connectors_test LABEL integration SHARDS 4 COST 100
   SOURCES
-    from_http_server_test.cpp from_tcp_test.cpp from_websocket_test.cpp to_websocket_test.cpp
+    callbacks_test.cpp from_http_server_test.cpp from_tcp_test.cpp from_websocket_test.cpp to_websocket_test.cpp
     from_mqtt_stop_test.cpp from_mqtt_test.cpp mqtt_broker.cpp to_mqtt_test.cpp
     from_kafka_batched_test.cpp from_kafka_test.cpp kafka_group_test.cpp kafka_process_test.cpp mock_kafka.cpp
     kafka_change_test.cpp kafka_commit_test.cpp kafka_lag_test.cpp kafka_time_test.cpp to_kafka_test.cpp

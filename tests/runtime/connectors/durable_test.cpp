@@ -56,21 +56,6 @@ std::string text_in(const HttpRequest& request) { return request.body.substr(0, 
 std::string text_in(const MqttMessage& message) { return message.payload; }
 std::string text_in(const std::string& message) { return message; }
 
-// Its destructor waits until all copies of token() are gone. A loop may have the last reference to its graph, and then
-// finishes a snapshot after the handles are gone. An error of that snapshot still reaches the graph's error handler.
-class GraphEnd {
- public:
-  ~GraphEnd() {
-    token_.reset();
-    EXPECT_TRUE(ends_.has(1));
-  }
-  std::shared_ptr<void> token() const { return token_; }
-
- private:
-  Inbox<bool> ends_;
-  std::shared_ptr<void> token_{nullptr, [this](void* /*none*/) { ends_.add(true); }};
-};
-
 // One run of a program. It takes no snapshot at its end, so the next run is like one after a crash.
 template <class T>
 struct Service {
@@ -78,7 +63,7 @@ struct Service {
   Service(const std::filesystem::path& path, Make make, PersistOptions options, const std::string& name)
       : source(make(thread->loop(), ports.note())) {
     source.named(name);
-    source.set_error_handler([this, token = end.token()](const std::exception_ptr& error) { errors.add(what(error)); });
+    source.set_error_handler([this](const std::exception_ptr& error) { errors.add(what(error)); });
     source.sink([this](const T& element) { return take(text_in(element)); });
     options.every = 1h;
     state.emplace(source.persist(path, options));
@@ -107,7 +92,6 @@ struct Service {
   Valve valve{true};
   std::atomic<bool> is_down = false;
   std::uint16_t port = 0;
-  GraphEnd end;
   std::optional<LoopThread> thread{std::in_place};
   Source<T> source;
   std::optional<Persistence> state;

@@ -45,7 +45,7 @@ struct KafkaBacklog : KafkaCase {
   }
   void TearDown() override {
     stop();
-    KafkaCase::TearDown();
+    state.reset();
     set_log_handler(nullptr);
     detail::patience.until_log = usual_patience;
   }

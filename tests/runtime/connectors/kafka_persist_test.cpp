@@ -51,7 +51,6 @@ struct KafkaPersist : KafkaCase {
   }
   void TearDown() override {
     if (running) stop();
-    KafkaCase::TearDown();
   }
   std::string file() const { return folder / std::to_string(files); }
 

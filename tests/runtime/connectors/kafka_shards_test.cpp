@@ -22,10 +22,7 @@ struct KafkaShards : KafkaCase {
   using Values = std::multiset<std::string>;
 
   KafkaShards() { kafka.create("t", 5); }
-  void TearDown() override {
-    stop_all();
-    KafkaCase::TearDown();
-  }
+  void TearDown() override { stop_all(); }
 
   Stream<KafkaMessage> source_of(Shard shard, const std::string& topic = "t") {
     KafkaSourceOptions given = options();

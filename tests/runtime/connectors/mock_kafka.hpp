@@ -9,7 +9,6 @@
 #include <librdkafka/rdkafka_mock.h>
 
 #include <cstdint>
-#include <future>
 #include <map>
 #include <memory>
 #include <string>
@@ -92,14 +91,6 @@ inline KafkaSourceOptions group_options(const MockKafka& kafka, const LoopRef& l
 
 // A cluster, a loop and helper functions.
 struct KafkaCase : ::testing::Test {
-  // drain() can return while the loop is still in a callback of a connector, which may then call on_notice. So this
-  // waits for the loop before the members are destroyed.
-  void TearDown() override {
-    const auto reached = std::make_shared<std::promise<void>>();
-    thread.loop()->post([reached] { reached->set_value(); });
-    EXPECT_TRUE(arrives(reached->get_future()));
-  }
-
   KafkaSourceOptions options() { return group_options(kafka, thread); }
   std::int64_t committed(int partition = 0, const std::string& topic = "t") {
     return kafka.committed("g", topic, partition);

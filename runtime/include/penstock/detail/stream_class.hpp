@@ -182,7 +182,7 @@ class NodeHandle {
     return self;
   }
 
-  detail::GraphHold hold_;
+  detail::HandleHold hold_;
   detail::NodeBase* node_;  // invalid after destroy()
 
  private:

@@ -107,7 +107,7 @@ class AwaitingNode : public Operator<AwaitingNode<T, R, Out>, T, Out> {
     // Keeps the graph and the node, which owns the function and its argument, while the coroutine runs.
     spawn(*this->loop(), run_function(this),
           [running = WhileRunning<AwaitingNode>(*this, std::move(self))](std::exception_ptr error) mutable {
-            running.over().ran_front(std::move(error));
+            running.over([&](AwaitingNode& node) { node.ran_front(std::move(error)); });
           });
   }
 

@@ -96,10 +96,9 @@ class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
     // Keeps the graph and the node, which owns the function and its argument, while the coroutine runs.
     spawn(*this->loop(), run_function(this, &item),
           [running = WhileRunning<MapAsyncNode>(*this, std::move(self)), &item](std::exception_ptr error) mutable {
-            MapAsyncNode& node = running.over();
             if (error) item.error = std::move(error);
             item.done = true;
-            node.send_results();
+            running.over([](MapAsyncNode& node) { node.send_results(); });
           });
   }
 

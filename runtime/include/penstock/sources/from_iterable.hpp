@@ -75,7 +75,8 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
     need_loop({}).post(while_alive([this, hold = GraphHold(graph()), flight = Flight(graph())]() mutable {
       if (pumping_) return;  // started again before the stop was noticed
       pumping_ = true;
-      running_ends_ = loop()->while_lasts([hold = std::move(hold), flight = std::move(flight)](std::exception_ptr) {});
+      running_ends_ = loop()->while_lasts(
+          [hold = std::move(hold), flight = std::move(flight)](std::exception_ptr) mutable { hold = {}; });
       pump();
     }));
   }

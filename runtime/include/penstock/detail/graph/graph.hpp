@@ -23,6 +23,7 @@ class Loop;
 namespace penstock::detail {
 
 class GraphObserver;
+class InGraph;
 class NodeBase;
 
 // Owns a node. The last owner deletes it. The number of owners is in the node's NodeLife, so that this class is small and
@@ -107,9 +108,10 @@ class GraphWatcher {
 // object counts the holds and flights that were added through it. While that count is above zero, it adds one to the
 // count of the object that it forwards to. All functions are thread-safe.
 //
-// A graph lives as long as something holds it: a handle (Stream, Source, ...), a started source, or a running callback.
-// When the last hold ends, the nodes are destroyed. The Graph object may live longer, so that late timers can find out
-// that the nodes are gone.
+// A graph lives as long as it has an *owner* (GraphHold) or a *visit* (GraphVisit). Handles, started sources and running
+// coroutines are owners, and a running callback is a visit. When the last of them ends, the nodes are destroyed. The
+// Graph object may live longer, so that late timers can find out that the nodes are gone. graph_end.cpp explains how
+// the last handle waits for all this.
 class Graph : public Counted {
  public:
   using ErrorHandler = std::function<void(std::exception_ptr)>;
@@ -177,36 +179,103 @@ class Graph : public Counted {
 
  private:
   friend class GraphHold;
+  friend class GraphVisit;
+  friend class HandleHold;
+  friend class UserCall;
+  struct EndWait;
+  struct Remains;
   struct Nodes;
   struct Errors;
   using Watchers = std::vector<std::weak_ptr<GraphWatcher>>;
+
+  // During kEnding, the nodes are being destroyed.
+  enum class Phase : std::uint8_t { kAlive, kEnding, kEnded };
 
   Graph();
   Graph& root() PENSTOCK_REQUIRES(shape_mutex());
   Errors& errors() PENSTOCK_REQUIRES(shape_mutex());  // of the root
   bool keeps_drain_waiting() PENSTOCK_REQUIRES(shape_mutex());
   Watchers watchers_of(Change change) PENSTOCK_REQUIRES(shape_mutex());
-  bool acquire(bool only_if_alive);
-  void release();
+  void add_owner();
+  // Returns true if that was the last owner of the whole graph.
+  bool remove_owner();
+  // Returns false if the graph is no longer alive.
+  bool begin_visit();
+  void end_visit();
+  // After the last hold, these two functions remove the nodes and destroy them.
+  Remains take_remains() PENSTOCK_REQUIRES(shape_mutex());
+  void end(Remains remains);
+  // Blocks until the graph has ended and no UserCall is left, or until the graph has an owner again.
+  void await_end();
+  // Whether this is one of the graphs in a thread's list, which begins with `innermost`.
+  bool is_among(const InGraph* innermost) PENSTOCK_REQUIRES(shape_mutex());
+  static void wake_end_waits() PENSTOCK_REQUIRES(shape_mutex());
   // take_up() returns true if the count of the whole graph is 0 now.
   void add_up(Count Graph::*count) PENSTOCK_REQUIRES(shape_mutex());
   bool take_up(Count Graph::*count) PENSTOCK_REQUIRES(shape_mutex());
 
   std::uint32_t weight_ PENSTOCK_GUARDED_BY(shape_mutex()) = 1;  // the number of graphs that were joined into this one
-  Count holds_;
+  Count owners_;                                                 // only those that were added through this object
+  Count holds_;                                                  // the visits, and one for all owners
   Count in_flight_;
+  // These three are used in the root only.
+  std::uint32_t owned_objects_ PENSTOCK_GUARDED_BY(shape_mutex()) = 0;
+  std::uint32_t user_calls_ PENSTOCK_GUARDED_BY(shape_mutex()) = 0;
+  Phase phase_ PENSTOCK_GUARDED_BY(shape_mutex()) = Phase::kAlive;
+  const std::uint64_t made_at_;                               // tells whether a fork() has copied the graph
   Shared<Graph> forward_ PENSTOCK_GUARDED_BY(shape_mutex());  // set when this graph was joined to another one
   Owned<Nodes> nodes_ PENSTOCK_GUARDED_BY(shape_mutex());     // used in the root only
   Owned<Errors> errors_ PENSTOCK_GUARDED_BY(shape_mutex());   // used in the root only, and created when needed
 };
 
-// Keeps a graph and its nodes alive.
+// Notes that the calling thread works in a graph, so that it never waits for the end of that graph. Create such objects
+// only on the stack, and not in a coroutine.
+class InGraph {
+ public:
+  InGraph(const InGraph&) = delete;
+  InGraph& operator=(const InGraph&) = delete;
+
+  // False if it was too late to enter the graph.
+  explicit operator bool() const { return static_cast<bool>(graph_); }
+  // Returns the newest of these objects on the calling thread, or null.
+  static const InGraph* innermost();
+
+ protected:
+  InGraph() = default;
+  ~InGraph() = default;
+  [[gnu::noinline]] void enter(const Shared<Graph>& graph);
+  void leave() const;
+
+  Shared<Graph> graph_;
+
+ private:
+  friend class Graph;
+  const InGraph* outer_ = nullptr;
+};
+
+// Keeps the nodes of a graph alive during one callback. The last handle waits for it.
+class GraphVisit : public InGraph {
+ public:
+  explicit GraphVisit(const Shared<Graph>& graph);
+  ~GraphVisit();
+};
+
+// Permits one call of a user function outside of the nodes, such as the error handler. The last handle waits for it.
+// The object is false once the nodes have been destroyed, and the function must not be called then.
+class UserCall : public InGraph {
+ public:
+  explicit UserCall(const Shared<Graph>& graph);
+  ~UserCall();
+};
+
+// Owns a graph, and so keeps its nodes alive. An owner that is no handle must end before the flight that drain() waits
+// for. Otherwise the graph could outlive a handle that is dropped after drain().
 class GraphHold {
  public:
   GraphHold() = default;
   explicit GraphHold(Shared<Graph> graph);
-  // Returns an empty hold if the graph has been destroyed.
-  static GraphHold if_alive(const Shared<Graph>& graph);
+  // The result is false if the graph has been destroyed.
+  static GraphVisit if_alive(const Shared<Graph>& graph) { return GraphVisit(graph); }
 
   GraphHold(const GraphHold& other);
   GraphHold(GraphHold&& other) noexcept : graph_(std::move(other.graph_)) {}
@@ -222,7 +291,21 @@ class GraphHold {
   const Shared<Graph>& get() const { return graph_; }
 
  private:
+  friend class HandleHold;
   Shared<Graph> graph_;
+};
+
+// The hold of a handle. If it is the last owner, its destructor blocks until no user function of the graph can run.
+class HandleHold : public GraphHold {
+ public:
+  explicit HandleHold(const GraphHold& hold) : GraphHold(hold) {}
+  HandleHold(const HandleHold&) = default;
+  HandleHold(HandleHold&&) noexcept = default;
+  HandleHold& operator=(HandleHold other) noexcept {
+    std::swap(graph_, other.graph_);
+    return *this;
+  }
+  ~HandleHold();
 };
 
 // Counts one element or batch as in flight while it exists.

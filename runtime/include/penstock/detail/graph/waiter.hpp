@@ -21,6 +21,7 @@ struct Patience {
   using Time = std::atomic<std::chrono::milliseconds>;
   Time in_vain{std::chrono::seconds{2}};     // before an emit() fails that nothing seems able to complete
   Time until_log{std::chrono::seconds{10}};  // before the log says what blocks an emit()
+  Time for_end{std::chrono::seconds{20}};    // before the last handle of a graph stops waiting for its functions
 };
 extern Patience patience;
 

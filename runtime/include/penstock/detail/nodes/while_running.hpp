@@ -21,8 +21,14 @@ class WhileRunning {
     if (node_ != nullptr) node_->dismantle();
   }
 
-  // Call it when the coroutine has ended. The node stays alive as long as this object.
-  Node& over() { return *std::exchange(node_, nullptr); }
+  // Call it when the coroutine has ended. Calls then(node) like any other callback, which no longer owns the graph.
+  template <class F>
+  void over(F then) {
+    const GraphVisit visit(hold_.get());
+    hold_ = {};
+    const NodePtr self = std::move(self_);
+    then(*std::exchange(node_, nullptr));
+  }
 
  private:
   Node* node_;
