@@ -23,6 +23,7 @@
 #include "runtime/persist/loop_pause.hpp"
 #include "runtime/persist/reshard/reshard_modes.hpp"
 #include "runtime/persist/restore.hpp"
+#include "runtime/persist/saved_build.hpp"
 #include "runtime/persist/snapshot_coordinator.hpp"
 #include "runtime/persist/snapshot_plan.hpp"
 
@@ -113,6 +114,8 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
         std::make_shared<SavedCounts>(graph_plan.nodes, restoration.stored(), fresh_start.is_wanted(), header, *first);
     header.most_shards = limits.most_shards;
     header.refusal_to_reshard += limits.refusal;
+    // The first snapshot records this build, so a crash after it must not swallow the warning.
+    warn_of_another_build(subject, graph_plan.nodes, restoration.stored(), header);
     store->write(header, *first);
     remove_unused_journals(file, *first);
     if (fresh_start.is_wanted()) fresh_start.finish();

@@ -8,6 +8,7 @@
 #include "penstock/codec.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
 #include "runtime/monitor/row_counts.hpp"
+#include "runtime/persist/saved_build.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -39,8 +40,8 @@ SavedCounts::SavedCounts(const std::vector<NodePlan>& plans, const StoredState& 
     nodes_.push_back({plan.node, label + " " + std::to_string(++uses[label]), aside.contains(plan.node)});
   }
 
-  const auto old =
-      std::ranges::find_if(stored.nodes, [](const StoredNode& node) { return node.header.has_row_counts(); });
+  const auto old = std::ranges::find_if(
+      stored.nodes, [](const StoredNode& node) { return node.header.has_row_counts() && !node.state.empty(); });
   Content content;
   if (starts_afresh || old == stored.nodes.end() || !decode_error(old->state, content).empty()) {
     // No row comes before the first snapshot, except in former shards.
@@ -49,8 +50,8 @@ SavedCounts::SavedCounts(const std::vector<NodePlan>& plans, const StoredState& 
   assign(std::move(content));
 
   // Restoration has dropped the old node.
-  header.nodes.push_back(
-      {id_for_counts(stored, header), "(row counts)", FileNodeHeader::kRowCounts, "", "", FileNodeHeader::kMayVanish});
+  header.nodes.push_back({id_for_counts(stored, header), "(row counts)", FileNodeHeader::kRowCounts,
+                          build_to_record(plans), "", FileNodeHeader::kMayVanish});
   std::string& bytes = first.nodes.emplace_back().state.bytes;
   was_stored_ = old != stored.nodes.end() || all.front()->meter() != nullptr;
   if (was_stored_) bytes = with_earlier({});

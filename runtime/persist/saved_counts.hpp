@@ -21,7 +21,7 @@ namespace penstock::detail {
 //
 // The counts are stored as the state of one extra node, after those of the plan. That node has the flag kMayVanish, so
 // older programs that do not know it open the file too. A graph counts its rows only while it is monitored. If no run
-// was monitored, the state lacks the extra node.
+// was monitored, the extra node has at most the record of the build (saved_build.hpp).
 class SavedCounts {
  public:
   // Loads the counts, and adds their node to the header and to the first snapshot.
@@ -66,7 +66,7 @@ class SavedCounts {
 
   std::vector<Node> nodes_;
   const std::shared_ptr<EarlierRows> earlier_ = std::make_shared<EarlierRows>();
-  // The first snapshot has the extra node, so the later ones must have it too.
+  // The first snapshot has counts, so the later ones must have them too.
   bool was_stored_ = false;
   Mutex mutex_;
   std::map<std::int64_t, OpenBarrier> open_ PENSTOCK_GUARDED_BY(mutex_);

@@ -35,8 +35,9 @@ std::size_t digest_of_snapshot(const SnapshotContent& snapshot) {
 std::vector<std::size_t> nodes_to_store(const FileHeader& header, const SnapshotContent& snapshot) {
   std::map<std::uint64_t, std::size_t> by_id;
   for (std::size_t i = 0; i < header.nodes.size(); ++i) {
-    // The entry with the dashboard's counts of rows is stored only if it has content.
-    if (header.nodes[i].has_row_counts() && snapshot.nodes[i].state.bytes.empty()) continue;
+    // The entry with the dashboard's counts of rows is stored only if it has content, or records the build.
+    if (header.nodes[i].has_row_counts() && snapshot.nodes[i].state.bytes.empty() && header.nodes[i].signature.empty())
+      continue;
     std::size_t& longest = by_id.try_emplace(header.nodes[i].id, i).first->second;
     if (snapshot.nodes[i].state.bytes.size() > snapshot.nodes[longest].state.bytes.size()) longest = i;
   }

@@ -155,7 +155,7 @@ TEST_F(FurtherRuns, ContinueFromTheSampleWithDigests) {
   std::filesystem::copy_file(PERSIST_SAMPLES "/format_1_digests.db", "state.db");
   export_to("in/1.csv", rows(1, 1));
   EXPECT_EQ(total(), 121);
-  EXPECT_EQ(problems.text, "");
+  EXPECT_THAT(problems.text, ::testing::MatchesRegex("[^\n]*another build[^\n]*\n"));
   export_to("in/2.csv", "shop,cents\nLinz,30\n");
   EXPECT_EQ(total(), std::nullopt);
 }
