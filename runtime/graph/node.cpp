@@ -99,6 +99,7 @@ void NodeBase::wants_elements() {}
 NodeBase::Holdup NodeBase::holdup() const { return {}; }
 bool NodeBase::refuse_vain_waits() { return false; }
 std::size_t NodeBase::unflushed_elements() const { return 0; }
+std::size_t NodeBase::queued_elements() const { return 0; }
 void NodeBase::flush_in_cycle(Delivery&) {}
 bool NodeBase::has_final_flush() const { return false; }
 void NodeBase::hold_until_emitted(Delivery&) {}

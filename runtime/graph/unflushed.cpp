@@ -3,6 +3,7 @@
 #include "runtime/graph/unflushed.hpp"
 
 #include <algorithm>
+#include <cstddef>
 #include <string>
 #include <unordered_set>
 
@@ -45,6 +46,37 @@ bool is_running_source(NodeBase& input) {
 
 bool stores_elements(const NodePtr& node) { return node->awaits_flush(); }
 
+// Logs the elements that are lost because the program has not called close() or drain(). It skips a node whose output
+// nothing uses: one without a downstream node, or one whose streams have ended early.
+void log_left_open(const std::vector<NodePtr>& nodes) {
+  // The exception explains better why the program ends early. And a failed persist() leaves the elements in its state.
+  const auto is_saved = [](const NodePtr& node) {
+    return node->snapshotter() != nullptr || node->life()->is_half_loaded();
+  };
+  if (std::uncaught_exceptions() > 0 || std::ranges::any_of(nodes, is_saved)) return;
+  UniqueLock lock(shape_mutex());
+  std::vector<NodeBase*> last;
+  for (const NodePtr& node : nodes) {
+    if (node->as_outlet() == nullptr || neighbours_of(*node, Direction::kDown).empty()) last.push_back(node.get());
+  }
+  std::erase_if(last, [](NodeBase* node) { return has_passed_end(*node); });
+  std::vector<NodeBase*> used = walk(last, Direction::kUp, [](NodeBase& node) { return !has_passed_end(node); });
+  std::erase_if(used, [](NodeBase* node) PENSTOCK_REQUIRES(shape_mutex()) {
+    return node->as_outlet() != nullptr && neighbours_of(*node, Direction::kDown).empty();
+  });
+  lock.unlock();
+  for (NodeBase* const node : used) {
+    const bool is_open = node->awaits_flush();
+    const std::size_t count = is_open ? node->unflushed_elements() : node->queued_elements();
+    if (count == 0 || !node->life()->tells_first(NodeLife::kIsUnflushed)) continue;
+    log(LogLevel::kWarning, "stream",
+        "'" + node->name() + "' was destroyed with " + std::to_string(count) +
+            (is_open ? " of its elements or windows, which it has not emitted. Call close() on the inputs of the graph "
+                       "first, or use run()"
+                     : " of its elements in flight. Call drain() first"));
+  }
+}
+
 }  // namespace
 
 std::exception_ptr unflushed_error(NodeBase& node) {
@@ -76,7 +108,8 @@ std::exception_ptr find_unflushed(Graph& graph) {
 }
 
 void log_unflushed(const std::vector<NodePtr>& nodes) {
-  if (std::ranges::none_of(nodes, stores_elements)) return;
+  const auto has_elements = [](const NodePtr& node) { return node->awaits_flush() || node->queued_elements() > 0; };
+  if (std::ranges::none_of(nodes, has_elements)) return;
   // With persist(), elements are not lost while a source or an exchange has not ended, because the next run continues
   // it.
   const auto continues_in_next_run = [](const NodePtr& node) {
@@ -88,6 +121,7 @@ void log_unflushed(const std::vector<NodePtr>& nodes) {
     if (stores_elements(node) && node->life()->tells_first(NodeLife::kIsUnflushed))
       log(LogLevel::kError, "stream", Failure{unflushed_error(*node), ""}.message());
   }
+  log_left_open(nodes);
 }
 
 }  // namespace penstock::detail

@@ -144,7 +144,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     ends_.clear();
     backlog_.abandon();
   }
-
+  std::size_t waiting_rows() const override { return room_.size(); }
   NodeBase::Holdup holdup() const override {
     if (backlog_.empty() && !phase().is_busy()) return {};
     if (!commit_order_.postponed().empty()) return {.why = "waits for the rows of another sink", .from_outside = true};

@@ -165,6 +165,51 @@ TEST_F(Unflushed, ElementsAreLoggedWhenAnEndedGraphIsDestroyed) {
   }
 }
 
+TEST_F(Unflushed, EachNodeThatLosesElementsWithoutCloseOrDrainIsLoggedOnce) {
+  VirtualLoop loop;
+  for (const bool closes : {true, false}) {
+    {
+      const Stream<int> in(loop);
+      in.partition(1000).named("batch").sink_to_vector();
+      in.collect().named("all").sink_to_vector();
+      in.delay(1h).named("later").sink_to_vector();
+      in.timed_window(1h).named("hour").sink_to_vector();
+      in.debounce(1h).named("calm").sink_to_vector();
+      in.emit(1);
+      in.emit(2);
+      if (closes) in.close();
+      if (closes) in.drain();
+    }
+    EXPECT_EQ(logged.empty(), closes) << logged;
+  }
+  for (const std::string name : {"batch", "all"})
+    EXPECT_THAT(logged, HasSubstr("'" + name + "' was destroyed with 2 of its elements or windows"));
+  for (const std::string name : {"later", "hour"})
+    EXPECT_THAT(logged, HasSubstr("'" + name + "' was destroyed with 2 of its elements in flight"));
+  EXPECT_THAT(logged, HasSubstr("'calm' was destroyed with 1 of its elements in flight"));
+  EXPECT_EQ(logged.find("'batch'"), logged.rfind("'batch'"));
+}
+
+TEST_F(Unflushed, ElementsThatNothingNeedsAreNotLogged) {
+  {
+    const Stream<int> in;
+    in.partition(1000);
+    in.partition(3).sink_to_vector();
+    in.partition(2).slice(0, 1).sink_to_vector();
+    const auto removed = in.partition(1000);
+    removed.sink_to_vector();
+    for (const int element : {1, 2, 3}) in.emit(element);
+    removed.destroy();
+  }
+  error_of([] {
+    const Stream<int> in;
+    in.partition(2).sink_to_vector();
+    in.emit(1);
+    throw Error("the program fails");
+  });
+  EXPECT_EQ(logged, "");
+}
+
 TEST_F(Unflushed, ElementsThatZipLatestCannotPairAreLogged) {
   const Stream<int> in;
   const Stream<int> empty;

@@ -186,6 +186,7 @@ class OutboxNode final : public Operator<OutboxNode<T>, T, Nothing>, public Outb
   void saves(SavedState& saved) override { outbox_->saves(saved, saved.declare(stored_type<T>(), nullptr)); }
   void dismantle() override { outbox_->dismantle(); }
   NodeBase::Holdup holdup() const override { return outbox_->holdup(); }
+  std::size_t queued_elements() const override { return outbox_->waiting_rows(); }
 
  private:
   const Owned<Outbox> outbox_;

@@ -151,6 +151,17 @@ TEST_F(Outbox, FailsEachEmitAfterSuchAnError) {
   EXPECT_THROW(in.emit(2), Unavailable);
 }
 
+TEST_F(Outbox, LogsTheRowsThatItLosesWithoutDrain) {
+  {
+    const Stream<long> in(loop);
+    write(in);
+    database.is_down = true;
+    in.emit(1);
+    in.emit(2);
+  }
+  EXPECT_THAT(log.text, HasSubstr("'out' was destroyed with 2 of its elements in flight"));
+}
+
 TEST_F(Outbox, WritesFlushedRowsOnceAndWarnsIfTheInputGrows) {
   EXPECT_EQ(run_sums(5), 0);
   EXPECT_EQ(run_sums(5), 0);

@@ -63,6 +63,7 @@ class DebounceNode : public Operator<DebounceNode<T>, T, T> {
     note_unwritten(*this, newest_ ? 1 : 0);
     delivered();
   }
+  std::size_t queued_elements() const override { return backlog_.size(); }
 
  private:
   // A derived node learns here that the newest element is about to leave.

@@ -56,6 +56,7 @@ class LatestNode : public Operator<LatestNode<T>, T, T> {
     note_unwritten(*this, newest_ ? 1 : 0);
     delivered();
   }
+  std::size_t queued_elements() const override { return backlog_.size(); }
 
  private:
   void pump() {

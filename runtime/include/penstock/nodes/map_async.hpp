@@ -75,6 +75,7 @@ class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
     if (std::all_of(items_.begin(), last, [](const Item& item) { return item.done; })) return {.why = "is full"};
     return {.why = "awaits its functions", .from_outside = true};
   }
+  std::size_t queued_elements() const override { return backlog_.size(); }
 
  private:
   struct Item {

@@ -55,6 +55,7 @@ class MapBatchesNode : public Operator<MapBatchesNode<F, T, R>, T, R>, public Ba
   }
 
   void mark_now(Mark mark, Delivery& delivery) override { pass_mark(mark, delivery); }
+  std::size_t queued_elements() const override { return elements_.size(); }
 
  private:
   void call_with_oldest(std::size_t elements) override {

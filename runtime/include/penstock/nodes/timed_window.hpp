@@ -107,6 +107,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
     if (window_.size() > 0 && next_ <= this->loop()->now()) emit_window();
     arm_if_needed();
   }
+  std::size_t queued_elements() const override { return window_.size(); }
 
  private:
   static constexpr Duration kDay = std::chrono::hours{24};

@@ -32,6 +32,7 @@ class Backlog {
   ~Backlog();
 
   bool empty() const { return size_ == 0; }
+  std::size_t size() const { return size_; }
 
   // The node has stored an element, whose emit() waits. Returns true if it is the only one.
   bool entered() { return size_++ == 0; }

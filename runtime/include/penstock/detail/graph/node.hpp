@@ -90,6 +90,8 @@ class NodeBase {
   // The number of elements or open windows that only further elements or the end of the stream release. If it is not 0 when
   // the stream has ended, that is an error. Call it on the node's thread.
   virtual std::size_t unflushed_elements() const;
+  // The number of elements that drain() waits for in this node. The log reports them if the graph is destroyed.
+  virtual std::size_t queued_elements() const;
   bool awaits_flush() const { return unflushed_elements() > 0 && !life_->has(NodeLife::kWithholdsResults); }
   // Emits these elements although the stream has not ended, because they may come back through a cycle.
   virtual void flush_in_cycle(Delivery&);

@@ -60,6 +60,7 @@ class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
   }
 
   NodeBase::Holdup holdup() const override { return {.why = queue_.size() > size_ ? "is full" : nullptr}; }
+  std::size_t queued_elements() const override { return backlog_.size(); }
 
  private:
   using Due = std::conditional_t<kDelays, TimePoint, Nothing>;

@@ -106,6 +106,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
     if (waiting_.empty()) return {};
     return {.why = "waits for confirmation of the elements that it has sent", .from_outside = true};
   }
+  std::size_t queued_elements() const override { return backlog_.size(); }
 
  private:
   struct Waiting {

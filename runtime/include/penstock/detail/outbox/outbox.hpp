@@ -120,6 +120,8 @@ class Outbox {
   virtual void saves(SavedState& saved, std::size_t slot) = 0;
   // Releases all waiting emits, marks and tokens, because the node is being destroyed.
   virtual void dismantle() = 0;
+  // Returns the number of rows that are not committed.
+  virtual std::size_t waiting_rows() const = 0;
   // Says what the outbox is waiting for, if anything.
   virtual NodeBase::Holdup holdup() const = 0;
 };
