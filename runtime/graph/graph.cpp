@@ -244,17 +244,17 @@ void Graph::end(Remains remains) {
 }
 
 void Graph::add_owner() {
-  if (owners_.add_to_some()) return;
+  if (owned_.add_to_some()) return;
   const MutexLock lock(shape_mutex());
-  if (!owners_.add()) return;
+  if (!owned_.add()) return;
   add_up(&Graph::holds_);
   if (root().owned_objects_++ == 0) wake_end_waits();
 }
 
 bool Graph::remove_owner() {
-  if (owners_.take_from_several()) return false;
+  if (owned_.take_from_several()) return false;
   UniqueLock lock(shape_mutex());
-  if (!owners_.take()) return false;
+  if (!owned_.take()) return false;
   const bool was_last = --root().owned_objects_ == 0;
   if (!take_up(&Graph::holds_)) return was_last;
   Remains remains = take_remains();

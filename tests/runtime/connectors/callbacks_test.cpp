@@ -30,9 +30,11 @@ struct Callbacks : ::testing::Test {
     ASSERT_TRUE(call.begins());
     call.expect_awaited_by([&] {
       source->stop();
-      std::promise<void> drained;
-      source->async_drain([&](const std::exception_ptr& /*error*/) { drained.set_value(); });
-      drained.get_future().wait();
+      try {
+        source->drain();
+      } catch (const Error&) {
+        // A failed login does not matter here.
+      }
       source.reset();
     });
     Stream<int>(thread).emit(0);

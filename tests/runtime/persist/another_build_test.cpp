@@ -22,10 +22,10 @@ struct AnotherBuild : PersistCase {
     amounts.close();
     return total;
   }
-  // Each sample has the total 5. One was written before states recorded their build.
-  void continue_from(const std::string& sample) const {
+  // The sample has the total 5. further_runs_test.cpp continues from a state that has no record of its build.
+  void continue_from_sample() const {
     folder.remove("state.db");
-    std::filesystem::copy_file(PERSIST_SAMPLES "/" + sample, "state.db");
+    std::filesystem::copy_file(PERSIST_SAMPLES "/format_3_build.db", "state.db");
   }
 
   LoggedProblems problems;
@@ -41,22 +41,20 @@ TEST_F(AnotherBuild, IsNotReportedToTheBuildThatHasWrittenTheState) {
 }
 
 TEST_F(AnotherBuild, IsReportedOnceAndItsResultsStay) {
-  for (const char* const sample : {"format_3_build.db", "format_3_without_build.db"}) {
-    continue_from(sample);
-    EXPECT_EQ(add(1), 6);
-    EXPECT_THAT(problems.text, HasSubstr("another build of the program has written this state"));
-    EXPECT_THAT(problems.text, HasSubstr("The saved results of 'total' stay"));
-    EXPECT_THAT(problems.text, HasSubstr("PENSTOCK_START_AFRESH=1"));
-    EXPECT_EQ(add(1), 7);
-    EXPECT_EQ(problems.text, "");
-  }
+  continue_from_sample();
+  EXPECT_EQ(add(1), 6);
+  EXPECT_THAT(problems.text, HasSubstr("another build of the program has written this state"));
+  EXPECT_THAT(problems.text, HasSubstr("The saved results of 'total' stay"));
+  EXPECT_THAT(problems.text, HasSubstr("PENSTOCK_START_AFRESH=1"));
+  EXPECT_EQ(add(1), 7);
+  EXPECT_EQ(problems.text, "");
 }
 
 TEST_F(AnotherBuild, IsNotReportedIfItsResultsAreDropped) {
-  continue_from("format_3_build.db");
+  continue_from_sample();
   EXPECT_EQ(add(1, {.forget = {"total"}}), 1);
   EXPECT_EQ(problems.text, "");
-  continue_from("format_3_build.db");
+  continue_from_sample();
   EXPECT_EQ(afresh([&] { return add(1); }), 1);
   EXPECT_THAT(problems.text, ::testing::Not(HasSubstr("another build")));
 }

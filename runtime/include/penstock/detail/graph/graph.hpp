@@ -215,7 +215,7 @@ class Graph : public Counted {
   bool take_up(Count Graph::*count) PENSTOCK_REQUIRES(shape_mutex());
 
   std::uint32_t weight_ PENSTOCK_GUARDED_BY(shape_mutex()) = 1;  // the number of graphs that were joined into this one
-  Count owners_;                                                 // only those that were added through this object
+  Count owned_;                                                  // only those that were added through this object
   Count holds_;                                                  // the visits, and one for all owners
   Count in_flight_;
   // These three are used in the root only.
