@@ -75,8 +75,11 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
     need_loop({}).post(while_alive([this, hold = GraphHold(graph()), flight = Flight(graph())]() mutable {
       if (pumping_) return;  // started again before the stop was noticed
       pumping_ = true;
-      running_ends_ = loop()->while_lasts(
-          [hold = std::move(hold), flight = std::move(flight)](std::exception_ptr) mutable { hold = {}; });
+      // In a template, clang 16 does not destroy the argument of `hold = {}`, and the graph would never end.
+      running_ends_ =
+          loop()->while_lasts([hold = std::move(hold), flight = std::move(flight)](std::exception_ptr) mutable {
+            const GraphHold released = std::move(hold);
+          });
       pump();
     }));
   }
