@@ -25,7 +25,8 @@ class WhileRunning {
   template <class F>
   void over(F then) {
     const GraphVisit visit(hold_.get());
-    hold_ = {};
+    // In a template, clang 16 does not destroy the argument of `hold_ = {}`, and the graph would never end.
+    { const GraphHold released = std::move(hold_); }
     const NodePtr self = std::move(self_);
     then(*std::exchange(node_, nullptr));
   }
