@@ -7,12 +7,15 @@
 // Each saved row also gets a *turn* from a counter of its table. Rows are loaded in the order of their turns, so that a
 // queue keeps its order although ids are used again, unless the table needs no order. The turn 0 tells the store to
 // erase the row.
+//
+// If a row has several entries, each has its own id and turn. The turns keep them in order when they are loaded.
 #include "penstock/detail/state/saved_rows.hpp"
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/tables/flat_table.hpp"
 #include "penstock/detail/tables/prefetch.hpp"
 #include "penstock/error.hpp"
 #include "runtime/state/evicted_rows.hpp"
@@ -91,6 +94,33 @@ struct RowChanges {
     return id;
   }
 
+  static bool is_stored(const SavedRow& row) { return row.id_ != 0; }
+
+  // Gives a stored row the id of a further entry. Nothing changes if it throws.
+  static void add_entry(SavedRow& row) {
+    RowChanges& changes = *row.changes_;
+    const std::uint32_t id = changes.new_id();
+    try {
+      changes.earlier.try_emplace(id, row.id_);
+    } catch (...) {
+      --changes.ids_in_use;
+      throw;
+    }
+    row.id_ = id;
+  }
+
+  // Lets the next snapshot erase the entry with this id, and the earlier entries of its row.
+  void erase_entries(std::uint32_t id) {
+    while (id != 0) {
+      erased.push_back(id);
+      --ids_in_use;
+      const auto before = earlier.empty() ? earlier.end() : earlier.find(id);
+      if (before == earlier.end()) return;
+      id = before->second;
+      earlier.erase(before);
+    }
+  }
+
   // If the row is in `routed`, compares the hash of its key with the hash that the exchange has used, and tells
   // `placement`.
   void compare_with_route(const SavedRow& row, std::uint64_t hash) {
@@ -142,6 +172,7 @@ struct RowChanges {
         if (i == kRowsOfEstimate) reserve_like_first_rows(to.values.bytes, first_offset, order.size());
         SavedRow& row = *changed[order[i]];
         const std::size_t offset = to.values.bytes.size();
+        call.row = &row;
         write(row);
         // write() sets row_hash if the row has a key that must be checked.
         if (call.row_hash) compare_with_route(row, *std::exchange(call.row_hash, std::nullopt));
@@ -195,13 +226,16 @@ struct RowChanges {
     read();
     // A row that read() has created is at the end of `changed`. Otherwise read() has met a key that it knew already.
     const bool is_new = changed.size() > before && changed.back()->id_ == 0;
-    if (!is_new && equal == EqualKeys::kRefuse)
+    const bool continues = std::exchange(call.row, nullptr) != nullptr;
+    if (!is_new && !continues && equal != EqualKeys::kMerge)
       throw Error("an upgrade or another key function gives two of its states the same key. Keep the keys distinct");
     if (!in.has_read_all()) call.check_input(true);
     last_turn = std::max(last_turn, row.turn);
     const auto id = static_cast<std::uint32_t>(row.key);
-    // The node has merged this row into another one, so the next snapshot erases it from the store.
-    if (!is_new) return erased.push_back(id);
+    // The next snapshot erases the entry from the store if the node has merged it into another row. It also does so if
+    // an upgrade has converted a row that may have several entries, which is then written whole.
+    if (equal == EqualKeys::kContinue ? call.rewrites_rows : !is_new) return erased.push_back(id);
+    if (continues) earlier.try_emplace(id, changed.back()->id_);
     ++ids_in_use;
     changed.back()->id_ = id;
     // The store has this row already, so it does not count as changed, unless an upgrade has converted it.
@@ -231,7 +265,8 @@ struct RowChanges {
         if (is_new) throw Error("it has loaded a key of another shard");
         continue;
       }
-      if (!is_new && equal == EqualKeys::kRefuse)
+      const bool continues = std::exchange(call.row, nullptr) != nullptr;
+      if (!is_new && !continues && equal != EqualKeys::kMerge)
         throw Error("two states of the former shards have the same key. Keep the keys distinct");
       call.check_input(true);
     }
@@ -245,6 +280,8 @@ struct RowChanges {
   std::vector<std::uint32_t> erased;    // The next snapshot erases these ids from the store.
   std::vector<std::uint32_t> free_ids;  // New rows may take these ids.
   std::vector<Ids> gaps;                // These ids between loaded rows are free. There can be billions of them.
+  // The id of each entry that continues a row leads to the id of the entry before it.
+  FlatMap<std::uint32_t, std::uint32_t> earlier;
   std::uint32_t last_id = 0;
   std::uint64_t ids_in_use = 0;
   std::uint64_t last_turn = 0;
@@ -268,10 +305,7 @@ void SavedRow::note() {
 
 void SavedRow::forget() {
   RowChanges& changes = *std::exchange(changes_, nullptr);
-  if (id_ != 0) {
-    changes.erased.push_back(std::exchange(id_, 0));
-    --changes.ids_in_use;
-  }
+  changes.erase_entries(std::exchange(id_, 0));
   if (change_ == 0) return;
   if (!changes.routed.empty())
     std::erase_if(changes.routed, [this](const RowChanges::Routed& each) { return each.row == this; });
@@ -289,6 +323,17 @@ void SavedRows::reorder() {
 void SavedRows::put_before(SavedRow& row) {
   row.change_ = static_cast<std::uint32_t>(changes_->unordered);
   changes_->changed[--changes_->unordered] = &row;
+}
+
+bool is_row_stored(const SavedState& saved) { return RowChanges::is_stored(*SavesCall::of(saved).row); }
+
+void begin_next_entry(SavedState& saved) { RowChanges::add_entry(*SavesCall::of(saved).row); }
+
+void continue_row(SavedState& saved, SavedRow& row) { SavesCall::of(saved).row = &row; }
+
+std::ptrdiff_t position_in_row(const SavedState& saved) {
+  const SavesCall& call = SavesCall::of(saved);
+  return call.in != nullptr ? -static_cast<std::ptrdiff_t>(call.in->left()) : std::ssize(call.out->bytes);
 }
 
 }  // namespace detail
@@ -315,9 +360,10 @@ void SavedState::rows(detail::SavedRows& rows, std::size_t size, absl::FunctionR
   if (is_loading()) {
     Decoder* const state = call_.in;
     const std::uint64_t end = group + (rows.has_all_ids_ ? detail::kRowsInGroup : detail::kFirstIdOfParts);
+    const bool has_order = rows.has_order_ || equal == detail::EqualKeys::kContinue;
     // After the number of shards has changed, the rows come from the former shards.
     call_.reshard_input != nullptr ? rows.changes_->inherit(group, end, call_, read, equal)
-                                   : rows.changes_->load(group, end, rows.has_order_, call_, read, equal);
+                                   : rows.changes_->load(group, end, has_order, call_, read, equal);
     call_.in = state;
   } else {
     detail::StateBytes* const state = std::exchange(call_.out, &call_.changes->values);

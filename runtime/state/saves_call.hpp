@@ -144,6 +144,8 @@ struct SavesCall {
 
   // While a new shard is loaded, the rows come from here instead of `rows`.
   ReshardInput* reshard_input = nullptr;
+  // This is the row that is being written, or the row that the loaded entry continues.
+  SavedRow* row = nullptr;
   // The key of the present row has this hash.
   std::optional<std::uint64_t> row_hash = {};
   // The row that is being loaded belongs to another of the new shards, so the node must skip it.

@@ -37,17 +37,20 @@ class GroupedState {
   void erase(SlabId id) { rows_.erase(id); }
 
   // Saves each changed row: first its key, and then the rest with write(value). Or it loads all rows: it adds each key
-  // to `groups`, and read(owner) must read the rest and emplace() a row. The load fails if read() adds no row.
+  // to `groups`, and read(owner) must read the rest and emplace() a row. The load fails if read() adds no row, unless
+  // `equal` allows that.
   template <class K, class Groups, class Write, class Read>
-  void saves(SavedState& saved, const SavedValues<K>& keys, Groups& groups, const Write& write, const Read& read) {
+  void saves(SavedState& saved, const SavedValues<K>& keys, Groups& groups, const Write& write, const Read& read,
+             EqualKeys equal = EqualKeys::kRefuse) {
     const auto write_row = [&](V& value) {
       keys.write(value.owner->first);
       write(value);
     };
-    table_.saves(saved, rows_.size(), write_row, [&] {
+    const auto read_row = [&] {
       K key = keys.read();
       if (!saved.is_foreign_row()) read(*groups.try_emplace(std::move(key)).first);
-    });
+    };
+    table_.saves(saved, rows_.size(), write_row, read_row, equal);
   }
 
  private:

@@ -127,7 +127,7 @@ class KeyedState : SavedTable<V>, public KeyedRows<K, OwnRow, Map> {  // the tab
 
   // Saves each changed row: first its key, and then the rest with write(value). Or it loads all rows: after each key,
   // read(key) must read the rest and emplace() the key. If two loaded rows have the same key, the load fails, or with
-  // kMerge read() gets both.
+  // kMerge or kContinue read() gets both.
   template <class Write, class Read>
   void saves(SavedState& saved, const SavedValues<K>& keys, const Write& write, const Read& read,
              EqualKeys equal = EqualKeys::kRefuse) {
@@ -156,7 +156,7 @@ class KeyedState : SavedTable<V>, public KeyedRows<K, OwnRow, Map> {  // the tab
  private:
   // Returns whether the node gets the row that is being loaded. The table refuses a row of this shard that adds no key.
   bool admits(const SavedState& saved, const K& key, EqualKeys equal) {
-    return !saved.is_foreign_row() && (equal == EqualKeys::kMerge || this->find(key) == this->end());
+    return !saved.is_foreign_row() && (equal != EqualKeys::kRefuse || this->find(key) == this->end());
   }
 };
 

@@ -62,10 +62,10 @@ class PanedState : SavedTable<V>, public NumberedList<Pane> {  // the table come
 
   // Saves each changed row: first its pane and key, and then the rest with write(value). Or it loads all rows:
   // pane_of(number) must find or add the pane, and read(pane, key) must read the rest and emplace() the key. The load
-  // fails if a pane has a key twice.
+  // fails if a pane has a key twice, unless `equal` lets read() get both.
   template <class Write, class PaneOf, class Read>
-  void saves(SavedState& saved, const SavedValues<K>& keys, const Write& write, const PaneOf& pane_of,
-             const Read& read) {
+  void saves(SavedState& saved, const SavedValues<K>& keys, const Write& write, const PaneOf& pane_of, const Read& read,
+             EqualKeys equal = EqualKeys::kRefuse) {
     const auto write_row = [&](const Row& row, V& value) {
       write_place(saved, keys, row);
       write(value);
@@ -75,9 +75,9 @@ class PanedState : SavedTable<V>, public NumberedList<Pane> {  // the table come
       const K key = keys.read();
       if (saved.is_foreign_row()) return;
       Pane& pane = pane_of(number);
-      if (detail::find_out_of_line(pane.rows, key) == pane.rows.end()) read(pane, key);
+      if (equal != EqualKeys::kRefuse || detail::find_out_of_line(pane.rows, key) == pane.rows.end()) read(pane, key);
     };
-    Table::template saves_rows<Row>(saved, has_rows() ? 1 : 0, write_row, read_row, EqualKeys::kRefuse);
+    Table::template saves_rows<Row>(saved, has_rows() ? 1 : 0, write_row, read_row, equal);
   }
 
   // Writes the start of a row.

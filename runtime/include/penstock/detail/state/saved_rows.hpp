@@ -2,10 +2,14 @@
 // SavedTable (saved_table.hpp), and a snapshot writes only the rows that have changed. This file has the base classes
 // that track these changes: SavedRows for a table, and SavedRow for a row. They are no templates, so their code is
 // compiled only once.
+//
+// The store has a row as one *entry*, which each snapshot with a change replaces. A row that grows may instead keep its
+// entry, and add another one with the new data: see the functions at the end.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 
 #include "penstock/detail/owned.hpp"
 
@@ -22,6 +26,8 @@ struct RowChanges;
 enum class EqualKeys : std::uint8_t {
   kRefuse,
   kMerge,  // Use it only if no element is lost by a merge.
+  // The table has rows with several entries. The node gets the row, and it is refused unless that calls continue_row().
+  kContinue,
 };
 
 // Tracks which rows of one table were created, changed or destroyed since the last snapshot, and gives the rows their
@@ -79,6 +85,9 @@ class SavedRow {
       forget();
   }
 
+  // Exchanges the stored entries of two rows of one table. Both must have changed.
+  void swap_entries(SavedRow& other) { std::swap(id_, other.id_); }
+
  protected:
   explicit SavedRow(SavedRows& rows) : changes_(rows.changes_.get()) {}
   ~SavedRow() { leave(); }
@@ -97,8 +106,19 @@ class SavedRow {
   void forget();
 
   RowChanges* changes_;       // It is null without persist(), and after leave().
-  std::uint32_t id_ = 0;      // This is its id in the state, or 0 until it is saved.
+  std::uint32_t id_ = 0;      // This is the id of its last entry, or 0 until it is saved.
   std::uint32_t change_ = 0;  // This is its position among the changes, counted from 1, or 0.
 };
+
+// ---- rows with several entries. Call these functions while a table with EqualKeys::kContinue writes or reads a row.
+
+// Returns whether the store has entries of the row that is being written. If not, the row must be written whole.
+bool is_row_stored(const SavedState& saved);
+// Keeps the entries of the row that is being written, and gives it a further one. Requires is_row_stored().
+void begin_next_entry(SavedState& saved);
+// Says that the entry that is being read is the next one of this row. The node must call change() of the row.
+void continue_row(SavedState& saved, SavedRow& row);
+// Returns a number that grows with each byte that is written or read.
+std::ptrdiff_t position_in_row(const SavedState& saved);
 
 }  // namespace penstock::detail

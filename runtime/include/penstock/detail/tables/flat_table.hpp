@@ -110,6 +110,14 @@ class FlatTable {
     }
   }
 
+  // Calls visit(entry) in the order of insertion, except for the first `skipped` entries. It requires that no entry was
+  // erased.
+  template <class Visit>
+  void each_after(std::size_t skipped, const Visit& visit) const {
+    for (SlabId id = SlabPool::id_after(skipped); (id = entries_.next(id)) != kNoSlabId; ++id)
+      visit(std::as_const(entries_[id]));
+  }
+
   void erase(iterator entry) {
     index_.erase(hash_of_key(key_of(*entry)), entry.id_);
     entries_.erase(entry.id_);

@@ -4,9 +4,9 @@
 #pragma once
 
 #include <map>
-#include <set>
 #include <type_traits>
 
+#include "penstock/detail/tables/arrival_set.hpp"
 #include "penstock/detail/tables/flat_table.hpp"
 #include "penstock/detail/tables/indexed_map.hpp"
 #include "penstock/detail/tables/key_hash.hpp"
@@ -20,13 +20,14 @@ concept FlatKey = Hashable<K> || (insight_into<K>() == Insight::kFull);
 template <class K>
 concept IndexedKey = !Hashable<K> && (insight_into<K>() == Insight::kParts);
 
-// The entries of a KeyMap and a KeySet never move. Both have these functions of std::map and std::set: size, empty,
-// begin, end, find, contains, try_emplace or insert, erase(iterator) and clear.
+// The entries of a KeyMap never move. It has these functions of std::map: size, empty, begin, end, find, contains,
+// try_emplace, erase(iterator) and clear.
 template <class K, class V>
 using KeyMap =
     std::conditional_t<FlatKey<K>, FlatMap<K, V>, std::conditional_t<IndexedKey<K>, IndexedMap<K, V>, std::map<K, V>>>;
+// A KeySet has size, begin, end, contains, insert and clear. Its each_after() visits the values that were added last.
 template <class K>
-using KeySet = std::conditional_t<FlatKey<K>, FlatSet<K>, std::set<K>>;
+using KeySet = std::conditional_t<FlatKey<K>, FlatSet<K>, ArrivalSet<K>>;
 
 // Searches without inlining, which compiles faster. Use it for searches that not every element needs.
 template <class Map, class K>

@@ -30,6 +30,12 @@ class SlabPool {
     }
     return kNoSlabId;
   }
+  // Returns the id that a pool gives out after so many others, if it has erased no value.
+  static SlabId id_after(std::size_t values) {
+    SlabId number = 0;
+    for (; number < kSmallSlabs && values >= capacity(number); ++number) values -= capacity(number);
+    return number * kWidth + static_cast<SlabId>(values);
+  }
 
  protected:
   SlabPool() = default;

@@ -197,7 +197,12 @@ struct Fold<T, Measure<A, P>, kMerges> {
   State first(Input input) const { return {input}; }
   void add(State& state, Input input) const { state.push_back(input); }
   void merge(State& older, const State& newer) const { copy_to_end(older, newer); }
-  Result result(State& state, bool /*last*/) const { return quantile_of(state, of.aggregate.q); }
+  Result result(State& state, bool last) const {
+    if (last) return quantile_of(state, of.aggregate.q);
+    // Snapshots need the values in the order of their arrival: see saved_lists.hpp.
+    State copy = state;
+    return quantile_of(copy, of.aggregate.q);
+  }
   std::string name() const { return aggregate_name(of.aggregate); }
 
   Measure<A, P> of;

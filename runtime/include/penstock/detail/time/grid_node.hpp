@@ -22,6 +22,7 @@
 #include "penstock/detail/state/paned_state.hpp"
 #include "penstock/detail/time/exact_folds.hpp"
 #include "penstock/detail/time/grid.hpp"
+#include "penstock/detail/time/grid_pane.hpp"
 #include "penstock/detail/time/grid_slices.hpp"
 #include "penstock/detail/time/pane_eviction.hpp"
 #include "penstock/detail/time/pane_prefetch.hpp"
@@ -114,15 +115,18 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private
     grid_.saves(saved);
     const auto windows = this->begin_saving(saved);
     const auto write = [&](const Window& window) { windows.write(window); };
-    panes_.saves(
-        saved, windows.keys, write, [&](std::int64_t number) -> Pane& { return loaded_pane(saved, number); },
-        [&](Pane& pane, const K& key) { open(pane, key, windows.read()); });
+    const auto pane_at = [&](std::int64_t number) -> Pane& { return loaded_pane(saved, number); };
+    const auto read = [&](Pane& pane, const K& key) {
+      windows.read_into(pane.rows, key, [&](Window&& window) { open(pane, key, std::move(window)); });
+    };
+    panes_.saves(saved, windows.keys, write, pane_at, read, windows.kEqualKeys);
     // An eviction merges the slices early, which must not change how a result is rounded.
     eviction_.saves(saved, !F::kCommutes || !grid_.overlaps() || folds_exactly<F>());
     slices_.saves(saved, grid_, windows);
     this->end_saving(saved);
-    if (saved.is_loading() && this->figures_.watermark() != kUntimed)
-      next_early_ = grid_.next_early(this->figures_.watermark());
+    if (!saved.is_loading() || !grid_.options.early_every) return;
+    for (Pane* pane = panes_.first(); pane != nullptr; pane = panes_.after(pane)) pane->list_unreported();
+    if (this->figures_.watermark() != kUntimed) next_early_ = grid_.next_early(this->figures_.watermark());
   }
 
   std::size_t unflushed_elements() const override {
@@ -135,25 +139,9 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private
  private:
   using Entry = std::pair<const K, PaneRow<K, Window>>;
   static Entry& entry_at(void* address) { return *static_cast<Entry*>(address); }
-  // The windows of all keys that have the same bounds.
-  struct Pane : KeyedPane<K, Window> {
-    EventNanos start = 0;
-    EventNanos end = 0;
-    bool is_emitted = false;
-    // With early results, this lists the windows that have changed since their last one.
-    WindowList unreported;
-  };
+  using Pane = GridPane<K, Window>;
   using Slices = GridSlices<K, Content>;
-
-  // Caches where the elements of one slice go, so that most elements need no division and no search for their pane.
-  struct Aim {
-    Grid::Slice slice;            // Its range of windows excludes those that were dropped.
-    EventNanos until = kUntimed;  // This watermark makes the aim invalid.
-    bool is_late = false;         // All windows of the slice were dropped.
-    // The first element sets these shortcuts, unless it revises a window. `pane` is set only if windows do not overlap.
-    Pane* pane = nullptr;
-    typename Slices::Slice* shared = nullptr;
-  };
+  using Aim = GridAim<Pane, typename Slices::Slice>;
 
   // Points aim_ at the slice of this time, and returns whether that has windows.
   bool aim_at(EventNanos time) {
@@ -343,7 +331,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private
          pane = panes_.after(pane)) {
       for (const Entry& window : pane->rows) {
         panes_.write_place(saved, windows.keys, window.second);
-        windows.write(*window.second);
+        windows.write_whole(*window.second);
       }
     }
   }

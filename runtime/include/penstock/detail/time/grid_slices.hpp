@@ -57,13 +57,18 @@ class GridSlices {
   template <class SavedWindows>
   void saves(SavedState& saved, const Grid& grid, const SavedWindows& values) {
     const auto write = [&](const Later& later) {
-      if (saved.flag(later.has_value())) values.write_state(*later);
+      if (saved.flag(later.has_value())) values.write_entry(*later, [] {});
     };
     const auto slice_at = [&](EventNanos time) -> Slice& { return slice_of(grid.slice_at(time)); };
-    all_.saves(saved, values.keys, write, slice_at, [&](Slice& slice, const K& key) {
-      Later& later = add(slice, key);
-      if (saved.flag(false)) later.emplace(Content{values.states.read(), {}});
-    });
+    const auto read = [&](Slice& slice, const K& key) {
+      Later later = saved.flag(false) ? Later(values.read_content()) : Later();
+      const auto known = detail::find_out_of_line(slice.rows, key);
+      const bool is_new = known == slice.rows.end();
+      if (later && values.continues(!is_new && known->second->has_value() ? &known->second : nullptr))
+        return SavedWindows::join(*known->second.change(), *later);
+      if (is_new) all_.emplace(slice, key, std::move(later));
+    };
+    all_.saves(saved, values.keys, write, slice_at, read, SavedWindows::kEqualKeys);
   }
 
  private:

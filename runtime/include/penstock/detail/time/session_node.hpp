@@ -80,18 +80,32 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     saved.setting("gap in ns", gap_);
     const auto windows = this->begin_saving(saved);
     const auto write = [&](Session& session) {
-      windows.write(session.window);
-      saved.numbers(session.start, session.end);
+      windows.write_entry(session.window, [&] {
+        windows.write_numbers(session.window);
+        saved.numbers(session.start, session.end);
+      });
     };
-    sessions_.saves(saved, windows.keys, keys_, write, [&](Owner& owner) {
+    const auto read = [&](Owner& owner) {
       Session loaded{&owner, 0, 0, windows.read()};
       saved.numbers(loaded.start, loaded.end);
       saved.require(loaded.start < loaded.end);
+      List& list = loaded.end <= this->figures_.watermark() ? emitted_ : open_;
+      Entry* const first = first_overlapping(owner, loaded.start, loaded.end);
+      const bool continues = windows.continues(first != nullptr ? &sessions_[first->id] : nullptr);
+      if (first == nullptr) return file(store(std::move(loaded)), list);
       // The sessions of a key must not overlap, so one that does gets no row. The table then refuses the state.
-      if (first_overlapping(owner, loaded.start, loaded.end) != nullptr) return;
-      Row& row = store(std::move(loaded));
-      file(row, row->end <= this->figures_.watermark() ? emitted_ : open_);
-    });
+      if (!continues) return;
+      // A later entry has the bounds to which the session has grown.
+      Row& row = sessions_[first->id];
+      Session& session = row.change();
+      saved.require(loaded.start <= session.start && loaded.end >= session.end &&
+                    first_overlapping(owner, session.end, loaded.end) == nullptr);
+      windows.join(session.window, loaded.window);
+      first->time = session.start = loaded.start;
+      session.end = loaded.end;
+      file(row, list);
+    };
+    sessions_.saves(saved, windows.keys, keys_, write, read, windows.kEqualKeys);
     this->end_saving(saved);
   }
 
@@ -158,7 +172,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     List& own = session.owner->second;
     while (end > session.end) {
       const Entry* const next = own.find([&](const Entry& entry) { return entry.time <= session.start; });
-      next != nullptr && next->time < end ? absorb(session, sessions_[next->id]) : static_cast<void>(session.end = end);
+      next != nullptr && next->time < end ? absorb(row, sessions_[next->id]) : static_cast<void>(session.end = end);
     }
     // Extend the session backwards. Its entry in the key's list holds the start, so that changes too.
     if (time < session.start) {
@@ -192,9 +206,10 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
   }
 
   // Merges the session in `row` into the older one before it.
-  void absorb(Session& older, Row& row) {
-    const Session& newer = *row;
-    this->merge_into(older.window, newer.window);
+  void absorb(Row& older_row, Row& row) {
+    Session& older = older_row.change();
+    Session& newer = row.change();
+    if (this->merge_sessions(older.window, newer.window)) older_row.swap_entries(row);
     if (newer.window.results > older.window.results) older.window.results = newer.window.results;
     older.end = newer.end;
     drop(row);

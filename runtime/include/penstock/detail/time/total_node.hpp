@@ -95,7 +95,10 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
     // If another shard computes the total, this one must not emit a zero.
     has_emitted_ = saved.flag(has_emitted_) || works_in_another_shard(saved);
     const auto write = [&](const Window& window) { windows.write(window); };
-    totals_.saves(saved, windows.keys, write, [&](const K& key) { open(key, windows.read()); });
+    const auto read = [&](const K& key) {
+      windows.read_into(totals_, key, [&](Window&& window) { open(key, std::move(window)); });
+    };
+    totals_.saves(saved, windows.keys, write, read, windows.kEqualKeys);
     this->end_saving(saved);
   }
 

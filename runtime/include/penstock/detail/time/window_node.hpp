@@ -15,6 +15,7 @@
 #include "penstock/detail/tables/key_order.hpp"
 #include "penstock/detail/time/folds.hpp"
 #include "penstock/detail/time/pending_parts.hpp"
+#include "penstock/detail/time/saved_lists.hpp"
 #include "penstock/detail/time/timed_node.hpp"
 #include "penstock/event_time/window_result.hpp"
 #include "penstock/saved_state.hpp"
@@ -100,11 +101,14 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   using Input = typename F::Input;
   using Folded = Partial<K, State>;
 
+  // It differs from Nothing, so that neither of two empty members needs a byte.
+  struct NoLists {};
   // The folded elements of a window, or of a slice, which is a span of time that overlapping windows share.
   struct Content {
     mutable State state;  // Read it with state_of(), which merges the pending parts.
     Token token;
     [[no_unique_address]] mutable std::conditional_t<DefersParts<F>, PendingParts<F>, Nothing> pending = {};
+    [[no_unique_address]] mutable std::conditional_t<HasLists<F>, SavedLists<F>, NoLists> lists = {};
   };
   // The window of one key. `results` counts how often it was emitted.
   struct Window : Content {
@@ -113,22 +117,79 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     std::uint64_t is_reported : 1 = 0;  // The window has not changed since its last early result.
   };
 
-  // Writes and reads a window in a snapshot, without its key. `results` and `is_reported` share one number.
+  // Writes and reads a window in a snapshot, without its key. `results` and `is_reported` share one number. A row with
+  // lists may have several entries (saved_lists.hpp), and each after the first ends with a flag.
   struct SavedWindows {
     void write(const Window& window) const {
-      write_state(window);
+      write_entry(window, [&] { write_numbers(window); });
+    }
+    // Writes the state of the present row, and lets write_rest() add the other data.
+    template <class WriteRest>
+    void write_entry(const Content& content, const WriteRest& write_rest) const {
+      if constexpr (HasLists<F>) {
+        content.lists.write(saved, states, node.state_of(content), write_rest);
+      } else {
+        states.write(node.state_of(content));
+        write_rest();
+      }
+    }
+    // Writes a window that is no row, because it is being evicted.
+    void write_whole(const Window& window) const {
+      states.write(node.state_of(window));
+      write_numbers(window);
+    }
+    void write_numbers(const Window& window) const {
       saved.number(window.number);
       saved.number(std::uint64_t{window.results} | (window.is_reported != 0 ? kReported : 0));
     }
-    void write_state(const Content& content) const { states.write(node.state_of(content)); }
+
+    Content read_content() const {
+      if constexpr (HasLists<F>) {
+        SavedLists<F> lists;
+        State state = lists.read(saved, states);
+        return {std::move(state), {}, {}, lists};
+      } else {
+        return {states.read(), {}};
+      }
+    }
     Window read() const {
-      Window window{{states.read(), {}}, saved.number(0)};
+      Window window{read_content(), saved.number(0)};
       const std::uint64_t results = saved.number(0);
       window.results = results & (kReported - 1);
       window.is_reported = results >= kReported;
       return window;
     }
+    // Reads the rest of an entry. If the window is new, add(window) must put it into `rows`.
+    template <class Rows, class Add>
+    void read_into([[maybe_unused]] Rows& rows, [[maybe_unused]] const K& key, const Add& add) const {
+      Window window = read();
+      if constexpr (HasLists<F>) {
+        const auto known = detail::find_out_of_line(rows, key);
+        if (continues(known != rows.end() ? &known->second : nullptr)) return join(known->second.change(), window);
+        // The table refuses a second window with this key.
+        if (known != rows.end()) return;
+      }
+      add(std::move(window));
+    }
+    // Reads the end of an entry, and returns whether that continues the row `known`. The caller must then join() them.
+    bool continues(SavedRow* known) const {
+      if (!HasLists<F> || !saved.has_more()) return false;
+      const bool is_valid = saved.flag(false) && known != nullptr;
+      saved.require(is_valid);
+      if (is_valid) continue_row(saved, *known);
+      return is_valid;
+    }
+    // Value is Content or Window.
+    template <class Value>
+    static void join([[maybe_unused]] Value& known, [[maybe_unused]] Value& later) {
+      if constexpr (HasLists<F>) {
+        later.lists.join(known.state, later.state);
+        known = std::move(later);
+      }
+    }
 
+    // The tables of the node need this option.
+    static constexpr EqualKeys kEqualKeys = HasLists<F> ? EqualKeys::kContinue : EqualKeys::kRefuse;
     static constexpr std::uint64_t kReported = std::uint64_t{1} << 63;
 
     const EventWindowNode& node;
@@ -179,6 +240,28 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   void merge_into(Content& content, const Content& newer) const {
     fold_.merge(state_of(content), state_of(newer));
     if (newer.token) content.token = Token::join(std::move(content.token), newer.token);
+  }
+
+  // Does the same for two sessions. The longer lists stay as they are and get the items of the shorter ones, so that a
+  // large session is neither copied nor saved again. Returns true if `older` has taken the lists of `newer` for that.
+  // The caller must then exchange the entries of their rows.
+  bool merge_sessions(Content& older, Content& newer) const {
+    if constexpr (HasLists<F>) {
+      using Lists = SavedLists<F>;
+      if (Lists::items_in(state_of(newer)) > Lists::items_in(state_of(older))) {
+        Lists::swap_lists(older.state, newer.state);
+        try {
+          merge_into(older, newer);
+        } catch (...) {
+          Lists::swap_lists(older.state, newer.state);
+          throw;
+        }
+        older.lists = newer.lists;
+        return true;
+      }
+    }
+    merge_into(older, newer);
+    return false;
   }
 
   // Returns whether the allowed lateness of a window with this end is over, so that it cannot change any more.
