@@ -229,6 +229,7 @@ penstock_public_library(penstock_runtime
   time/backlog_wait.cpp
   time/calendar.cpp
   time/clock_facts.cpp
+  time/cut_windows.cpp
   time/exact_folds.cpp
   time/folds.cpp
   time/grid.cpp

@@ -12,6 +12,7 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/detail/nodes/row_origin.hpp"
+#include "penstock/detail/time/cut_windows.hpp"
 #include "penstock/log.hpp"
 #include "penstock/saved_state.hpp"
 #include "runtime/state/afresh.hpp"
@@ -77,7 +78,11 @@ void WatermarkMaker::find_partitions() {
   if (own_partitions_) sees_all_ = true;
 }
 
-void WatermarkMaker::change_timing(Timing& timing) const { timing = {.some_timed = true, .clocks = {facts_}}; }
+void WatermarkMaker::change_timing(Timing& timing) const {
+  // The new time of a window's result may be its start or its end.
+  forget_sessions(timing);
+  timing = {.some_timed = true, .clocks = {facts_}, .windows = std::move(timing.windows)};
+}
 
 void WatermarkMaker::report(NodeReport& report) const {
   report.time = {.watermark = watermark_, .awaits_backlog = facts_->awaits_backlog};

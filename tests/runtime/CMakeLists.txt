@@ -52,7 +52,7 @@ if(TARGET penstock::formats)
   penstock_test(formats_test LABEL unit
     SOURCES formats/dead_letter_file_test.cpp formats/files_test.cpp formats/folder_test.cpp formats/from_csv_test.cpp formats/json_test.cpp
             formats/folder_columns_test.cpp formats/ordinary_csv_test.cpp formats/ordinary_json_test.cpp formats/spellings_test.cpp formats/to_csv_test.cpp
-            formats/batches_test.cpp
+            formats/batches_test.cpp formats/cut_windows_test.cpp
     LIBRARIES penstock::formats ${penstock_both_storages})
 endif()
 

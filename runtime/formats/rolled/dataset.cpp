@@ -99,9 +99,23 @@ void Dataset::add(RowRun run, const Token& token, const Loop& loop) {
   while (!run.sizes.empty()) append({run.take_row()}, run.label, token, loop);
 }
 
+// Warns if the row is the result of a window that the periods of the files cut through.
+void Dataset::check_windows(std::int64_t seconds) {
+  const auto nanos = [](std::int64_t time) {
+    return nanos_if_valid(std::chrono::sys_seconds(std::chrono::seconds(time)));
+  };
+  const EventNanos time = nanos(seconds);
+  if (time == kUntimed) return;
+  cuts_.check(sink_, time, [&] {
+    const Period period = pattern_.period_of(seconds);
+    return Grid::Slice{.from = nanos(period.start), .to = nanos(period.end)};
+  });
+}
+
 // Adds rows to the buffer of their part, and opens that part if necessary. Then it closes the parts that have reached a
 // limit.
 void Dataset::append(const Addition& rows, const RowLabel& label, const Token& token, const Loop& loop) {
+  if (target_.has_time) check_windows(label.seconds);
   Part* part = open_.find(label);
   // Whether the new part cannot stay open, because its period has an open part already. find() misses that part if the
   // row is outside of its own period, which can happen where the clocks go back over midnight.

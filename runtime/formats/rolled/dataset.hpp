@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "penstock/detail/time/cut_windows.hpp"
 #include "penstock/formats/rolled.hpp"
 #include "runtime/formats/rolled/open_parts.hpp"
 #include "runtime/formats/rolled/part_numbers.hpp"
@@ -108,6 +109,7 @@ class Dataset {
     bool is_packed = false;
   };
   void append(const Addition& rows, const RowLabel& label, const Token& token, const Loop& loop);
+  void check_windows(std::int64_t seconds);
   Part& open_part(Period period, const std::string& name, const std::string& keys);
   void close(Part& part);
   std::int64_t time_of_name(const Part& part) const;
@@ -134,6 +136,7 @@ class Dataset {
   const std::string layout_;  // describes the pattern and the rows; must not change while files are incomplete
   Spool spool_;
   std::shared_ptr<Lease> lease_;
+  CutWindows cuts_;
   PartNumbers numbers_;
   SavedTable<Part*> table_;
   std::map<std::uint64_t, Part> parts_;  // by id

@@ -12,6 +12,7 @@ void add_timing(Timing& to, const Timing& more) {
   to.some_untimed = to.some_untimed || more.some_untimed;
   to.has_revisions = to.has_revisions || more.has_revisions;
   to.clocks.insert(more.clocks.begin(), more.clocks.end());
+  to.windows.insert(more.windows.begin(), more.windows.end());
 }
 
 }  // namespace

@@ -22,6 +22,9 @@
 // of the stream. Results are ordered by end, and then by key. Their event time is 1 ns before the end. Empty windows are not
 // emitted. A window holds the tokens (token.hpp) of its elements until it is dropped.
 //
+// A later window or dataset (rolled.hpp) logs a warning if its bounds cut through these windows, for example because it has
+// another zone.
+//
 // With options.allowed_lateness, a window stays for that long after its end. Each element that still comes gives the whole
 // result again, with the next revision. A merged session replaces all results of its key that it covers.
 //

@@ -11,6 +11,7 @@
 namespace penstock::detail {
 
 struct ClockFacts;
+struct EmittedWindows;
 
 // Says whether the elements at some point have event times. `some_timed` and `some_untimed` are both true where streams
 // with and without times meet. They are both false if only an edge that closes a cycle leads there.
@@ -20,6 +21,8 @@ struct Timing {
   // A window upstream may emit several results for one window, because of allowed_lateness or early_every.
   bool has_revisions = false;
   std::set<std::shared_ptr<const ClockFacts>> clocks = {};  // the event_time() nodes that make the watermarks
+  // The elements may be the results of these windows: see detail/time/cut_windows.hpp.
+  std::set<std::shared_ptr<const EmittedWindows>> windows = {};
 };
 
 // The first function describes the elements that the node emits, and the second those of all its inputs together. Both

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "penstock/detail/state/paned_state.hpp"
+#include "penstock/detail/time/cut_windows.hpp"
 #include "penstock/detail/time/exact_folds.hpp"
 #include "penstock/detail/time/grid.hpp"
 #include "penstock/detail/time/grid_pane.hpp"
@@ -56,6 +57,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private
   void receive(U&& value, Delivery& delivery) {
     const EventNanos time = required_time(*this, delivery);
     this->late_.count_input();
+    cuts_.check(*this, grid_, time);
     // An element without windows is either late, or lies in a gap between hopping windows and is ignored.
     if (aim_at(time)) [[likely]] {
       add(detail::key_of(this->key_, std::as_const(value)), this->fold_.input(value, time), time, delivery);
@@ -67,6 +69,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private
   // Adds a partial result of a worker. If that is late, its elements are only counted.
   void merge(const typename Base::Folded& folded, Delivery& delivery) {
     this->late_.count_input(folded.elements);
+    cuts_.check(*this, grid_, folded.oldest);
     const bool has_windows = aim_at(folded.oldest);
     // A worker folds only elements of one slice together. If its times span two slices here, its bounds differ from
     // ours.
@@ -105,9 +108,10 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private
       emit_until(watermark, delivery);
   }
 
-  // Tells the nodes downstream that, with early results, a window may be emitted more than once.
+  // Tells the nodes downstream about the bounds, and that with early results a window may be emitted more than once.
   void change_timing(Timing& timing) const override {
     Base::change_timing(timing);
+    note_windows(timing, *this, grid_);
     if (grid_.options.early_every) note_revisions(timing);
   }
 
@@ -477,6 +481,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private
   PanedState<K, Window, Pane> panes_;
   Slices slices_;
   PaneEviction eviction_{*this, *this, grid_};
+  CutWindows cuts_;
   std::int64_t next_ = INT64_MIN;  // All panes before this one are emitted.
   // The next early results are due at this watermark.
   EventNanos next_early_ = grid_.options.early_every ? kUntimed : kEndOfTime;

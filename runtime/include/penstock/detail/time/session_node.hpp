@@ -4,12 +4,14 @@
 #pragma once
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 #include <vector>
 
 #include "penstock/detail/state/grouped_state.hpp"
 #include "penstock/detail/tables/slabs.hpp"
 #include "penstock/detail/tables/sorted_runs.hpp"
+#include "penstock/detail/time/cut_windows.hpp"
 #include "penstock/detail/time/grid.hpp"
 #include "penstock/detail/time/window_node.hpp"
 
@@ -68,12 +70,17 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     DueResults<typename Base::Out> due;
     for (void* const address : order) {
       Session& session = *static_cast<Session*>(address);
+      add_session_span(*spans_, session.start, session.end);
       this->add_result(due, session.start, session.end, session.key(), session.window, delivery);
     }
     while (!emitted_.empty() && this->is_dropped(emitted_.front().time)) drop(sessions_[emitted_.front().id]);
     due.push(*this, delivery);
   }
 
+  void change_timing(Timing& timing) const override {
+    Base::change_timing(timing);
+    note_windows(timing, *this, spans_);
+  }
   std::size_t unflushed_elements() const override { return open_.size(); }
 
   void saves(SavedState& saved) override {
@@ -242,6 +249,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
   }
 
   const std::int64_t gap_;
+  const std::shared_ptr<SessionSpans> spans_ = make_session_spans();
   GroupedState<Session> sessions_;
   KeyGroups<K, List> keys_;
   // These sessions wait for the watermark. Each is sorted by its end, or by an earlier end: see keep_open().
