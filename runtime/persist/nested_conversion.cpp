@@ -52,7 +52,7 @@ bool copy_two_doubles(Decoder& in, std::string& out) {
   return !std::isnan(both.first) || both.second != kWideSumMark || repeating<std::uint64_t>(copying(1))(in, out);
 }
 
-// Copies a struct of one 64-bit number. That may be a SignedSum, in which kLongSumMark announces two further numbers.
+// Copies one 64-bit number. That may be an IntegerSum, in which kLongSumMark announces two further numbers.
 bool copy_one_integer(Decoder& in, std::string& out) {
   std::int64_t number = 0;
   if (!in.read(number)) return false;
@@ -117,7 +117,7 @@ class SignatureWalk {
 
   // Handles the rest of a duration: the type of its count, and then its unit, which must be the same in both.
   Transcode duration() {
-    Transcode count = next();
+    Transcode count = skip("i8") || skip("u8") ? copy_one_integer : next();
     return closed_by(from_.substr(0, from_.find(')') + 1), std::move(count));
   }
 

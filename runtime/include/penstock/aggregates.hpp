@@ -24,9 +24,9 @@
 // the order of the elements. Each is infinite only if an element is, or if the result itself is too large. Infinities of
 // both signs give NaN.
 //
-// A sum of signed integers is exact, also if a partial sum exceeds 64 bits. If the sum itself exceeds them, its result
+// A sum of integers or durations is exact, also if a partial sum exceeds its type. If the sum itself does, its result
 // fails with an Error. In window(n) and window(time), the newest element then fails, and does not enter the window.
-// The window then does not move, so later elements may fail too. A sum of unsigned integers wraps around, as in C++.
+// The window then does not move, so later elements may fail too.
 //
 // A projection may return a std::optional. sum(), mean(), min(), max(), variance(), standard_deviation() and quantile() then skip
 // the empty values, as in SQL, and give an optional, which is empty if there was no value. So does your own aggregate, unless its
@@ -183,9 +183,9 @@ struct Count {
   std::size_t result(std::size_t count) const { return count; }
 };
 
-// The sum. Signed integers give a std::int64_t, or an Error if their sum does not fit. Unsigned ones give a
-// std::uint64_t, modulo 2^64. Floating-point numbers are summed exactly, and the result is the nearest double. Other
-// types need a + b, and keep their type.
+// The sum. Signed integers give a std::int64_t, unsigned ones a std::uint64_t, and durations their own type. Each gives
+// an Error if the sum does not fit. Floating-point numbers are summed exactly, and the result is the nearest double.
+// Other types need a + b, and keep their type.
 struct Sum {
   template <class V>
   auto of(const V& value) const {
@@ -194,7 +194,9 @@ struct Sum {
     } else if constexpr (std::is_integral_v<V> && std::is_signed_v<V>) {
       return detail::SignedSum(static_cast<std::int64_t>(value));
     } else if constexpr (std::is_integral_v<V>) {
-      return detail::UnsignedSum{static_cast<std::uint64_t>(value)};
+      return detail::UnsignedSum(static_cast<std::uint64_t>(value));
+    } else if constexpr (detail::kIsWholeDuration<V>) {
+      return detail::IntegerSum<V>(value);
     } else {
       static_assert(
           requires {
@@ -213,8 +215,10 @@ struct Sum {
   R result(const detail::ExactSum<R>& sum) const {
     return sum.value();
   }
-  std::int64_t result(const detail::SignedSum& sum) const { return sum.value(); }
-  std::uint64_t result(const detail::UnsignedSum& sum) const { return sum.bits; }
+  template <class V>
+  V result(const detail::IntegerSum<V>& sum) const {
+    return sum.value();
+  }
   template <class P>
   P result(const P& sum) const {
     return sum;

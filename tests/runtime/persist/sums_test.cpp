@@ -108,6 +108,75 @@ TEST(IntegerSums, FailWhileTheyExceed64BitsAndStayExactThroughRestartsAndAnUpgra
             "5");
 }
 
+// Returns the sum of all durations so far in nanoseconds, or its error.
+template <class Largest>
+std::string continue_duration_sum(const std::vector<Duration>& values, const PersistOptions& options = {}) {
+  const Stream<Duration> in;
+  std::string result;
+  in.total()
+      .aggregate_all(of_window.sum(), of_window.max([](Duration) { return Largest{7}; }))
+      .named("sums")
+      .sink([&](const auto& all) { result = std::to_string(std::get<0>(all).count()); });
+  in.persist("state.db", options);
+  for (const Duration value : values) in.emit(value);
+  const std::string error = refusal_of([&] { in.close(); });
+  return result.empty() ? error : result;
+}
+
+TEST(IntegerSums, OfDurationsFailWhileTheyExceedTheirTypeAndStayExactThroughAnUpgrade) {
+  const InFolder folder;
+  EXPECT_THAT(continue_duration_sum<int>({Duration::max(), Duration::max(), 5ns}),
+              ::testing::HasSubstr("does not fit into the type of the durations"));
+  EXPECT_EQ(continue_duration_sum<long>({-Duration::max(), -Duration::max()},
+                                        {.upgrades = {upgrade<int>("sums", [](int old) { return old + 1L; })}}),
+            "5");
+}
+
+// Workers and exchanges send partial sums in their encoding. Earlier releases have saved an `Old` for the value 7.
+template <class V, class Old>
+void expect_exact_sums(V largest, Old old) {
+  const aggregates::Sum sum;
+  using Partial = decltype(sum.of(largest));
+  const auto sent = [](const auto& value) {
+    std::string bytes;
+    encode(value, bytes);
+    Partial received;
+    EXPECT_TRUE(decode(bytes, received).ok());
+    return received;
+  };
+  EXPECT_EQ(signature_of<Partial>(), signature_of<Old>());
+  EXPECT_EQ(sum.result(sent(old)), V(7));
+  EXPECT_EQ(sum.result(sent(sum.of(largest))), largest);
+  const Partial too_large = sent(sum.combine(sent(sum.of(largest)), sent(old)));
+  EXPECT_THROW(sum.result(too_large), Error);
+  EXPECT_THROW(sum.result(sent(sum.combine(too_large, too_large))), Error);
+}
+
+TEST(IntegerSums, OfUnsignedIntegersAndDurationsDoNotWrapWhenPartialSumsMerge) {
+  struct OldBits {
+    std::uint64_t bits;
+  };
+  using Short = std::chrono::duration<std::int32_t, std::milli>;
+  using Unsigned = std::chrono::duration<std::uint64_t>;
+  expect_exact_sums(std::uint64_t{UINT64_MAX}, OldBits{7});
+  expect_exact_sums(Duration::max(), Duration(7));
+  expect_exact_sums(Short::max(), Short(7));
+  expect_exact_sums(Unsigned::max(), Unsigned(7));
+}
+
+TEST(IntegerSums, OfUnsignedIntegersFailInWindowsWhileTheirMeanDoesNotWrap) {
+  const Stream<std::uint64_t> in;
+  const auto means = in.window(2).mean().sink_to_vector();
+  const auto totals = in.total().sum().sink_to_vector();
+  const auto sums = in.window(2).sum().sink_to_vector();
+  in.emit(UINT64_MAX);
+  EXPECT_THAT(refusal_of([&] { in.emit(UINT64_MAX); }), ::testing::HasSubstr("does not fit into an integer"));
+  EXPECT_THAT(refusal_of([&] { in.close(); }), ::testing::HasSubstr("does not fit into an integer"));
+  EXPECT_EQ(means.values().back(), 0x1p64);
+  EXPECT_EQ(sums.values().size(), 1U);
+  EXPECT_EQ(totals.values().size(), 0U);
+}
+
 TEST(IntegerSums, HaveTheEncodingOfEarlierReleasesIfTheyFit) {
   using detail::SignedSum;
   EXPECT_EQ(signature_of<SignedSum>(), signature_of<detail::UnsignedSum>());
