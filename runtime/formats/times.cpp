@@ -372,8 +372,8 @@ Refusal read_formatted(std::string_view text, const Shape& shape, void* to, cons
   return store_time(WideInteger{split.tv_sec} * kSecond + split.tv_nsec, shape, to);
 }
 
-// Writes the time to `to`, and returns the end of the text, which has at most 40 bytes.
-char* print_time(const Shape& shape, const void* from, char* to) {
+// Writes the time to `to`, and returns the end of the text, which has at most 45 bytes. Without a zone, it is in UTC.
+char* print_time(const Shape& shape, const void* from, const absl::TimeZone* zone, char* to) {
   // Writes the character `before`, if there is one, and then the number with leading zeros up to `width` digits.
   const auto append = [&to](const char* before, std::int64_t number, std::size_t width) {
     if (*before != '\0') *to++ = *before;
@@ -402,7 +402,13 @@ char* print_time(const Shape& shape, const void* from, char* to) {
   const WideInteger time = load_integer(shape, from) * shape.count;
   const auto narrow = static_cast<std::int64_t>(time);  // dividing 64 bits is much faster
   const WideInteger seconds = narrow == time && narrow >= 0 ? narrow / kSecond : floor_divide(time, kSecond);
-  const auto limited = static_cast<std::int64_t>(std::clamp<WideInteger>(seconds, Limits::min(), Limits::max()));
+  const auto limit = [](WideInteger wide) {
+    return static_cast<std::int64_t>(std::clamp<WideInteger>(wide, Limits::min(), Limits::max()));
+  };
+  // An offset of ISO 8601 has no seconds. Those of old zones are left out of both parts, so the instant stays the same.
+  const std::int64_t offset_minutes =
+      zone != nullptr && !has_only_days(shape) ? zone->At(absl::FromUnixSeconds(limit(seconds))).offset / 60 : 0;
+  const std::int64_t limited = limit(seconds + WideInteger{offset_minutes} * 60);
   const std::int64_t of_day = (limited % 86'400 + 86'400) % 86'400;
   // Consecutive times are mostly on one day.
   thread_local std::pair<std::int64_t, absl::CivilDay> last{0, absl::CivilDay(kEpoch)};
@@ -418,7 +424,12 @@ char* print_time(const Shape& shape, const void* from, char* to) {
   std::size_t digits = 9;
   for (; digits > 0 && fraction % 1000 == 0; digits -= 3) fraction /= 1000;
   if (digits > 0) append(".", fraction, digits);
-  *to++ = 'Z';
+  if (zone == nullptr) {
+    *to++ = 'Z';
+  } else {
+    append_two(offset_minutes < 0 ? '-' : '+', std::abs(offset_minutes) / 60);
+    append_two(':', std::abs(offset_minutes) % 60);
+  }
   return to;
 }
 
@@ -455,7 +466,12 @@ Refusal read_time(std::string_view text, const Shape& shape, void* to, const Spe
 
 void write_time(const Shape& shape, const void* from, std::string& out) {
   std::array<char, 64> text{};
-  out.append(text.data(), static_cast<std::size_t>(print_time(shape, from, text.data()) - text.data()));
+  out.append(text.data(), static_cast<std::size_t>(print_time(shape, from, nullptr, text.data()) - text.data()));
+}
+
+void write_local_time(const Shape& shape, const void* from, const absl::TimeZone& zone, std::string& out) {
+  std::array<char, 64> text{};
+  out.append(text.data(), static_cast<std::size_t>(print_time(shape, from, &zone, text.data()) - text.data()));
 }
 
 }  // namespace penstock::detail

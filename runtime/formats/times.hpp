@@ -19,5 +19,7 @@ Refusal read_time(std::string_view text, const Shape& shape, void* to, const Spe
 // never refused.
 Refusal local_to_utc(std::int64_t& seconds, const absl::TimeZone& zone, bool has_clock);
 void write_time(const Shape& shape, const void* from, std::string& out);
+// Writes a time on the clock of the zone, with its offset. A member without a time of day is written as in UTC.
+void write_local_time(const Shape& shape, const void* from, const absl::TimeZone& zone, std::string& out);
 
 }  // namespace penstock::detail

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "runtime/formats/csv/separator.hpp"
 #include "runtime/formats/numbers.hpp"
 #include "runtime/formats/sent_settings.hpp"
+#include "runtime/formats/times.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -55,11 +57,22 @@ bool may_be_converted(std::string_view text) {
          text.size() <= kLongestInFormula && text.find_first_of("\"\r\n") == std::string_view::npos;
 }
 
+// Returns no value for an unknown name.
+std::optional<absl::TimeZone> zone_of_csv(const ToCsvOptions& options) {
+  absl::TimeZone zone = absl::UTCTimeZone();
+  if (!options.time_zone.empty() && !absl::LoadTimeZone(options.time_zone, &zone)) return std::nullopt;
+  return zone;
+}
+
 // Appends the line of one record, without its line end. Without members, the records are vectors of strings. Not
 // thread-safe, so each user has its own copy.
 class CsvWriter {
  public:
-  CsvWriter(CsvMembers members, ToCsvOptions options) : members_(std::move(members)), options_(std::move(options)) {
+  CsvWriter(CsvMembers members, ToCsvOptions options, absl::TimeZone zone)
+      : members_(std::move(members)),
+        options_(std::move(options)),
+        zone_(zone),
+        has_zone_(zone != absl::UTCTimeZone()) {
     for (std::size_t code = 0; code < classes_.size(); ++code) {
       const auto c = static_cast<char>(code);
       if (kSignsOfNumbers.find(c) == std::string_view::npos) classes_[code] |= kNotInNumber;
@@ -113,11 +126,13 @@ class CsvWriter {
 
   void write_value(const Shape& shape, const void* value, bool is_optional, std::string& line) const {
     if (shape.kind == Shape::Kind::kString) return write_string(shape.string_in(value), is_optional, line);
+    const bool is_local_time = has_zone_ && shape.kind == Shape::Kind::kTime;
     // With the usual options, a number, bool or time needs no change and goes directly into the line.
-    if (options_.separator == ',' && options_.decimal == '.' && !options_.keep_text && !is_text(shape))
+    if (options_.separator == ',' && options_.decimal == '.' && !options_.keep_text && !is_text(shape) &&
+        !is_local_time)
       return write_cell(shape, value, line);
     std::string text;
-    write_cell(shape, value, text);
+    is_local_time ? write_local_time(shape, value, zone_, text) : write_cell(shape, value, text);
     if (is_text(shape)) return write_string(text, is_optional, line);
     const bool is_integer = shape.kind == Shape::Kind::kSigned || shape.kind == Shape::Kind::kUnsigned;
     if (options_.keep_text && is_integer && !is_plain_number(text)) return write_formula(text, line);
@@ -197,6 +212,8 @@ class CsvWriter {
 
   CsvMembers members_;
   ToCsvOptions options_;
+  absl::TimeZone zone_;
+  bool has_zone_;
   std::array<std::uint8_t, 256> classes_{};
   std::size_t begin_ = 0;  // the start of the present row, which may follow others in the output
 };
@@ -204,9 +221,9 @@ class CsvWriter {
 // Encodes or decodes the arguments that a worker needs to make the same CsvWriter.
 bool send_csv_writer(SentSettings sent, CsvMembers& members, ToCsvOptions& options) {
   // The binding names all options, so a new option causes a compile error here and cannot be forgotten.
-  auto& [truncate, header, separator, decimal, guard_formulas, byte_order_mark, end_of_line, buffer_bytes, keep_text] =
-      options;
-  return sent.all(members, separator, decimal, guard_formulas, end_of_line, keep_text);
+  auto& [truncate, header, separator, decimal, guard_formulas, byte_order_mark, end_of_line, buffer_bytes, keep_text,
+         time_zone] = options;
+  return sent.all(members, separator, decimal, guard_formulas, end_of_line, keep_text, time_zone);
 }
 
 // Makes the encoder on a worker, from the bytes that `describe` of csv_file() has written.
@@ -214,7 +231,10 @@ SinkEncoder read_csv_encoder(Decoder& in) {
   CsvMembers members;
   ToCsvOptions options;
   if (!send_csv_writer(SentSettings(in), members, options)) return {};
-  return encoder_of_lines(CsvWriter(std::move(members), options), options.end_of_line);
+  // A worker that lacks the zone leaves the rows to the client.
+  const std::optional<absl::TimeZone> zone = zone_of_csv(options);
+  if (!zone) return {};
+  return encoder_of_lines(CsvWriter(std::move(members), options, *zone), options.end_of_line);
 }
 
 }  // namespace
@@ -232,11 +252,16 @@ RecordFile::Setup csv_file(const std::string& path, CsvMembers members, const To
     throw Error(R"(to_csv(): end_of_line must be "\n" or "\r\n")");
   if (const auto own = std::ranges::find_if(members, has_own_spelling); own != members.end())
     throw Error("to_csv(): the column " + quoted_start(own->name) + " has options, which are only for reading");
+  const std::optional<absl::TimeZone> zone = zone_of_csv(options);
+  if (!zone) {
+    throw Error("to_csv(): the time zone " + quoted_start(options.time_zone) +
+                " is unknown. Use a name such as Europe/Berlin, and install tzdata");
+  }
   const auto describe = [members, sent = options](std::string& out) mutable {
     SinkEncoder::describe(&read_csv_encoder, out);
     send_csv_writer(SentSettings(out), members, sent);
   };
-  const CsvWriter writer(std::move(members), options);
+  const CsvWriter writer(std::move(members), options, *zone);
   // `writer` formats the records. The text before `describe` is the layout, which tells formats of rows apart.
   return {"to_csv",
           path,

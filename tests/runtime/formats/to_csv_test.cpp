@@ -29,6 +29,30 @@ TEST_F(ToCsv, KeepsTextAsText) {
   EXPECT_EQ(content(), "-1,=1+2,-0.5\n");
 }
 
+TEST_F(ToCsv, WritesLocalTimesWithTheirOffsetsSoThatTheyAreReadBack) {
+  using namespace std::chrono_literals;
+  using std::chrono::sys_days;
+  struct Visit {
+    std::chrono::sys_seconds time;
+    std::optional<std::chrono::sys_time<std::chrono::milliseconds>> left;
+    sys_days day;
+  };
+  // The clocks of New York show 01:30 twice on 1 November. In 1850, their offset had seconds.
+  const sys_days day = 2026y / 11 / 1;
+  const std::vector<Visit> visits{{day + 5h + 30min, day + 6h + 30min + 5ms, day}, {sys_days(1850y / 1 / 1), {}, day}};
+  write(visits, to_csv(path));
+  EXPECT_THAT(content(), HasSubstr("2026-11-01T05:30:00Z,"));
+  const Cells in_utc = csv<Visit>(content());
+  write(visits, to_csv(path, {.truncate = true, .time_zone = "America/New_York"}));
+  EXPECT_EQ(content(),
+            "time,left,day\n2026-11-01T01:30:00-04:00,2026-11-01T01:30:00.005-05:00,2026-11-01\n"
+            "1849-12-31T19:04:00-04:56,,2026-11-01\n");
+  EXPECT_EQ(csv<Visit>(content()), in_utc);
+  write(visits, to_csv(path, {.truncate = true, .separator = ';', .time_zone = "Asia/Kolkata"}));
+  EXPECT_THAT(content(), HasSubstr("2026-11-01T11:00:00+05:30;"));
+  EXPECT_THROW(write(visits, to_csv(path, {.time_zone = "Europe/Nowhere"})), Error);
+}
+
 TEST_F(ToCsv, WritesDecimalsAndTheirNeighboursWithTheFewestDigits) {
   std::mt19937_64 random(1);
   for (int i = 0; i < 20'000; ++i) {

@@ -21,8 +21,8 @@
 // - how: writes many files, and makes the path a pattern. See rolled.hpp.
 // - options: see ToCsvOptions.
 //
-// Errors: throws Error if a column has options, or if the file cannot be opened or begins with another header. If a record
-// cannot be written, it fails with Unavailable (error.hpp), as in sink_to_textfile.hpp.
+// Errors: throws Error for an unknown zone, if a column has options, or if the file cannot be opened or begins with another
+// header. If a record cannot be written, it fails with Unavailable (error.hpp), as in sink_to_textfile.hpp.
 //
 // Thread safety: writing blocks the thread that calls emit(), or the graph's loop.
 //
@@ -64,6 +64,9 @@ struct ToCsvOptions {
   // more than 15 digits. Such a text has at most 255 bytes and no quote. from_csv() reads that back, but other programs
   // do not. Default: false.
   bool keep_text = false;
+  // Writes times on the clock of this zone, such as "Europe/Berlin", with their offset: 2026-03-01T00:00:00+01:00. Dates
+  // stay as they are. The names of a dataset have their own option in RollOptions. Default: UTC.
+  std::string time_zone = {};
 };
 
 namespace detail {
