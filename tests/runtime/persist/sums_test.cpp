@@ -152,29 +152,25 @@ void expect_exact_sums(V largest, Old old) {
   EXPECT_THROW(sum.result(sent(sum.combine(too_large, too_large))), Error);
 }
 
-TEST(IntegerSums, OfUnsignedIntegersAndDurationsDoNotWrapWhenPartialSumsMerge) {
-  struct OldBits {
-    std::uint64_t bits;
-  };
+TEST(IntegerSums, OfDurationsDoNotWrapWhenPartialSumsMerge) {
   using Short = std::chrono::duration<std::int32_t, std::milli>;
   using Unsigned = std::chrono::duration<std::uint64_t>;
-  expect_exact_sums(std::uint64_t{UINT64_MAX}, OldBits{7});
   expect_exact_sums(Duration::max(), Duration(7));
   expect_exact_sums(Short::max(), Short(7));
   expect_exact_sums(Unsigned::max(), Unsigned(7));
 }
 
-TEST(IntegerSums, OfUnsignedIntegersFailInWindowsWhileTheirMeanDoesNotWrap) {
-  const Stream<std::uint64_t> in;
-  const auto means = in.window(2).mean().sink_to_vector();
-  const auto totals = in.total().sum().sink_to_vector();
-  const auto sums = in.window(2).sum().sink_to_vector();
-  in.emit(UINT64_MAX);
-  EXPECT_THAT(refusal_of([&] { in.emit(UINT64_MAX); }), ::testing::HasSubstr("does not fit into an integer"));
-  EXPECT_THAT(refusal_of([&] { in.close(); }), ::testing::HasSubstr("does not fit into an integer"));
-  EXPECT_EQ(means.values().back(), 0x1p64);
-  EXPECT_EQ(sums.values().size(), 1U);
-  EXPECT_EQ(totals.values().size(), 0U);
+TEST(IntegerSums, OfUnsignedIntegersContinueAChecksumThroughRestarts) {
+  const InFolder folder;
+  for (const std::uint64_t right : {UINT64_MAX - 1, UINT64_MAX - 3}) {
+    const Stream<std::uint64_t> in;
+    const auto totals = in.total().sum().named("sum").sink_to_vector();
+    in.persist("state.db");
+    in.emit(UINT64_MAX);
+    in.emit(UINT64_MAX);
+    in.close();
+    EXPECT_EQ(totals.values().back(), right);
+  }
 }
 
 TEST(IntegerSums, HaveTheEncodingOfEarlierReleasesIfTheyFit) {
