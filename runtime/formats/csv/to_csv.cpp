@@ -231,7 +231,7 @@ SinkEncoder read_csv_encoder(Decoder& in) {
   CsvMembers members;
   ToCsvOptions options;
   if (!send_csv_writer(SentSettings(in), members, options)) return {};
-  // A worker that lacks the zone leaves the rows to the client.
+  // The step fails on a worker that lacks the zone.
   const std::optional<absl::TimeZone> zone = zone_of_csv(options);
   if (!zone) return {};
   return encoder_of_lines(CsvWriter(std::move(members), options, *zone), options.end_of_line);

@@ -1,6 +1,9 @@
 // Tests the warning of a window or a dataset whose bounds cut through the windows before it.
+#include <algorithm>
 #include <chrono>
+#include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "penstock/event_time.hpp"

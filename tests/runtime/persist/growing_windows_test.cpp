@@ -15,11 +15,12 @@ namespace penstock::growing_tests {
 // It has only a <, so count_distinct() cannot hash it. Its encoding can be made to fail.
 class Badge {
  public:
-  explicit Badge(std::int64_t its_number = 0) : number(its_number) {}
+  Badge() = default;
+  explicit Badge(std::int64_t its_number) : number(its_number) {}
   bool operator<(const Badge& other) const { return number < other.number; }
 
   static inline int encodings_until_failure = 0;
-  std::int64_t number;
+  std::int64_t number = 0;
 };
 
 }  // namespace penstock::growing_tests
@@ -113,7 +114,11 @@ struct GrowingWindows : PersistCase {
     std::mt19937_64 random(seed);
     const auto below = [&](std::uint64_t limit) { return static_cast<std::int64_t>(random() % limit); };
     std::vector<Parcel> all;
-    for (std::int64_t i = 0; i < count; ++i) all.push_back({parcel_at(1000 + i - below(190), below(2), below(400))});
+    for (std::int64_t i = 0; i < count; ++i) {
+      const std::int64_t time = 1000 + i - below(190);
+      const std::int64_t key = below(2);
+      all.push_back(parcel_at(time, key, below(400)));
+    }
     return all;
   }
 
