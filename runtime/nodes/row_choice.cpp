@@ -69,6 +69,7 @@ const void* RowChoice::add(const void* present, const void* row, RowOrigin origi
 // Among several sources, the one whose row has arrived last wins. Among the rows of that source, the one that comes
 // last in its result wins.
 RowChoice::Verdict RowChoice::apply(const TableSweep& sweep) {
+  if (sweep.doubts(origin_)) return Verdict::kDoubtful;
   if (!candidates_) return sweep.position_of(origin_) ? Verdict::kSame : Verdict::kGone;
   auto& all = candidates_->all;
   const auto gone = std::erase_if(all, [&](const Candidates::One& each) { return !sweep.position_of(each.origin); });

@@ -149,7 +149,14 @@ void TableLoad::follow_sources() {
 
 void TableLoad::apply(const TableSweep& sweep) {
   sources().applied = sweep;
-  if (sweep.may_drop_rows() && !keeps_missing_rows_) calls_.sweep(join_, sweep);
+  if (!sweep.may_drop_rows() || keeps_missing_rows_) return;
+  bool has_doubt = false;
+  calls_.sweep(join_, sweep, has_doubt);
+  if (!has_doubt) return;
+  warn_once(
+      "keeps rows from an earlier run that the refreshing source of its table does not have. The snapshot does not "
+      "tell whether they came from another source, or have been deleted since. Send these rows or their tombstones "
+      "again, or give each source its own look_up()");
 }
 
 void TableLoad::on_sources_changed() {

@@ -30,6 +30,10 @@ class TableSweep {
   // Returns the position of the row in the last reading of its source, or nothing if the row is gone. A row that stays
   // for another reason gets 0. If two rows of one source have the same key, the greater position wins.
   std::optional<std::size_t> position_of(RowOrigin origin) const;
+  // Whether a row with this origin stays only because the snapshot does not tell which of the sources it came from.
+  bool doubts(RowOrigin origin) const {
+    return origin == kEarlierUnknownRow && has_plain_source_ && has_caught_up_ && has_all_refreshes_;
+  }
 
  private:
   std::vector<std::shared_ptr<const TableVersion>> versions_;

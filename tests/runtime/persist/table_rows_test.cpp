@@ -267,6 +267,26 @@ TEST_F(TableRows, ARestartDropsDeletedRowsThatWereInFlightBetweenTwoQueues) {
   }
 }
 
+TEST_F(TableRows, ARestartWarnsIfARowThatWasInFlightMayBeDeletedOrFromAnotherSource) {
+  table = {"1a", "2b", "3c"};
+  const auto run_until_rows_are_in_flight = [&] {
+    TableRun next;
+    const Stream<std::string> plain = Stream<std::string>(next.loop).named("plain");
+    const auto both = plain.union_with(next.refreshed(table)).named("both").buffer(10).rate_limit(10s);
+    next.join(both);
+    const Persistence state = next.keys.persist("state.db", {.every = 1h});
+    both.start();
+    next.loop.run_pending();
+    state.save();
+    return next.rows(2min);
+  };
+  for (int run = 0; run < 2; ++run) EXPECT_EQ(run_until_rows_are_in_flight(), "1a2b3c");
+  EXPECT_EQ(log.text, "");
+  table = {"1a"};
+  run_until_rows_are_in_flight();
+  EXPECT_THAT(log.text, HasSubstr("'join' keeps rows from an earlier run that the refreshing source"));
+}
+
 // The sample has the rows 1a and 2b, without their origins.
 TEST_F(TableRows, ARestartDropsRowsThatWereSavedWithoutOrigins) {
   std::filesystem::copy_file(PERSIST_SAMPLES "/format_1_table.db", "state.db");

@@ -57,8 +57,9 @@ class LatestRows {
     by_key_.erase(old);
     return token;
   }
-  // Removes the rows that the sweep reports as gone. If a key has another row left, that one takes over.
-  std::vector<Token> apply(const TableSweep& sweep) {
+  // Removes the rows that the sweep reports as gone. If a key has another row left, that one takes over. Sets
+  // `has_doubt` if a row stays that may have been deleted.
+  std::vector<Token> apply(const TableSweep& sweep, bool& has_doubt) {
     std::vector<Token> tokens;
     // The loop may visit a replaced entry again, which does not change it.
     for (auto next = by_key_.begin(); next != by_key_.end();) {
@@ -66,6 +67,7 @@ class LatestRows {
       const Entry& entry = *next->second;
       ++next;
       const RowChoice::Verdict verdict = entry.choice.apply(sweep);
+      if (verdict == RowChoice::Verdict::kDoubtful) has_doubt = true;
       if (verdict == RowChoice::Verdict::kGone) tokens.push_back(erase(key));
       if (verdict != RowChoice::Verdict::kChanged) continue;
       Row chosen = copy_of(entry.choice.chosen());

@@ -140,11 +140,11 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
 
   // TableLoad calls these two functions: when the table may have become complete, and when rows are gone.
   static void on_change(NodeBase& node, Delivery& delivery) { static_cast<LookUpNode&>(node).release(delivery); }
-  static void on_sweep(NodeBase& node, const TableSweep& sweep) {
+  static void on_sweep(NodeBase& node, const TableSweep& sweep, bool& has_doubt) {
     auto& self = static_cast<LookUpNode&>(node);
     std::vector<Token> gone;
     const Change change(self);
-    gone = self.rows_.apply(sweep);
+    gone = self.rows_.apply(sweep, has_doubt);
   }
 
   // Whether a new element must wait for the table. Throws if a source of the table has failed.

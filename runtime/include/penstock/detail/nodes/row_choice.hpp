@@ -22,8 +22,9 @@ class TableSweep;
 // code.
 class RowChoice {
  public:
-  // The effect of a sweep on the key: none, its candidates have changed, or it has no row left.
-  enum class Verdict : std::uint8_t { kSame, kChanged, kGone };
+  // The effect of a sweep on the key: none, its candidates have changed, or it has no row left. After kDoubtful the row
+  // stays, although it may be one that a refreshing source has deleted.
+  enum class Verdict : std::uint8_t { kSame, kChanged, kGone, kDoubtful };
 
   explicit RowChoice(RowOrigin origin, bool is_tombstone = false);
   RowChoice(RowChoice&& other) noexcept;

@@ -40,7 +40,8 @@ class TableLoad final : public JoinPause {
   struct Calls {
     // Tells the node to call look() again, because the state may have changed.
     void (*changed)(NodeBase& node, Delivery& delivery);
-    void (*sweep)(NodeBase& node, const TableSweep& sweep);
+    // Removes the rows that are gone, and sets `has_doubt` if a row stays that may have been deleted.
+    void (*sweep)(NodeBase& node, const TableSweep& sweep, bool& has_doubt);
   };
 
   TableLoad(NodeBase& node, Upstreams& elements, Upstreams& rows, const LookUpOptions& options, Calls calls);
