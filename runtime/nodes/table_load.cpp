@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 #include <set>
 #include <utility>
 #include <vector>
@@ -21,6 +22,19 @@
 #include "runtime/nodes/table_sweep.hpp"
 
 namespace penstock::detail {
+namespace {
+
+// A program that ends stops its sources one after the other. It gets this much time for that.
+constexpr std::chrono::seconds kTimeToStopAll{1};
+
+}  // namespace
+
+// What has happened to the elements since a source of the table was stopped.
+struct TableLoad::Stop {
+  std::vector<std::shared_ptr<SourceThrottle>> paused;
+  bool is_pause_over = false;
+  bool has_later_element = false;
+};
 
 // The sources of the table, and the last sweep that has reached the node.
 struct TableLoad::Sources {
@@ -28,6 +42,7 @@ struct TableLoad::Sources {
   std::vector<TableSource> all;
   TableSweep applied;
   std::set<std::string> warnings;
+  std::shared_ptr<Stop> stop;  // It is null while no source of the table is stopped.
 };
 
 TableLoad::TableLoad(NodeBase& node, Upstreams& elements, Upstreams& rows, const LookUpOptions& options, Calls calls)
@@ -39,27 +54,18 @@ TableLoad::TableLoad(NodeBase& node, Upstreams& elements, Upstreams& rows, const
       calls_(calls),
       table_sources_(new Sources) {}
 
-TableLoad::~TableLoad() = default;
+TableLoad::~TableLoad() { end_pause(); }
 
 TableLoad::Sources& TableLoad::sources() {
   if (table_sources_->shape.take_change()) table_sources_->all = sources_of_table(*inputs_[1]);
   return *table_sources_;
 }
 
-// A row that arrives before any source has started was in flight at the last snapshot. That snapshot has not saved the
-// row's origin, so it is unknown.
 RowOrigin TableLoad::origin_of(const Delivery& delivery) {
-  if (may_be_restoring_) {
-    watch_sources();
-    may_be_restoring_ =
-        join_.snapshotter() != nullptr && std::ranges::all_of(sources().all, [](const TableSource& source) {
-          return source.throttle && source.throttle->run() == SourceThrottle::Run::kNew;
-        });
-    if (may_be_restoring_) return kEarlierUnknownRow;
-  }
+  watch_sources();
   // A refreshing source puts the origin of each row into the partition of its stamp.
   const RowOrigin origin = delivery.partition();
-  if (origin == kRestoredRow) return kEarlierUnknownRow;  // A queue has delayed it.
+  if (origin == kRestoredRow) return kEarlierUnknownRow;  // It was in flight at the last snapshot.
   // The origin is kept only if a sweep may delete the row. For that, its source must publish which rows it has, and no
   // node in between may combine rows. Sweeps never delete a row with kPlainRow.
   if (!is_refreshed_row(origin) || keeps_missing_rows_) return kPlainRow;
@@ -78,7 +84,10 @@ TableLoad::State TableLoad::look() {
     if (log_timer_) join_.loop()->cancel(*log_timer_);
     if (share_a_source()) warn_if_rows_come_last();
   }
-  if (is_loaded()) log_stale_rows();
+  if (is_loaded()) {
+    follow_stop();
+    log_stale_rows();
+  }
   resume_unless_needed();
   return state_;
 }
@@ -186,29 +195,57 @@ const TableLoad::Source* TableLoad::stopped_source() {
   return nullptr;
 }
 
-// Warns if elements still come a second after a source of the table was stopped. The delay avoids a warning when a
-// program ends: it stops its sources one after the other, and then delivers the elements in flight.
+// Notices that a source of the table has stopped, so that later elements would get old rows. The program may be about
+// to stop the sources of the elements too, so these pause for a moment. A probe follows the elements in flight.
+void TableLoad::follow_stop() {
+  auto& stop = sources().stop;
+  if (stopped_source() == nullptr) {
+    watches_elements_ = false;
+    end_pause();
+    return stop.reset();
+  }
+  Loop* const loop = own_loop();
+  if (stop || loop == nullptr) return;
+  stop = std::make_shared<Stop>();
+  for (const Source& source : sources_of(0)) {
+    if (source.throttle && source.throttle->run() == SourceThrottle::Run::kRunning)
+      stop->paused.emplace_back(source.throttle)->pause();
+  }
+  loop->call_at(loop->now() + kTimeToStopAll, join_.while_alive([this, own = std::weak_ptr(stop)] {
+    if (own.expired()) return;
+    own.lock()->is_pause_over = true;
+    if (own.lock()->has_later_element) log_stopped_source();
+    end_pause();
+  }));
+  Probe probe = probe_to(*inputs_[0]);
+  probe.then = [this, own = std::weak_ptr(stop)] { watches_elements_ = watches_elements_ || !own.expired(); };
+  send_probe(join_, std::move(probe));
+}
+
+void TableLoad::end_pause() {
+  if (!table_sources_->stop) return;
+  for (const auto& source : std::exchange(table_sources_->stop->paused, {})) source->resume();
+}
+
+// Warns of an element that was emitted after a source of the table had stopped. A paused source may still emit one
+// element, which counts only if that source is still running after the pause.
 void TableLoad::log_stopped_source() {
-  constexpr std::chrono::seconds kTimeToStopAll{1};
-  const auto may_emit = [](const Source& source) {
-    return source.throttle ? source.throttle->run() == SourceThrottle::Run::kRunning : !source.life->refuses();
+  Stop& stop = *sources().stop;
+  stop.has_later_element = true;
+  const auto goes_on = [&stop](const Source& source) {
+    if (!source.throttle) return !source.life->refuses();
+    return stop.is_pause_over && source.throttle->run() == SourceThrottle::Run::kRunning;
   };
-  if (std::ranges::none_of(sources_of(0), may_emit) || join_.loop()->now() - kTimeToStopAll < stopped_since_) return;
-  stopped_since_.reset();
+  if (std::ranges::none_of(sources_of(0), goes_on)) return;
+  watches_elements_ = false;
   if (const Source* const source = stopped_source()) {
     warn_once("goes on with the rows that it has, although '" + source->life->name() +
               "' was stopped. Start that source again, or close() it if the table is final");
   }
 }
 
-// Warns if a source has failed, or if deleted rows cannot leave the table. It also notes since when a source is
-// stopped, for log_stopped_source().
+// Warns if a source has failed, or if deleted rows cannot leave the table.
 void TableLoad::log_stale_rows() {
-  if (stopped_source() == nullptr) {
-    stopped_since_.reset();
-  } else if (!stopped_since_) {
-    stopped_since_ = join_.loop()->now();
-  }
   for (const TableSource& source : sources().all) {
     if (!source.throttle) continue;
     if (source.throttle->run() == SourceThrottle::Run::kFailed)

@@ -95,8 +95,9 @@ void RestoredNode::resume(const NodePlan& plan) {
   };
   with_delivery(kUntimed, [&](Delivery& delivery) { node.on_restored(delivery); });
   // The snapshot has not saved where a row of a table came from, so such rows are marked as restored.
-  const RowOrigin origin = !entries.empty() && output_of(node, kOnlyStreams).fills_table ? kRestoredRow : kPlainRow;
+  const bool fills_table = !entries.empty() && output_of(node, kOnlyStreams).fills_table;
   for (Entry& entry : entries) {
+    const RowOrigin origin = fills_table || (node.facts().has_table && entry.inlet == 1) ? kRestoredRow : kPlainRow;
     Upstreams& inlet = *plan.inlets[entry.inlet];
     const auto edge = std::ranges::find(plan.edges, entry.edge, &NodePlan::Edge::label);
     if (entry.element) {

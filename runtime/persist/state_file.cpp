@@ -5,6 +5,7 @@
 #include "runtime/persist/state_file.hpp"
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -76,8 +77,14 @@ bool StateFile::Claim::take(const std::string& path) {
   struct flock whole_file {};
   whole_file.l_type = F_WRLCK;
   if (::fcntl(file_, F_OFD_SETLK, &whole_file) == 0) return true;
-  // Some sandboxes have only the locks of a process.
-  if (errno == EINVAL && ::fcntl(file_, F_SETLK, &whole_file) == 0) return true;
+  // Some sandboxes lack that lock. There flock() excludes other uses by Penstock, also in this process. Only the lock of
+  // the process excludes SQLite, and any close() of the file ends it.
+  if (errno == EINVAL && ::flock(file_, LOCK_EX | LOCK_NB) == 0 && ::fcntl(file_, F_SETLK, &whole_file) == 0) {
+    log(LogLevel::kWarning, "persist",
+        "this system has no locks of open files, so '" + path +
+            "' may lose snapshots if another program opens it with SQLite. Do that only after this program has ended");
+    return true;
+  }
   if (errno == EAGAIN || errno == EACCES) return false;
   throw DatabaseError(DatabaseError::Kind::kSystem,
                       "its file system has no locks, as NFS without a lock manager. Put the file on a local disk");

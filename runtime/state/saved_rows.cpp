@@ -291,6 +291,11 @@ struct RowChanges {
 SavedRows::SavedRows() = default;
 SavedRows::~SavedRows() = default;
 
+// A node may have further tables whose keys have another type, and do not decide the shard.
+void SavedRows::check_key(KeyHash hash, const void* key) {
+  if (hash == changes_->placement->key_hash) changes_->placement->check(key);
+}
+
 void SavedRow::note() {
   std::vector<SavedRow*>& changed = changes_->changed;
   if (changed.size() == changed.capacity()) reserve_huge(changed, 2 * changed.size());
@@ -367,6 +372,7 @@ void SavedState::rows(detail::SavedRows& rows, std::size_t size, absl::FunctionR
     call_.in = state;
   } else {
     detail::StateBytes* const state = std::exchange(call_.out, &call_.changes->values);
+    rows.checks_keys_ = call_.state.placement && call_.state.placement->was_divided;
     rows.changes_->save(group, call_, write);
     call_.out = state;
   }

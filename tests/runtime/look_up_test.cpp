@@ -217,24 +217,59 @@ TEST_F(LookUpRows, LogsATableThatNobodyStarts) {
   EXPECT_THAT(logged, ::testing::HasSubstr("wait for its table, but 'devices' is not running"));
 }
 
-TEST_F(LookUpRows, WarnsOfElementsThatArriveLongAfterTheTableWasStopped) {
-  const auto load = [](Emitter<std::string> out) -> asio::awaitable<void> {
+struct StoppedTable : LookUpRows {
+  static asio::awaitable<void> load(Emitter<std::string> out) {
     co_await out.emit("1a");
     out.set_caught_up(true);
     co_await out.pause(std::chrono::hours(1));
-  };
-  const auto table = from_coroutine<std::string>(load, {.loop = loop});
-  join(numbers, table.named("devices"));
-  table.start();
-  loop.advance(1s);
-  table.stop();
-  loop.run_pending();
+  }
+  static asio::awaitable<void> count(Emitter<int> out) {
+    for (int number = 1;; number += 10) {
+      co_await out.pause(100ms);
+      co_await out.emit(number);
+    }
+  }
+  void start(const Stream<int>& elements) {
+    join(elements, table.named("devices")).start();
+    loop.advance(250ms);
+  }
+
+  Source<std::string> table = from_coroutine<std::string>(load, {.loop = loop});
+};
+
+TEST_F(StoppedTable, WarnsOfTheFirstLaterElementButNotOfThoseInFlight) {
+  start(numbers.delay(100ms));
   numbers.emit(1);
-  loop.advance(1s);
+  table.stop();
+  loop.advance(200ms);
   EXPECT_EQ(logged, "");
   numbers.emit(11);
+  loop.advance(200ms);
   EXPECT_THAT(logged, ::testing::HasSubstr("although 'devices' was stopped"));
   EXPECT_THAT(seen, ElementsAre("1:1a", "11:1a"));
+}
+
+TEST_F(StoppedTable, PausesTheElementsAndIsQuietIfTheirSourceStopsToo) {
+  const auto elements = from_coroutine<int>(count, {.loop = loop});
+  start(elements);
+  table.stop();
+  loop.advance(900ms);
+  elements.stop();
+  loop.advance(5s);
+  EXPECT_THAT(seen, ElementsAre("1:1a", "11:1a", "21:1a"));
+  EXPECT_EQ(logged, "");
+}
+
+TEST_F(StoppedTable, WarnsAfterThePauseIfTheElementsGoOn) {
+  const auto elements = from_coroutine<int>(count, {.loop = loop});
+  start(elements);
+  table.stop();
+  loop.advance(1s);
+  EXPECT_THAT(logged, ::testing::HasSubstr("although 'devices' was stopped"));
+  loop.advance(1s);
+  EXPECT_EQ(seen.size(), 13U);
+  elements.stop();
+  loop.run_pending();
 }
 
 TEST_F(LookUpRows, WarnsOfAFiniteTableThatWasStoppedBeforeItsEnd) {
@@ -244,9 +279,8 @@ TEST_F(LookUpRows, WarnsOfAFiniteTableThatWasStoppedBeforeItsEnd) {
   loop.run_pending();
   table.stop();
   loop.run_pending();
-  numbers.emit(1);
-  loop.advance(1s);
   EXPECT_EQ(logged, "");
+  numbers.emit(1);
   numbers.emit(2);
   EXPECT_THAT(logged, ::testing::HasSubstr("although 'devices' was stopped"));
   EXPECT_THAT(seen, ElementsAre("1:1a", "2:"));

@@ -109,12 +109,10 @@ std::string plan_keys(NodePlan& plan, const Distribution& input, const Readiness
   if (std::ranges::any_of(input.exchanges, differs)) return refusal;
   state.reshard_mode = ReshardMode::kKeys;
   state.placement = std::make_shared<KeyPlacement>();
-  if (state.key_sample) {
-    state.key_sample->check_passing = [placement = state.placement, hash = reshard.key_hash,
-                                       shard = state.context.shard](const void* key) {
-      if (shard.index != shard_of_hash(hash(key), shard.count)) placement->has_stray_key = true;
-    };
-  }
+  state.placement->key_hash = reshard.key_hash;
+  state.placement->shard = state.context.shard;
+  if (state.key_sample)
+    state.key_sample->check_passing = [placement = state.placement](const void* key) { placement->check(key); };
   // With several shards, the check above finds stray keys. With one shard, no key can stray, so the node compares its
   // keys with those that the exchanges have seen. If a node between them stores elements, that needs a set of the seen
   // keys.

@@ -52,12 +52,13 @@ class ObjectLister {
   // Asks for the originals of the twins, and returns the listing.
   ObjectListing finish(const FormerObjects& former) {
     for (const auto& [name, version] : listing.objects) {
-      if (former.empty() || listing.twins.size() == ObjectListing::kMostTwins) break;
+      if (former.empty()) break;
       const auto original = version ? former.find(checksum_of_etag(*version)) : former.end();
       if (original == former.end()) continue;
       if (original->second == (listing.is_one_object ? pattern_.possible_object() : root_ + name)) continue;
       ObjectListing::Twin twin{.name = name, .sample = original->first};
-      where_allowed([&] { twin.has_original = object_store().head(original->second, stop_).has_value(); });
+      if (listing.twins.size() < ObjectListing::kMostCheckedTwins)
+        where_allowed([&] { twin.has_original = object_store().head(original->second, stop_).has_value(); });
       listing.twins.push_back(std::move(twin));
     }
     return std::move(listing);

@@ -33,7 +33,8 @@ struct ObjectListing {
     std::uint64_t sample = 0;  // This is its key in FormerObjects.
     bool has_original = false;
   };
-  static constexpr std::size_t kMostTwins = 64;  // Each one needs a request.
+  // Each check needs a request. The original of any further twin counts as gone, so that a move is never missed.
+  static constexpr std::size_t kMostCheckedTwins = 1000;
   std::vector<Twin> twins = {};
 
   // The following members are for the warnings of SkippedFiles.

@@ -36,6 +36,10 @@ void KeyPlacement::note_changed(std::uint64_t hash) {
   is_in_doubt = false;
 }
 
+void KeyPlacement::check(const void* key) {
+  if (shard.index != shard_of_hash(key_hash(key), shard.count)) has_stray_key = true;
+}
+
 // If one exchange feeds another, both may be delivering at once. The hash is then ambiguous, so none is returned.
 std::optional<std::uint64_t> KeyPlacement::route() const {
   const auto delivers = [](const auto& each) { return each->hash.has_value(); };

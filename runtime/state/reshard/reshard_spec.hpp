@@ -61,8 +61,12 @@ struct KeyPlacement {
   // These take the hash of the key of a row that is loaded, or that has changed.
   void note_loaded(std::uint64_t hash);
   void note_changed(std::uint64_t hash);
+  // Notes a stray key if this one belongs to another shard.
+  void check(const void* key);
   bool is_wrong() const { return has_stray_key || is_in_doubt || seen_minus_unseen < 0; }
 
+  KeyHash key_hash = nullptr;
+  Shard shard;
   // There is one entry for each exchange before the node, but only in a graph with one shard.
   std::vector<std::shared_ptr<RoutedKeys>> routes;
   // No node between the exchanges and this one stores elements.

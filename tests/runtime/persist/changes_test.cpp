@@ -3,6 +3,7 @@
 #include <sqlite3.h>
 #include <unistd.h>
 
+#include "tests/runtime/file_support.hpp"
 #include "tests/runtime/persist/steps.hpp"
 
 namespace penstock::persist_tests {
@@ -200,6 +201,16 @@ TEST_F(Changes, SqliteStaysLockedOutWhateverOpensAndClosesTheFile) {
     }
   }
   EXPECT_EQ(query(), SQLITE_OK);
+}
+
+TEST_F(Changes, TheFileStaysLockedInASandboxWithAWarning) {
+  const LoggedProblems log;
+  testing::without_locks_of_open_files([] {
+    const Persistence state = Stream<long>().persist("state.db");
+    content_of("state.db");
+    EXPECT_THAT(refusal_of([] { Stream<long>().persist("state.db"); }), HasSubstr("is in use"));
+  });
+  EXPECT_THAT(log.text, HasSubstr("state.db' may lose snapshots if another program opens it"));
 }
 
 TEST_F(Changes, AFileThatSqliteHasOpenIsRefused) {

@@ -194,6 +194,16 @@ TEST_F(FormerFiles, AMovedObjectIsNamedWhateverTheListingsSee) {
   EXPECT_EQ(problems.text, "");
 }
 
+TEST_F(FormerFiles, AnObjectFromAFormerFolderIsNamedAfterManyCopies) {
+  if (!storage::has_objects()) GTEST_SKIP() << "a local file keeps its inode";
+  for (int id = 100; id < 170; ++id) put("1/a" + std::to_string(id), lines(id, id));
+  put("1/moved", "7\n");
+  read("in/1/*");
+  shell("mkdir in/2 && for id in $(seq 100 169); do cp in/1/a$id in/2/b$id; done && mv in/1/moved in/2/z");
+  read("in/2/*");
+  EXPECT_THAT(problems.text, HasSubstr("in/2/z'): it counts as a new object"));
+}
+
 TEST_F(FormerFiles, AMergedFileIsNamed) {
   const std::string without_headers = "(cat in/a; tail -n +2 in/b)";
   for (const int rows : {1, 3, 5000}) {

@@ -170,6 +170,7 @@ TEST_F(GrowingWindows, HaveTheSameResultsAfterSnapshotsThatSucceedOrFailAndAfter
         Badge::encodings_until_failure = static_cast<int>(1 + random() % 10);
         refusal_of([&] { run->state->save(); });
         Badge::encodings_until_failure = 0;
+        refusal_of([&] { run->in.drain(); });  // The graph keeps the error until then.
         continue;
       }
       run->state->save();

@@ -178,6 +178,20 @@ TEST_F(Resharding, WritesNoWrongRowIfOneShardCouldNotSeeThatTheKeysDiffer) {
   EXPECT_EQ(job->rows().size(), 20U);
 }
 
+TEST_F(Resharding, NoticesAStrayKeyThatComesAndGoesBetweenTwoSnapshots) {
+  const auto add_pairs = [this] {
+    for (std::int64_t i = 0; i < 40; ++i) input.entries.push_back({0, parcel_at(i, i / 2, 19 - i / 2)});
+  };
+  add_pairs();
+  add(1);  // Its batch stays, so the reshard has a state to divide.
+  run(1, [](const Parcels& in) { return by_value(in).buffer(2).partition(2, &Parcel::key).named("pairs").flatten(); });
+  reshard(3);
+  add_pairs();
+  job->start_all();
+  job->advance(1s);
+  EXPECT_THAT(job->copies[0]->errors, HasSubstr("cannot save 'pairs': its state was divided"));
+}
+
 TEST_F(Resharding, TakesARenamedNodeButNoOtherGraph) {
   run(2, by_key);
   reshard(3);

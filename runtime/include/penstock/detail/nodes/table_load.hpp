@@ -58,7 +58,7 @@ class TableLoad final : public JoinPause {
   // Call it before the node searches the row of an element that need not wait. It warns if the table may be stale
   // because a source was stopped.
   void before_look_up() {
-    if (stopped_since_) [[unlikely]]
+    if (watches_elements_) [[unlikely]]
       log_stopped_source();
   }
   // Returns the origin (row_origin.hpp) under which the table stores an arriving row. Call it for each row.
@@ -78,6 +78,7 @@ class TableLoad final : public JoinPause {
   void on_sources_changed() override;
 
   struct Sources;
+  struct Stop;
 
   Sources& sources();
   State find_state();
@@ -86,6 +87,8 @@ class TableLoad final : public JoinPause {
   void log_idle_source();
   void log_stale_rows();
   const Source* stopped_source();
+  void follow_stop();
+  void end_pause();
   void log_stopped_source();
   void warn_if_rows_come_last();
   void warn_once(const std::string& text);
@@ -98,16 +101,16 @@ class TableLoad final : public JoinPause {
   const Owned<Sources> table_sources_;
   std::atomic<State> state_{State::kLoading};
   std::atomic<bool> has_reader_{false};
-  bool is_outdated_ = false;      // The table has broken after it was loaded.
-  bool was_loaded_ = false;       // The state has been kLoaded, and has not been kBroken since.
-  bool may_be_restoring_ = true;  // Arriving rows may still be those of a snapshot.
+  bool is_outdated_ = false;  // The table has broken after it was loaded.
+  bool was_loaded_ = false;   // The state has been kLoaded, and has not been kBroken since.
   std::string broken_source_;
   // The state of the probe that follows the rows: none is in flight, send_probe() is running, or it has returned and
   // the probe is still in flight. If no row is queued, the probe may end inside send_probe(), and so inside look().
   // Only a probe that ends later, in kSent, must make the node call look() again.
   enum class Probing : std::uint8_t { kIdle, kSending, kSent } probe_ = Probing::kIdle;
   std::optional<Loop::Timer> log_timer_;
-  std::optional<TimePoint> stopped_since_;  // Since then, stopped_source() has found a source.
+  // A source of the table is stopped, and the elements that were in flight at that moment have arrived.
+  bool watches_elements_ = false;
 };
 
 // A node between a table and its look_up(). It removes the times and watermarks of the rows, so that these do not hold

@@ -32,7 +32,9 @@ class GroupedState {
   // Adds a row with the value V{parts...}.
   template <class... Parts>
   SlabId emplace(Parts&&... parts) {
-    return rows_.emplace(table_, std::forward<Parts>(parts)...);
+    const SlabId id = rows_.emplace(table_, std::forward<Parts>(parts)...);
+    table_.note_new_key(rows_[id]->owner->first);
+    return id;
   }
   void erase(SlabId id) { rows_.erase(id); }
 

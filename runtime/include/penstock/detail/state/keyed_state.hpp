@@ -118,7 +118,9 @@ class KeyedState : SavedTable<V>, public KeyedRows<K, OwnRow, Map> {  // the tab
   // Returns the row of the key. A new key gets the value V{parts...}, and a known key keeps its value.
   template <class Key, class... Parts>
   Row& emplace(Key&& key, Parts&&... parts) {
-    return this->add_row(std::forward<Key>(key), static_cast<Table&>(*this), std::forward<Parts>(parts)...).second;
+    auto& entry = this->add_row(std::forward<Key>(key), static_cast<Table&>(*this), std::forward<Parts>(parts)...);
+    Table::note_new_key(entry.first);
+    return entry.second;
   }
 
   // Empties the container, and returns its rows, which keep their addresses. Snapshots contain each row until it is

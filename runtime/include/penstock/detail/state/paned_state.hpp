@@ -57,6 +57,7 @@ class PanedState : SavedTable<V>, public NumberedList<Pane> {  // the table come
   Entry& emplace(Pane& pane, const K& key, Parts&&... parts) {
     Entry& entry = pane.rows.add_row(key, static_cast<Table&>(*this), std::forward<Parts>(parts)...);
     entry.second.pane = pane.number;
+    Table::note_new_key(key);
     return entry;
   }
 

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "penstock/detail/owned.hpp"
+#include "penstock/detail/state/stable_hash.hpp"
 
 namespace penstock {
 class SavedState;
@@ -49,6 +50,13 @@ class SavedRows {
   void load_in_any_order() { has_order_ = false; }
   // Leaves the upper half of the ids to the table's EvictedRows.
   void leave_upper_ids() { has_all_ids_ = false; }
+  // Call it with the key of each new row. After a reshard it checks that the key belongs to this shard, which a
+  // snapshot cannot do for a row that has come and gone since the last one.
+  template <class K>
+  void note_new_key(const K& key) {
+    if (checks_keys_) [[unlikely]]
+      check_key(&hash_key_at<K>, __builtin_addressof(key));
+  }
 
  protected:
   // The functions that write and read a row. This struct compiles faster than two FunctionRefs.
@@ -65,7 +73,10 @@ class SavedRows {
   friend class penstock::SavedState;
   friend class SavedRow;
 
+  void check_key(KeyHash hash, const void* key);
+
   Owned<RowChanges> changes_;  // It is null in a graph without persist().
+  bool checks_keys_ = false;
   bool has_order_ = true;
   bool has_all_ids_ = true;
 };
