@@ -167,6 +167,7 @@ penstock_public_library(penstock_runtime
   sources/folder/object_discovery.cpp
   sources/folder/object_listing.cpp
   sources/folder/object_positions.cpp
+  sources/folder/rewritten_objects.cpp
   sources/folder/settling_files.cpp
   sources/folder/skipped_files.cpp
   sources/folder/unsaved_files.cpp

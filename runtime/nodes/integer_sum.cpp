@@ -11,7 +11,7 @@ void warn_of_wrapped_sum() {
   if (std::exchange(has_warned, true)) return;
   log(LogLevel::kWarning, "stream",
       "sum(): a sum of unsigned integers has exceeded 64 bits, and wraps around. Add up double values instead. For a "
-      "checksum, ignore this warning, or write an aggregate whose combine() adds");
+      "checksum, write an aggregate whose combine() adds");
 }
 
 }  // namespace penstock::detail

@@ -59,6 +59,7 @@ void FilePositions::forget_all() {
   absent_.clear();
   absent_keys_.clear();
   merged_.clear();
+  rewritten_ = {};
 }
 
 void FilePositions::index_finished_files() {
@@ -71,7 +72,11 @@ void FilePositions::index_finished_files() {
     return std::tie(a->version.modified, a->name) < std::tie(b->version.modified, b->name);
   });
   merged_.clear();
-  for (const File* const file : files) merged_.add(file->summary());
+  rewritten_ = {};
+  for (const File* const file : files) {
+    merged_.add(file->summary());
+    if (pattern_.is_of_objects()) rewritten_.add(file->as_object());
+  }
 }
 
 // A file without records cannot repeat any.

@@ -125,36 +125,60 @@ std::string FilePositions::find_former_folder(const std::string& present, const 
   return former != parents.end() ? *former : "";
 }
 
+// How the files of the present folder compare with the known files of the same names.
+struct FilePositions::Likeness {
+  bool has_same_files() const { return 2 * equal > compared; }
+  bool keeps_times() const { return 2 * with_old_time > equal; }
+
+  std::size_t compared = 0;
+  std::size_t equal = 0;
+  std::size_t with_old_time = 0;
+  std::uint64_t bytes = 0;  // of the equal files
+  bool is_unfinished = false;
+};
+
+FilePositions::Likeness FilePositions::likeness_of(const SeenFiles& seen) const {
+  Likeness likeness;
+  for (const auto& [name, version] : seen) {
+    const File* const known = version ? find(name) : nullptr;
+    if (known == nullptr || known->records == 0) continue;
+    if (likeness.compared == kMostComparedWithFormer) break;
+    ++likeness.compared;
+    const auto file = pattern_.is_of_objects() ? nullptr : FollowedFile::open(pattern_.path_of(name), true);
+    if (file ? !known->is_start_of(*file) : known->sample != checksum_of_etag(*version)) continue;
+    ++likeness.equal;
+    likeness.bytes += known->version.size;
+    likeness.is_unfinished = likeness.is_unfinished || known->is_begun();
+    if (file && (known->version == *version || known->has_given_its_time_to(*version))) ++likeness.with_old_time;
+  }
+  return likeness;
+}
+
+// Another folder has the place of the last one, as a volume that is mounted anew for each day. It may as well be a copy
+// with corrections, so its files keep their names. A total refuses a changed file, but would skip an equal one silently.
+void FilePositions::warn_of_replaced_folder(const SeenFiles& seen) const {
+  const Likeness likeness = likeness_of(seen);
+  if (likeness.equal == 0 || likeness.keeps_times() || likeness.is_unfinished) return;
+  warn_of_input(setup_.subject() +
+                ": another folder has the place of the last one, and has files with known names and content. They are "
+                "not read again. If their records are new, give the folder of each run its own path");
+}
+
 // Returns whether the present folder counts as a copy of the former one. Two days may have the same records, so equal
 // files are no proof, and a warning says how the source has decided. `remains` says that the former folder still has
 // its files.
 bool FilePositions::is_copy_of(const std::string& former, bool remains, const SeenFiles& seen) const {
-  std::size_t compared = 0;
-  std::size_t equal = 0;
-  std::size_t with_old_time = 0;
-  std::uint64_t bytes = 0;
-  bool is_unfinished = false;
-  for (const auto& [name, version] : seen) {
-    const File* const known = version ? find(name) : nullptr;
-    if (known == nullptr || known->records == 0) continue;
-    if (compared == kMostComparedWithFormer) break;
-    ++compared;
-    const auto file = pattern_.is_of_objects() ? nullptr : FollowedFile::open(pattern_.path_of(name), true);
-    if (file ? !known->is_start_of(*file) : known->sample != checksum_of_etag(*version)) continue;
-    ++equal;
-    bytes += known->version.size;
-    is_unfinished = is_unfinished || known->is_begun();
-    if (file && (known->version == *version || known->has_given_its_time_to(*version))) ++with_old_time;
-  }
-  if (2 * equal <= compared) return false;
-  const bool keeps_times = 2 * with_old_time > equal;
+  const Likeness likeness = likeness_of(seen);
+  const std::uint64_t bytes = likeness.bytes;
+  if (!likeness.has_same_files()) return false;
+  const bool keeps_times = likeness.keeps_times();
   if (keeps_times && !remains) return true;
   // Short files are often equal by chance, and a folder with another number is probably that of another day.
   if (!keeps_times && bytes < kConvincingBytes && without_digits(former) == without_digits(present_folder().path))
     return false;
   const bool has_other_bucket =
       pattern_.is_of_objects() && without_bucket(former) == without_bucket(pattern_.path_of(""));
-  const bool is_copy = keeps_times || !remains || is_unfinished || has_other_bucket;
+  const bool is_copy = keeps_times || !remains || likeness.is_unfinished || has_other_bucket;
   const std::string start =
       setup_.subject() + ": the folder has the same files as '" + former + "' had in the last run";
   if (is_copy) {
@@ -179,6 +203,9 @@ void FilePositions::follow_folder(const std::vector<std::string>& names, const S
   if (!is_found && present.path != folder_.path && present.from_job != folder_.from_job) {
     former = folder_.path.empty() && pattern_.is_of_objects() ? kUnknownFolder : former_path();
   }
+  const bool is_new_folder = !is_found || (present.born != 0 && folder_.born != 0 && present.born != folder_.born);
+  const bool has_old_place = former.empty() || former == present.path;
+  if (is_new_folder && has_old_place && is_added_up_ && !folder_.path.empty()) warn_of_replaced_folder(seen);
   // Files and objects cannot be compared, so their names stay the same.
   if (!former.empty() && former != present.path && is_object_path(former) == pattern_.is_of_objects()) {
     const bool is_nested = is_found && (former.starts_with(present.path) || present.path.starts_with(former));

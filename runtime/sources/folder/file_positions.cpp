@@ -313,6 +313,7 @@ void FilePositions::finish(Row& row, std::uint64_t records, const FollowedFile& 
   finished.stage = Stage::kFinished;
   finished.records = records;
   finished.place = {.records = records};
+  if (pattern_.is_of_objects() && !is_table_) note_finished_object(finished, has_left);
 }
 
 // Whether the file has records that were not read. Moves `known` back to the start if the file is another one. Throws

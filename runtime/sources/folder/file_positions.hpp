@@ -27,6 +27,7 @@
 #include "runtime/sources/folder/bad_records.hpp"
 #include "runtime/sources/folder/file_reader.hpp"
 #include "runtime/sources/folder/merged_files.hpp"
+#include "runtime/sources/folder/rewritten_objects.hpp"
 #include "runtime/sources/folder/unsaved_files.hpp"
 
 namespace penstock::detail {
@@ -75,6 +76,9 @@ class FilePositions {
              std::cmp_greater(other.born != 0 ? other.born : other.changed, other.modified);
     }
     MergedFiles::File summary() const { return {name, records, version.modified, opening}; }
+    RewrittenObjects::Object as_object() const {
+      return {name, version.size, records, opening.all, sample, version.modified};
+    }
 
     std::string name;
     FileStamp version;
@@ -155,6 +159,7 @@ class FilePositions {
   void add_second_names(SeenFiles& seen);
   void follow_departures(const SeenFiles& seen);
   void warn_of_moved_objects(const SeenFiles& seen) const;
+  void note_finished_object(const File& file, MergedFiles::HasLeft has_left);
   void index_finished_files();
   void follow_replaced(const SeenFiles& seen);
   bool was_renamed_to(const File& known, const std::string& name) const;
@@ -192,6 +197,9 @@ class FilePositions {
   std::string former_path() const;
   bool is_former_folder(const std::string& path) const;
   std::string find_former_folder(const std::string& present, const std::vector<std::string>& names) const;
+  struct Likeness;
+  Likeness likeness_of(const SeenFiles& seen) const;
+  void warn_of_replaced_folder(const SeenFiles& seen) const;
   bool is_copy_of(const std::string& former, bool remains, const SeenFiles& seen) const;
   void check_shard(const std::string& former, const std::string& present, bool is_nested, Shard shard) const;
   void rename_files(const std::string& former, const std::string& present);
@@ -205,6 +213,7 @@ class FilePositions {
   std::set<std::pair<std::uint64_t, std::uint64_t>> absent_keys_;  // Each key has the number of its file.
   std::uint64_t departures_ = 0;                                   // the last number
   MergedFiles merged_;
+  RewrittenObjects rewritten_;
   // The names in rows_, by inode. Some of them are out of date.
   std::unordered_map<std::uint64_t, std::string> names_;
   std::unordered_map<std::uint64_t, std::set<std::string>> second_names_;  // by inode

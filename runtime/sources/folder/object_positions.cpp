@@ -26,7 +26,14 @@ void FilePositions::warn_of_moved_objects(const SeenFiles& seen) const {
   std::unordered_map<std::uint64_t, std::string> gone;
   for (const auto& [name, version] : seen) {
     const File* const known = version ? nullptr : find(name);
-    if (known != nullptr && known->records > 0 && known->stage != Stage::kGone) gone[known->sample] = name;
+    if (known == nullptr || known->records == 0 || known->stage == Stage::kGone) continue;
+    gone[known->sample] = name;
+    const auto is_copy = [&](const RewrittenObjects::Object& other) {
+      const auto listed = seen.find(other.name);
+      return listed != seen.end() && listed->second && other.modified >= known->version.modified;
+    };
+    if (const auto* const copy = rewritten_.twin_of(known->as_object(), is_copy))
+      warn_of_moved_object(copy->name, name);
   }
   if (gone.empty() && absent_.empty()) return;
   for (const auto& [name, version] : seen) {
@@ -48,6 +55,16 @@ void FilePositions::warn_of_moved_objects(const SeenFiles& seen) const {
                                           : !is_added_up_ || old->digest == 0;
     if (is_copy) warn_of_moved_object(name, old->name);
   }
+}
+
+// Nothing says whether an object in a former folder is still there, so it counts as a possible original.
+void FilePositions::note_finished_object(const File& file, MergedFiles::HasLeft has_left) {
+  const auto is_original = [&](const RewrittenObjects::Object& other) {
+    return has_left(other.name) || (is_outside(other.name) && other.size >= kConvincingBytes);
+  };
+  if (const auto* const original = rewritten_.twin_of(file.as_object(), is_original))
+    warn_of_moved_object(file.name, original->name);
+  rewritten_.add(file.as_object());
 }
 
 void FilePositions::warn_of_moved_object(const std::string& name, const std::string& former) const {

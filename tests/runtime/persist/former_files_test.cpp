@@ -204,6 +204,49 @@ TEST_F(FormerFiles, AnObjectFromAFormerFolderIsNamedAfterManyCopies) {
   EXPECT_THAT(problems.text, HasSubstr("in/2/z'): it counts as a new object"));
 }
 
+TEST_F(FormerFiles, ATotalWarnsOfEqualFilesInAFolderThatHasReplacedTheLastOne) {
+  if (storage::has_objects()) GTEST_SKIP() << "a bucket has no folders";
+  has_total = true;
+  put("part-0", "1\n");
+  read();
+  shell("mv in yesterday");
+  put("part-0", "1\n");
+  EXPECT_EQ(read(), "");
+  EXPECT_THAT(problems.text, HasSubstr("another folder has the place of the last one"));
+  read();
+  EXPECT_EQ(problems.text, "");
+}
+
+TEST(RewrittenObjects, AreRecognisedByTheirSizesAndRecordsAndByOpeningsIfBothHaveOne) {
+  using Object = detail::RewrittenObjects::Object;
+  detail::RewrittenObjects index;
+  index.add({.name = "text", .size = 5000, .records = 7, .opening = 1, .etag = 1});
+  index.add({.name = "parquet", .size = 6000, .records = 7, .etag = 2});
+  index.add({.name = "small", .size = 10, .records = 1, .opening = 2, .etag = 3});
+  const auto twin_of = [&](std::uint64_t size, std::uint64_t records, std::uint64_t opening) {
+    const Object* const twin = index.twin_of({"new", size, records, opening, 9}, [](const Object&) { return true; });
+    return twin != nullptr ? twin->name : "";
+  };
+  EXPECT_EQ(twin_of(5000, 7, 1) + twin_of(5000, 7, 0), "texttext");
+  EXPECT_EQ(twin_of(6000, 7, 0) + twin_of(10, 1, 2), "parquetsmall");
+  EXPECT_EQ(twin_of(5000, 7, 2) + twin_of(6000, 8, 0) + twin_of(10, 1, 0), "");
+}
+
+TEST_F(FormerFiles, AMovedObjectWithAnotherEtagIsNamed) {
+  if (!storage::has_objects()) GTEST_SKIP() << "a local file keeps its inode";
+  // The copy differs in its last row, which gives it another ETag, as KMS would.
+  for (const bool is_deleted_later : {false, true}) {
+    shell("rm -f in/* state.db");
+    put("a", lines(10'000, 13'000));
+    read();
+    put("b", lines(10'000, 12'999) + "99999\n");
+    if (is_deleted_later) read();
+    shell("rm in/a");
+    read();
+    EXPECT_THAT(problems.text, HasSubstr("in/b'): it counts as a new object. If it was moved from 'a'"));
+  }
+}
+
 TEST_F(FormerFiles, AMergedFileIsNamed) {
   const std::string without_headers = "(cat in/a; tail -n +2 in/b)";
   for (const int rows : {1, 3, 5000}) {
