@@ -29,7 +29,7 @@ constexpr std::chrono::seconds kTimeToStopAll{1};
 
 }  // namespace
 
-// What has happened to the elements since a source of the table was stopped.
+// A Stop tracks the elements that arrive after a source of the table was stopped.
 struct TableLoad::Stop {
   std::vector<std::shared_ptr<SourceThrottle>> paused;
   bool is_pause_over = false;

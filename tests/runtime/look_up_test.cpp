@@ -238,7 +238,7 @@ struct StoppedTable : LookUpRows {
 };
 
 TEST_F(StoppedTable, WarnsOfTheFirstLaterElementButNotOfThoseInFlight) {
-  start(numbers.delay(100ms));
+  start(numbers.delay(100ms, {.loop = loop}));
   numbers.emit(1);
   table.stop();
   loop.advance(200ms);

@@ -67,6 +67,7 @@ FilePositions::Folder FilePositions::present_folder() const {
 // A state on a server has no folder, so the working folder stands for that of the job.
 void FilePositions::note_state_file(const std::filesystem::path& path) {
   job_folder_ = real_folder(path.parent_path());
+  has_state_on_server_ = path.empty();
 }
 
 // Returns where the folder of the last run is now, which depends on whether it has moved with the job.
@@ -154,7 +155,7 @@ FilePositions::Likeness FilePositions::likeness_of(const SeenFiles& seen) const 
   return likeness;
 }
 
-// Another folder has the place of the last one, as a volume that is mounted anew for each day. It may as well be a copy
+// Another folder has the place of the last one, as a volume that is mounted again for each day. It may as well be a copy
 // with corrections, so its files keep their names. A total refuses a changed file, but would skip an equal one silently.
 void FilePositions::warn_of_replaced_folder(const SeenFiles& seen) const {
   const Likeness likeness = likeness_of(seen);
@@ -205,7 +206,10 @@ void FilePositions::follow_folder(const std::vector<std::string>& names, const S
   }
   const bool is_new_folder = !is_found || (present.born != 0 && folder_.born != 0 && present.born != folder_.born);
   const bool has_old_place = former.empty() || former == present.path;
-  if (is_new_folder && has_old_place && is_added_up_ && !folder_.path.empty()) warn_of_replaced_folder(seen);
+  // A folder that has moved together with its state file belongs to a copy of the job.
+  const bool is_copied_job = present.path != folder_.path && !has_state_on_server_;
+  if (is_new_folder && has_old_place && is_added_up_ && !is_copied_job && !folder_.path.empty())
+    warn_of_replaced_folder(seen);
   // Files and objects cannot be compared, so their names stay the same.
   if (!former.empty() && former != present.path && is_object_path(former) == pattern_.is_of_objects()) {
     const bool is_nested = is_found && (former.starts_with(present.path) || present.path.starts_with(former));

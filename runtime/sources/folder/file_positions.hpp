@@ -225,6 +225,7 @@ class FilePositions {
   std::uint64_t newest_forgotten_ = 0;
   bool has_warned_of_age_ = false;
   bool has_loaded_ = false;
+  bool has_state_on_server_ = false;
   bool is_table_ = false;     // the records only fill look_up(), so repeated ones do no harm
   bool is_added_up_ = false;  // a finite job keeps the records of earlier runs in totals or open windows
   // This lists the files that were begun after the last snapshot. It is null without persist().
