@@ -78,6 +78,8 @@ WorkerJoined joined_of(WorkerId worker, v1::WorkerHello& hello) {
   event.starts_processes = hello.starts_processes();
   event.parent = hello.own().parent();
   event.tenant = hello.own().tenant();
+  event.site = hello.site();
+  event.time_left = duration_of(hello.time_left_ns());
   return event;
 }
 
@@ -109,6 +111,7 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.shows_output = hello.shows_output();
     event.is_resumable = batch.has_resume();
     event.watches_threads = hello.watches_threads();
+    event.is_reconnecting = hello.is_reconnecting();
     events.emplace_back(std::move(event));
   } else {
     events.emplace_back(ClientHeard{client, batch.clock_ns(), batch.has_program()});

@@ -11,9 +11,11 @@ penstock_library(penstock_scheduler_core
   families.cpp
   invariants.cpp
   lane.cpp
+  lifetimes.cpp
   loss.cpp
   names.cpp
   output.cpp
+  pinned.cpp
   placement.cpp
   plan_table.cpp
   plans.cpp
@@ -23,7 +25,9 @@ penstock_library(penstock_scheduler_core
   resources.cpp
   rights.cpp
   scaling.cpp
+  shares.cpp
   snapshot.cpp
+  standings.cpp
   strays.cpp
   stream_tasks.cpp
   task_index.cpp

@@ -41,6 +41,7 @@ void Core::State::begin_absence(Client& client, bool was_silent) {
   client.absence->deadline = deadlines.add(now + patience, ClientOverdue{&client});
   // No task of the client can start now, so its queues (lanes) must not keep workers reserved.
   for (auto& [key, lane] : client.lanes) end_reservations(*lane);
+  note_pause(client);
 }
 
 // The tasks of one worker share a client (`is_of_tasks`), through which they submit further tasks. Returns whether that
@@ -96,7 +97,8 @@ void Core::State::begin_absence(Worker& worker, bool was_silent) {
   Duration patience = was_silent ? Duration{0} : std::min(options.exit_report_timeout, options.session_timeout);
   if (!worker.supervised) patience /= kUnsupervisedShare;
   worker.absence = Absence{now, was_silent, {}, deadlines.add(now + patience, WorkerOverdue{&worker})};
-  needs_dispatch = true;  // Workers with other libraries may have to take over.
+  refresh_credit(worker);  // Its family may use its threads.
+  needs_dispatch = true;   // Workers with other libraries may have to take over.
 }
 
 // The first deadline presumes the worker dead and requeues its tasks. The second one ends its session.
@@ -121,11 +123,12 @@ void Core::State::end_absence(Worker& worker) {
                              (absence.presumed_dead ? ", and was not dead" : ""));
   take_back_tasks(worker);
   needs_dispatch = true;
-  if (worker.leaving) return;
+  if (worker.leaving) return refresh_credit(worker);
   // The worker takes tasks again. Its kit and modules describe its code and resources. If it is the only worker of its
   // kind, admit() returns true, and tasks that had no suitable worker may have one now.
   no_worker_logged = false;
   if (pools.admit(worker, std::exchange(worker.kit, {}), std::exchange(worker.modules, {}))) consider_all_waits();
+  note_admission(worker);
   refresh_credit(worker);
   tell_cluster_state();
 }

@@ -36,6 +36,7 @@ void Core::State::on(BuildChanged& event) {
     const std::vector<ModuleInfo> modules = worker->pool->infos;
     pools.withdraw(*worker);
     pools.admit(*worker, kit, modules);
+    count_threads(*worker);
     refresh_credit(*worker);
   }
   // Find the tasks whose libraries fitted this worker before the change, but no longer do.

@@ -35,6 +35,8 @@ struct Client {
   std::optional<TimePoint> warned_of_libraries;
   std::optional<TimePoint> warned_of_mixture;
   std::optional<TimePoint> warned_of_full_store;
+  std::optional<TimePoint> warned_of_interruptions;
+  std::optional<TimePoint> warned_of_lifetimes;
   TimePoint joined;
   TimePoint heard;
   bool is_resumable = false;  // as in ClientJoined
@@ -47,6 +49,7 @@ struct Client {
   std::map<LaneKey, std::unique_ptr<Lane>> lanes;
   Account account;                  // its own
   bool is_behind = false;           // as in ClientBacklog
+  TimePoint paused_at;              // when it last fell behind or lost its connection
   bool is_of_tasks = false;         // it is the client that the tasks of a worker share
   std::size_t output_bytes = 0;     // that it has got since the last heartbeat
   std::uint64_t dropped_lines = 0;  // the same, beyond the limit

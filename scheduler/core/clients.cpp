@@ -35,6 +35,8 @@ void Core::State::on(ClientJoined& event) {
   client->is_resumable = event.is_resumable;
   client->watches_threads = event.watches_threads;
   client->joined = client->heard = now;
+  // This scheduler has replaced another one, so the workers of that one are about to reconnect too.
+  if (event.is_reconnecting && now < started + options.silence) awaits_workers_until = started + options.silence;
   client->clock.observe(event.clock, now);
   Client& joined = clients.add(std::move(client));
   log(Log::Level::kInfo, "client " + in_quotes(joined.name) + " joined" + with_certificate(joined.rights.certificate));
@@ -64,7 +66,18 @@ void Core::State::on(ClientBacklog& event) {
   Client* const client = clients.find(event.client);
   if (client == nullptr) return;
   client->is_behind = event.is_behind;
-  if (!event.is_behind) dispatch_all();
+  event.is_behind ? note_pause(*client) : dispatch_all();
+}
+
+// Most pauses are brief, so the long tasks of others must not take the threads for which this client waits.
+void Core::State::note_pause(Client& client) {
+  client.paused_at = now;
+  claim_shares(client);
+}
+
+void Core::State::claim_shares(const Client& client) {
+  if (client.waiting > 0)
+    pools.for_each_pool([&](Pool& pool) { pool.shares.claim_share(client.id, pool.shared_threads()); });
 }
 
 void Core::State::on(ClientCodeChanged& event) {
@@ -111,6 +124,7 @@ void Core::State::lose_client(Client& client, bool was_silent) {
   withdraw_offer(client);
   forget_tenants(client);
   lose_streams(client, was_silent);
+  pools.for_each_pool([&](Pool& pool) { pool.shares.forget([&](ClientId id) { return id == client.id; }); });
   clients.erase(client);
   dispatch_all();
 }

@@ -23,6 +23,7 @@ void Core::handle(Event&& event, TimePoint now, std::vector<Action>& out) {
   if (const Duration pause = state_->awake.advance(now, 2 * state_->options.heartbeat); pause > Duration{0})
     state_->leave_out(pause);
   std::visit([this](auto& happened) { state_->on(happened); }, event);
+  if (state_->has_held_back) state_->needs_dispatch = true;
   while (state_->needs_dispatch || !state_->changed_families.empty()) {
     state_->dispatch_in_families();
     if (state_->needs_dispatch) state_->dispatch_all();

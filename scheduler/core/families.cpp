@@ -44,6 +44,7 @@ void Core::State::join_family(Worker& worker, const std::string& parent) {
 void Core::State::leave_family(Worker& worker) {
   Family& family = *std::exchange(worker.family, nullptr);
   std::erase(family.members, &worker);
+  refresh_family(family);
   const Worker* const parent = family.parent();
   // The parent has waited for its own processes: see retire().
   if (parent != nullptr && parent->retired && !family.has_own_processes()) emit(SendRetire{parent->id});

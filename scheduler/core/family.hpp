@@ -63,7 +63,7 @@ struct Family {
   std::size_t count_busy_threads() const {
     std::size_t busy = 0;
     for (const Worker* const member : members) {
-      if (member->pool != nullptr) busy += std::min<std::size_t>(member->active_tasks(), member->threads);
+      if (!member->absence) busy += std::min<std::size_t>(member->active_tasks(), member->threads);
     }
     return busy;
   }
@@ -73,11 +73,12 @@ struct Family {
   }
 };
 
-// Returns the accounts that pay for the time of a worker, which must be in a pool. An own process uses those of its
+// Returns the pool whose accounts pay for the time of a worker, which must be in a pool. An own process uses that of its
 // parent, so that clients have the same shares with and without own processes.
-inline FairShares& shares_of(const Worker& worker) {
+inline Pool& paying_pool_of(const Worker& worker) {
   const Worker* const parent = worker.is_own_process() ? worker.family->parent() : nullptr;
-  return (parent != nullptr && parent->pool != nullptr ? parent : &worker)->pool->shares;
+  return *(parent != nullptr && parent->pool != nullptr ? parent : &worker)->pool;
 }
+inline FairShares& shares_of(const Worker& worker) { return paying_pool_of(worker).shares; }
 
 }  // namespace penstock::scheduler

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "scheduler/core/deadlines.hpp"
+#include "scheduler/core/plan_table.hpp"
 #include "scheduler/core/shares.hpp"
 #include "scheduler/core/task.hpp"
 
@@ -37,13 +38,28 @@ struct LaneWait {   // no worker can run the lane's tasks
   bool is_expected() const { return uploading || process == ProcessWait::kStarting; }
 };
 
-// Where a task may run, after it has failed or a worker has died. Most tasks have the empty placement.
+// Where a task may run. Most tasks have the empty placement. A *witness* is a worker on which the task has failed.
 struct Placement {
-  std::vector<std::string> avoided = {};  // the names of workers on which it has failed
+  std::vector<std::string> avoided = {};  // the names of the witnesses on which it has used an attempt
   bool alone = false;                     // its worker may run no other task meanwhile
   bool awaits_process = false;            // it is pinned to an own process that has not connected yet
+  std::vector<std::string> tried = {};    // the names of the witnesses on which it was a trial
+  std::string pinned_to = {};             // the only worker that may run it, or empty
+  Duration least_run{};                   // a worker's lifetime has ended after the task had run for this long
+  // The tasks of this plan are too long for some workers. They have their own lane, so that shorter ones can pass.
+  PlanId long_plan{};
 
   bool avoids(const std::string& worker) const { return std::ranges::find(avoided, worker) != avoided.end(); }
+  bool has_tried(const std::string& worker) const { return std::ranges::find(tried, worker) != tried.end(); }
+  bool has_failed_on(const std::string& worker) const { return avoids(worker) || has_tried(worker); }
+  bool has_failed() const { return !avoided.empty() || !tried.empty(); }
+  template <typename Visit>
+  void for_each_witness(Visit visit) const {
+    for (const std::string& name : avoided) visit(name);
+    for (const std::string& name : tried) {
+      if (!avoids(name)) visit(name);
+    }
+  }
   friend auto operator<=>(const Placement&, const Placement&) = default;
 };
 
@@ -66,20 +82,26 @@ struct Lane : LaneKey {
 
   // The lane is in the list of its requirement while it has waiting tasks.
   Hook<Lane> hook;
-  TimePoint served;           // when its last task was dispatched, or it began to wait
-  std::uint64_t moment = 0;   // the same, as a number that no other lane has
-  bool is_trial_due = false;  // it has waited too long for a worker that it does not avoid
+  TimePoint served;          // when its last task was dispatched, or it began to wait
+  std::uint64_t moment = 0;  // the same, as a number that no other lane has
+  // How tasks that have failed may use the workers that they would rather avoid: see review_failed_tasks().
+  enum class Patience : std::uint8_t { kWaits, kTakesTrials, kBlamesInput } patience = Patience::kWaits;
+  bool is_trial_due = false;  // one task may be a trial, even on a worker that it has tried
 
   std::optional<TimePoint> reserve_at;  // if its first task was overtaken: when it may reserve one more worker
   std::vector<Worker*> reserved;
 
   std::optional<LaneWait> wait;
+  bool has_run_briefly = false;      // its last task that has succeeded was not long
   bool is_overloaded = false;        // a task has missed its deadline, and the queue has not been empty since
   std::uint64_t compared_pools = 0;  // Pools::changes() when their libraries were last compared
 
   Task* fresh = nullptr;  // under overload, where the order continues; null: at the newest task
 
-  bool is_nested() const;     // its tasks were submitted by tasks
+  bool is_nested() const;  // its tasks were submitted by tasks
+  // Whether its first task may be long, as in FairShares. Clients share a plan, but their tasks may differ in length.
+  bool is_long() const { return is_long(*waiting.front()); }
+  bool is_long(const Task& task) const { return !has_run_briefly || task.plan->is_long(); }
   Task& next(TimePoint now);  // the waiting task that starts next
 
   void add(Task& task);  // at its position; fast if it is the last one, or near the task that was added there before

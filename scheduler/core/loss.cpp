@@ -45,6 +45,8 @@ void Core::State::on(WorkerExited& event) {
   // The worker has left in good order, but not because a user wanted that.
   if (event.asked_to_leave && !event.reason.empty()) {
     if (away != nullptr) give_up(*away);
+    if (const auto found = awaited.find(event.name); found != awaited.end())
+      found->second.until = now + options.session_timeout;
     return note_exit(event.name, now, &event);
   }
   if (LostWorker* lost = find_lost(event.name)) {
@@ -77,6 +79,9 @@ void Core::State::lose_worker(Worker& worker, std::string_view why) {
   if (worker.retired && !(worker.answered && clean)) remember_retired(worker.name);
   const bool took_work = worker.pool != nullptr;
   withdraw(worker);
+  // A worker that has left returns only if its supervisor reports that it restarts the process.
+  if (const auto found = awaited.find(worker.name); found != awaited.end() && found->second.until == TimePoint::max())
+    found->second.until = now + options.exit_report_timeout;
   const bool fresh_report = has_fresh_report(worker);
   if (presumed_dead && fresh_report) history.retract_exit(worker.name, *presumed_dead);
   if (worker.leaving || worker.is_alive) {
@@ -133,12 +138,14 @@ void Core::State::forget_worker(Worker& worker) {
 
 // The worker still lives, or was asked to exit or to make room for another process. So its tasks did not cause its end.
 void Core::State::settle_without_blame(Worker& worker) {
+  PresumedRunning was_running(worker);
   while (Task* task = worker.assigned.front()) {
+    const bool has_begun = was_running(*task) || task->assigned()->waits;
     if (task->is_pinned()) {
       fail(*task, FailureKind::kWorkerLost, only_worker_left_text(worker.name), worker.name);
     } else {
       ++statistics.counters.redispatched;
-      requeue(*task);
+      interrupt(*task, has_begun);
     }
   }
 }
@@ -256,13 +263,14 @@ Placement Core::State::blame(Task& task, Involvement how, const std::string& wor
     return placement;
   }
   // A trial on a worker that the task avoids does count. Otherwise the task could kill it again and again.
-  const bool is_excused = how.is_trial && !placement.avoids(worker);
+  const bool is_excused = how.is_trial && !placement.has_failed_on(worker);
   // A certain death takes the place of a presumed one, so that only certain ones fail the task.
   const bool replaces = !how.is_presumed && task.presumed > 0 && task.blamed + 1 >= options.max_lost_workers;
   if (!is_excused) replaces ? --task.presumed : ++task.blamed;
-  task.has_failed_trial = task.has_failed_trial || is_excused;
-  if (is_own_fault(report) || is_excused) note_failure_on(worker, task, "it died: " + cause_of_death(report));
-  if (is_own_fault(report) || is_excused || is_repeated) placement.avoided.push_back(worker);
+  if (is_own_fault(report) || is_excused)
+    note_failure_on(worker, task, is_excused, "it died: " + cause_of_death(report));
+  if (is_excused) placement.tried.push_back(worker);
+  if (!is_excused && (is_own_fault(report) || is_repeated)) placement.avoided.push_back(worker);
   return placement;
 }
 

@@ -12,6 +12,7 @@
 
 #include "scheduler/core/event.hpp"
 #include "scheduler/core/kit.hpp"
+#include "scheduler/core/shares.hpp"
 #include "scheduler/core/types.hpp"
 #include "scheduler/monitor/timeline.hpp"
 
@@ -54,6 +55,8 @@ struct Plan {
   std::uint64_t failed = 0;
 
   void measure(Duration run);
+  // Whether its tasks may occupy a thread for a second or more.
+  bool is_long() const { return !measured || mean_run >= FairShares::kLargestAdvance; }
 };
 
 class PlanTable {

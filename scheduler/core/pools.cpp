@@ -46,7 +46,7 @@ Worker* Pool::after(const Worker& worker) const {
 }
 
 bool Requirement::has_idle_worker() const {
-  const auto is_usable = [this](const Worker& worker) { return fits(worker) && !worker.health->quarantine; };
+  const auto is_usable = [this](const Worker& worker) { return fits(worker) && !worker.health->is_broken(); };
   return std::any_of(pools.begin(), pools.end(), [&](const Pool* pool) {
     return pool->idle.find_if(is_usable) != nullptr || pool->temporary.find_if(is_usable) != nullptr;
   });

@@ -22,11 +22,12 @@ struct Requirement;
 
 struct Pool {
   Kit kit;
-  std::vector<ModuleInfo> infos;  // as the first worker of the pool announced them
-  Versions own_libraries;         // the same
-  std::size_t workers = 0;        // that take tasks
-  std::uint64_t threads = 0;      // of these workers
-  WorkerList idle;                // workers with Credit::kIdle; the one that has waited longest is first
+  std::vector<ModuleInfo> infos;     // as the first worker of the pool announced them
+  Versions own_libraries;            // the same
+  std::size_t workers = 0;           // that take tasks
+  std::uint64_t threads = 0;         // of these workers
+  std::uint64_t broken_threads = 0;  // of these, as of the last heartbeat
+  WorkerList idle;                   // workers with Credit::kIdle; the one that has waited longest is first
   // The same for temporary workers, which get a task only if no other worker is idle. The one that was used last is
   // first. Otherwise they would share a light load, and none of them would ever leave.
   WorkerList temporary;
@@ -34,6 +35,8 @@ struct Pool {
   std::vector<Requirement*> requirements;  // that this pool meets
   FairShares shares;
 
+  // Returns the threads that the accounts share. Broken workers count only if there are no others.
+  std::uint64_t shared_threads() const { return threads > broken_threads ? threads - broken_threads : threads; }
   // Returns a worker with room, preferably an idle one, or null.
   Worker* first() const { return idle.empty() ? after_idle() : idle.front(); }
   Worker* after_idle() const { return temporary.empty() ? spare.front() : temporary.front(); }
@@ -71,7 +74,7 @@ struct Requirement {
     ++next_pool;
     return temporary != nullptr ? temporary : spare;
   }
-  bool has_idle_worker() const;  // that fits, and is not in quarantine
+  bool has_idle_worker() const;  // that fits, and is not broken
   bool includes(const Pool* pool) const { return std::ranges::find(pools, pool) != pools.end(); }
   std::size_t workers() const;  // of its pools
   // Returns whether the worker has enough free resources.

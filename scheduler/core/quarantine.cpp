@@ -1,11 +1,10 @@
-// The part of the scheduler's Core that finds workers which fail tasks that succeed elsewhere. It puts such a worker in
-// quarantine, which keeps most work away from it. health.hpp has the records: a streak counts the failures of one
-// function in a row, and a proof is one of these tasks that has then succeeded on another worker.
+// The part of the scheduler's Core that tells a broken worker from bad inputs. health.hpp has the records, and the states
+// of a quarantine. Each function below makes one kind of transition.
 //
-// A worker that fails at once is always idle, so it would take all tasks before any other worker has finished one. That
-// is why a few failures in a row suffice for a quarantine. It is only a suspicion, and it ends without a message if the
-// function fails everywhere, or if a trial succeeds. A trial is a task that runs again elsewhere if it fails, without
-// using up a retry. The worker is reported as broken when tasks that it has failed have succeeded on others.
+// A worker that fails at once is always idle, so it would fail all tasks before any other worker has finished one. That
+// is why a few failures in a row suffice for a suspicion. But the inputs may be at fault, so a suspected worker keeps
+// working, and only its failures do not count. The next run of such a task decides: if it succeeds on another worker,
+// the first one is broken, and if it fails there too, the suspicion ends without a message.
 #include <algorithm>
 #include <chrono>
 #include <string>
@@ -17,6 +16,8 @@
 namespace penstock::scheduler {
 namespace {
 
+using Trust = Quarantine::State;
+
 // The pause between trials doubles up to this limit.
 constexpr Duration kLongestTrialPause = std::chrono::seconds(30);
 
@@ -24,7 +25,7 @@ constexpr Duration kLongestTrialPause = std::chrono::seconds(30);
 // time of the failed run.
 constexpr int kPauseForRunTime = 10;
 
-// After this time without a failure, earlier false alarms no longer count.
+// After this time without a failure, earlier false alarms no longer count, and a suspicion ends.
 constexpr Duration kToleranceMemory = std::chrono::seconds(5);
 
 // After this time, the failures of a worker that has not come back are forgotten.
@@ -43,19 +44,32 @@ FailureStreak& streak_of(WorkerHealth& health, const std::string& function) {
   return health.streaks[function];
 }
 
+// Makes the worker broken for this account, until the next trial. The other accounts need not wait for that, because the
+// fault may concern only one function.
+void mark_broken(WorkerHealth& record, ClientId account, const std::string& function, TimePoint next_trial) {
+  std::erase_if(record.quarantines, [](const auto& each) { return each.second.state == Trust::kSuspected; });
+  record.quarantines.insert_or_assign(account, Quarantine{Trust::kBroken, function, next_trial});
+  record.quarantines.try_emplace(WorkerHealth::kOtherAccounts, Quarantine{Trust::kOnTrial, function, {}})
+      .first->second.until = next_trial + kHealthMemory;
+}
+
 }  // namespace
 
-// Counts a failure, and begins a quarantine if the streak is long enough and another worker can take over. A task that
+// Counts a failure, and begins a suspicion if the streak is long enough and another worker can take over. A task that
 // is pinned to its worker does not count, because it cannot be compared with other workers.
-void Core::State::note_failure_on(const std::string& worker, const Task& task, std::string_view error) {
+void Core::State::note_failure_on(const std::string& worker, const Task& task, bool is_trial, std::string_view error) {
   if (task.is_pinned() || (health.size() >= 2 * options.max_workers && !health.contains(worker))) return;
   const std::string& function = *task.plan->label;
-  // First update the streak. The account is the client that has caused the task. Setting `needs_dispatch` makes the
-  // core look again for tasks that can start.
+  const ClientId account = task.lane->account.client;
   WorkerHealth& record = health[worker];
+  // A failure that counts shows that the input is at fault for the earlier ones too, unless one machine had them all.
+  task.lane->placement.for_each_witness([&](const std::string& name) {
+    if (!is_trial && quarantined.contains(name) && (name == worker || health.at(name).site != record.site))
+      acquit(name, account);
+  });
+  // First update the streak. Setting `needs_dispatch` makes the core look again for tasks that can start.
   record.seen = now;
   FailureStreak& streak = streak_of(record, function);
-  const ClientId account = task.lane->account.client;
   const bool is_other_job = std::exchange(streak.account, account) != account;
   if (now - std::exchange(streak.last_failure, now) > kToleranceMemory || is_other_job)
     streak.tolerance = kSuspiciousFailures;
@@ -66,28 +80,33 @@ void Core::State::note_failure_on(const std::string& worker, const Task& task, s
   }
   ++streak.failures;
   streak.error = shortened(error, kLongestStreakError);
-  // Then decide. In a quarantine, a failed trial postpones the next one. Otherwise a streak that is long enough begins
-  // a quarantine, unless no sound worker is left. Then the function is the likelier cause.
-  if (record.quarantine && record.quarantine->applies_to(account)) {
-    if (account != record.quarantine->account) record.quarantine->fails_others = true;
-    // If no trial was due, the task was sent before the quarantine began.
-    if (!std::exchange(record.quarantine->is_trial_due, false)) return;
+  // Then decide. In kBroken, the task was sent before the pause began, or no other worker can run it.
+  const Quarantine* const quarantine = record.quarantine_for(account);
+  if (quarantine != nullptr && quarantine->state == Trust::kBroken) return;
+  if (quarantine != nullptr && quarantine->state == Trust::kOnTrial) {
     streak.trial_pause = std::max(streak.trial_pause, std::min(2 * streak.trial_pause, kLongestTrialPause));
-    record.quarantine->next_trial = now + streak.pause_before_trial();
-  } else if (streak.failures < streak.tolerance && !streak.is_proven()) {
+    mark_broken(record, account, std::string(quarantine->function), now + streak.trial_pause);
+  } else if (quarantine == nullptr && streak.failures < streak.tolerance && !streak.is_proven()) {
     return;
-  } else if (has_other_sound_worker(*task.lane, worker)) {
-    begin_quarantine(worker, function);
+  } else if (streak.is_proven()) {
+    mark_broken(record, account, function, now + streak.trial_pause);
+  } else if (quarantine != nullptr || has_other_sound_worker(*task.lane, worker)) {
+    record.quarantines.insert_or_assign(account, Quarantine{Trust::kSuspected, function, now + kToleranceMemory});
+    if (quarantine != nullptr) return;
   } else {
-    end_suspicions(function);
+    // No sound worker is left, so the function is the likelier cause.
+    for (const std::string& name : std::vector(quarantined.begin(), quarantined.end())) acquit(name, account);
   }
+  note_quarantines(worker);
 }
 
-// Ends the worker's streak, and its quarantine if the success clears it. The success also counts as a proof against the
-// workers on which this task has failed before.
+// Ends the worker's streak, and the quarantines that the success disproves. The success also counts as a proof against
+// the workers on which this task has failed before.
 void Core::State::note_success_on(Worker& worker, const Task& task) {
-  if (task.is_pinned()) return;
+  // A plan without modules only stores a value, which a broken worker can do too.
+  if (task.is_pinned() || task.plan->modules.empty()) return;
   const std::string& function = *task.plan->label;
+  const ClientId account = task.lane->account.client;
   WorkerHealth& record = *worker.health;
   // `fails_here_too` says that the function has failed on this worker at some time. `has_just_recovered` says that its
   // last run here has failed.
@@ -97,118 +116,118 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
   if (fails_here_too && own->second.is_reported) {
     log(Log::Level::kWarning, "worker " + in_quotes(worker.name) + " runs " + in_quotes(function) + " again");
   }
-  if (fails_here_too) own->second.end();
+  if (fails_here_too) {
+    own->second.end();
+    own->second.has_succeeded = true;
+  }
   if (std::exchange(record.failed_for, {}) != ClientId{}) {
     failing.erase(worker.name);
     needs_dispatch = true;
   }
-  // The success ends this worker's quarantine if it is one of the same function, or a trial of the same account. A
-  // trial of another account only opens the worker to other accounts.
-  if (auto& own_quarantine = record.quarantine) {
-    const bool is_trial = task.assigned()->is_trial;
-    if (own_quarantine->function == function || (is_trial && own_quarantine->account == task.lane->account.client)) {
-      end_quarantine(worker.name);
-    } else if (is_trial) {
-      own_quarantine->spares_others = needs_dispatch = true;
-    }
+  if (!record.quarantines.empty()) {
+    const Quarantine* const quarantine = record.quarantine_for(account);
+    if (quarantine != nullptr && quarantine->state == Trust::kOnTrial)
+      record.quarantines.insert_or_assign(account,
+                                          Quarantine{Trust::kSpared, quarantine->function, now + kHealthMemory});
+    if (quarantine != nullptr && quarantine->state == Trust::kSuspected && task.assigned()->is_trial)
+      acquit(worker.name, account);
+    if (std::erase_if(record.quarantines, [&](const auto& each) { return each.second.function == function; }) > 0 ||
+        quarantine != nullptr)
+      note_quarantines(worker.name);
   }
-  // The other workers that are in quarantine for this function now know that it can succeed.
-  for (const std::string& name : quarantined) {
-    Quarantine& other = *health.at(name).quarantine;
-    if (other.function != function || std::exchange(other.succeeds_elsewhere, true)) continue;
-    // The first trial need not wait, so that a false alarm costs little.
-    if (!other.is_proven) other.is_trial_due = needs_dispatch = true;
-  }
+  if (!failing.empty() && failing.size() <= kMostFailing) renew_doubts(function);
   // A retry proves nothing if the function fails now and then on all workers, and neither does a trial during an
   // outage.
-  if (has_just_recovered || (fails_here_too && !task.has_failed_trial)) return;
-  for (const std::string& name : task.lane->placement.avoided) {
+  const Placement& placement = task.lane->placement;
+  if (has_just_recovered || (fails_here_too && placement.tried.empty())) return;
+  placement.for_each_witness([&](const std::string& name) {
     if (name != worker.name) add_proof(name, task);
+  });
+}
+
+// The function can succeed, so earlier false alarms no longer excuse the workers on which it has only failed.
+void Core::State::renew_doubts(const std::string& function) {
+  for (const std::string& name : failing) {
+    auto& streaks = health.at(name).streaks;
+    const auto streak = streaks.find(function);
+    if (streak != streaks.end() && !streak->second.has_succeeded) streak->second.tolerance = kSuspiciousFailures;
   }
 }
 
 // Notes that the task has failed on `worker`, and has then succeeded on another one.
 void Core::State::add_proof(const std::string& worker, const Task& task) {
   const std::string& function = *task.plan->label;
+  const ClientId account = task.lane->account.client;
   const auto record = health.find(worker);
   if (record == health.end()) return;
   const auto found = record->second.streaks.find(function);
   if (found == record->second.streaks.end() || found->second.failures == 0) return;
   FailureStreak& streak = found->second;
-  // A failed trial suffices as proof by itself, because the worker was suspected already.
-  streak.proofs += task.has_failed_trial ? kSuspiciousFailures : 1;
+  // A failed trial suffices as proof by itself if the worker was suspected already.
+  const Quarantine* const quarantine = record->second.quarantine_for(account);
+  streak.proofs += quarantine != nullptr && task.lane->placement.has_tried(worker) ? kSuspiciousFailures : 1;
   if (!streak.is_proven()) return;
-  if (!record->second.quarantine || !record->second.quarantine->is_proven) begin_quarantine(worker, function);
+  if (quarantine == nullptr || !quarantine->is_proven()) {
+    mark_broken(record->second, account, function, now + streak.trial_pause);
+    note_quarantines(worker);
+  }
   if (std::exchange(streak.is_reported, true)) return;
   const std::string text = broken_worker_text(worker, function, streak);
   log(Log::Level::kWarning, text);
-  if (clients.find(task.lane->account.client) != nullptr) emit(SendWarning{task.lane->account.client, text});
+  if (clients.find(account) != nullptr) emit(SendWarning{account, text});
 }
 
-void Core::State::begin_quarantine(const std::string& worker, const std::string& function) {
-  WorkerHealth& record = health.at(worker);
-  const FailureStreak& streak = record.streaks.at(function);
-  record.quarantine = Quarantine{function, streak.account, now + streak.pause_before_trial(), streak.is_proven()};
-  quarantined.insert(worker);
-  needs_dispatch = true;  // Tasks that avoid all other workers may have become free to go to those.
+// Ends a suspicion, if there is one. It was a false alarm, so the next one needs twice as many failures.
+void Core::State::acquit(const std::string& worker, ClientId account) {
+  const auto record = health.find(worker);
+  const Quarantine* const quarantine = record != health.end() ? record->second.quarantine_for(account) : nullptr;
+  if (quarantine == nullptr || quarantine->state != Trust::kSuspected) return;
+  FailureStreak& streak = streak_of(record->second, quarantine->function);
+  streak.end();
+  streak.tolerance = std::min<std::uint64_t>(2 * streak.tolerance, UINT32_MAX);
+  record->second.quarantines.erase(account);
+  note_quarantines(worker);
 }
 
-// An unproven quarantine was a false alarm, so the next one needs twice as many failures.
-void Core::State::end_quarantine(const std::string& worker) {
-  WorkerHealth& record = health.at(worker);
-  if (!record.quarantine->is_proven) {
-    FailureStreak& streak = streak_of(record, record.quarantine->function);
-    streak.end();
-    streak.tolerance = std::min<std::uint64_t>(2 * streak.tolerance, UINT32_MAX);
+// Keeps a quarantine while a task that has failed on this worker waits for another one.
+void Core::State::prolong_quarantine(const std::string& worker, ClientId account) {
+  if (!quarantined.contains(worker)) return;
+  for (auto& [whose, quarantine] : health.at(worker).quarantines) {
+    if (quarantine.state == Trust::kOnTrial || (quarantine.state == Trust::kSuspected && whose == account))
+      quarantine.until = std::max(quarantine.until, now + kToleranceMemory);
   }
-  record.quarantine.reset();
-  quarantined.erase(worker);
+}
+
+// Call it after the quarantines of a worker have changed.
+void Core::State::note_quarantines(const std::string& worker) {
+  if (health.at(worker).quarantines.empty()) {
+    quarantined.erase(worker);
+  } else {
+    quarantined.insert(worker);
+  }
   needs_dispatch = true;
 }
 
-// Ends the unproven quarantines for a function that fails on all workers, because none of them is at fault.
-void Core::State::end_suspicions(const std::string& function) {
-  for (const std::string& name : std::vector(quarantined.begin(), quarantined.end())) {
-    const WorkerHealth& record = health.at(name);
-    if (record.quarantine->function == function && !record.quarantine->is_proven) end_quarantine(name);
-  }
-}
-
-bool Core::State::runs_elsewhere(const std::string& function, const std::string& worker) const {
-  bool runs = false;
-  workers.for_each([&](const Worker& other) {
-    if (other.name == worker) return;
-    for (const Task* task = other.assigned.front(); task != nullptr && !runs; task = TaskList::next(*task)) {
-      runs = *task->plan->label == function;
-    }
-  });
-  return runs;
-}
-
-// Makes trials due, ends the quarantines that nothing confirms, and forgets the records of workers that are long gone.
+// Makes the transitions whose time has come, and forgets the workers that are long gone.
 void Core::State::review_quarantines() {
   for (const std::string& name : std::vector(quarantined.begin(), quarantined.end())) {
-    WorkerHealth& record = health.at(name);
-    Quarantine& quarantine = *record.quarantine;
-    if (now < quarantine.next_trial) continue;
-    // No task has come for the trial. The quarantine ends if that lasts too long.
-    if (quarantine.is_trial_due) {
-      if (now - quarantine.next_trial > (quarantine.is_proven ? kHealthMemory : kLongestSuspicion))
-        end_quarantine(name);
-      continue;
+    auto& quarantines = health.at(name).quarantines;
+    for (auto& [account, quarantine] : quarantines) {
+      if (quarantine.state == Trust::kBroken && now >= quarantine.until)
+        quarantine = {Trust::kOnTrial, quarantine.function, now + kHealthMemory};
     }
-    // If no other worker has time for the function, nothing would ever confirm the suspicion.
-    if (quarantine.is_proven || quarantine.succeeds_elsewhere || runs_elsewhere(quarantine.function, name)) {
-      quarantine.is_trial_due = needs_dispatch = true;
-    } else {
-      end_quarantine(name);
-    }
+    std::erase_if(quarantines, [this](const auto& each) {
+      return now >= each.second.until ||
+             (each.first != WorkerHealth::kOtherAccounts && clients.find(each.first) == nullptr);
+    });
+    note_quarantines(name);
   }
+  std::erase_if(awaited, [this](const auto& each) { return now >= each.second.until; });
+  if (awaits_workers_until && now >= *awaits_workers_until) awaits_workers_until.reset();
   for (auto record = health.begin(); record != health.end();) {
-    if (workers_by_name.contains(record->first)) record->second.seen = now;
-    // Only the records of connected workers were `seen` now.
-    const bool is_useless = record->second.streaks.empty() && record->second.seen != now;
-    if (is_useless || now - record->second.seen > kHealthMemory) {
+    const bool is_known = workers_by_name.contains(record->first);
+    if (is_known) record->second.seen = now;
+    if (!is_known && (record->second.streaks.empty() || now - record->second.seen > kHealthMemory)) {
       quarantined.erase(record->first);
       failing.erase(record->first);
       record = health.erase(record);

@@ -59,7 +59,7 @@ void Core::State::measure_backlogs() {
   pools.for_each_requirement([](Requirement& requirement) {
     requirement.backlog = 0;
     for (const Lane* lane = requirement.lanes.front(); lane != nullptr; lane = LaneList::next(*lane)) {
-      requirement.backlog += lane->waiting.size();
+      if (lane->placement.pinned_to.empty()) requirement.backlog += lane->waiting.size();
     }
   });
   workers.for_each(count_queued_tasks);

@@ -37,7 +37,7 @@ struct WhyNobody;
 
 WorkerInfo info_of(const Worker& worker);
 
-// How much speaks against a worker for one task. A task goes only to workers with the best standing that there is.
+// How much speaks against a worker for one task. A task uses attempts only on workers with the best standing.
 enum class Standing : std::uint8_t { kSound, kSuspected, kAvoided, kBroken };
 
 // The facts about a task that decide the standing of a worker.
@@ -74,6 +74,8 @@ struct Core::State {
   void on(ClientBacklog& event);
   void on(ClientCodeChanged& event);
   Client* hear(ClientId id);  // restarts its silence clock and ends its absence; null and counted when unknown
+  void note_pause(Client& client);
+  void claim_shares(const Client& client);
   void lose_client(Client& client, bool was_silent);
   void lose_streams(const Client& client, bool was_silent);
   SendClusterState cluster_state_of(const Client& client, bool with_foreign);
@@ -190,7 +192,8 @@ struct Core::State {
   void replace_predecessor(const WorkerJoined& event);
   std::shared_ptr<Stock> stock_of(const Worker& worker);
   void admit(Worker& worker, const Kit& kit, const std::vector<ModuleInfo>& modules);
-  void withdraw(Worker& worker);  // it takes no more tasks
+  void note_admission(Worker& worker);  // it has entered a pool
+  void withdraw(Worker& worker);        // it takes no more tasks
   void refresh_credit(Worker& worker);
 
   // ---- tenants.cpp
@@ -212,6 +215,7 @@ struct Core::State {
   ProcessWait process_wait_of(const Kit& needed) const;
   WhyNobody why_no_process(const Kit& needed, const Worker* only = nullptr) const;
   bool awaits_own_process(Task& pinned);
+  bool is_process_starting(const std::string& tenant) const;
   void review_awaited_processes();
   void list_own_processes(const Worker& parent, const std::string& key, std::vector<WorkerInfo>& to) const;
   Worker* parent_named(const std::string& name) const;  // the name can also be that of one of its own processes
@@ -260,11 +264,12 @@ struct Core::State {
   // Of the lanes whose tasks this worker may run now.
   Lane* next_lane(const Worker& worker) const;
   static bool is_ahead(const Lane& lane, const Lane& other, const Worker& worker);
-  bool is_trial(const Task& task, const Worker& worker) const;
   void assign(Task& task, Worker& worker);
   void attach(Task& task, Assigned assigned);  // the reverse of detach()
   static void pay(Task& task, Duration run);   // an assigned task has run for this time
-  void assign_pinned(Task& task);              // or fails it
+  static void count_thread(Task& task);
+  static void count_threads(Worker& worker);
+  void review_shares();
   // The worker that has most of the task's input, if it has room as well; or `other`.
   Worker& nearest(const Task& task, Worker& other) const;
   void send_plan_once(Worker& worker, Plan& plan);
@@ -275,25 +280,48 @@ struct Core::State {
   void deactivate(Lane& lane);
 
   // ---- placement.cpp
-  bool may_take(const Lane& lane, const Worker& worker) const;  // the worker must meet the lane's requirement
-  Suitability suitability(const Lane& lane, const Worker& worker) const;
-  Standing best_standing(const Requirement& requirement, const Preferences& wanted) const;
-  bool has_other_sound_worker(const Lane& lane, const std::string& worker) const;
+  bool may_take(const Lane& lane, const Worker& worker) const;         // the worker must meet the lane's requirement
+  static bool has_thread_for(const Lane& lane, const Worker& worker);  // for a long task, within the shares
   void place(Task& task, Placement placement);
   void note_overtaking(const Lane& chosen, Worker& worker);
+  bool may_reserve(const Lane& lane, const Worker& worker) const;
   void overtake(Lane& lane, Worker& worker);
   void end_reservations(Lane& lane);
   void end_reservation(Worker& worker);
-  void review_lanes();
+  void review_reservations();
+
+  // ---- pinned.cpp
+  void place_pinned(Task& task);
+  void review_pinned_tasks();
+  static bool is_within_share_of_worker(const Lane& lane, const Worker& worker);
+
+  // ---- lifetimes.cpp
+  static bool can_finish(const Lane& lane, Duration time_left);
+  Placement note_interruption(Task& task);
+  void interrupt(Task& task, bool is_cut_short);
+  void warn_rarely(const Lane& lane, std::optional<TimePoint> Client::*last, const std::string& text);
+  void review_lifetimes();
+
+  // ---- standings.cpp
+  Suitability suitability(const Lane& lane, const Worker& worker) const;
+  bool is_trial(const Task& task, const Worker& worker) const;
+  Standing best_standing(const Requirement& requirement, const Preferences& wanted) const;
+  Standing best_awaited_standing(const Requirement& requirement, const Preferences& wanted) const;
+  bool has_other_sound_worker(const Lane& lane, const std::string& worker) const;
+  using WorkersOfAccounts = std::map<ClientId, std::set<std::string>>;
+  WorkersOfAccounts sound_workers_in_use() const;
+  bool has_failed_at_several_sites(const Placement& placement) const;
+  void review_failed_tasks();
+  void await_worker(const std::string& name, Kit kit, TimePoint until);
 
   // ---- quarantine.cpp
-  void note_failure_on(const std::string& worker, const Task& task, std::string_view error);
+  void note_failure_on(const std::string& worker, const Task& task, bool is_trial, std::string_view error);
   void note_success_on(Worker& worker, const Task& task);
+  void renew_doubts(const std::string& function);
   void add_proof(const std::string& worker, const Task& task);
-  void begin_quarantine(const std::string& worker, const std::string& function);
-  void end_quarantine(const std::string& worker);
-  void end_suspicions(const std::string& function);
-  bool runs_elsewhere(const std::string& function, const std::string& worker) const;
+  void acquit(const std::string& worker, ClientId account);
+  void prolong_quarantine(const std::string& worker, ClientId account);
+  void note_quarantines(const std::string& worker);
   void review_quarantines();
 
   // ---- waits.cpp
@@ -361,6 +389,14 @@ struct Core::State {
   void on_due(ProgramIdle due);
   void close_silent_peers();
 
+  // `visit` must not move tasks.
+  template <typename Visit>
+  void for_each_waiting_lane(Visit visit) const {
+    pools.for_each_requirement([&](const Requirement& requirement) {
+      for (Lane* lane = requirement.lanes.front(); lane != nullptr; lane = LaneList::next(*lane)) visit(*lane);
+    });
+  }
+
   template <typename SomeAction>
   void emit(SomeAction&& action) {
     out->emplace_back(std::forward<SomeAction>(action));
@@ -386,6 +422,8 @@ struct Core::State {
   std::map<std::string, WorkerHealth> health;                // by the name of the worker
   std::set<std::string> quarantined;                         // the names whose record has a quarantine
   std::set<std::string> failing;                             // the same, with WorkerHealth::failed_for
+  std::map<std::string, AwaitedWorker> awaited;              // by name
+  std::optional<TimePoint> awaits_workers_until;             // unknown ones, after a restart of the scheduler
   std::map<std::string, Published> published;                // by name
   std::vector<Asked> asked;                                  // in the order in which they came
   std::map<std::string, std::unique_ptr<Program>> programs;  // by SHA-256
@@ -402,7 +440,9 @@ struct Core::State {
   std::unordered_map<TaskId, std::vector<ErrorSample::Death>> deaths;  // of workers, by the task that they ran
   std::uint64_t moment = 0;                                            // ascends whenever a lane is served
   bool dispatch_postponed = false;                                     // to the end of the tick
-  bool needs_dispatch = false;    // something has changed that may let any task run on any worker
+  bool needs_dispatch = false;  // something has changed that may let any task run on any worker
+  // A worker with room was refused a task for a reason that any event may end, such as the shares of other accounts.
+  mutable bool has_held_back = false;
   bool no_worker_logged = false;  // since the last worker left
   std::string last_end;           // of a worker: "'w' died: exit code 1"
 };

@@ -39,7 +39,8 @@ void Core::State::release_tasks(Worker& worker) {
   for (Task* next = worker.assigned.front(); next != nullptr;) {
     Task& task = *std::exchange(next, TaskList::next(*next));
     StrayRun run{*task.assigned(), task.lane->placement, task.divisible};
-    run.is_blamed = was_running(task) && !worker.leaving;
+    const bool has_begun = was_running(task);
+    run.is_blamed = has_begun && !worker.leaving;
     if (task.is_pinned()) continue;
     // blame() raises `task.blamed`, and returns where the task may run next. Its flags say: the task was running,
     // others ran with it, it was a trial (quarantine.cpp), and the death is only presumed. Null stands for the missing
@@ -48,6 +49,7 @@ void Core::State::release_tasks(Worker& worker) {
     Placement placement = run.is_blamed
                               ? blame(task, {true, with_others, run.assigned.is_trial, true}, worker.name, nullptr)
                               : run.placement;
+    if (has_begun && worker.leaving) placement = note_interruption(task);
     // `task.presumed` is the part of the blame that a returning worker may still take back.
     run.blame = task.blamed - blamed_before;
     task.presumed += run.blame;
@@ -101,6 +103,7 @@ void Core::State::adopt(Task& task, Worker& worker, Stray stray) {
   StrayRun run = std::move(worker.strays.extract(stray).mapped());
   detach(task);
   place(task, std::move(run.placement));
+  run.assigned.counted_in = nullptr;
   attach(task, std::move(run.assigned));
 }
 

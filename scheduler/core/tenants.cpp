@@ -308,7 +308,7 @@ WhyNobody Core::State::why_no_process(const Kit& needed, const Worker* only) con
   return {kKind, slot_of(worker, needed.tenant)->failure, kSeeLog};
 }
 
-// Pins the task to the own process that its worker's name stands for. Returns false if assign_pinned() can decide now.
+// Pins the task to the own process that its worker's name stands for. Returns false if place_pinned() can decide now.
 // Otherwise the task has failed, or waits until review_awaited_processes() asks again.
 bool Core::State::awaits_own_process(Task& pinned) {
   const Kit& needed = pinned.plan->kit;
@@ -338,15 +338,25 @@ bool Core::State::awaits_own_process(Task& pinned) {
   return true;
 }
 
+// Returns whether a worker has been asked for processes of this tenant, and none of them has connected yet.
+bool Core::State::is_process_starting(const std::string& tenant) const {
+  const auto is_starting = [&](const auto& each) {
+    const Family& family = each.second;
+    const auto slot = family.slots.find(tenant);
+    const Worker* const parent = family.parent();
+    return slot != family.slots.end() && slot->second.failure.empty() && parent != nullptr && parent->pool != nullptr &&
+           std::ranges::count(family.members, tenant, &Worker::tenant) == 0;
+  };
+  return !tenant.empty() && std::ranges::any_of(families, is_starting);
+}
+
 void Core::State::review_awaited_processes() {
   std::vector<Task*> waiting;
-  pools.for_each_requirement([&](const Requirement& requirement) {
-    for (const Lane* lane = requirement.lanes.front(); lane != nullptr; lane = LaneList::next(*lane)) {
-      if (!lane->placement.awaits_process) continue;
-      for (Task* task = lane->waiting.front(); task != nullptr; task = TaskList::next(*task)) waiting.push_back(task);
-    }
+  for_each_waiting_lane([&](const Lane& lane) {
+    if (!lane.placement.awaits_process) return;
+    for (Task* task = lane.waiting.front(); task != nullptr; task = TaskList::next(*task)) waiting.push_back(task);
   });
-  for (Task* const task : waiting) assign_pinned(*task);
+  for (Task* const task : waiting) place_pinned(*task);
 }
 
 // ---- names --------------------------------------------------------------------------------------

@@ -32,6 +32,9 @@ void Core::State::leave_out(Duration pause) {
       if (lane->wait) lane->wait->began += pause;
     }
   });
+  for (auto& [name, worker] : awaited) {
+    if (worker.until != TimePoint::max()) worker.until += pause;
+  }
   for (auto& [name, host] : hosts) host.heard += pause;
   for (auto& [name, launcher] : launchers) launcher.heard += pause;
   for (auto& [sha256, program] : programs) program->progressed += pause;
@@ -53,13 +56,14 @@ void Core::State::on_due(HeartbeatDue) {
   lose_silent_launchers();
   forget_retired();
   review_quarantines();
-  review_lanes();
+  review_failed_tasks();
+  review_lifetimes();
+  review_reservations();
   review_tenants();
   review_clients_without_workers();
   workers.for_each([this](Worker& worker) { cancel_needless_strays(worker); });
   renew_output_limits();
-  pools.for_each_pool(
-      [this](Pool& pool) { pool.shares.forget([this](ClientId client) { return clients.find(client) == nullptr; }); });
+  review_shares();
   history.expire(now);
 }
 

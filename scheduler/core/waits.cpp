@@ -56,11 +56,7 @@ Duration Core::State::timeout_of(const LaneWait& wait) const {
 }
 
 void Core::State::consider_all_waits() {
-  pools.for_each_requirement([this](Requirement& requirement) {
-    for (Lane* lane = requirement.lanes.front(); lane != nullptr; lane = LaneList::next(*lane)) {
-      consider_wait(*lane);
-    }
-  });
+  for_each_waiting_lane([this](Lane& lane) { consider_wait(lane); });
 }
 
 void Core::State::stop_wait(Lane& lane) {

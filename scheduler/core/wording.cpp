@@ -118,6 +118,11 @@ bool is_bad_module(const ModuleInfo& module) {
   return is_bad_name(module.build_id) || module.name.size() > kLongestName;
 }
 
+std::string in_seconds(Duration time) {
+  const auto tenths = time / std::chrono::milliseconds(100);
+  return std::to_string(tenths / 10) + (tenths < 100 ? "." + std::to_string(tenths % 10) : "") + " s";
+}
+
 }  // namespace
 
 std::string short_build(std::string_view build_id) {
@@ -164,6 +169,21 @@ std::string broken_worker_text(std::string_view worker, std::string_view functio
          in_quotes(function) +
          " in a row, and such tasks succeed on other workers. It gets only trials until one succeeds. " +
          "Repair or stop it. Its last error: " + in_quotes(streak.error);
+}
+
+std::string interrupted_task_text(std::string_view function, unsigned times, Duration last_run,
+                                  std::string_view worker) {
+  return "a task of " + in_quotes(function) + " has begun " + std::to_string(times) +
+         " times, and each time its worker was stopped first. It has just lost " + in_seconds(last_run) + " on " +
+         in_quotes(worker) +
+         ", and begins again. Divide the task, or give the workers more time. If they have a time limit, tell them "
+         "with --lifetime";
+}
+
+std::string longer_than_lifetimes_text(std::string_view function, Duration run, Duration longest_lifetime) {
+  return "tasks of " + in_quotes(function) + " wait, because they need at least " + in_seconds(run) +
+         ", and no worker takes tasks for more than " + in_seconds(longest_lifetime) +
+         ". Start a worker with a longer --lifetime, or divide the tasks";
 }
 
 Failure cause_has_left(const Plan& plan) {
@@ -252,6 +272,10 @@ std::string no_such_worker_text(std::string_view name) {
 
 std::string only_worker_left_text(std::string_view name) {
   return "the task is pinned to worker " + in_quotes(name) + ", which is leaving";
+}
+
+std::string only_worker_ended_text(std::string_view name) {
+  return "the task is pinned to worker " + in_quotes(name) + ", which has ended before the task could begin";
 }
 
 std::string pinned_with_resources_text() {

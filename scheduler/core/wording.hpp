@@ -30,6 +30,9 @@ std::string cause_of_death(const WorkerExited* report);
 std::string worker_lost_text(std::string_view worker, const Task& task, bool was_running, std::uint32_t deaths_before,
                              const WorkerExited* report);
 std::string broken_worker_text(std::string_view worker, std::string_view function, const FailureStreak& streak);
+std::string interrupted_task_text(std::string_view function, unsigned times, Duration last_run,
+                                  std::string_view worker);
+std::string longer_than_lifetimes_text(std::string_view function, Duration run, Duration longest_lifetime);
 Failure cause_has_left(const Plan& plan);  // for a task of a task
 std::string full_store_text(std::string_view worker, std::string_view function);
 // Why no worker can run a task, and what to do about it.
@@ -51,6 +54,7 @@ WhyNobody why_nobody(const Plan& plan, const Pools& pools, const Advice& advice)
 WhyNobody why_no_worker(std::string_view last_end, const Advice& advice);
 std::string no_such_worker_text(std::string_view name);
 std::string only_worker_left_text(std::string_view name);
+std::string only_worker_ended_text(std::string_view name);
 std::string pinned_with_resources_text();
 std::string too_many_pinned_text(std::string_view worker, std::size_t tasks);
 std::string unknown_plan_text(std::uint32_t plan);

@@ -74,9 +74,10 @@ struct Worker {
   // These bring it back into its pool after an absence.
   Kit kit;
   std::vector<ModuleInfo> modules;
-  TimePoint needed;             // when it last had a task or a stored value
-  Duration leave_when_idle{0};  // 0: never
-  std::string launcher;         // empty: none
+  TimePoint needed;                        // when it last had a task or a stored value
+  Duration leave_when_idle{0};             // 0: never
+  TimePoint leaves_at = TimePoint::max();  // the end of its lifetime
+  std::string launcher;                    // empty: none
   TimePoint launcher_heard;
   std::string task_key;
   std::string certificate;

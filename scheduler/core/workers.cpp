@@ -7,6 +7,8 @@ namespace penstock::scheduler {
 namespace {
 
 constexpr std::chrono::minutes kRemembersRetired{1};
+// A longer time would overflow the clock.
+constexpr Duration kLongestLifetime = std::chrono::hours(24 * 365 * 100);
 
 }  // namespace
 
@@ -50,7 +52,10 @@ void Core::State::on(WorkerJoined& event) {
   worker->lists_abandoned = event.lists_abandoned;
   take_abandoned(*worker, std::move(event.abandoned));
   worker->health = &health[worker->name];
+  const std::string& machine = event.parent.empty() ? worker->name : event.parent;
+  worker->health->site = shortened(event.site.empty() ? machine : event.site, kLongestBuild);
   worker->leave_when_idle = event.leave_when_idle;
+  if (event.time_left > Duration{0}) worker->leaves_at = now + std::min(event.time_left, kLongestLifetime);
   worker->launcher = std::move(event.launcher);
   worker->task_key = std::move(event.task_key);
   worker->certificate = std::move(event.certificate);
@@ -138,6 +143,7 @@ void Core::State::retire(Worker& worker, bool at_once) {
   }
   if (!worker.leaving) leave(worker);
   worker.retired = true;
+  if (awaited.erase(worker.name) > 0) needs_dispatch = true;
   if (!waits_for_own || at_once) emit(SendRetire{worker.id, at_once});
 }
 
@@ -166,6 +172,10 @@ void Core::State::on(WorkerReported& event) {
     if (assigned == nullptr || assigned->worker != worker) continue;
     const Duration run = std::min(running.run, now - assigned->since);
     if (!assigned->waits && run - assigned->waited > assigned->paid) pay(*task, run);
+    if (!assigned->is_long && assigned->paid >= FairShares::kLargestAdvance) {
+      std::get<Assigned>(task->state).is_long = true;
+      count_thread(*task);
+    }
   }
   worker->unmeasured.clear();
   if (!event.output.empty()) worker->output = last_part(event.output);
@@ -236,6 +246,7 @@ void Core::State::admit(Worker& worker, const Kit& kit, const std::vector<Module
                              (worker.resources.empty() ? "" : "; its resources: " + in_words(worker.resources)) +
                              with_certificate(worker.certificate));
   const bool is_new_pool = pools.admit(worker, kit, modules);
+  note_admission(worker);
   refresh_credit(worker);
   place_tenants(&worker);
   // The worker may also end the wait for an upload, or for own processes.
@@ -254,14 +265,22 @@ void Core::State::admit(Worker& worker, const Kit& kit, const std::vector<Module
   dispatch_to(*worker.pool);
 }
 
+void Core::State::note_admission(Worker& worker) {
+  awaited.erase(worker.name);
+  count_threads(worker);
+}
+
 void Core::State::withdraw(Worker& worker) {
   if (worker.pool == nullptr) return;
   if (worker.is_resumable) {
     worker.kit = worker.pool->kit;
     worker.modules = worker.pool->infos;
   }
+  if (!worker.leaving || worker.supervised)
+    await_worker(worker.name, worker.pool->kit, worker.leaving ? TimePoint::max() : now + options.session_timeout);
   end_reservation(worker);
   if (pools.withdraw(worker)) consider_all_waits();
+  count_threads(worker);
   if (worker.family != nullptr) refresh_family(*worker.family);
 }
 

@@ -60,8 +60,15 @@ TEST_F(FailingWorker, GetsARetryWhenTheLastOtherWorkerHasLeft) {
   submit("other");
   const bool is_on_first = running().front() == "other on w1";
   submit("retry", 1, {is_on_first ? "w2" : "w1"});
-  handle(WorkerLeaving{runs_.front().worker});
+  const WorkerId other = runs_.front().worker;
+  handle(WorkerLeaving{other});
+  finish("other");
+  handle(WorkerLeft{other});
+  advance(seconds(2));
   EXPECT_EQ(running().back(), is_on_first ? "retry on w2" : "retry on w1");
+  outcomes_.clear();
+  fail("retry");
+  EXPECT_EQ(outcomes_.size(), 1U);
 }
 
 TEST_F(FailingWorker, GetsARetryAsAFreeTrialIfTheOthersStayBusy) {
@@ -75,10 +82,13 @@ TEST_F(FailingWorker, GetsARetryAsAFreeTrialIfTheOthersStayBusy) {
   EXPECT_EQ(runs_.front().attempt, 1U);
 }
 
-TEST_F(FailingWorker, GetsNoWorkAfterThreeFailuresButIsNotAccusedYet) {
+TEST_F(FailingWorker, FailsNoTaskAfterThreeFailuresButIsNotAccusedYet) {
   fail_three_tasks();
   submit("d");
+  fail("d");
+  advance(seconds(9));
   EXPECT_THAT(running(), ElementsAre("long on w1"));
+  EXPECT_EQ(outcomes_.size(), 3U);
   EXPECT_EQ(why_broken(), "");
   EXPECT_THAT(warnings_, IsEmpty());
 }
@@ -132,19 +142,67 @@ TEST_F(FailingWorker, DoesNotGetTheRetryFromAnotherWorkerOfItsMachine) {
   for (const std::string input : {"a", "b"}) submit(input);
   for (const std::string input : {"a", "b"}) fail(input);
   submit("retry", 1, {"w3"});
-  EXPECT_THAT(running(), ElementsAre("long on w1"));
+  fail("retry");
+  EXPECT_EQ(outcomes_.size(), 2U);
+  finish("long");
+  EXPECT_THAT(running(), ElementsAre("retry on w1"));
 }
 
-TEST_F(FailingWorker, GetsATrialBesideALongTaskAndIsNotSuspectedForLong) {
+TEST_F(FailingWorker, KeepsAllItsThreadsBusyWhileItIsSuspected) {
   handle(WorkerLeft{WorkerId{2}});
   handle(worker(3, 3));
   submit("hours");
   fail_three_tasks();
   for (const std::string input : {"d", "e"}) submit(input);
+  EXPECT_THAT(running(), ElementsAre("long on w1", "hours on w3", "d on w3", "e on w3"));
+}
+
+TEST_F(FailingWorker, UsesNoAttemptWhileTheSoundWorkerMayReturn) {
+  prove_it_broken();
+  handle(WorkerLeft{WorkerId{1}});
+  outcomes_.clear();
+  submit("d");
+  for (int second = 0; second < 29; ++second) {
+    advance(seconds(1));
+    if (!runs_.empty()) fail("d");
+  }
+  EXPECT_THAT(outcomes_, IsEmpty());
   advance(seconds(2));
-  EXPECT_THAT(running(), ElementsAre("long on w1", "hours on w3", "d on w3"));
-  advance(seconds(11));
-  EXPECT_EQ(running().back(), "e on w3");
+  fail("d");
+  EXPECT_EQ(outcomes_.size(), 1U);
+}
+
+TEST_F(FailingWorker, ReportsBadInputsSoonIfOnlyOtherClientsKeepTheSoundWorkerBusy) {
+  add_client({ClientId{2}, "c2"});
+  for (int task = 0; task < 50; ++task) submit(std::to_string(task), 1, {}, 2);
+  for (int second = 0; second < 4; ++second) {
+    while (runs_.size() > 1) fail(std::string(runs_.back().input));
+    advance(seconds(1));
+  }
+  EXPECT_EQ(outcomes_.size(), 50U);
+  EXPECT_THAT(warnings_, IsEmpty());
+}
+
+TEST_F(FailingWorker, BlamesTheInputBesideALongTaskOnlyIfItFailsOnAnotherMachineToo) {
+  std::uint64_t id = 3;
+  for (const bool is_same_site : {true, false}) {
+    WorkerJoined third = worker(id++);
+    if (is_same_site) third.site = "w2";
+    handle(third);
+    outcomes_.clear();
+    for (int task = 0; task < 50; ++task) submit(std::to_string(task));
+    for (int second = 0; second < 8; ++second) {
+      while (runs_.size() > 1) fail(std::string(runs_.back().input));
+      advance(seconds(1));
+    }
+    EXPECT_EQ(outcomes_.size(), is_same_site ? 6U : 50U);
+    handle(WorkerLeft{third.worker});
+    handle(ClientLeft{ClientId{1}});
+    runs_.clear();
+    advance(seconds(40));
+    add_client({ClientId{1}, "c1"});
+    submit("long");
+  }
 }
 
 TEST_F(FailingWorker, StaysBrokenIfAFilterHasDroppedItsTrial) {

@@ -6,8 +6,10 @@ penstock_test(cluster_simulation_test LABEL sim BUSY SHARDS 2 COST 50 OPTIMISED
   SOURCES
     cluster_simulation_test.cpp
     own_processes_test.cpp
+    rules_test.cpp
     scaling_test.cpp
     sharing_test.cpp
+    ${simulation}/attempt_judge.cpp
     ${simulation}/client_judge.cpp
     ${simulation}/client_process.cpp
     ${simulation}/event_queue.cpp
@@ -21,6 +23,8 @@ penstock_test(cluster_simulation_test LABEL sim BUSY SHARDS 2 COST 50 OPTIMISED
     ${simulation}/scatter.cpp
     ${simulation}/scenario.cpp
     ${simulation}/scheduler_process.cpp
+    ${simulation}/shared_cluster.cpp
+    ${simulation}/shared_cluster_rules.cpp
     ${simulation}/stream.cpp
     ${simulation}/values.cpp
     ${simulation}/worker_batches.cpp

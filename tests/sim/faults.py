@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Usage: tests/sim/faults.py [--seeds N] [--check] [BUILD]
+"""Usage: tests/sim/faults.py [--seeds N] [--only WORD] [--check] [BUILD]
 
-Shows that the simulation finds bugs. Plants one fault after the other into a copy of the client core or of runs, builds the
+Shows that the simulation finds bugs. Plants one fault after the other into a copy of a core or of runs, builds the
 simulation with it, and prints how many seeds it took to find the fault. Needs a build of cluster_simulation_test in
 BUILD (default: build/dev).
 
   --seeds N  try this many seeds for each fault (default: 10,000)
+  --only W   plant only the faults whose descriptions contain this word
   --check    only check that each fault can still be planted
 """
 import argparse
@@ -103,23 +104,43 @@ FAULTS = [
     ("the gate is woken only once", "gate.cpp", "  is_waking_ = false;\n", ""),
     ("a waiting entry needs no slot", "gate.cpp", "(has_room(waiting_.front()) && is_in_pace())", "is_in_pace()"),
 ]
+# Each of these breaks one of the rules in scheduler/README.md. The files are relative to scheduler/core.
+SCHEDULER_FAULTS = [
+    ("rule 1: a task does not wait for a worker that may return", "standings.cpp",
+     "    if (!meets(worker.kit, requirement.kit)) continue;", "    if (!worker.kit.modules.empty()) continue;"),
+    ("rule 1: a failure counts on a worker that was told to stop", "tasks.cpp",
+     "if (worker->leaving && !task->is_pinned() && has_raised(event))", "if (false)"),
+    ("rule 2: a suspected worker gets no trials", "standings.cpp",
+     "takes_trial || standing == Standing::kSuspected || ", "takes_trial || "),
+    ("rule 3: long tasks take the threads of a client that pauses", "shares.cpp",
+     "return claimed == 0 ||", "return claimed >= 0 ||"),
+    ("rule 3: pinned tasks do not wait for their turn", "pinned.cpp",
+     "if (is_users && (worker->pool == nullptr || task.lane->requirement->includes(worker->pool))) {",
+     "if (is_users && worker->pool == nullptr) {"),
+    ("rule 4: interrupted tasks cause no warning", "lifetimes.cpp",
+     "task.interruptions >= kSuspiciousInterruptions", "task.interruptions < kSuspiciousInterruptions - 3"),
+    ("a worker gets tasks that it cannot finish", "lifetimes.cpp",
+     "expected_run(lane) < time_left;", "expected_run(lane) < time_left || true;"),
+]
+TESTS = {"client": "*DespiteAllFaults", "scheduler": "*DespiteAllTroubles"}
+CORES = {"client": FAULTS, "scheduler": SCHEDULER_FAULTS}
 
 
-def planted(fault, folder):
-    """Copies the client into the folder, with the fault. Returns the sources to compile again."""
+def planted(part, fault, folder):
+    """Copies the client or the scheduler into the folder, with the fault. Returns the sources to compile again."""
     _, name, correct, wrong = fault
-    target = folder / "client/core"
+    target = folder / part / "core"
     shutil.rmtree(target.parent, ignore_errors=True)
-    shutil.copytree(ROOT / "client", target.parent)
+    shutil.copytree(ROOT / part, target.parent)
     text = (target / name).read_text()
     if text.count(correct) != 1:
-        sys.exit(f"faults.py: client/core/{name} contains this {text.count(correct)} times, not once:\n{correct}")
+        sys.exit(f"faults.py: {part}/core/{name} contains this {text.count(correct)} times, not once:\n{correct}")
     (target / name).write_text(text.replace(correct, wrong))
     return [target / name] if name.startswith("..") else sorted(target.glob("*.cpp"))
 
 
 class Build:
-    """Builds the simulation again with another client core, with the commands of an existing build."""
+    """Builds the simulation again with another core, with the commands of an existing build."""
 
     def __init__(self, folder):
         self.folder = folder
@@ -142,13 +163,13 @@ class Build:
         self.link("cluster_simulation_test", folder / "core.o", folder / "cluster_simulation_test")
 
 
-def seeds_until_found(folder, most):
+def seeds_until_found(folder, most, test):
     """Returns how many seeds the simulation needs, or None."""
     step = 100
     for first in range(1, most + 1, step):
         env = dict(os.environ, PENSTOCK_SIM_FIRST=str(first), PENSTOCK_SIM_SEEDS=str(step))
         try:
-            run = subprocess.run([folder / "cluster_simulation_test", "--gtest_filter=*DespiteAllFaults"], env=env,
+            run = subprocess.run([folder / "cluster_simulation_test", "--gtest_filter=" + test], env=env,
                                  capture_output=True, text=True, errors="replace", timeout=120)
         except subprocess.TimeoutExpired:
             return first
@@ -161,21 +182,23 @@ def seeds_until_found(folder, most):
 def main():
     parser = argparse.ArgumentParser(usage=__doc__)
     parser.add_argument("--seeds", type=int, default=10_000)
+    parser.add_argument("--only", default="")
     parser.add_argument("--check", action="store_true")
     parser.add_argument("build", nargs="?", default=str(ROOT / "build/dev"))
     arguments = parser.parse_args()
     survivors = 0
+    faults = [(part, fault) for part, listed in CORES.items() for fault in listed if arguments.only in fault[0]]
     with tempfile.TemporaryDirectory() as scratch:
         folder = pathlib.Path(scratch)
         if arguments.check:
-            for fault in FAULTS:
-                planted(fault, folder)
-            return print(f"{len(FAULTS)} faults can be planted")
+            for part, fault in faults:
+                planted(part, fault, folder)
+            return print(f"{len(faults)} faults can be planted")
         build = Build(pathlib.Path(arguments.build).resolve())
         print("| planted fault | seeds |\n|---|---|", flush=True)
-        for fault in FAULTS:
-            build.make(planted(fault, folder), folder)
-            seeds = seeds_until_found(folder, arguments.seeds)
+        for part, fault in faults:
+            build.make(planted(part, fault, folder), folder)
+            seeds = seeds_until_found(folder, arguments.seeds, TESTS[part])
             survivors += seeds is None
             print(f"| {fault[0]} | {seeds or '**not found**'} |", flush=True)
     return survivors

@@ -219,12 +219,14 @@ FromClient ClientProcess::hello() {
   batch.hello = "client " + std::to_string(number_);
   batch.weight = static_cast<std::uint32_t>(1 + number_ % 3);
   batch.rights = rights_;
+  batch.is_reconnecting = has_lost_session_;
   return batch;
 }
 
 void ClientProcess::ended() {
   environment_.report.note("client lost its session", number_);
   threads_ = 0;
+  has_lost_session_ = true;
   garbled_divisions_.clear();
   handle(client::Disconnected{});
 }

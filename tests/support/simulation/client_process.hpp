@@ -119,6 +119,7 @@ class ClientProcess final : public Dialler<FromClient, ToClient>, private client
   std::vector<std::string> models_;
   std::uint32_t last_plan_ = 0;
   unsigned threads_ = 0;
+  bool has_lost_session_ = false;
   TimePoint timer_at_ = TimePoint::max();
 };
 

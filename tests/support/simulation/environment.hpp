@@ -7,6 +7,7 @@
 #include <string>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "scheduler/core/types.hpp"
 #include "tests/support/simulation/event_queue.hpp"
@@ -106,8 +107,8 @@ struct Environment {
   std::unordered_map<std::string, unsigned> deaths;
   // The same for deaths that the task cannot have caused alone.
   std::unordered_map<std::string, unsigned> shared_deaths;
-  // A broken worker may be the only one that is connected for a while, so that retries must go there.
-  bool may_lack_sound_workers = false;
+  // The retries of these tasks have failed on a broken worker, but not against the rule: see AttemptJudge.
+  std::vector<std::string> excused_inputs;
   bool is_calm = false;  // as in Scenario
   // How often the task with this error has raised, as its client knows.
   std::unordered_map<std::string, std::size_t> raised;

@@ -41,7 +41,9 @@ scheduler::Result unpack_result(const std::string& packed) {
 std::vector<scheduler::Event> events_of(scheduler::ClientId client, FromClient&& batch) {
   std::vector<scheduler::Event> events;
   if (batch.hello) {
-    events.emplace_back(scheduler::ClientJoined{client, std::move(*batch.hello), batch.weight, {}, batch.rights});
+    scheduler::ClientJoined joined{client, std::move(*batch.hello), batch.weight, {}, batch.rights};
+    joined.is_reconnecting = batch.is_reconnecting;
+    events.emplace_back(std::move(joined));
   } else {
     events.emplace_back(scheduler::ClientHeard{client, batch.clock});
   }

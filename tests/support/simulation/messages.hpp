@@ -26,6 +26,7 @@ struct FromClient {
   std::vector<scheduler::ValuesFreed> freed;
   std::vector<scheduler::TaskCancelled> skips;
   std::uint64_t clock = 0;
+  bool is_reconnecting = false;
 };
 
 struct ToClient {

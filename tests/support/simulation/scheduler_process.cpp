@@ -28,7 +28,11 @@ Ending ending_of(scheduler::CloseKind kind) {
 }  // namespace
 
 SchedulerProcess::SchedulerProcess(Environment& environment)
-    : environment_(environment), core_(environment.terms, environment.queue.now()) {
+    : environment_(environment),
+      core_(environment.terms, environment.queue.now()),
+      judge_(environment.terms,
+             {.fail = [&environment](const std::string& problem) { environment.report.fail(problem); },
+              .excuse = [&environment](const std::string& input) { environment.excused_inputs.push_back(input); }}) {
   arm();
 }
 
@@ -251,7 +255,9 @@ std::size_t SchedulerProcess::longest_outbox() const {
 // ---- the core -----------------------------------------------------------------------------------
 
 void SchedulerProcess::handle(scheduler::Event&& event) {
+  judge_.before(event, now());
   core_.handle(std::move(event), now(), actions_);
+  judge_.after(actions_, now());
   for (auto& action : actions_) {
     std::visit([this](auto& concrete) { perform(concrete); }, action);
   }
@@ -382,8 +388,7 @@ void SchedulerProcess::perform(scheduler::SendRetire& action) {
 void SchedulerProcess::perform(scheduler::SendOutcome& action) {
   if (auto* peer = peer_of(action.client)) {
     environment_.report.note("outcome (client, id, failed)", peer->id, action.id, action.result.index());
-    if (!environment_.is_calm &&
-        environment_.random.below(500) == 0) {  // the results of this client pile up for a while
+    if (environment_.random.below(500) == 0) {  // the results of this client pile up for a while
       report_backlog(action.client, true, Duration{0});
       report_backlog(action.client, false, environment_.random.between(Duration{1}, std::chrono::milliseconds(100)));
     }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "scheduler/core/core.hpp"
+#include "tests/support/simulation/attempt_judge.hpp"
 #include "tests/support/simulation/network.hpp"
 
 namespace penstock::simulation {
@@ -120,6 +121,7 @@ class SchedulerProcess final : public Listener {
   Environment& environment_;
   const LifePtr life_ = std::make_shared<Life>();
   scheduler::Core core_;
+  AttemptJudge judge_;
   std::uint64_t last_id_ = 0;
   Peers<ClientPeer> clients_;
   Peers<WorkerPeer> workers_;

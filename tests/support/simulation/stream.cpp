@@ -312,14 +312,21 @@ void Stream::check(const Emitted& emitted, const Expected& expected, const sched
       return deaths > 0 && deaths + environment_.shared_deaths[input] >= environment_.terms.max_lost_workers;
     });
   };
+  const auto is_excused = [&](const std::string& input) {
+    return !environment_.is_calm && std::ranges::any_of(environment_.excused_inputs, [&](const std::string& task) {
+      return task.find(input) != std::string::npos;
+    });
+  };
   if (failure.kind == Kind::kRaised && failure.text.starts_with("lost what ")) {
-    if (!are_to_blame(expected.asked) && environment_.garbled_percent == 0 && !environment_.may_lack_sound_workers) {
+    if (!are_to_blame(expected.asked) && environment_.garbled_percent == 0 &&
+        std::ranges::none_of(expected.asked, is_excused)) {
       fail("nothing that it asked for was lost");
     }
     return;
   }
   if (failure.text.starts_with("broken for ")) {
-    const bool had_no_choice = spec_.terms.retries == 0 || expected.pinned || environment_.may_lack_sound_workers;
+    const bool had_no_choice =
+        spec_.terms.retries == 0 || expected.pinned || std::ranges::any_of(expected.inputs, is_excused);
     if (!had_no_choice && expected.raises.empty() && environment_.garbled_percent == 0)
       fail("a broken worker has failed it");
     return;

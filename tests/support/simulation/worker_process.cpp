@@ -440,7 +440,10 @@ worker::Result WorkerProcess::result_of_run(const Job& job) {
     proto_batch::append_head({bytes, failure != nullptr}, results);
     results += bytes;
   }
-  if (!job.function.keeps(job.input)) return with_failures(std::move(results), std::move(failures), calls);
+  // Like the real worker, it stores no results with errors, so that the scheduler sees these.
+  const auto is_error = [](const worker::Failure& each) { return each.kind != worker::FailureKind::kInputLost; };
+  if (!job.function.keeps(job.input) || std::ranges::any_of(failures, is_error))
+    return with_failures(std::move(results), std::move(failures), calls);
   return worker::Kept{std::make_shared<worker::StoredValue>(std::move(results))};
 }
 

@@ -19,8 +19,6 @@ World::World(std::uint64_t seed, WorldOptions options)
   environment_.typical_latency = scenario_.typical_latency;
   environment_.batch_limit = scenario_.batch_limit;
   environment_.garbled_percent = scenario_.garbled_percent;
-  environment_.may_lack_sound_workers =
-      !scenario_.calm && std::ranges::any_of(scenario_.workers, &WorkerSpec::is_broken);
   environment_.is_calm = scenario_.calm;
   environment_.bandwidth = scenario_.bandwidth;
   environment_.released_percent = scenario_.released_percent;

@@ -1,0 +1,105 @@
+// The part of the scheduler's Core for workers that stop while they run tasks, as at the time limit of a batch job. A
+// worker that knows its lifetime gets only the tasks that it can probably finish. A run that the end of any worker has
+// cut short uses no attempt, so the program must hear if that happens again and again.
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <vector>
+
+#include "scheduler/core/state.hpp"
+#include "scheduler/core/wording.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+// The program is warned when a task has been interrupted this often.
+constexpr std::uint8_t kSuspiciousInterruptions = 3;
+constexpr Duration kBetweenLifetimeWarnings = std::chrono::minutes(10);
+
+// Returns how long the first task of the lane will probably run, or 0 if nothing is known.
+Duration expected_run(const Lane& lane) {
+  return std::max(lane.waiting.front()->plan->mean_run, lane.placement.least_run);
+}
+
+// The range of the lifetimes in one pool.
+struct Lifetimes {
+  Duration longest{};                          // Each counts from the moment when its worker joined.
+  Duration least_time_left = Duration::max();  // Only workers with an idle thread count.
+};
+
+}  // namespace
+
+// A pinned task has no other worker, so it takes its chance.
+bool Core::State::can_finish(const Lane& lane, Duration time_left) {
+  return !lane.placement.pinned_to.empty() || expected_run(lane) < time_left;
+}
+
+// Counts a run that is lost because its worker was told to stop, and returns where the task may run next.
+Placement Core::State::note_interruption(Task& task) {
+  const Assigned& assigned = *task.assigned();
+  const Worker& worker = *assigned.worker;
+  const Duration run = now - assigned.since;
+  Placement placement = task.lane->placement;
+  // Whole seconds let tasks with similar times share a lane.
+  if (worker.leaves_at != TimePoint::max())
+    placement.least_run = std::max<Duration>(placement.least_run, std::chrono::floor<std::chrono::seconds>(run));
+  task.interruptions = std::min<std::uint8_t>(task.interruptions + 1, UINT8_MAX - 1);
+  if (task.interruptions >= kSuspiciousInterruptions) {
+    warn_rarely(*task.lane, &Client::warned_of_interruptions,
+                interrupted_task_text(*task.plan->label, task.interruptions, run, worker.name));
+  }
+  return placement;
+}
+
+// Puts a task back into its queue without using an attempt. `is_cut_short` says that its run is lost.
+void Core::State::interrupt(Task& task, bool is_cut_short) {
+  is_cut_short ? requeue(task, note_interruption(task)) : requeue(task);
+}
+
+void Core::State::warn_rarely(const Lane& lane, std::optional<TimePoint> Client::*last, const std::string& text) {
+  Client* const account = clients.find(lane.account.client);
+  Client& client = account != nullptr ? *account : *lane.client;
+  if (client.*last && now - *(client.*last) < kBetweenLifetimeWarnings) return;
+  client.*last = now;
+  log(Log::Level::kWarning, text);
+  emit(SendWarning{client.id, text});
+}
+
+// Tells a program that its tasks are too long for all workers. If they are too long for an idle one, they must not hold
+// up the shorter tasks behind them.
+void Core::State::review_lifetimes() {
+  if (workers.find_if([](const Worker& any) { return any.leaves_at != TimePoint::max(); }) == nullptr) return;
+  std::map<const Pool*, Lifetimes> of_pools;
+  workers.for_each([&](const Worker& worker) {
+    const bool is_limited = worker.leaves_at != TimePoint::max();
+    Lifetimes& times = of_pools[worker.pool];
+    times.longest = std::max(times.longest, is_limited ? worker.leaves_at - worker.joined : Duration::max());
+    if (is_limited && worker.credit == Credit::kIdle)
+      times.least_time_left = std::min(times.least_time_left, worker.leaves_at - now);
+  });
+  std::vector<Task*> too_long;
+  for_each_waiting_lane([&](const Lane& lane) {
+    if (lane.requirement->pools.empty()) return;
+    Lifetimes times;
+    for (const Pool* const pool : lane.requirement->pools) {
+      times.longest = std::max(times.longest, of_pools[pool].longest);
+      times.least_time_left = std::min(times.least_time_left, of_pools[pool].least_time_left);
+    }
+    const Plan* const plan = lane.waiting.front()->plan;
+    if (!can_finish(lane, times.longest)) {
+      warn_rarely(lane, &Client::warned_of_lifetimes,
+                  longer_than_lifetimes_text(*plan->label, expected_run(lane), times.longest));
+    }
+    if (lane.placement.long_plan != PlanId{} || can_finish(lane, times.least_time_left)) return;
+    for (Task* task = lane.waiting.front(); task != nullptr; task = TaskList::next(*task)) {
+      if (task->plan == plan) too_long.push_back(task);
+    }
+  });
+  for (Task* const task : too_long) {
+    Placement placement = task->lane->placement;
+    placement.long_plan = task->plan->id;
+    requeue(*task, std::move(placement));
+  }
+}
+
+}  // namespace penstock::scheduler
