@@ -39,6 +39,7 @@ penstock_library(penstock_worker
   system/control_groups.cpp
   system/environment.cpp
   system/library_threads.cpp
+  system/lifetime.cpp
   system/order_channel.cpp
   system/process_stat.cpp
   system/stop_signals.cpp

@@ -12,6 +12,7 @@
 #include "proto/own_addresses.hpp"
 #include "proto/printable.hpp"
 #include "worker/log.hpp"
+#include "worker/system/stop_signals.hpp"
 
 namespace penstock::worker {
 namespace {
@@ -46,6 +47,8 @@ class Link::Session final : public Outbox {
     outbound_.clear();
     switch (driver_->take(outbound_, proto_limits::kBatchBytes)) {
       case Take::kBatch:
+        // The same signal may have made a task fail before this worker has begun to leave.
+        if (!outbound_.done.empty() && has_got_stop_signal()) outbound_.leaving = true;
         wire::encode(outbound_, identity_, transport_->outgoing);
         // A crash can leave the dynamic linker locked, so a mere heartbeat must not ask it.
         if (!outbound_.done.empty()) {

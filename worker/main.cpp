@@ -24,6 +24,7 @@
 #include "worker/supervisor/pinned_file.hpp"
 #include "worker/supervisor/program_host.hpp"
 #include "worker/supervisor/supervisor.hpp"
+#include "worker/system/lifetime.hpp"
 #include "worker/system/process_stat.hpp"
 #include "worker/system/ready_port.hpp"
 #include "worker/system/stop_signals.hpp"
@@ -42,7 +43,7 @@ SupervisorOptions worker_options(const ProgramOptions& program) {
   options.settings = program.settings;
   options.credentials = program.credentials;
   options.workers_here = program.workers;
-  if (options.settings.name.empty()) options.settings.name = default_worker_name();
+  if (program.through.empty()) options.settings.site = options.settings.name;
   if (!options.settings.max_value_bytes && program.through.empty()) {
     options.settings.max_value_bytes = default_value_bytes(program.settings.memory_limit, program.max_workers);
   }
@@ -153,7 +154,7 @@ int main(int argc, char** argv) {
   using namespace penstock::worker;
   leave_orphans_to_parent();
   if (started_as_worker()) run_worker_process();
-  const ParsedOptions parsed = parse_options(argc, argv);
+  ParsedOptions parsed = parse_options(argc, argv);
   if (!parsed.options) {
     std::fputs(parsed.text.c_str(), parsed.exit_code == 0 ? stdout : stderr);
     return parsed.exit_code;
@@ -162,6 +163,9 @@ int main(int argc, char** argv) {
   setenv(penstock::proto_log::kEnvironment, level.c_str(), 1);  // for the worker processes
   log().set_level(spdlog::level::from_str(level));
   stop_signal_fd();
+  if (parsed.options->settings.name.empty()) parsed.options->settings.name = default_worker_name();
+  // Each worker that an engine places has a lifetime of its own, which begins when it starts.
+  if (parsed.options->through.empty()) begin_lifetime(parsed.options->settings);
   std::unique_ptr<ReadyPort> ready;
   if (parsed.options->ready_port != 0) {
     auto reserved = ReadyPort::reserve(static_cast<std::uint16_t>(parsed.options->ready_port));

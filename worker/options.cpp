@@ -85,6 +85,10 @@ void declare(CommandLine& line, ProgramOptions& options) {
       {"--grace", "SECONDS", "PENSTOCK_GRACE",
        "Time for running tasks to finish after SIGTERM or SIGINT. After that they run again on other workers"},
       options.settings.grace);
+  line.add_duration({"--lifetime", "SECONDS", "PENSTOCK_LIFETIME",
+                     "Exit within this time, such as the time limit of a batch job. A worker gets no task that\n"
+                     "it probably cannot finish. With --through, each worker has this time. 0 means unlimited"},
+                    options.settings.lifetime);
   line.add_duration({"--reconnect-timeout", "SECONDS", "PENSTOCK_RECONNECT_TIMEOUT",
                      "Exit if the scheduler has been unreachable for this long. 0 means unlimited"},
                     options.settings.reconnect_timeout);

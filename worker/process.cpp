@@ -50,6 +50,8 @@ WorkerParts parts_of(const Environment& environment) {
   parts.launcher = environment.settings.launcher;
   parts.parent = environment.settings.parent;
   parts.tenant = environment.settings.tenant;
+  parts.site = environment.settings.site;
+  parts.leaves_at = environment.settings.leaves_at;
   parts.orders = OrderSender::open(environment.orders_fd);
   if (environment.black_box_fd < 0) return parts;
   auto box = BlackBox::open(environment.black_box_fd);

@@ -189,6 +189,11 @@ void wire::encode_hello(const Identity& identity, WorkerBatch& to) {
   proto_resources::encode(identity.resources, identity.units, *hello.mutable_resources());
   hello.set_resource_group(identity.resource_group);
   hello.set_leave_when_idle_ns(static_cast<std::uint64_t>(identity.leave_when_idle.count()));
+  if (identity.leaves_at > Duration{0}) {
+    const Duration left = identity.leaves_at - std::chrono::steady_clock::now().time_since_epoch();
+    hello.set_time_left_ns(static_cast<std::uint64_t>(std::max(left, Duration{1}).count()));
+  }
+  hello.set_site(identity.site);
   hello.set_launcher(identity.launcher);
   hello.set_task_key(identity.task_key);
   hello.set_starts_processes(identity.starts_processes);

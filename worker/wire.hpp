@@ -32,6 +32,8 @@ struct Identity {
   bool starts_processes = false;         // its supervisor follows ProcessOrders
   std::string parent = {};               // as in WorkerSettings
   std::string tenant = {};               // the same
+  Duration leaves_at{0};                 // the same
+  std::string site = {};                 // the same
 };
 
 namespace wire {

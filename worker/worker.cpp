@@ -86,6 +86,8 @@ worker::LinkOptions link_options(const WorkerOptions& options, worker::WorkerPar
   link.identity.starts_processes = parts.orders != nullptr;
   link.identity.parent = parts.parent;
   link.identity.tenant = parts.tenant;
+  link.identity.site = parts.site;
+  link.identity.leaves_at = parts.leaves_at;
   link.orders = std::move(parts.orders);
   link.credentials = *parts.credentials;
   link.bind = std::move(parts.bind);

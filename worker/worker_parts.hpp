@@ -1,6 +1,7 @@
 // Options of a Worker that only Penstock's own programs use.
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <optional>
 
@@ -25,6 +26,8 @@ struct WorkerParts {
   std::shared_ptr<OrderSender> orders = nullptr;  // null unless its supervisor starts own processes for clients
   std::string parent = {};                        // as in WorkerSettings
   std::string tenant = {};                        // the same
+  std::chrono::milliseconds leaves_at{0};         // the same
+  std::string site = {};                          // the same
 };
 
 // Returns a unique name of host name, process id and random letters.

@@ -24,6 +24,17 @@ if ! grep -q PENSTOCK_ACCESS "$program"; then  # it may be built with a version 
 fi
 penstock access create >/dev/null
 
+# Prints the seconds that are left of a time in Slurm's format after a margin, or 0 for no limit.
+lifetime_of() {
+  echo "$1" | awk -F '[-:]' '!/^[0-9]/ { print 0; next } {
+    if (/-/) s = $1 * 86400 + $2 * 3600 + $3 * 60 + $4
+    else if (NF == 3) s = $1 * 3600 + $2 * 60 + $3
+    else s = $1 * 60 + $2
+    print (s > 20 ? s - 10 : s)
+  }'
+}
+export PENSTOCK_LIFETIME="${PENSTOCK_LIFETIME:-$(lifetime_of "$(squeue --noheader --jobs "$SLURM_JOB_ID" --format %L)")}"
+
 # Without the timeout, a job whose workers cannot start would wait until its time limit.
 penstock-scheduler --address 0.0.0.0 --port "$port" --no-worker-timeout 120 &
 scheduler=$!

@@ -20,6 +20,7 @@
 #include "worker/process.hpp"
 #include "worker/supervisor/scheduler_address.hpp"
 #include "worker/system/library_threads.hpp"
+#include "worker/system/lifetime.hpp"
 #include "worker/system/stop_signals.hpp"
 
 namespace penstock::worker {
@@ -191,6 +192,7 @@ int supervise_launched_worker() {
     return kExitRefused;
   }
   stop_signal_fd();
+  begin_lifetime(options->settings);
   options->on_end = [] { kill(getpid(), SIGTERM); };
   Supervisor supervisor(*std::move(options));
   supervisor.start();

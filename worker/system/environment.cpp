@@ -24,6 +24,8 @@ constexpr const char* kLoad = "PENSTOCK_LOAD";
 constexpr const char* kGrace = "PENSTOCK_GRACE_MS";
 constexpr const char* kReconnectTimeout = "PENSTOCK_RECONNECT_TIMEOUT_MS";
 constexpr const char* kLeaveWhenIdle = "PENSTOCK_LEAVE_WHEN_IDLE_MS";
+constexpr const char* kLifetime = "PENSTOCK_LIFETIME_MS";
+constexpr const char* kLeavesAt = "PENSTOCK_LEAVES_AT_MS";
 constexpr const char* kLauncher = "PENSTOCK_LAUNCHER";
 constexpr const char* kLauncherWorkers = "PENSTOCK_LAUNCHER_WORKERS";
 constexpr const char* kLauncherCpus = "PENSTOCK_LAUNCHER_CPUS";
@@ -33,6 +35,7 @@ constexpr const char* kBlackBox = "PENSTOCK_BLACK_BOX_FD";
 constexpr const char* kSupervisor = "PENSTOCK_SUPERVISOR_PID";
 constexpr const char* kOrders = "PENSTOCK_ORDERS_FD";
 constexpr const char* kParent = "PENSTOCK_WORKER_PARENT";
+constexpr const char* kSite = "PENSTOCK_WORKER_SITE";
 constexpr const char* kTenant = "PENSTOCK_WORKER_TENANT";
 
 std::string in_digits(std::optional<std::uint64_t> number) { return number ? absl::StrCat(*number) : ""; }
@@ -54,9 +57,10 @@ absl::Status read_number(const Lookup& lookup, const char* name, std::optional<s
 }
 
 absl::Status read_number(const Lookup& lookup, const char* name, std::chrono::milliseconds& time) {
-  auto count = static_cast<std::uint32_t>(time.count());
+  auto count = static_cast<std::uint64_t>(time.count());
   const absl::Status status = read_number(lookup, name, count);
-  time = std::chrono::milliseconds(count);
+  constexpr std::uint64_t kMost = std::uint64_t{1} << 42;  // A longer time would overflow a clock of nanoseconds.
+  time = std::chrono::milliseconds(std::min(count, kMost));
   return status;
 }
 
@@ -76,12 +80,15 @@ Variables to_variables(const Environment& environment) {
           {kGrace, absl::StrCat(environment.settings.grace.count())},
           {kReconnectTimeout, absl::StrCat(environment.settings.reconnect_timeout.count())},
           {kLeaveWhenIdle, absl::StrCat(environment.settings.leave_when_idle.count())},
+          {kLifetime, absl::StrCat(environment.settings.lifetime.count())},
+          {kLeavesAt, absl::StrCat(environment.settings.leaves_at.count())},
           {kLauncher, environment.settings.launcher},
           {kLauncherWorkers, absl::StrCat(environment.launcher_workers)},
           {kLauncherCpus, environment.launcher_cpus},
           {kAccess, environment.settings.access},
           {kLastAccess, environment.settings.last_access},
           {kParent, environment.settings.parent},
+          {kSite, environment.settings.site},
           {kTenant, environment.settings.tenant},
           {kOrders, absl::StrCat(environment.orders_fd)},
           {kBlackBox, absl::StrCat(environment.black_box_fd)},
@@ -97,6 +104,8 @@ absl::StatusOr<Environment> read_environment(const Lookup& lookup) {
   status.Update(read_number(lookup, kGrace, out.settings.grace));
   status.Update(read_number(lookup, kReconnectTimeout, out.settings.reconnect_timeout));
   status.Update(read_number(lookup, kLeaveWhenIdle, out.settings.leave_when_idle));
+  status.Update(read_number(lookup, kLifetime, out.settings.lifetime));
+  status.Update(read_number(lookup, kLeavesAt, out.settings.leaves_at));
   status.Update(read_number(lookup, kLauncherWorkers, out.launcher_workers));
   status.Update(read_number(lookup, kBlackBox, out.black_box_fd));
   status.Update(read_number(lookup, kSupervisor, out.supervisor));
@@ -112,6 +121,7 @@ absl::StatusOr<Environment> read_environment(const Lookup& lookup) {
   out.settings.access = lookup(kAccess).value_or("");
   out.settings.last_access = lookup(kLastAccess).value_or("");
   out.settings.parent = lookup(kParent).value_or("");
+  out.settings.site = lookup(kSite).value_or("");
   out.settings.tenant = lookup(kTenant).value_or("");
   out.launcher_cpus = lookup(kLauncherCpus).value_or("");
   out.settings.load = absl::StrSplit(lookup(kLoad).value_or(""), ':', absl::SkipEmpty());

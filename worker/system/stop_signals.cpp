@@ -4,6 +4,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
 #include <csignal>
 #include <cstdint>
@@ -18,12 +19,14 @@ int signal_fd = -1;
 pid_t signal_owner = 0;
 struct sigaction before_sigterm {};
 struct sigaction before_sigint {};
+std::atomic<bool> has_signal{false};
 
 // A forked child has this handler and the descriptor too. A fork handler could not change that in time, because the
 // signal may arrive before it runs.
 void note_signal(int signal) {
   const int saved = errno;
   if (getpid() == signal_owner) {
+    has_signal = true;
     const std::uint64_t one = 1;
     [[maybe_unused]] const ssize_t written = write(signal_fd, &one, sizeof one);
   } else {
@@ -52,6 +55,8 @@ int stop_signal_fd() {
   static const int fd = install();
   return fd;
 }
+
+bool has_got_stop_signal() { return has_signal; }
 
 bool wait_for_stop_signal(std::chrono::milliseconds timeout) {
   using Clock = std::chrono::steady_clock;

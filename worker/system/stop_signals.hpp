@@ -9,6 +9,9 @@ namespace penstock::worker {
 // the process. Child processes are not affected, even if they only fork. The descriptor is never closed.
 int stop_signal_fd();
 
+// Returns whether such a signal has ever arrived since the first call of stop_signal_fd().
+bool has_got_stop_signal();
+
 // Takes one signal. Returns false if none arrived within the timeout. A negative timeout means unlimited.
 bool wait_for_stop_signal(std::chrono::milliseconds timeout);
 
