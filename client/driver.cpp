@@ -275,6 +275,10 @@ void Driver::hello(ClientLink::Outgoing& message) {
   hello.set_task_key(options_.task_key);
   hello.set_shows_output(wants_output());
   hello.set_watches_threads(watches_threads_);
+  {
+    const detail::MutexLock lock(mutex_);
+    hello.set_is_reconnecting(state_.lost);
+  }
   build_.add_code_to(message.batch);
   message.batch.set_clock_ns(proto_clock::number_of(Clock::now()));
   if (program_ != nullptr) *hello.mutable_program() = program_->offer();

@@ -196,6 +196,7 @@ class Core {
   bool refuse_too_large(TaskId id, Task& task, Actions& out);
   TaskId add(Task&& task);
   void settle(TaskId id, Task& task, Outcome outcome, Duration run, Actions& out);
+  void log_cancelled_tasks(Actions& out);
   void fail(TaskId id, Task& task, FailureKind kind, std::string text, Actions& out, const char* type = "");
   std::pair<PlanPtr, Input> remove(TaskId id, Task& task, bool can_rerun, Actions& out);
   void pause(TaskId id, Task& task, Duration pause);

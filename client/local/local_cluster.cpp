@@ -96,7 +96,8 @@ void add_thread_worker(LocalCluster& cluster, const LocalOptions& options, const
   with.name = worker_name(number);
   with.threads = *options.threads;
   with.resources = proto_resources::share_of_worker(options.resources, number - 1, count_of(options.workers));
-  with.max_value_bytes = worker::default_value_bytes(0, options.workers);
+  with.memory_limit = options.memory_limit;
+  with.max_value_bytes = worker::default_value_bytes(options.memory_limit, options.workers);
   with.token = token;
   worker::WorkerParts parts;
   parts.channel = cluster.server->in_process_channel();
@@ -112,6 +113,7 @@ worker::SupervisorOptions process_options(const LocalCluster& cluster, const Loc
   with.settings.scheduler = "127.0.0.1:" + std::to_string(cluster.server->port());
   with.settings.threads = *options.threads;
   with.settings.resources = options.resources;
+  with.settings.memory_limit = options.memory_limit;
   with.credentials = proto_access::Credentials(token);
   with.workers_here = count_of(options.workers);
   return with;
@@ -121,7 +123,7 @@ void add_process_worker(LocalCluster& cluster, const LocalOptions& options, cons
   worker::SupervisorOptions with = process_options(cluster, options, token);
   with.settings.name = worker_name(number);
   with.take_share_of_units(number - 1, count_of(options.workers));
-  with.settings.max_value_bytes = worker::default_value_bytes(0, options.workers);
+  with.settings.max_value_bytes = worker::default_value_bytes(options.memory_limit, options.workers);
   auto supervisor = std::make_shared<worker::Supervisor>(std::move(with));
   supervisor->start();
   cluster.debugged->add(supervisor);
@@ -255,6 +257,7 @@ Client Client::local(LocalOptions options) {
   const bool watches_threads = has_engine && !options.threads;
   if (!options.threads) options.threads = has_engine ? 0 : 1;
   options.threads->at_least(0, "LocalOptions::threads");
+  options.memory_limit.at_least(0, "LocalOptions::memory_limit");
   if (options.workers.at_least(0, "LocalOptions::workers") == 0) options.workers = worker::usable_cpus();
   auto connection = detail::driver_options(options.client);
   connection.watches_threads = connection.watches_threads && watches_threads;

@@ -73,6 +73,7 @@ class ClientCoreRules : public testing::Test {
     for (const Action& action : actions) {
       if (std::string text = std::visit(Text(), action); !text.empty()) texts.push_back(std::move(text));
       if (const auto* const task = std::get_if<SendTask>(&action)) failed_on_ = task->dispatch.failed_on;
+      if (const auto* const log = std::get_if<Log>(&action)) logged_ += log->text;
       if (const auto* const end = std::get_if<Settle>(&action)) {
         if (const auto* const stored = std::get_if<StoredResult>(&end->outcome)) stored_ = stored->value;
       }
@@ -123,6 +124,7 @@ class ClientCoreRules : public testing::Test {
   TaskId last_{};
   ValueId stored_{};
   WorkersPtr failed_on_;  // of the last task that was sent
+  std::string logged_;
   std::vector<std::shared_ptr<char>> plans_, receivers_;
 };
 
@@ -440,6 +442,7 @@ TEST_F(ClientCoreRules, AnInputThatNoMessageCanCarryIsRefused) {
 TEST_F(ClientCoreRules, AClosedClientRefusesTasks) {
   submit("a");
   EXPECT_THAT(handle(Closed{FailureKind::kCancelled, "closed"}), ElementsAre("failed: closed"));
+  EXPECT_THAT(logged_, ::testing::HasSubstr("cancels 1 unfinished task of"));
   EXPECT_THAT(submit("b"), ElementsAre("failed: closed, can rerun"));
 }
 

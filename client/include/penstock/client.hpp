@@ -123,6 +123,9 @@ struct LocalOptions {
   ClientOptions client = {};
   // Host names of the dashboard besides those of this machine, such as that of a reverse proxy. "*" allows all.
   std::vector<std::string> dashboard_allowed_hosts = {};
+  // The memory of each worker process in bytes. One that exceeds it by 20 % is restarted, and tasks can request a part
+  // of it as the resource "memory". 0 means unlimited. Workers in threads only offer that resource.
+  Size memory_limit = 0;
 };
 
 // A worker as the scheduler knows it.
