@@ -41,9 +41,19 @@ def print_restart(keys: int) -> None:
     print(f"| {keys:,} | {statistics.median(times):.2f} | {statistics.median(times) / keys * 1e6:.2f} |", flush=True)
 
 
+def print_bytes(users: int) -> None:
+    written: dict[str, int] = {}
+    for kind in "keys", "distinct", "collect", "quantile":
+        with tempfile.TemporaryDirectory(dir=sys.argv[2]) as folder:
+            written[kind] = int(output_of(folder, users, kind)[0])
+        print(f"| {kind} | {written[kind] / 2**20:.0f} | {written[kind] / written['keys']:.2f} |", flush=True)
+
+
 print("| keys | million elements/s | with persist() | ratio | longest pause in ms | with persist() | in any run |")
 print("|---:|---:|---:|---:|---:|---:|---:|")
 print_throughput(100_000)
 print("\n| keys | seconds to the first result | µs for each key |\n|---:|---:|---:|")
 for count in (100_000, 300_000, 1_000_000):
     print_restart(count)
+print("\n| state | MiB in 50 snapshots | ratio |\n|---|---:|---:|")
+print_bytes(1_000_000)

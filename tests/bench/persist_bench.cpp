@@ -2,10 +2,13 @@
 //
 //   persist_bench FOLDER KEYS SECONDS plain|persisted     prints elements per second, and the longest pause in ms
 //   persist_bench FOLDER KEYS fill|restart                saves a state for each key; prints the next result of one key
+//   persist_bench FOLDER KEYS keys|distinct|collect|quantile   prints the bytes that 50 snapshots of a growing state write
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <fstream>
 #include <iostream>
+#include <penstock/event_time.hpp>
 #include <penstock/persist.hpp>
 #include <penstock/runtime.hpp>
 #include <ranges>
@@ -71,6 +74,34 @@ void fill_or_restart(const std::string& file, std::int64_t keys, bool fills) {
   numbers.start();
 }
 
+struct Visit {
+  penstock::EventTime time;
+  std::string user;
+  double seconds;
+};
+
+// All visits are on one day, and each has a new user.
+void measure_bytes(const std::string& file, std::int64_t users, std::string_view kind) {
+  constexpr std::int64_t kSnapshots = 50;
+  const penstock::Stream<Visit> visits;
+  const auto day = visits.event_time(&Visit::time).tumbling(std::chrono::days{1});
+  if (kind == "keys") day.by(&Visit::user).count().named("day");
+  if (kind == "distinct") day.count_distinct(&Visit::user).named("day");
+  if (kind == "collect") day.collect().named("day");
+  if (kind == "quantile") day.quantile(0.5, &Visit::seconds).named("day");
+  const auto state = visits.persist(file, {.every = std::chrono::hours{1}});
+  for (std::int64_t number = 1; number <= users; ++number) {
+    const std::uint64_t scattered = static_cast<std::uint64_t>(number) * 0x9E3779B97F4A7C15;
+    visits.emit({penstock::EventTime(std::chrono::milliseconds{number}), std::to_string(scattered),
+                 static_cast<double>(scattered)});
+    if (number % (users / kSnapshots) == 0) state.save();
+  }
+  std::ifstream counters("/proc/self/io");
+  for (std::string name, value; counters >> name >> value;) {
+    if (name == "wchar:") std::cout << value << '\n';
+  }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -81,8 +112,10 @@ int main(int argc, char** argv) {
   const std::string file = std::string(argv[1]) + "/state.db";
   const std::int64_t keys = std::stoll(argv[2]);
   const std::string_view mode = argv[argc - 1];
-  if (argc == 4) {
+  if (mode == "fill" || mode == "restart") {
     fill_or_restart(file, keys, mode == "fill");
+  } else if (argc == 4) {
+    measure_bytes(file, keys, mode);
   } else {
     measure_throughput(file, keys, std::chrono::seconds(std::stoi(argv[3])), mode == "persisted");
   }

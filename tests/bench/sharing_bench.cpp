@@ -1,8 +1,9 @@
-// Measures a cluster of two worker processes with one thread each. It uses only calls that released versions have.
+// Measures a cluster of worker processes with one thread each. It uses only calls that released versions have.
 //
 //   sharing_bench tree       the peak memory of a tree reduction of 256 values of 4 MiB, against their total
 //   sharing_bench futures    the share of the workers' time that tasks of 10 ms get beside another client's tasks of 1 s
 //   sharing_bench stream     the same for the elements of a stream
+//   sharing_bench sweep      the time of a parameter sweep with invalid points, against the ideal time
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,6 +15,7 @@
 #include <iostream>
 #include <map>
 #include <penstock/penstock.hpp>
+#include <stdexcept>
 #include <stop_token>
 #include <string>
 #include <system_error>
@@ -27,6 +29,9 @@ using penstock::Client;
 using std::chrono::milliseconds;
 
 constexpr int kWorkers = 2;
+constexpr int kSweepWorkers = 4;
+constexpr int kPointMilliseconds = 4000;
+constexpr int kInvalidPoints = 30;
 constexpr std::size_t kValues = 256;
 constexpr std::size_t kValueBytes = std::size_t{4} << 20;
 constexpr int kShortTasks = 1000;
@@ -40,6 +45,7 @@ std::string merge(std::string left, const std::string& right) {
   return left;
 }
 int work(int time) {
+  if (time < 0) throw std::invalid_argument("the point is invalid");
   std::this_thread::sleep_for(milliseconds(time));
   return 1;
 }
@@ -102,16 +108,34 @@ double share_of_short_tasks(const Client& client, bool as_stream) {
   return used / (kWorkers * (std::chrono::steady_clock::now() - begin));
 }
 
+// There is a valid point for each worker, and invalid ones follow each of them.
+double time_of_sweep(const Client& client) {
+  std::vector<int> points;
+  for (int worker = 0; worker < kSweepWorkers; ++worker) {
+    points.push_back(kPointMilliseconds);
+    points.insert(points.end(), kInvalidPoints, -1);
+  }
+  const auto begin = std::chrono::steady_clock::now();
+  penstock::wait(client.map(work, points));
+  return std::chrono::duration<double>(std::chrono::steady_clock::now() - begin) / milliseconds(kPointMilliseconds);
+}
+
+double measure(const Client& client, const std::string& kind) {
+  if (kind == "tree") return peak_of_tree(client);
+  return kind == "sweep" ? time_of_sweep(client) : share_of_short_tasks(client, kind == "stream");
+}
+
 }  // namespace
 
 int main(int argc, char** argv) try {
   penstock::init();
   const std::string kind = argc == 2 ? argv[1] : "";
-  if (kind != "tree" && kind != "futures" && kind != "stream")
-    throw penstock::Error("usage: sharing_bench tree|futures|stream");
-  const Client client = Client::local({.workers = kWorkers, .dashboard = false});
-  client.wait_for_workers(kWorkers);
-  const double figure = kind == "tree" ? peak_of_tree(client) : share_of_short_tasks(client, kind == "stream");
+  if (kind != "tree" && kind != "futures" && kind != "stream" && kind != "sweep")
+    throw penstock::Error("usage: sharing_bench tree|futures|stream|sweep");
+  const int workers = kind == "sweep" ? kSweepWorkers : kWorkers;
+  const Client client = Client::local({.workers = workers, .dashboard = false});
+  client.wait_for_workers(workers);
+  const double figure = measure(client, kind);
   std::cout << kind << ": " << figure << '\n';
 } catch (const std::exception& error) {
   std::cerr << error.what() << '\n';

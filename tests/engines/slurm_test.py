@@ -106,7 +106,7 @@ def blames_no_task_for_the_time_limit(cluster):
     start_slurm(cluster)
     cluster.open_scheduler()
     launcher = cluster.start("launcher", [SOURCE / "deploy/slurm/workers.sh", cluster.app, 1, "--time=1"],
-                             {**cluster.env, "PENSTOCK_WORKER_THREADS": "2"})
+                             {**cluster.env, "PENSTOCK_WORKER_THREADS": "2", "PENSTOCK_LIFETIME": "0"})
     endless = cluster.stream(1_000_000, 1)  # still runs when Slurm sends SIGKILL
     stream = cluster.stream()
     launcher.wait_for_log("DUE TO TIME LIMIT", 120)
@@ -117,6 +117,18 @@ def blames_no_task_for_the_time_limit(cluster):
     assert cluster.metric('tasks_total{state="failed"}') == 0
     assert endless.process.poll() is None
     endless.kill()
+    stop(launcher)
+
+
+def leaves_before_the_time_limit(cluster):
+    start_slurm(cluster)
+    cluster.open_scheduler()
+    launcher = cluster.start("launcher", [SOURCE / "deploy/slurm/workers.sh", cluster.app, 1, "--time=1"], cluster.env)
+    stream = cluster.stream()
+    launcher.wait_for_log(r"connected to the scheduler at \S+ as \S+-2 ", 120)
+    assert "DUE TO TIME LIMIT" not in launcher.log()
+    stop(stream)
+    assert cluster.metric('tasks_total{state="failed"}') == 0
     stop(launcher)
 
 

@@ -205,6 +205,12 @@ void run(const std::string& program, const std::string& name) {
          print_failures(client.map(use_memory, std::vector{1, 150, 150, 400}));
        }},
       {"hold", [&] { client.submit(hold, name).get(); }},
+      {"forget", [&] { client.map(hold, std::vector<std::string>(3, name)); }},
+      {"local_memory",
+       [] {
+         const Client local = Client::local({.workers = 1, .dashboard = false, .memory_limit = 220 * kMebibyte});
+         print_failures(local.map(use_memory, std::vector{1, 400}));
+       }},
       {"cancel",
        [&] {
          const auto first = gpu.submit(hold, "first");

@@ -95,6 +95,38 @@ def fails_only_the_task_that_exceeds_the_memory_limit_alone(cluster):
     assert Shared(cluster, "--memory-limit", "220MiB", threads=4).run("memory").out() == "1 failed\n"
 
 
+def limits_the_memory_of_local_workers(cluster):
+    if has_sanitizer(cluster):
+        skip("a sanitizer needs memory of its own")
+    assert Shared(cluster).run("local_memory").out() == "1 failed\n"
+
+
+def logs_the_tasks_that_the_exit_of_a_program_cancels(cluster):
+    shared = Shared(cluster)
+    shared.release("done")
+    assert "cancels" not in shared.run("hold", "done").log()
+    log = shared.run("forget", "never").log()
+    assert re.search(r"cancels 3 unfinished tasks of '\S*hold", log), log
+
+
+def gives_a_worker_no_task_that_is_longer_than_its_lifetime(cluster):
+    shared = Shared(cluster, "--lifetime", 3600, "--grace", 0)
+    program = shared.start("hold", "long")
+    shared.wait_for_note("begin long")
+    time.sleep(3.1)
+    shared.workers[0].kill(signal.SIGTERM)
+    command = [cluster.worker_bin, "--app", shared.program]
+
+    def is_told_after_a_short_life():
+        assert cluster.start("short", [*command, "--lifetime", 3]).wait() == 0
+        return "Start a worker with a longer --lifetime" in program.log()
+    wait_until(is_told_after_a_short_life, "the warning")
+    assert shared.notes() == ["begin long"]
+    shared.release("long")
+    cluster.start("long", [*command, "--lifetime", 3600])
+    assert program.wait() == 0, program.log()
+
+
 def ends_the_tasks_of_a_program_after_ctrl_c(cluster):
     shared = Shared(cluster)
     shared.release("next")
