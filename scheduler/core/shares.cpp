@@ -65,6 +65,13 @@ void FairShares::review(Duration period) {
   sum_up_weights();
 }
 
+void FairShares::look_up(const Account& account) {
+  std::shared_ptr<Share>& share = shares_[account.client];
+  if (share == nullptr) share = std::make_shared<Share>(Share{.weight = account.weight});
+  recent_client_ = account.client;
+  recent_share_ = share;
+}
+
 void FairShares::sum_up_weights() {
   active_weight_ = 0;
   for (const auto& [client, share] : shares_) active_weight_ += share->threads > 0 ? share->weight : 0;

@@ -89,9 +89,8 @@ class FairShares {
   }
 
   const std::shared_ptr<Share>& share_of(const Account& account) {
-    std::shared_ptr<Share>& share = shares_[account.client];
-    if (share == nullptr) share = std::make_shared<Share>(Share{.weight = account.weight});
-    return share;
+    if (recent_share_ == nullptr || recent_client_ != account.client) look_up(account);
+    return recent_share_;
   }
 
   // How another long task would fit into an account's share of the threads. That share is rarely a whole number.
@@ -111,6 +110,7 @@ class FairShares {
   template <typename IsGone>
   void forget(IsGone is_gone) {
     std::erase_if(shares_, [&](const auto& share) { return is_gone(share.first); });
+    recent_share_ = nullptr;
     sum_up_weights();
   }
 
@@ -123,10 +123,14 @@ class FairShares {
     const auto found = shares_.find(account.client);
     return found != shares_.end() ? found->second.get() : nullptr;
   }
+  void look_up(const Account& account);
   void sum_up_weights();
 
   // A long task keeps its share, because it may outlast the pool.
   std::unordered_map<ClientId, std::shared_ptr<Share>> shares_;
+  // Consecutive tasks mostly have the same account, so the last one that was looked up is kept.
+  ClientId recent_client_{};
+  std::shared_ptr<Share> recent_share_;
   double clock_ = 0;  // The last task has started at this virtual time.
   std::uint64_t starts_ = 0;
   std::uint64_t active_weight_ = 0;
