@@ -413,7 +413,8 @@ void Driver::over(const proto_link::Over& over) {
   Ready ready;
   with_core([&](Core& core, TimePoint now, std::vector<Action>& out) PENSTOCK_REQUIRES(mutex_) {
     ready = std::exchange(state_.ready, nullptr);
-    core.handle(Closed{stopped ? FailureKind::kCancelled : FailureKind::kRefused, why}, now, out);
+    core.handle(Closed{stopped ? FailureKind::kCancelled : FailureKind::kRefused, why, !options_.worker.empty()}, now,
+                out);
   });
   changes_.notify();
   if (ready) ready(absl::UnavailableError(why));

@@ -116,7 +116,7 @@ int run(const ProgramOptions& program, const ReadyPort* ready) {
   if (host) host->start();
 
   std::array<pollfd, 2> wanted{{{stop_signal_fd(), POLLIN, 0}, {end_fd, POLLIN, 0}}};
-  bool stopping = false;
+  unsigned signals = 0;
   // If there are also workers for --app or --load, the program ends with them.
   while (supervisors.empty() ? !host->has_ended() : !all_ended(supervisors)) {
     poll(wanted.data(), wanted.size(), ready != nullptr ? kReadyCheckMs : -1);
@@ -126,9 +126,9 @@ int run(const ProgramOptions& program, const ReadyPort* ready) {
     std::uint64_t count = 0;
     [[maybe_unused]] const ssize_t taken = read(end_fd, &count, sizeof count);
     if (!wait_for_stop_signal(std::chrono::milliseconds(0))) continue;
-    for (auto& supervisor : supervisors) supervisor->request_stop(stopping);
-    if (host) host->request_stop(stopping);
-    stopping = true;
+    const bool is_repeated = is_stop_repeated(++signals);
+    for (auto& supervisor : supervisors) supervisor->request_stop(is_repeated);
+    if (host) host->request_stop(is_repeated);
   }
   return host && !host->refusal().empty() ? kExitRefused : exit_code(supervisors);
 }
@@ -137,13 +137,13 @@ int run(const ProgramOptions& program, const ReadyPort* ready) {
 int launch(const ProgramOptions& program, const ReadyPort* ready) {
   Launcher launcher({app_options(program), program.through, program.workers, program.max_workers,
                      program.settings.reconnect_timeout});
-  bool stopping = false;
+  unsigned signals = 0;
   while (true) {
     if (const auto end = launcher.wait_for(std::chrono::milliseconds(100))) {
       return end->reason == SupervisorEnd::Reason::kStopped ? kExitLeft : kExitRefused;
     }
     if (ready != nullptr && launcher.was_connected()) ready->answer();
-    if (wait_for_stop_signal(std::chrono::milliseconds(0))) launcher.request_stop(std::exchange(stopping, true));
+    if (wait_for_stop_signal(std::chrono::milliseconds(0))) launcher.request_stop(is_stop_repeated(++signals));
   }
 }
 

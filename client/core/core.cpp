@@ -96,7 +96,7 @@ void Core::log_cancelled_tasks(Actions& out) {
 void Core::on(Closed&& event, Actions& out) {
   connection_.is_up = false;
   closed_ = std::move(event.why);
-  if (event.kind == FailureKind::kCancelled) log_cancelled_tasks(out);
+  if (event.kind == FailureKind::kCancelled && !event.is_of_worker) log_cancelled_tasks(out);
   while (ledger_.size() > 0) {
     const TaskId id = ledger_.first_from(TaskId{0});
     fail(id, *ledger_.find(id), event.kind, *closed_, out);

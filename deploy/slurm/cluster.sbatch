@@ -33,14 +33,17 @@ lifetime_of() {
     print (s > 20 ? s - 10 : s)
   }'
 }
-export PENSTOCK_LIFETIME="${PENSTOCK_LIFETIME:-$(lifetime_of "$(squeue --noheader --jobs "$SLURM_JOB_ID" --format %L)")}"
+# A worker that replaces another one has less time, so each launch computes what is left.
+left=$(lifetime_of "$(squeue --noheader --jobs "$SLURM_JOB_ID" --format %L)")
+end=$(($(date +%s) + left)) lifetime=
+[ "$left" = 0 ] || lifetime="env PENSTOCK_LIFETIME=\$(($end > \$(date +%s) + 1 ? $end - \$(date +%s) : 1))"
 
 # Without the timeout, a job whose workers cannot start would wait until its time limit.
 penstock-scheduler --address 0.0.0.0 --port "$port" --no-worker-timeout 120 &
 scheduler=$!
 memory=${SLURM_MEM_PER_NODE:+--mem=0}  # otherwise the first worker of a node takes all memory of the job
 penstock-worker --app "$program" --workers "${SLURM_NTASKS:-$SLURM_JOB_NUM_NODES}" \
-  --through "srun --exact --nodes=1 --ntasks=1 --cpus-per-task=${SLURM_CPUS_PER_TASK:-1} $memory" &
+  --through "$lifetime srun --exact --nodes=1 --ntasks=1 --cpus-per-task=${SLURM_CPUS_PER_TASK:-1} $memory" &
 workers=$!
 
 # The workers stop first, because the scheduler retires them.

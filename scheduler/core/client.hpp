@@ -37,6 +37,7 @@ struct Client {
   std::optional<TimePoint> warned_of_full_store;
   std::optional<TimePoint> warned_of_interruptions;
   std::optional<TimePoint> warned_of_lifetimes;
+  std::optional<TimePoint> warned_of_trials;
   TimePoint joined;
   TimePoint heard;
   bool is_resumable = false;  // as in ClientJoined

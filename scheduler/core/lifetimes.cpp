@@ -14,6 +14,8 @@ namespace {
 
 // The program is warned when a task has been interrupted this often.
 constexpr std::uint8_t kSuspiciousInterruptions = 3;
+// The program is warned when tasks have waited this long for a worker with enough time.
+constexpr Duration kLongWaitForTime = std::chrono::seconds(10);
 constexpr Duration kBetweenLifetimeWarnings = std::chrono::minutes(10);
 
 // Returns how long the first task of the lane will probably run, or 0 if nothing is known.
@@ -23,7 +25,8 @@ Duration expected_run(const Lane& lane) {
 
 // The range of the lifetimes in one pool.
 struct Lifetimes {
-  Duration longest{};                          // Each counts from the moment when its worker joined.
+  Duration longest{};  // Each counts from the moment when its worker joined.
+  Duration most_time_left{};
   Duration least_time_left = Duration::max();  // Only workers with an idle thread count.
 };
 
@@ -34,6 +37,15 @@ bool Core::State::can_finish(const Lane& lane, Duration time_left) {
   return !lane.placement.pinned_to.empty() || expected_run(lane) < time_left;
 }
 
+// Returns whether the worker is too near its end for all waiting tasks, although a new one like it could run some.
+bool Core::State::is_too_old_for(const Requirement& requirement, const Worker& worker) const {
+  if (worker.leaves_at == TimePoint::max()) return false;
+  const auto can_finish_any = [&](Duration time) {
+    return requirement.lanes.find_if([&](const Lane& lane) { return can_finish(lane, time); }) != nullptr;
+  };
+  return !can_finish_any(worker.leaves_at - now) && can_finish_any(worker.leaves_at - worker.joined);
+}
+
 // Counts a run that is lost because its worker was told to stop, and returns where the task may run next.
 Placement Core::State::note_interruption(Task& task) {
   const Assigned& assigned = *task.assigned();
@@ -41,8 +53,10 @@ Placement Core::State::note_interruption(Task& task) {
   const Duration run = now - assigned.since;
   Placement placement = task.lane->placement;
   // Whole seconds let tasks with similar times share a lane.
-  if (worker.leaves_at != TimePoint::max())
-    placement.least_run = std::max<Duration>(placement.least_run, std::chrono::floor<std::chrono::seconds>(run));
+  // The wait for other tasks does not count, because it depends on the load.
+  const Duration own_run = (assigned.waits ? assigned.wait_began : now) - assigned.since - assigned.waited;
+  if (worker.leaving && worker.leaves_at != TimePoint::max())
+    placement.least_run = std::max<Duration>(placement.least_run, std::chrono::floor<std::chrono::seconds>(own_run));
   task.interruptions = std::min<std::uint8_t>(task.interruptions + 1, UINT8_MAX - 1);
   if (task.interruptions >= kSuspiciousInterruptions) {
     warn_rarely(*task.lane, &Client::warned_of_interruptions,
@@ -74,6 +88,7 @@ void Core::State::review_lifetimes() {
     const bool is_limited = worker.leaves_at != TimePoint::max();
     Lifetimes& times = of_pools[worker.pool];
     times.longest = std::max(times.longest, is_limited ? worker.leaves_at - worker.joined : Duration::max());
+    times.most_time_left = std::max(times.most_time_left, is_limited ? worker.leaves_at - now : Duration::max());
     if (is_limited && worker.credit == Credit::kIdle)
       times.least_time_left = std::min(times.least_time_left, worker.leaves_at - now);
   });
@@ -83,12 +98,14 @@ void Core::State::review_lifetimes() {
     Lifetimes times;
     for (const Pool* const pool : lane.requirement->pools) {
       times.longest = std::max(times.longest, of_pools[pool].longest);
+      times.most_time_left = std::max(times.most_time_left, of_pools[pool].most_time_left);
       times.least_time_left = std::min(times.least_time_left, of_pools[pool].least_time_left);
     }
     const Plan* const plan = lane.waiting.front()->plan;
-    if (!can_finish(lane, times.longest)) {
+    // A short wait is normal while workers are being replaced.
+    if (!can_finish(lane, now - lane.served >= kLongWaitForTime ? times.most_time_left : times.longest)) {
       warn_rarely(lane, &Client::warned_of_lifetimes,
-                  longer_than_lifetimes_text(*plan->label, expected_run(lane), times.longest));
+                  longer_than_lifetimes_text(*plan->label, expected_run(lane), times.most_time_left));
     }
     if (lane.placement.long_plan != PlanId{} || can_finish(lane, times.least_time_left)) return;
     for (Task* task = lane.waiting.front(); task != nullptr; task = TaskList::next(*task)) {

@@ -45,8 +45,10 @@ Worker* Pool::after(const Worker& worker) const {
   return worker.is_temporary() ? spare.front() : after_idle();
 }
 
-bool Requirement::has_idle_worker() const {
-  const auto is_usable = [this](const Worker& worker) { return fits(worker) && !worker.health->is_broken(); };
+bool Requirement::has_idle_worker(const std::function<bool(const Worker&)>& is_useless) const {
+  const auto is_usable = [&](const Worker& worker) {
+    return fits(worker) && !worker.health->is_broken() && !(is_useless && is_useless(worker));
+  };
   return std::any_of(pools.begin(), pools.end(), [&](const Pool* pool) {
     return pool->idle.find_if(is_usable) != nullptr || pool->temporary.find_if(is_usable) != nullptr;
   });

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -74,7 +75,8 @@ struct Requirement {
     ++next_pool;
     return temporary != nullptr ? temporary : spare;
   }
-  bool has_idle_worker() const;  // that fits, and is not broken
+  // Only a worker that fits counts, unless it is broken or useless.
+  bool has_idle_worker(const std::function<bool(const Worker&)>& is_useless = nullptr) const;
   bool includes(const Pool* pool) const { return std::ranges::find(pools, pool) != pools.end(); }
   std::size_t workers() const;  // of its pools
   // Returns whether the worker has enough free resources.

@@ -64,7 +64,8 @@ void Core::State::measure_backlogs() {
   });
   workers.for_each(count_queued_tasks);
   pools.for_each_requirement([this](Requirement& requirement) {
-    if (requirement.backlog == 0 || requirement.has_idle_worker()) {
+    const auto is_too_old = [&](const Worker& worker) { return is_too_old_for(requirement, worker); };
+    if (requirement.backlog == 0 || requirement.has_idle_worker(is_too_old)) {
       requirement.backlog = 0;
       requirement.backlog_since.reset();
     } else if (!requirement.backlog_since) {

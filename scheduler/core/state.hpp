@@ -297,6 +297,7 @@ struct Core::State {
 
   // ---- lifetimes.cpp
   static bool can_finish(const Lane& lane, Duration time_left);
+  bool is_too_old_for(const Requirement& requirement, const Worker& worker) const;
   Placement note_interruption(Task& task);
   void interrupt(Task& task, bool is_cut_short);
   void warn_rarely(const Lane& lane, std::optional<TimePoint> Client::*last, const std::string& text);

@@ -174,16 +174,24 @@ std::string broken_worker_text(std::string_view worker, std::string_view functio
 std::string interrupted_task_text(std::string_view function, unsigned times, Duration last_run,
                                   std::string_view worker) {
   return "a task of " + in_quotes(function) + " has begun " + std::to_string(times) +
-         " times, and each time its worker was stopped first. It has just lost " + in_seconds(last_run) + " on " +
-         in_quotes(worker) +
+         " times, and each time its worker was stopped or cut off first. It has just lost " + in_seconds(last_run) +
+         " on " + in_quotes(worker) +
          ", and begins again. Divide the task, or give the workers more time. If they have a time limit, tell them "
          "with --lifetime";
 }
 
-std::string longer_than_lifetimes_text(std::string_view function, Duration run, Duration longest_lifetime) {
-  return "tasks of " + in_quotes(function) + " wait, because they need at least " + in_seconds(run) +
-         ", and no worker takes tasks for more than " + in_seconds(longest_lifetime) +
-         ". Start a worker with a longer --lifetime, or divide the tasks";
+std::string longer_than_lifetimes_text(std::string_view function, Duration run, Duration most_time_left) {
+  return "tasks of " + in_quotes(function) + " wait, because they probably need " + in_seconds(run) +
+         " or more, and no worker has more than " + in_seconds(most_time_left) +
+         " left. Start a new worker whose --lifetime is long enough, or divide the tasks";
+}
+
+std::string repeated_trials_text(std::string_view function, unsigned times, std::string_view worker,
+                                 std::string_view error) {
+  return "a task of " + in_quotes(function) + " has failed " + std::to_string(times) +
+         " times without using a retry, because its workers may be broken. It waits for a better worker, and "
+         "meanwhile begins again from time to time. Its last error, on " +
+         in_quotes(worker) + ": " + in_quotes(error);
 }
 
 Failure cause_has_left(const Plan& plan) {

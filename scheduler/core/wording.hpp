@@ -32,7 +32,9 @@ std::string worker_lost_text(std::string_view worker, const Task& task, bool was
 std::string broken_worker_text(std::string_view worker, std::string_view function, const FailureStreak& streak);
 std::string interrupted_task_text(std::string_view function, unsigned times, Duration last_run,
                                   std::string_view worker);
-std::string longer_than_lifetimes_text(std::string_view function, Duration run, Duration longest_lifetime);
+std::string longer_than_lifetimes_text(std::string_view function, Duration run, Duration most_time_left);
+std::string repeated_trials_text(std::string_view function, unsigned times, std::string_view worker,
+                                 std::string_view error);
 Failure cause_has_left(const Plan& plan);  // for a task of a task
 std::string full_store_text(std::string_view worker, std::string_view function);
 // Why no worker can run a task, and what to do about it.

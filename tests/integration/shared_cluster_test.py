@@ -119,12 +119,17 @@ def gives_a_worker_no_task_that_is_longer_than_its_lifetime(cluster):
 
     def is_told_after_a_short_life():
         assert cluster.start("short", [*command, "--lifetime", 3]).wait() == 0
-        return "Start a worker with a longer --lifetime" in program.log()
+        return "whose --lifetime is long enough" in program.log()
     wait_until(is_told_after_a_short_life, "the warning")
     assert shared.notes() == ["begin long"]
     shared.release("long")
     cluster.start("long", [*command, "--lifetime", 3600])
     assert program.wait() == 0, program.log()
+
+
+def replaces_workers_whose_command_has_set_their_lifetime(cluster):
+    shared = Shared(cluster, "--through", "env PENSTOCK_LIFETIME=4")
+    shared.workers[0].wait_for_log(r"connected to the scheduler at \S+ as \S+-2 ")
 
 
 def ends_the_tasks_of_a_program_after_ctrl_c(cluster):

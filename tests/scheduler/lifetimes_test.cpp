@@ -43,7 +43,7 @@ TEST_F(Lifetimes, AWorkerNearItsEndGetsOnlyShortTasksAlsoIfTheyAreBehindLongOnes
   EXPECT_THAT(running(), matchers::ElementsAre("short on w1"));
   add_worker(2, 100);
   EXPECT_THAT(running(), matchers::ElementsAre("short on w1", "second on w2"));
-  EXPECT_THAT(warnings_, ::testing::IsEmpty());
+  EXPECT_THAT(warnings_, ::testing::ElementsAre(::testing::HasSubstr("no worker has more than 39 s left")));
 }
 
 TEST_F(Lifetimes, AProgramIsToldOnceIfATaskIsLongerThanTheLifeOfEveryWorker) {
@@ -55,9 +55,31 @@ TEST_F(Lifetimes, AProgramIsToldOnceIfATaskIsLongerThanTheLifeOfEveryWorker) {
   EXPECT_THAT(running(), ::testing::IsEmpty());
   ASSERT_EQ(warnings_.size(), 1U);
   EXPECT_THAT(warnings_.front(),
-              ::testing::HasSubstr("need at least 55 s, and no worker takes tasks for more than 50 s"));
+              ::testing::HasSubstr("probably need 55 s or more, and no worker has more than 49 s left"));
   add_worker(3, 0);
   EXPECT_THAT(running(), matchers::ElementsAre("long on w3"));
+}
+
+TEST_F(Lifetimes, WorkersThatAreTooOldCauseAWarningAndLetTheClusterGrow) {
+  WorkerJoined joined = worker(1);
+  joined.time_left = std::chrono::seconds(100);
+  joined.leave_when_idle = std::chrono::minutes(10);
+  handle(joined);
+  for (const std::string input : {"first", "second"}) submit(input);
+  run_for("first", 60);
+  advance(std::chrono::seconds(20));
+  EXPECT_THAT(running(), ::testing::IsEmpty());
+  EXPECT_THAT(warnings_, ::testing::ElementsAre(::testing::HasSubstr("probably need 60 s")));
+  EXPECT_EQ(snapshot().workers_wanted, 2U);
+}
+
+TEST_F(Lifetimes, TheWaitOfATaskForOthersDoesNotCountAsItsLength) {
+  add_worker(1, 50);
+  submit("parent");
+  handle(TaskWaits{WorkerId{1}, runs_.front().task, runs_.front().attempt, true});
+  stop_after(1, 55);
+  add_worker(2, 50);
+  EXPECT_THAT(running(), matchers::ElementsAre("parent on w2"));
 }
 
 TEST_F(Lifetimes, AFailureOnAWorkerThatWasToldToStopUsesNoAttempt) {

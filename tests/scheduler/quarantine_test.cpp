@@ -205,6 +205,15 @@ TEST_F(FailingWorker, BlamesTheInputBesideALongTaskOnlyIfItFailsOnAnotherMachine
   }
 }
 
+TEST_F(FailingWorker, NamesATaskThatGetsOneTrialAfterTheOther) {
+  for (int task = 0; task < 10; ++task) submit(std::to_string(task));
+  for (int second = 0; second < 100; ++second) {
+    while (runs_.size() > 1) fail(std::string(runs_.back().input));
+    advance(seconds(1));
+  }
+  EXPECT_THAT(warnings_, ::testing::Contains(::testing::HasSubstr("has failed 4 times without using a retry")));
+}
+
 TEST_F(FailingWorker, StaysBrokenIfAFilterHasDroppedItsTrial) {
   prove_it_broken();
   for (const std::string input : {"long", "d"}) submit(input);

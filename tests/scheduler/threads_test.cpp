@@ -67,6 +67,14 @@ TEST_F(SharedThreads, APinnedTaskWaitsForItsTurn) {
   EXPECT_THAT(running(), matchers::ElementsAre("b on w1"));
 }
 
+TEST_F(SharedThreads, APinnedTaskPassesTheBacklogOfItsOwnClient) {
+  handle(worker(1));
+  for (const std::string input : {"a", "b", "c"}) submit(input);
+  submit_pinned("pinned", 1);
+  finish("a");
+  EXPECT_THAT(running(), matchers::ElementsAre("pinned on w1"));
+}
+
 TEST_F(SharedThreads, ClientsThatNeedOneWorkerShareItsThreadsInALargeCluster) {
   handle(worker(1, 4));
   handle(worker(2, 100));

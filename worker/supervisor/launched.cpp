@@ -10,6 +10,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -111,6 +112,18 @@ std::vector<std::string> own_arguments() {
   return arguments;
 }
 
+// The command of --through can set the variable of --lifetime for each launch, if that time differs between workers.
+absl::Status read_own_lifetime(WorkerSettings& settings) {
+  const char* const text = std::getenv("PENSTOCK_LIFETIME");
+  if (text == nullptr || *text == '\0' || settings.lifetime.count() != 0) return absl::OkStatus();
+  std::uint32_t seconds = 0;
+  if (!absl::SimpleAtoi(text, &seconds))
+    return absl::InvalidArgumentError(
+        "in the command of --through, PENSTOCK_LIFETIME must be a whole number of seconds");
+  settings.lifetime = std::chrono::seconds(seconds);
+  return absl::OkStatus();
+}
+
 absl::StatusOr<SupervisorOptions> launched_options() {
   // First: if standard input is closed, another file would get its number.
   std::string token = percent_decoded(line_from_input(kTokenLine));
@@ -120,6 +133,7 @@ absl::StatusOr<SupervisorOptions> launched_options() {
     return percent_decoded(value);
   });
   if (!environment.ok()) return environment.status();
+  if (const absl::Status read = read_own_lifetime(environment->settings); !read.ok()) return read;
   auto credentials = launched_credentials(environment->settings, std::move(token));
   if (!credentials.ok()) return credentials.status();
   const auto scheduler = choose_address(environment->settings.scheduler);

@@ -3,12 +3,18 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <csignal>
 #include <thread>
 #include <utility>
 
 namespace penstock::worker {
+namespace {
+
+std::atomic<bool> has_sent_signal{false};
+
+}  // namespace
 
 void begin_lifetime(WorkerSettings& settings) {
   using std::chrono::steady_clock;
@@ -20,8 +26,11 @@ void begin_lifetime(WorkerSettings& settings) {
   settings.leaves_at = std::chrono::ceil<std::chrono::milliseconds>(leaves_at.time_since_epoch());
   std::thread([leaves_at] {
     std::this_thread::sleep_until(leaves_at);
+    has_sent_signal = true;
     kill(getpid(), SIGTERM);
   }).detach();
 }
+
+bool is_stop_repeated(unsigned signals) { return signals > (has_sent_signal ? 2U : 1U); }
 
 }  // namespace penstock::worker

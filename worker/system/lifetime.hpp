@@ -9,4 +9,7 @@ namespace penstock::worker {
 // ends with the lifetime. That period shrinks to a tenth of the lifetime if it is longer. Call stop_signal_fd() first.
 void begin_lifetime(WorkerSettings& settings);
 
+// Returns whether someone insists on a stop, after this number of signals. That of the lifetime does not count.
+bool is_stop_repeated(unsigned signals);
+
 }  // namespace penstock::worker

@@ -69,8 +69,8 @@ struct TaskOptions {
   std::string resources = {};
 
   // The name of the only worker that may run the task. Default: any worker. The task fails with NoWorker if that worker
-  // is not connected, with WorkerLost if it leaves or dies first, and with TaskRefused if 4096 tasks for each of its
-  // threads wait there. It cannot be combined with `resources`.
+  // is not connected, and with WorkerLost if it leaves or dies first. It goes before the other tasks of the client,
+  // and cannot be combined with `resources`.
   std::string worker = {};
 
   // The time from submit() until the task fails with TaskTimedOut. Default: unlimited. It includes waits for arguments,
