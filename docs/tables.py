@@ -24,6 +24,8 @@ VARIABLES = {
     "PENSTOCK_ACCESS": "The [access file](../operate/tls.md#access-files) of a cluster with TLS, or its folder.",
     "PENSTOCK_DEFAULT_SCHEDULER": "The address to try if the one in the access file does not answer. "
                                   "The worker's image sets it.",
+    "PENSTOCK_LIFETIME": "The [lifetime](tasks.md#workers-with-a-time-limit) of a worker that the command of `--through` "
+                         "starts, in seconds.",
     "PENSTOCK_LOG_LEVEL": "The lowest level of [the log](../operate/services.md#the-log). Default: `warn`.",
     "PENSTOCK_S3_CREDENTIALS": "`anonymous` or `instance` chooses these [credentials for S3](s3.md#credentials).",
     "PENSTOCK_SPOOL_DIR": "The local folder for [the rows of unfinished objects](s3.md#sinks).",
