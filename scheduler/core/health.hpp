@@ -46,7 +46,7 @@ struct FailureStreak {
   bool is_proven() const { return failures >= kSuspiciousFailures && proofs >= kSuspiciousFailures; }
 };
 
-// What one account knows about one worker. A worker without a quarantine is sound.
+// A Quarantine records the doubts of one account about one worker. A worker without a quarantine is sound.
 //
 //              three failures             a task that has failed       the pause is over
 //                in a row                here succeeds elsewhere     ------------------->
