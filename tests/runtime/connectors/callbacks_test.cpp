@@ -1,4 +1,8 @@
 // No callback of a connector runs after the last handle of its graph is gone.
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+#include <cstdint>
+#include <functional>
 #include <optional>
 
 #include "penstock/connectors/from_kafka.hpp"
@@ -23,6 +27,15 @@ struct Callbacks : ::testing::Test {
     ASSERT_TRUE(call.begins());
     call.expect_awaited_by([this] { in.reset(); });
     Stream<int>(thread).emit(0);
+  }
+  // These sinks connect for their first element. The server fails only after emit() has returned.
+  void expect_awaited_after_element(const std::function<void(std::uint16_t)>& add_sink) {
+    asio::io_context context;
+    asio::ip::tcp::acceptor server(context, {asio::ip::address_v4::loopback(), 0});
+    add_sink(server.local_endpoint().port());
+    in->emit("a");
+    server.close();
+    expect_awaited();
   }
   void expect_awaited_after_stop(std::optional<NodeHandle> source) {
     source->set_error_handler([](const std::exception_ptr& /*error*/) {});
@@ -67,14 +80,15 @@ TEST_F(Callbacks, TheLastHandleWaitsForANoticeOfToWebsocket) {
 }
 
 TEST_F(Callbacks, TheLastHandleWaitsForANoticeOfToMqtt) {
-  in->pipe(to_mqtt({.host = "127.0.0.1", .port = port.number(), .topic = "t", .reconnect = notices}));
-  in->async_emit("a", [](const std::exception_ptr& /*error*/) {});
-  expect_awaited();
+  expect_awaited_after_element([this](std::uint16_t number) {
+    in->pipe(to_mqtt({.host = "127.0.0.1", .port = number, .topic = "t", .reconnect = notices}));
+  });
 }
 
 TEST_F(Callbacks, TheLastHandleWaitsForANoticeOfToKafka) {
-  in->pipe(to_kafka("t", {.brokers = address, .reconnect = notices}));
-  expect_awaited();
+  expect_awaited_after_element([this](std::uint16_t number) {
+    in->pipe(to_kafka("t", {.brokers = "127.0.0.1:" + std::to_string(number), .reconnect = notices}));
+  });
 }
 
 TEST_F(Callbacks, TheLastHandleWaitsForTheTokenOfToKafka) {

@@ -114,7 +114,7 @@ TEST_F(CutWindows, ADatasetWarnsIfItsNamesHaveAnotherZone) {
 
 TEST_F(CutWindows, TimesThatAreNoBoundsOfTheEarlierWindowsAreQuiet) {
   EXPECT_EQ(log_of({tumbling(days(7)), timed_by(&Span::start, 84h), tumbling(months(1))}), "");
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the analyzer misses the destructors of the list's functions
 
 }  // namespace
 }  // namespace penstock::testing
