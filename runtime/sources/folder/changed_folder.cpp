@@ -173,10 +173,11 @@ bool FilePositions::is_copy_of(const std::string& former, bool remains, const Se
   const std::uint64_t bytes = likeness.bytes;
   if (!likeness.has_same_files()) return false;
   const bool keeps_times = likeness.keeps_times();
-  if (keeps_times && !remains) return true;
-  // Short files are often equal by chance, and a folder with another number is probably that of another day.
-  if (!keeps_times && bytes < kConvincingBytes && without_digits(former) == without_digits(present_folder().path))
-    return false;
+  // A folder with another number is probably that of another day. Even its times may be equal, as those of an archive.
+  const bool is_next_day = without_digits(former) == without_digits(present_folder().path);
+  if (keeps_times && !remains && !is_next_day) return true;
+  // Short files are often equal by chance.
+  if (!keeps_times && bytes < kConvincingBytes && is_next_day) return false;
   const bool has_other_bucket =
       pattern_.is_of_objects() && without_bucket(former) == without_bucket(pattern_.path_of(""));
   const bool is_copy = keeps_times || !remains || likeness.is_unfinished || has_other_bucket;

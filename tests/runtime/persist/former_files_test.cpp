@@ -372,12 +372,20 @@ TEST_F(FormerLocalFiles, ARenamedFolderAndALinkToTheNextFolderAreFollowed) {
     shell("ln -sfn 2 in/today");
     EXPECT_EQ(read("in/today"), "1\n");
     EXPECT_EQ(problems.text, "");
-    for (const char* const move : {"mv in/2 in/3", "cp -a in/3 in/4 && rm -r in/3"}) {
+    for (const char* const move : {"mv in/2 in/3", "cp -a in/3 in/moved && rm -r in/3"}) {
       shell(move);
-      EXPECT_EQ(read(std::filesystem::exists("in/3") ? "in/3" : "in/4"), "");
+      EXPECT_EQ(read(std::filesystem::exists("in/3") ? "in/3" : "in/moved"), "");
       EXPECT_EQ(problems.text, "");
     }
   });
+}
+
+TEST_F(FormerLocalFiles, TheNextDayIsNamedIfItsFilesHaveTheSameContentAndTimes) {
+  put("day=1/a", "1\n");
+  read("in/day=1");
+  shell("cp -a in/day=1 in/day=2 && rm -r in/day=1");
+  EXPECT_EQ(read("in/day=2"), "");
+  EXPECT_THAT(problems.text, HasSubstr("It counts as a copy"));
 }
 
 TEST_F(FormerLocalFiles, ACopiedJobKnowsItsFormerFolders) {
