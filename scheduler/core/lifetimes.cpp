@@ -56,7 +56,7 @@ Placement Core::State::note_interruption(Task& task) {
   // The wait for other tasks does not count, because it depends on the load.
   const Duration own_run = (assigned.waits ? assigned.wait_began : now) - assigned.since - assigned.waited;
   if (worker.leaving && worker.leaves_at != TimePoint::max())
-    placement.least_run = std::max<Duration>(placement.least_run, std::chrono::floor<std::chrono::seconds>(own_run));
+    placement.least_run = std::max<Duration>(placement.least_run, std::chrono::ceil<std::chrono::seconds>(own_run));
   task.interruptions = std::min<std::uint8_t>(task.interruptions + 1, UINT8_MAX - 1);
   if (task.interruptions >= kSuspiciousInterruptions) {
     warn_rarely(*task.lane, &Client::warned_of_interruptions,

@@ -47,6 +47,15 @@ def gives_a_program_own_processes_on_other_machines_and_follows_their_load(clust
     assert_all_were_retired(cluster.app_processes())
 
 
+def replaces_workers_whose_command_has_set_their_lifetime(cluster):
+    cluster.open_scheduler()
+    launcher = cluster.launcher(1, "env PENSTOCK_LIFETIME=4")
+    stream = cluster.stream()
+    launcher.wait_for_log(r"connected to the scheduler at \S+ as \S+-[2-9] ")
+    stop(stream, launcher)
+    assert cluster.metric('tasks_total{state="failed"}') == 0
+
+
 def follows_the_load(cluster):
     cluster.open_scheduler()
     launcher = cluster.launcher("1..3", PREFIX, "--leave-when-idle", "2s")

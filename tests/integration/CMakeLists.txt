@@ -237,7 +237,6 @@ foreach(case
     limits_the_memory_of_local_workers
     logs_the_tasks_that_the_exit_of_a_program_cancels
     gives_a_worker_no_task_that_is_longer_than_its_lifetime
-    replaces_workers_whose_command_has_set_their_lifetime
     names_the_limits_that_unread_results_reach
     makes_no_further_results_for_a_program_that_is_behind
     gives_each_task_its_own_device

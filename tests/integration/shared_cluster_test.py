@@ -127,11 +127,6 @@ def gives_a_worker_no_task_that_is_longer_than_its_lifetime(cluster):
     assert program.wait() == 0, program.log()
 
 
-def replaces_workers_whose_command_has_set_their_lifetime(cluster):
-    shared = Shared(cluster, "--through", "env PENSTOCK_LIFETIME=4")
-    shared.workers[0].wait_for_log(r"connected to the scheduler at \S+ as \S+-2 ")
-
-
 def ends_the_tasks_of_a_program_after_ctrl_c(cluster):
     shared = Shared(cluster)
     shared.release("next")

@@ -60,6 +60,19 @@ TEST_F(Lifetimes, AProgramIsToldOnceIfATaskIsLongerThanTheLifeOfEveryWorker) {
   EXPECT_THAT(running(), matchers::ElementsAre("long on w3"));
 }
 
+TEST_F(Lifetimes, ATaskThatHasUsedAWholeLifeDoesNotGetTheNextOne) {
+  WorkerJoined joined = worker(1);
+  joined.time_left = std::chrono::milliseconds(3300);
+  handle(joined);
+  for (const std::string input : {"long", "short"}) submit(input);
+  advance(std::chrono::milliseconds(700));
+  stop_after(1, 3);
+  joined.worker = WorkerId{2};
+  joined.name = "w2";
+  handle(joined);
+  EXPECT_THAT(running(), matchers::ElementsAre("short on w2"));
+}
+
 TEST_F(Lifetimes, WorkersThatAreTooOldCauseAWarningAndLetTheClusterGrow) {
   WorkerJoined joined = worker(1);
   joined.time_left = std::chrono::seconds(100);
