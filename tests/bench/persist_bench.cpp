@@ -89,7 +89,7 @@ void measure_bytes(const std::string& file, std::int64_t users, std::string_view
   if (kind == "distinct") day.count_distinct(&Visit::user).named("day");
   if (kind == "collect") day.collect().named("day");
   if (kind == "quantile") day.quantile(0.5, &Visit::seconds).named("day");
-  const auto state = visits.persist(file, {.every = std::chrono::hours{1}});
+  const auto state = visits.persist(file);
   for (std::int64_t number = 1; number <= users; ++number) {
     const std::uint64_t scattered = static_cast<std::uint64_t>(number) * 0x9E3779B97F4A7C15;
     visits.emit({penstock::EventTime(std::chrono::milliseconds{number}), std::to_string(scattered),
