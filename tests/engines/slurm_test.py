@@ -67,7 +67,7 @@ def jobs():
 def runs_a_cluster_in_one_allocation(cluster):
     start_slurm(cluster, cpus=2)
     output = cluster.path / "output"
-    job = cluster.start("sbatch", ["sbatch", "--wait", "--ntasks=6", "--mem=500", f"--output={output}",
+    job = cluster.start("sbatch", ["sbatch", "--wait", "--ntasks=6", "--mem=500", "--time=10", f"--output={output}",
                                    SOURCE / "deploy/slurm/cluster.sbatch", cluster.app, 20, 3000], cluster.env)
     assert job.wait(100) == 0, output.read_text()
     text = output.read_text()
