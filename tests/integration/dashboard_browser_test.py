@@ -4,7 +4,7 @@
   dashboard_browser_test.py http://127.0.0.1:8787/ [--screenshot FILE [--dark]]
   dashboard_browser_test.py --serve ./dashboard_preview
 
-The page must show its figures and update them without a reload, draw its charts, fit into narrow
+The page must show its figures and update them without a reload, draw its charts with tooltips, fit into narrow
 windows, load nothing from other servers and cause no error in the console. The cluster must be
 running tasks. With --serve, the test starts the program, which prints the page's address and ends
 with its standard input. The test also stops and restarts it, which the page must notice.
@@ -33,6 +33,10 @@ FIGURES = ["tasks-waiting", "tasks-running", "tasks-done", "tasks-failed",
            "throughput", "latency-p50", "latency-p99", "uptime"]
 CHANGING = ["tasks-done", "throughput", "uptime"]
 CANVASES = ["stream", "rates", "durations", "memory"]
+# The colour of one series of each chart, and the text of the chart's tooltip.
+CHARTS = {"rates": ("--accent", r"-?\d+ s ago\nfailed: .+ per second\ndone: .+ per second"),
+          "durations": ("--second", r"up to .+\nsubmit to result: \d.*\nin the function: \d.*"),
+          "memory": ("--accent", r".+ ago\nmemory: \d.*B(\nlimit: \d.*B)?")}
 START_SECONDS = 30
 WATCH_SECONDS = 3
 # In a steady cluster, some figures may be equal for several seconds.
@@ -221,6 +225,77 @@ def check_canvases(browser):
             raise Failure(f"the canvas #{name} is blank ({colors} colours)")
 
 
+def with_charts(body):
+    """Returns an expression that runs the body of an arrow function, in which `charts` maps each canvas to its chart."""
+    return f"import('./assets/chart.js').then(({{charts}}) => {body})"
+
+
+def has_color(name, variable):
+    """Returns an expression that is true if the canvas has an opaque pixel in about the colour of a CSS variable."""
+    return """(() => {
+      const canvas = document.getElementById(%s);
+      const wanted = getComputedStyle(canvas).getPropertyValue(%s).match(/\\w\\w/g).map((hex) => parseInt(hex, 16));
+      const copy = new OffscreenCanvas(canvas.width, canvas.height).getContext("2d");
+      copy.drawImage(canvas, 0, 0);
+      const {data} = copy.getImageData(0, 0, canvas.width, canvas.height);
+      return data.some((alpha, i) => i %% 4 === 3 && alpha > 128 && wanted.every((part, k) => Math.abs(data[i - 3 + k] - part) < 8));
+    })()""" % (json.dumps(name), json.dumps(variable))
+
+
+def middle_of(browser, selector):
+    return browser.evaluate("""(() => {
+      const element = document.querySelector(%s);
+      element.scrollIntoView({block: "center", behavior: "instant"});
+      const box = element.getBoundingClientRect();
+      return {x: box.x + box.width / 2, y: box.y + box.height / 2};
+    })()""" % json.dumps(selector))
+
+
+def check_tooltip(browser, name, point_at):
+    """Points at the chart repeatedly, because an update of the tables above it may move it."""
+    deadline = time.monotonic() + START_SECONDS
+    while True:
+        point_at(middle_of(browser, "#" + name))
+        browser.collect(0.1)
+        text = browser.evaluate(f"document.querySelector('#{name} + .tooltip:not([hidden])')?.innerText ?? ''")
+        if re.fullmatch(CHARTS[name][1], text):
+            return
+        if time.monotonic() > deadline:
+            raise Failure(f"the tooltip of #{name} shows {text!r}")
+
+
+def check_charts(browser):
+    def hover(point):
+        browser.call("Input.dispatchMouseEvent", type="mouseMoved", **point)
+
+    def tap(point):
+        browser.call("Input.dispatchTouchEvent", type="touchStart", touchPoints=[point])
+        browser.call("Input.dispatchTouchEvent", type="touchEnd", touchPoints=[])
+
+    for scheme in ("dark", "light"):
+        browser.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+        for name, (color, _) in CHARTS.items():
+            wait_for(browser, has_color(name, color), f"drawing the data of #{name} in the {scheme} theme")
+
+    for point_at in (hover, tap):
+        for name in CHARTS:
+            check_tooltip(browser, name, point_at)
+        point_at({"x": 2, "y": 2})
+        wait_for(browser, "!document.querySelector('.chart .tooltip:not([hidden])')", f"closing the tooltips after a {point_at.__name__}")
+
+    click_legend = "document.querySelector('.chart .legend button:last-child').click()"
+    browser.evaluate(click_legend)
+    wait_for(browser, "!" + has_color("durations", "--second"), "hiding a series")
+    browser.evaluate(click_legend)
+    wait_for(browser, has_color("durations", "--second"), "showing a series again")
+
+    browser.call("Emulation.setDeviceMetricsOverride", width=700, height=900, deviceScaleFactor=2, mobile=False)
+    wait_for(browser, with_charts("[...charts.keys()].every((canvas) => canvas.width === 2 * canvas.parentElement.clientWidth)"),
+             "drawing the charts with the width of their cards and the density of the screen")
+    browser.call("Emulation.clearDeviceMetricsOverride")
+    browser.evaluate("scrollTo(0, 0)")
+
+
 def check_tables(browser):
     rows = browser.evaluate("document.querySelectorAll('#worker-table tbody tr').length")
     if rows < 1:
@@ -321,6 +396,7 @@ def check_page(browser, url, arguments, server):
     connection_says(browser, "live")
     check_figures_change(browser)
     check_canvases(browser)
+    check_charts(browser)
     check_tables(browser)
     if server:
         check_preview(browser)

@@ -13,7 +13,7 @@ import threading
 
 import cluster_test
 from cluster_test import SOURCE, Words, free_port, wait_until
-from dashboard_browser_test import Browser, check_quiet, wait_for
+from dashboard_browser_test import Browser, check_quiet, wait_for, with_charts
 from streams_browser_test import check_widths
 
 
@@ -100,7 +100,7 @@ def shows_many_streams_and_nodes_to_a_keyboard_in_the_dark(cluster):
         page = browser.evaluate("document.querySelector('.skip').click(), location.hash")
         assert page.startswith("#/streams/"), page
         check_widths(browser, page, "#/workers/%", "#/")
-        assert browser.evaluate("Object.keys(Chart.instances).length") == 0
+        assert browser.evaluate(with_charts("charts.size")) == 0
 
 
 def shows_retries_batches_and_the_reasons_of_restarts(cluster):

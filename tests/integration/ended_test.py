@@ -13,7 +13,7 @@ import urllib.request
 
 import cluster_test
 from cluster_test import wait_until
-from dashboard_browser_test import Browser, check_fits, connection_says, wait_for
+from dashboard_browser_test import Browser, check_fits, connection_says, wait_for, with_charts
 from dashboard_test import browser_at, wait_for_count
 from figures_test import add_lines, ask, get, start, stream_of
 
@@ -154,7 +154,7 @@ def shows_a_lost_stream_and_its_restart_in_a_browser(cluster):
         browser.evaluate(page)
         wait_for_text(browser, ".sources", "orders<i>")
         wait_for_text(browser, ".snapshots", "saved")
-        wait_for(browser, "Chart.getChart(document.querySelector('.delay canvas'))?.data.datasets[0].data.some(({y}) => y > 50 && y < 70)",
+        wait_for(browser, with_charts("charts.get(document.querySelector('.delay canvas'))?.figure.series[0].values.some((y) => y > 50 && y < 70)"),
                  "a delay of an hour in the chart")
         check_figures_have_room(browser)
 
@@ -173,13 +173,13 @@ def shows_a_lost_stream_and_its_restart_in_a_browser(cluster):
         wait_for_text(browser, ".ended", "lost")
         browser.evaluate(page)
         wait_for_text(browser, ".title", "1 restart")
-        wait_for(browser, """(() => {
+        wait_for(browser, with_charts("""{
           const canvas = document.querySelector('.delay canvas');
-          const chart = canvas && Chart.getChart(canvas);
+          const chart = charts.get(canvas);
           if (!chart) return false;
-          const delays = chart.data.datasets[0].data.map(({y}) => y === null ? ' ' : 'x').join('');
+          const delays = chart.figure.series[0].values.map((y) => y === null ? ' ' : 'x').join('');
           return /x +x/.test(delays) && canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height).data.some(Boolean);
-        })()""", "a chart with both runs")
+        }"""), "a chart with both runs")
 
         kill(cluster, program)
         browser.evaluate("location.hash = '#/'")

@@ -11,7 +11,7 @@ import urllib.request
 
 import cluster_test
 from cluster_test import wait_until
-from dashboard_browser_test import wait_for
+from dashboard_browser_test import wait_for, with_charts
 from dashboard_test import browser_at, wait_for_count
 
 
@@ -111,9 +111,9 @@ def shows_true_figures_in_a_browser(cluster):
 
         stream = stream_of(cluster, "takes_200_ms")["id"]
         browser.evaluate(f"location.hash = '#/streams/{stream}'")
-        wait_for(browser, "Object.values(Chart.instances).some((one) => one.data.datasets[0].data.length > 2)", "a chart")
-        for span, oldest in browser.evaluate("""Object.values(Chart.instances).filter((one) => one.config.type === 'line')
-                .map((one) => [-one.scales.x.min, -(one.data.datasets[0].data[0]?.x ?? 0)])"""):
+        wait_for(browser, with_charts("[...charts.values()].some((one) => one.figure.series[0].values.length > 2)"), "a chart")
+        for span, oldest in browser.evaluate(with_charts("""[...charts.values()].map((one) => one.figure.time).filter(Boolean)
+                .map((time) => [time.span, 0 - (time.values[0] ?? 0)])""")):
             assert oldest <= span <= max(10, 2 * oldest), (span, oldest)
 
         # A busy machine makes tasks longer, so the percentile is compared with the times that the workers have measured.

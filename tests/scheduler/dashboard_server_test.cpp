@@ -167,7 +167,7 @@ TEST_F(DashboardServer, AnswersEveryPath) {
 
 TEST_F(DashboardServer, ServesEveryFileThePageNames) {
   start();
-  for (const char* file : {"words.js", "tables.js", "timeline.js", "workers_page.js", "icon.svg", "chart.min.js",
+  for (const char* file : {"words.js", "tables.js", "timeline.js", "workers_page.js", "icon.svg", "chart.js",
                            "base.css", "graph.css", "pages.css", "app.js", "overview_page.js", "stream_page.js",
                            "graph.js", "layout.js", "plots.js", "dom.js", "errors_page.js"}) {
     const std::string response = request("GET", std::string("/assets/") + file);

@@ -5,6 +5,7 @@
 //   #/workers       all workers; the name of one can follow: #/workers/mill-1
 //   #/errors        failed tasks; the id of one can follow: #/errors/12
 
+import {release_charts} from "./chart.js";
 import {set, set_text} from "./dom.js";
 import {age} from "./words.js";
 import {ErrorsPage} from "./errors_page.js";
@@ -81,7 +82,7 @@ async function poll() {
 function open() {
   const [name, rest] = route();
   if (name !== page_name || !page.accepts(rest)) {
-    for (const chart of Object.values(Chart.instances)) chart.destroy();
+    release_charts();
     page = kPages[name]();
     page_name = name;
     at_id("main").replaceChildren(page.element);
