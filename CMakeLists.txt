@@ -22,6 +22,7 @@ if(NOT DEFINED CMAKE_UNITY_BUILD_BATCH_SIZE)
   set(CMAKE_UNITY_BUILD_BATCH_SIZE 104)
 endif()
 
+include(deploy/cmake/program_options.cmake)
 include(deploy/cmake/dependencies.cmake)
 include(deploy/cmake/targets.cmake)
 include(deploy/cmake/fast_rebuild.cmake)

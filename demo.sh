@@ -33,6 +33,11 @@ for i in "${!paths[@]}"; do
   case ${paths[$i]} in '') echo "demo.sh: a path is empty" >&2; exit 2 ;; /*) ;; *) paths[$i]=$OLDPWD/${paths[$i]} ;; esac
 done
 
+# A minimal system has neither of the default folders.
+if [ ${#paths[@]} = 0 ] && [ -z "$(find /usr/include /usr/share/doc -type f -print -quit 2>/dev/null)" ]; then
+  paths=("$here/runtime" "$here/docs")
+fi
+
 say() { echo "==> $*" >&2; }
 
 logs=$(mktemp -d)
@@ -58,10 +63,10 @@ trap 'stop; exit 143' TERM
 
 bin=${PENSTOCK_BUILD:-build/dev}
 if [ -z "${PENSTOCK_BUILD:-}" ]; then
-  say "installing missing packages"
-  deploy/install-packages.sh cluster
-  say "building: [finished/all steps]"
+  source deploy/provide.sh
   source deploy/shared-build.sh
+  with_build_lock "$bin" provide "$here" cluster
+  say "building: [finished/all steps]"
   with_build_lock "$bin" start_build "$here"
   with_build_lock "$bin" cmake --build "$bin" --target penstock-scheduler penstock-worker penstock-demo >&2
 fi

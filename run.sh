@@ -12,6 +12,8 @@ root=$(dirname "$(realpath "$0")")
 build=${PENSTOCK_BUILD:-$root/build/dev}
 # shellcheck source=deploy/shared-build.sh
 source "$root/deploy/shared-build.sh"
+# shellcheck source=deploy/provide.sh
+source "$root/deploy/provide.sh"
 say() { echo "==> $*"; }
 usage() { sed -n '2,9s/^# \{0,1\}//p' "$0"; }
 refuse() { echo "run.sh: $*" >&2; usage >&2; exit 2; }
@@ -50,7 +52,7 @@ list_files() {
 print_components() {
   local file header
   for file in "${files[@]}"; do
-    if [[ $file != /usr/include/* && $file != /usr/lib/* && $file != */include/penstock/* ]]; then
+    if [[ $file != /usr/include/* && $file != /usr/lib/* && $file != "$root"/build/env/* && $file != */include/penstock/* ]]; then
       ! grep -qsF '"s3://' -- "$file" || echo component s3
     fi
     [[ $file =~ ^(.*/include/)?penstock/(.*) ]] || continue
@@ -80,7 +82,7 @@ print_precompiled_header() {
     case /$file in
       /penstock/penstock.hpp | */include/penstock/penstock.hpp) header=penstock ;;
       /penstock/runtime.hpp | */include/penstock/runtime.hpp) [ $header != none ] || header=runtime ;;
-      //usr/include/* | //usr/lib/* | */include/penstock/*) ;;
+      //usr/include/* | //usr/lib/* | /"$root"/build/env/* | */include/penstock/*) ;;
       //*) own+=("$file") ;;
     esac
   done
@@ -108,24 +110,24 @@ describe_program() {
 
 # define_program DESCRIPTION COMPONENTS installs what the components need, and makes the program a target of the build.
 define_program() {
-  local options=()
+  local options=() kinds=(cluster)
   if [ -z "${PENSTOCK_BUILD:-}" ]; then
-    "$root/deploy/install-packages.sh" cluster
-    start_build "$root"
     [[ $2 != *postgres* ]] || options+=(-DPENSTOCK_BUILD_POSTGRES=ON)
     if [[ $2 =~ kafka|mqtt|net ]]; then
-      "$root/deploy/install-packages.sh" build
+      kinds+=(build)
       options+=(-DPENSTOCK_BUILD_CONNECTORS=ON)
     fi
     if [[ $2 == *parquet* ]]; then
-      "$root/deploy/install-packages.sh" arrow
-      "$root/deploy/install-arrow.sh"
+      kinds+=(arrow)
       options+=(-DPENSTOCK_BUILD_PARQUET=ON)
     fi
     if [[ $2 == *s3* ]]; then
-      "$root/deploy/install-packages.sh" s3
+      kinds+=(s3)
       options+=(-DPENSTOCK_BUILD_S3=ON)
     fi
+    provide "$root" "${kinds[@]}"
+    [[ $2 != *parquet* ]] || "$root/deploy/install-arrow.sh"
+    start_build "$root"
   fi
   rm -f "$folder/configured"
   echo "$1" >"$folder/description"
@@ -141,7 +143,8 @@ build_program() {
   local description components
   mkdir -p "$folder"
   # The compiler is missing on a new machine.
-  [ -n "${PENSTOCK_BUILD:-}" ] || [ -e "$build/build.ninja" ] || "$root/deploy/install-packages.sh" cluster
+  [ -n "${PENSTOCK_BUILD:-}" ] || [ -e "$build/build.ninja" ] || provide "$root" cluster
+  [ -n "${PENSTOCK_BUILD:-}" ] || use_environment "$root" || true
   description=$(describe_program)
   components=$(sed -n 's/^component //p' <<<"$description" | paste -sd ' ')
   say "building $program with these components: $components"
@@ -159,7 +162,8 @@ build_program() {
 }
 
 # The program gets standard input and output for itself. Two calls in one pipeline build one after the other.
-with_build_lock "$build" build_program </dev/null >&2
+# The subshell keeps the variables of the build from the program.
+(with_build_lock "$build" build_program </dev/null >&2)
 if $build_only; then
   echo "$program"
   exit 0

@@ -14,6 +14,7 @@
 #   ./test.sh -L release     planted faults, released programs, packages and other projects' builds
 set -euo pipefail
 cd "$(dirname "$0")"
+source deploy/provide.sh
 say() { echo "==> $*"; }
 case ${1:-} in -h | --help) sed -n '1d; /^#/!q; s/^# \{0,1\}//p' test.sh; exit 0 ;; esac
 
@@ -22,6 +23,7 @@ if [[ ${1:--} != -* ]]; then
   name=${name%_test}
   mapfile -t programs < <(find tests -path "*/${name#tests/}_test.cpp" | sed 's|^tests/||; s|\.cpp$||; s|/|.|g')
   [ ${#programs[@]} != 0 ] || { echo "no file in tests/ has the name ${name}_test.cpp" >&2; exit 2; }
+  use_environment "$PWD" || true
   [ -e build/edit/build.ninja ] || cmake --preset edit -DCMAKE_CXX_COMPILER_LAUNCHER="$(command -v ccache || true)"
   cmake --build --preset edit --target "${programs[@]}"
   for program in "${programs[@]}"; do "build/edit/single/$program" "${@:2}"; done
@@ -40,11 +42,11 @@ while [ $# -gt 0 ]; do
   shift
 done
 [ -z "$is_first_tier" ] || excluded+="|$later_tiers"
-[ -z "$excluded" ] || options+=(-LE "${excluded#|}")
 configure_tests() {
-  configure --preset dev -DPENSTOCK_BUILD_{FORMATS,PERSIST}=ON -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_TEST_CLANG=clang++-16 "$@"
+  configure --preset dev -DPENSTOCK_BUILD_{FORMATS,PERSIST}=ON -DPENSTOCK_BUILD_BENCHMARKS=OFF \
+    -DPENSTOCK_TEST_CLANG="${has_debian_packages:+clang++-16}" "$@"
 }
-selects() { [[ $(ctest --preset dev -N -FA '.*' "${options[@]}" -L "$1" 2>/dev/null) != *'Total Tests: 0'* ]]; }
+selects() { [[ $(ctest --preset dev -N -FA '.*' "${options[@]}" ${excluded:+-LE "${excluded#|}"} -L "$1" 2>/dev/null) != *'Total Tests: 0'* ]]; }
 
 # Adds the components and the programs that the selected tests need besides those of the first tier.
 add_later_tiers() {
@@ -59,7 +61,7 @@ add_later_tiers() {
     tests/s3_servers.sh
     targets+=(extended)
   fi
-  if selects release; then deploy/install-packages.sh thorough; fi
+  if selects release; then deploy/install-packages.sh thorough release; fi
   if selects thorough; then
     deploy/install-packages.sh thorough
     tests/onnxruntime.sh || echo "examples/embed is neither built nor linted"
@@ -70,9 +72,14 @@ add_later_tiers() {
 
 build() {
   local targets=(all)
-  say "installing missing packages"
-  deploy/install-packages.sh cluster test lint
-  tests/lint/install.sh
+  provide "$PWD" cluster test lint
+  if [ -n "$has_debian_packages" ]; then
+    tests/lint/install.sh
+    export PENSTOCK_REQUIRE_TOOLS=1
+  elif [ -z "$is_first_tier" ]; then
+    echo "These tests need the packages of Debian 12, and the right to install them." >&2
+    exit 1
+  fi
   if [ -n "$is_first_tier" ]; then
     start_build "$PWD"
     configure_tests
@@ -87,11 +94,13 @@ build() {
 
 with_build_lock build/dev build
 say "testing"
+[ -n "$has_debian_packages" ] || excluded+="|lint"  # other versions of the linters have other findings
+[ -z "$excluded" ] || options+=(-LE "${excluded#|}")
 # Debian's wrapper of psql takes more processor time than psql itself.
 [ -n "$is_first_tier" ] || PATH=$(pg_config --bindir):$PATH
 status=0
 # Most tests wait most of the time. A test that computes counts as two.
-PENSTOCK_REQUIRE_TOOLS=1 ctest --preset dev --parallel $((3 * $(cores_for_tests) + 1)) --no-tests=error "${options[@]}" | python3 tests/report.py || status=$?
+ctest --preset dev --parallel $((3 * $(cores_for_tests) + 1)) --no-tests=error "${options[@]}" | python3 tests/report.py || status=$?
 [ -z "$is_first_tier" ] || cat <<'END'
 
 This run has left out:
@@ -99,4 +108,5 @@ This run has left out:
 - these, the thorough tests, Compose and AddressSanitizer:          .ci/run
 - the long checks before a release:                                 tests/release_check.sh
 END
+[ -n "$has_debian_packages" ] || echo "It has also left out the linters. They and these commands need the packages of Debian 12."
 exit $status

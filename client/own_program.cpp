@@ -17,6 +17,7 @@
 #include "proto/appended_library.hpp"
 #include "proto/limits.hpp"
 #include "proto/sha256.hpp"
+#include "runtime/tasks/extension.hpp"
 
 namespace penstock::client {
 namespace {
@@ -41,6 +42,11 @@ absl::StatusOr<std::string> read_at(int fd, std::uint64_t offset, std::size_t si
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<OwnProgram>> OwnProgram::open() {
+  if (detail::is_in_extension()) {
+    return absl::FailedPreconditionError(
+        "cannot upload this program, because Penstock is in a library that it has loaded. Turn ClientOptions::upload "
+        "off, and start the workers with --app PROGRAM --load LIBRARY");
+  }
   std::unique_ptr<OwnProgram> program(new OwnProgram);
   if (!program->add_file("/proc/self/exe")) {
     return absl::ErrnoToStatus(errno, "cannot upload this program: opening /proc/self/exe");

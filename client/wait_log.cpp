@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "penstock/detail/tasks/module.hpp"
+#include "runtime/tasks/extension.hpp"
 
 namespace penstock::client {
 namespace {
@@ -47,6 +48,10 @@ std::string worker_command(const std::string& scheduler, std::span<const detail:
   std::set<std::string> options;
   for (const detail::Stage& stage : stages) {
     if (!stage.module.empty()) options.insert(option_for(stage.module));
+  }
+  if (detail::is_in_extension()) {
+    options.insert(option_for(detail::module_of(reinterpret_cast<const void*>(&this_program)).value().build_id));
+    options.insert(" --app " + in_quotes(this_program()));
   }
   if (options.empty()) options.insert(" --app " + in_quotes(this_program()));
   std::string command = "penstock-worker --scheduler " + in_quotes(scheduler);

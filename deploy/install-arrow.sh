@@ -19,6 +19,6 @@ done
 [ $# != 0 ] || exit 0
 
 echo "installing: $*" >&2
-[ -x "$folder/bin/pip" ] || PATH=/usr/bin:$PATH python3 -m venv "$folder"
+[ -x "$folder/bin/pip" ] || PATH=$(dirname "$0")/../build/env/bin:/usr/bin:$PATH python3 -m venv "$folder"
 "$folder/bin/python" -m pip install --quiet --no-compile --retries 2 --only-binary :all: "$@"
 printf '%s\n' "$@" >>"$folder/installed.txt"

@@ -31,8 +31,8 @@ awk '/^## / { here = /\[Unreleased\]/; next } here && NF { found = 1 } END { exi
 say "running the tests tidy and docs"
 site=$(mktemp -d)
 trap 'rm -rf "$site"' EXIT
-/usr/bin/python3 tests/tidy/tidy_test.py >&2
-/usr/bin/python3 tests/docs/docs_test.py "$site" >&2
+PATH=/usr/bin:$PATH python3 tests/tidy/tidy_test.py >&2
+PATH=/usr/bin:$PATH python3 tests/docs/docs_test.py "$site" >&2
 
 sed -i "s/^\(project(penstock VERSION \)[0-9.]*/\1$version/" CMakeLists.txt
 sed -i "s/^## \[Unreleased\]$/&\n\n## [$version] - $(date +%F)/" CHANGELOG.md

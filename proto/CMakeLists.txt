@@ -5,9 +5,11 @@ set(protos cluster.proto launchers.proto own_processes.proto streams.proto)
 set(generated cluster.grpc.pb.cc cluster.pb.cc launchers.pb.cc own_processes.pb.cc streams.pb.cc)
 list(TRANSFORM generated PREPEND ${out}/)
 list(TRANSFORM generated REPLACE "cc$" "h" OUTPUT_VARIABLE generated_headers)
+# Lite messages register nothing with Protobuf. Otherwise a process would abort if it had another file with one of these
+# names, or a second copy of Penstock.
 add_custom_command(
   OUTPUT ${generated} ${generated_headers}
-  COMMAND protobuf::protoc --cpp_out=${out} --grpc_out=${out}
+  COMMAND protobuf::protoc --cpp_out=lite:${out} --grpc_out=${out}
           --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN} -I ${CMAKE_CURRENT_SOURCE_DIR} ${protos}
   DEPENDS ${protos}
   VERBATIM)

@@ -1,11 +1,30 @@
 # Streams, nodes, loops, and the encoding of values and functions. Does not use the network.
+# penstock_runtime_headers has the options of every file that includes Penstock, in its libraries, programs and plug-ins.
 add_library(penstock_runtime_headers INTERFACE)
-target_compile_features(penstock_runtime_headers INTERFACE cxx_std_20)  # also for programs that link it
-# A class of absl::AnyInvocable has another layout without this option, which is the default of GCC, and of Clang from
-# version 19 on. So a program of one compiler would corrupt its heap with the libraries of the other.
-target_compile_options(penstock_runtime_headers INTERFACE $<$<COMPILE_LANG_AND_ID:CXX,Clang>:-fsized-deallocation>)
+target_compile_features(penstock_runtime_headers INTERFACE cxx_std_20)
+target_compile_options(penstock_runtime_headers INTERFACE $<$<COMPILE_LANG_AND_ID:CXX,Clang>:${penstock_clang_options}>)
+target_link_options(penstock_runtime_headers INTERFACE ${penstock_link_options})
+set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated/$<CONFIG>)
 target_include_directories(penstock_runtime_headers INTERFACE
-  $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
+  $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<BUILD_INTERFACE:${generated}> $<INSTALL_INTERFACE:include>)
+
+# Records the macros with which the libraries are compiled, including those that a parent project sets. The object file of
+# this target is the preprocessor's list of them.
+file(CONFIGURE OUTPUT macros.cpp CONTENT "#include <penstock/detail/asio.hpp>\n")
+add_library(penstock_macros OBJECT ${CMAKE_CURRENT_BINARY_DIR}/macros.cpp)
+target_include_directories(penstock_macros PRIVATE include)
+target_compile_definitions(penstock_macros PRIVATE PENSTOCK_RECORDS_SETTINGS)
+target_compile_options(penstock_macros PRIVATE -E -dM -w $<$<CXX_COMPILER_ID:Clang>:${penstock_clang_options}>)
+target_link_libraries(penstock_macros PRIVATE penstock_warnings penstock_asio_headers absl::config)
+set_target_properties(penstock_macros PROPERTIES UNITY_BUILD OFF EXPORT_COMPILE_COMMANDS OFF CXX_COMPILER_LAUNCHER "")
+set(penstock_settings_header ${generated}/penstock/detail/library_settings.hpp)
+set(script ${PROJECT_SOURCE_DIR}/deploy/cmake/library_settings.cmake)
+add_custom_command(OUTPUT ${penstock_settings_header} VERBATIM
+  COMMAND ${CMAKE_COMMAND} -DMACROS=$<TARGET_OBJECTS:penstock_macros> -DOUTPUT=${penstock_settings_header} -P ${script}
+  DEPENDS penstock_macros $<TARGET_OBJECTS:penstock_macros> ${script})
+add_custom_target(penstock_settings DEPENDS ${penstock_settings_header})
+add_dependencies(penstock_runtime_headers penstock_settings)
+set(penstock_settings_header ${penstock_settings_header} PARENT_SCOPE)
 
 penstock_public_library(penstock_asio loop/asio.cpp)
 target_link_libraries(penstock_asio PUBLIC penstock_asio_headers)
@@ -18,6 +37,7 @@ penstock_public_library(penstock_runtime
   own_generator.cpp
   reconnect.cpp
   size.cpp
+  spawn.cpp
   stack.cpp
   utf8.cpp
   calls/batch_result.cpp
@@ -219,6 +239,7 @@ penstock_public_library(penstock_runtime
   tables/numbered_list.cpp
   tables/slabs.cpp
   tasks/elf_symbols.cpp
+  tasks/extension.cpp
   tasks/function_codec.cpp
   tasks/function_name.cpp
   tasks/libraries.cpp
@@ -253,8 +274,6 @@ target_link_libraries(penstock_runtime PUBLIC
   penstock_runtime_headers penstock_asio absl::status absl::statusor absl::any_invocable
   absl::function_ref ${CMAKE_DL_LIBS}
   PRIVATE absl::inlined_vector absl::time)
-# A task is identified by the build-id of its module.
-target_link_options(penstock_runtime PUBLIC LINKER:--build-id)
 
 add_library(penstock::runtime ALIAS penstock_runtime)
 add_library(penstock::penstock_asio ALIAS penstock_asio)

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -59,9 +60,14 @@ class ChildProcess {
  private:
   ChildProcess() = default;
 
+  // Replaces the pidfd on a kernel without them, by an eventfd and a thread that waits for the child.
+  void watch_exit();
+
   pid_t pid_ = -1;  // -1 after reap()
   int output_ = -1;
   int exit_ = -1;
+  int exit_event_ = -1;
+  std::thread exit_watch_;
   std::optional<GroupGuard> guard_;
 };
 

@@ -1,15 +1,24 @@
 #include "penstock/detail/fork.hpp"
 
 #include <pthread.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <atomic>
+#include <utility>
 #include <vector>
 
+#include "penstock/detail/export.hpp"
 #include "penstock/error.hpp"
 #include "runtime/group_guard.hpp"
 #include "runtime/process_locks.hpp"
 
 namespace penstock::detail {
+
+// A library with its own copy of Penstock uses the locks of a program that exports another copy, and also this variable.
+// A second handler would wait for the locks that the first one holds.
+PENSTOCK_EXPORT constinit bool has_fork_handlers = false;
+
 namespace {
 
 constinit std::atomic<std::uint64_t> last_number{0};
@@ -18,6 +27,8 @@ constinit thread_local std::uint64_t own_number = 0;
 // Written only by the fork handler, in the child, while it has one thread.
 constinit std::uint64_t last_of_parent = 0;  // 0: this process was not made by fork()
 constinit std::uint64_t survivor = 0;
+
+constinit bool is_same_program = false;  // during fork_as_same_program()
 
 constinit std::atomic<std::uint64_t> cluster{0};  // the thread number at first use; 0: never used
 
@@ -33,15 +44,26 @@ void unlock_all() PENSTOCK_NOT_ANALYSED {
 }
 void begin_child() {
   unlock_all();
+  if (is_same_program) return;
   GroupGuard::leave_all_to_parent();
   survivor = this_thread_number();
   last_of_parent = last_number;
 }
 
 // posix_spawn(), system() and popen() do not run these handlers, and need none.
-[[maybe_unused]] const int registered = pthread_atfork(lock_all, unlock_all, begin_child);
+[[maybe_unused]] const int registered =
+    std::exchange(has_fork_handlers, true) ? 0 : pthread_atfork(lock_all, unlock_all, begin_child);
 
 }  // namespace
+
+int kernel_thread_id() { return static_cast<int>(::syscall(SYS_gettid)); }
+
+int fork_as_same_program() {
+  is_same_program = true;
+  const pid_t child = ::fork();
+  is_same_program = false;
+  return child;
+}
 
 std::uint64_t next_thread_number() { return ++last_number; }
 

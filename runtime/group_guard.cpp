@@ -3,7 +3,6 @@
 
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,6 +15,7 @@
 
 #include "penstock/log.hpp"
 #include "runtime/process_locks.hpp"
+#include "runtime/spawn.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -35,24 +35,15 @@ std::map<const GroupGuard*, int>& guard_pipes() {
 // Starts the guard in a new session. It reads from the descriptor `input`, and inherits no other one. Returns 0 or the
 // number of the error.
 int spawn_guard(pid_t& pid, int input, pid_t group, Duration kill_after) {
-  posix_spawn_file_actions_t actions;
-  ::posix_spawn_file_actions_init(&actions);
-  ::posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-  ::posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-  ::posix_spawn_file_actions_adddup2(&actions, STDOUT_FILENO, STDERR_FILENO);
-  ::posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-  posix_spawnattr_t attributes;
-  ::posix_spawnattr_init(&attributes);
-  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
   const auto tenths = std::chrono::ceil<std::chrono::duration<std::int64_t, std::deci>>(kill_after).count();
-  std::array<std::string, 6> words{
-      "sh", "-c", kGuardScript, "penstock-guard", std::to_string(group), std::to_string(tenths)};
-  std::array<char*, 7> arguments{};
-  for (std::size_t i = 0; i < words.size(); ++i) arguments[i] = words[i].data();
-  const int reason = ::posix_spawn(&pid, "/bin/sh", &actions, &attributes, arguments.data(), environ);
-  ::posix_spawnattr_destroy(&attributes);
-  ::posix_spawn_file_actions_destroy(&actions);
-  return reason;
+  return spawn(
+      {.program = "/bin/sh",
+       .arguments = {"sh", "-c", kGuardScript, "penstock-guard", std::to_string(group), std::to_string(tenths)},
+       .environment = own_environment(),
+       .descriptors = {{input, STDIN_FILENO}, {-1, STDOUT_FILENO}, {-1, STDERR_FILENO}},
+       .closes_others = true,
+       .has_own_session = true},
+      pid);
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 # The folders of the tests correspond to those of the sources. README.md lists the labels.
 find_package(GTest REQUIRED)
-# Prefers the system's Python, because only that one finds packages such as python3-markdown.
-find_program(Python3_EXECUTABLE python3 HINTS /usr/bin REQUIRED)
+# Prefers the Python of the environment or the system, because only that one finds packages such as python3-markdown.
+find_program(Python3_EXECUTABLE python3 HINTS ${penstock_environment} /usr PATH_SUFFIXES bin REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 # A Python with pyarrow, DuckDB and Polars: see `deploy/install-arrow.sh --tests`.
 file(GLOB duckdb "${PENSTOCK_ARROW_ROOT}/lib*/python3*/site-packages/duckdb")
@@ -110,6 +110,14 @@ function(penstock_test name)
   if(NOT arg_EACH_ALONE)
     penstock_offer_single_files(${name})
   endif()
+endfunction()
+
+# penstock_test_on_old_kernel(PROGRAM FILTER) runs some cases again, while the system calls after Linux 4.18 fail.
+function(penstock_test_on_old_kernel program filter)
+  penstock_add_test(NAME ${program}_on_old_kernel COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/support/old_kernel.py
+                                                          $<TARGET_FILE:${program}> --gtest_filter=${filter})
+  set_tests_properties(${program}_on_old_kernel PROPERTIES LABELS integration FAIL_REGULAR_EXPRESSION "Running 0 tests")
+  penstock_sanitized_test(${program}_on_old_kernel)
 endfunction()
 
 # Programs with this library can also run their tests on objects: see support/storage.hpp.

@@ -38,7 +38,7 @@ def main():
         stages = stages_of(script)
         text = re.sub("#.*", "", (ROOT / ".github/workflows" / workflow).read_text())
         on_github = " ".join(re.findall(rf"{re.escape(script)} (.*)", text)).split()
-        assert set(stages) - set(on_github) <= {"build", "engines", "libraries", "libcurl"}, f"{workflow} lacks a stage of {script}"
+        assert set(stages) - set(on_github) <= {"build", "engines", "libraries", "libcurl", "minimal-root", "conda"}, f"{workflow} lacks a stage of {script}"
         for name, commands in (script, stages.values()), (workflow, [stages[stage] for stage in on_github]):
             missed = wanted - tests_of(commands)
             assert not missed, f"{name} does not run {sorted(missed)}"

@@ -3,8 +3,6 @@
 # Runs the checks that .ci/run leaves out, and ends with a table of their results. All stages together take hours.
 # Each stage installs and builds what it needs, so it can run alone. --list shows the commands.
 # Each call begins with a new copy of the checkout in build/release-check, and with an empty compiler cache.
-#
-# The stage libraries is partial unless RESTINIO_PREFIX names RESTinio 0.7: see tests/deploy/current_libraries.sh.
 
 # shellcheck disable=SC2016 # a stage expands its variables when it runs
 set -euo pipefail
@@ -36,9 +34,15 @@ stage coverage "the share of the runtime that the tests run" \
 stage engines "Slurm, Docker Swarm, Kubernetes, Dask and Ray" \
   'tests/engines.sh'
 stage libraries "the newest compiler and libraries of conda-forge" \
-  'deploy/install-packages.sh build test lint extended; tests/deploy/current_libraries.sh ${RESTINIO_PREFIX:+"$RESTINIO_PREFIX"}; [ -n "${RESTINIO_PREFIX:-}" ] || exit 77'
+  'deploy/install-packages.sh build test lint extended; tests/deploy/current_libraries.sh'
 stage libcurl "S3 with the libcurl of RHEL 9, Ubuntu 22.04 and Debian 13" \
   './test.sh -L extended -N; tests/other_libcurl.sh'
+stage minimal-root "demo.sh and test.sh without root, with glibc 2.28 and the system calls of Linux 4.18" \
+  'tests/deploy/minimal_root_test.sh'
+stage conda "the conda package" \
+  'tests/deploy/conda_test.sh'
+stage arm64 "the demo and the unit tests for ARM64, under qemu" \
+  'tests/deploy/arm64_test.sh'
 read_arguments "$@"
 
 run_from_nothing() {

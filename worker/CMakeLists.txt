@@ -28,6 +28,7 @@ penstock_library(penstock_worker
   supervisor/orphans.cpp
   supervisor/own_processes.cpp
   supervisor/pinned_file.cpp
+  supervisor/preload.cpp
   supervisor/program_file.cpp
   supervisor/program_host.cpp
   supervisor/scheduler_address.cpp

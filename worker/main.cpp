@@ -22,6 +22,7 @@
 #include "worker/supervisor/launcher.hpp"
 #include "worker/supervisor/orphans.hpp"
 #include "worker/supervisor/pinned_file.hpp"
+#include "worker/supervisor/preload.hpp"
 #include "worker/supervisor/program_host.hpp"
 #include "worker/supervisor/supervisor.hpp"
 #include "worker/system/lifetime.hpp"
@@ -53,8 +54,10 @@ SupervisorOptions worker_options(const ProgramOptions& program) {
 // Returns the options of the workers for --app and --load.
 SupervisorOptions app_options(const ProgramOptions& program) {
   SupervisorOptions options = worker_options(program);
-  // Without --app, the workers run penstock-worker itself, which loads the libraries.
-  options.program = program.app.empty() ? kThisProgram : program.app;
+  // Without --app, the workers run penstock-worker itself, which loads the libraries, unless one has its own Penstock.
+  const bool has_extension = std::ranges::any_of(program.settings.load, contains_penstock);
+  const char* const loader = has_extension ? kNeutralHost : kThisProgram;
+  options.program = program.app.empty() ? loader : program.app;
   options.args = program.app_args;
   return options;
 }

@@ -18,6 +18,7 @@
 #include "proto/limits.hpp"
 #include "proto/printable.hpp"
 #include "proto/resources.hpp"
+#include "worker/supervisor/preload.hpp"
 
 namespace penstock::worker {
 namespace {
@@ -49,7 +50,8 @@ void declare(CommandLine& line, ProgramOptions& options) {
                  "Access file such as worker.json, from the scheduler's access folder. Turns TLS on"},
                 options.settings.access);
   line.add_text({"--app", "PROGRAM", "PENSTOCK_APP",
-                 "Program whose tasks the workers run. Its main() must begin with penstock::init()"},
+                 "Program whose tasks the workers run. Its main() must begin with penstock::init(),\n"
+                 "unless it is the host of a library that contains Penstock"},
                 options.app);
   line.add_arguments({"app_args", "...", "", "Arguments for the program. Write -- before arguments that begin with -"},
                      options.app_args);
@@ -146,6 +148,17 @@ absl::Status read_credentials(ProgramOptions& options) {
                                                  " to uploaded programs. Use the access file of a worker"));
 }
 
+absl::Status check_copies(const ProgramOptions& options) {
+  std::vector<std::string> files = options.settings.load;
+  files.insert(files.begin(), options.app);
+  std::erase_if(files, [](const std::string& path) { return !contains_penstock(path); });
+  if (files.size() < 2) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      files[0], " and ", files[1],
+      " each contain a copy of Penstock, and one worker cannot run both. Start a penstock-worker for each, or link the "
+      "second with penstock::plugin"));
+}
+
 absl::Status check(ProgramOptions& options) {
   if (absl::Status status = read_credentials(options); !status.ok()) return status;
   auto address = proto_address::complete(options.settings.scheduler);
@@ -182,6 +195,7 @@ absl::Status check(ProgramOptions& options) {
       return absl::NotFoundError(absl::StrCat("there is no library ", library));
     }
   }
+  if (absl::Status status = check_copies(options); !status.ok()) return status;
   return options.app.empty() || !is_here(options.app) ? absl::OkStatus() : check_program(options.app);
 }
 

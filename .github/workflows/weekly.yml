@@ -1,7 +1,7 @@
 # Runs the release check and the tests with a real Kafka broker on Debian 12, every Monday and on request.
 #
-# The container has no Docker and no micromamba. So the tests of packages and images are skipped, and the stages engines and libraries
-# run only by hand.
+# The container has no Docker and no micromamba. So the tests of packages and images are skipped, and the stages engines, libraries,
+# libcurl and minimal-root run only by hand. release.yml runs the stage conda.
 name: Weekly
 on:
   schedule:
@@ -26,6 +26,7 @@ jobs:
           - tests/release_check.sh fuzzers
           - tests/release_check.sh simulation-faults
           - tests/release_check.sh coverage
+          - tests/release_check.sh arm64
     runs-on: ubuntu-latest
     container:
       image: debian:12

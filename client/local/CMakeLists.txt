@@ -5,23 +5,20 @@ set_target_properties(penstock PROPERTIES UNITY_BUILD OFF)  # programs without C
 target_link_libraries(penstock
   PUBLIC penstock_client penstock_runtime
   PRIVATE penstock_scheduler penstock_worker)
+target_link_options(penstock INTERFACE -Wl,--undefined=penstock_extension_worker)  # see init.cpp
 
 # For tasks or pipelines in shared libraries that a program loads. The library links penstock::plugin, which has headers
 # only. The program links penstock::plugin_host, which exports all of Penstock, so that there is only one copy.
 add_library(penstock_plugin INTERFACE)
-target_include_directories(penstock_plugin INTERFACE
-  $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/runtime/include>
-  $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/client/include> $<INSTALL_INTERFACE:include>)
-target_compile_features(penstock_plugin INTERFACE cxx_std_20)
-target_link_libraries(penstock_plugin INTERFACE penstock_asio_headers)
-target_link_options(penstock_plugin INTERFACE LINKER:--build-id)
+target_include_directories(penstock_plugin INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/client/include>)
+target_link_libraries(penstock_plugin INTERFACE penstock_runtime_headers penstock_asio_headers absl::config)
 add_library(penstock::plugin ALIAS penstock_plugin)
 
 add_library(penstock_plugin_host INTERFACE)
 target_link_libraries(penstock_plugin_host INTERFACE penstock)
 target_link_options(penstock_plugin_host INTERFACE -rdynamic
   # With the namespace, because the installed package has only these names.
-  "LINKER:--whole-archive,$<TARGET_FILE:penstock::penstock>,$<TARGET_FILE:penstock::penstock_client>,$<TARGET_FILE:penstock::runtime>,$<TARGET_FILE:penstock::penstock_asio>,--no-whole-archive")
+  "-Wl,--whole-archive,$<TARGET_FILE:penstock::penstock>,$<TARGET_FILE:penstock::penstock_client>,$<TARGET_FILE:penstock::runtime>,$<TARGET_FILE:penstock::penstock_asio>,--no-whole-archive")
 add_library(penstock::plugin_host ALIAS penstock_plugin_host)
 add_library(penstock::penstock ALIAS penstock)
 penstock_precompiled(penstock_pch penstock <penstock/penstock.hpp>)

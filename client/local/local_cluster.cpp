@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "client/connect.hpp"
-#include "client/local/init.hpp"
 #include "penstock/client.hpp"
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/mutex.hpp"
@@ -14,6 +13,7 @@
 #include "penstock/worker.hpp"
 #include "proto/random.hpp"
 #include "proto/resources.hpp"
+#include "runtime/tasks/extension.hpp"
 #include "scheduler/access/authority.hpp"
 #include "scheduler/server.hpp"
 #include "worker/supervisor/launcher.hpp"
@@ -54,6 +54,8 @@ class DebuggedWorkers {
 
 struct LocalCluster {
   const std::shared_ptr<DebuggedWorkers> debugged = std::make_shared<DebuggedWorkers>();
+  const std::vector<std::string> libraries = detail::libraries_of_extension();
+  std::shared_ptr<const worker::PinnedProgram> program;  // the supervisors share it, because it keeps its files open
   std::shared_ptr<scheduler::Server> server;
   std::vector<std::unique_ptr<Worker>> workers;
   std::vector<std::shared_ptr<worker::Supervisor>> supervisors;
@@ -110,6 +112,7 @@ worker::SupervisorOptions process_options(const LocalCluster& cluster, const Loc
                                           const std::string& token) {
   worker::SupervisorOptions with;
   with.program = worker::kThisProgram;
+  with.settings.load = cluster.libraries;
   with.settings.scheduler = "127.0.0.1:" + std::to_string(cluster.server->port());
   with.settings.threads = *options.threads;
   with.settings.resources = options.resources;
@@ -124,7 +127,8 @@ void add_process_worker(LocalCluster& cluster, const LocalOptions& options, cons
   with.settings.name = worker_name(number);
   with.take_share_of_units(number - 1, count_of(options.workers));
   with.settings.max_value_bytes = worker::default_value_bytes(options.memory_limit, options.workers);
-  auto supervisor = std::make_shared<worker::Supervisor>(std::move(with));
+  if (!cluster.program) cluster.program = std::make_shared<const worker::PinnedProgram>(with);
+  auto supervisor = std::make_shared<worker::Supervisor>(std::move(with), cluster.program);
   supervisor->start();
   cluster.debugged->add(supervisor);
   cluster.supervisors.push_back(std::move(supervisor));
@@ -213,7 +217,9 @@ std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options,
                        ? "Client::local() restarts workers that die, but not those that exit several times right after "
                          "their start: see the log for the reason"
                        : "The workers of this client are threads of this program: see the log for why they stopped",
-      .no_code = "Load libraries with tasks before you call penstock::init(), so that the workers load them too",
+      .no_code = detail::is_in_extension()
+                     ? "Load libraries with tasks before you call Client::local(), and do not replace their files"
+                     : "Load libraries with tasks before you call penstock::init(), so that the workers load them too",
       .no_resources = "Give the workers resources with LocalOptions::resources"};
   if (!options.through.empty()) {
     server.address = "0.0.0.0";
@@ -237,7 +243,7 @@ Client Client::local(LocalOptions options) {
     options.through.clear();
   }
   const bool processes = options.mode == Workers::kProcesses;
-  if (processes && !local::initialised()) {
+  if (processes && !detail::was_init_called() && !detail::is_in_extension()) {
     throw Error(
         "Client::local() starts this program again as workers, so main() must begin with penstock::init(). To run the "
         "workers in threads instead, use LocalOptions::Workers::kThreads");

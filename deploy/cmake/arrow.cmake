@@ -23,7 +23,7 @@ function(penstock_find_arrow wanted)
     # options before all libraries.
     find_library(PENSTOCK_LIBCRYPTO NAMES libcrypto.so libcrypto.so.3)
     if(PENSTOCK_LIBCRYPTO)
-      set(options LINKER:--push-state,--no-as-needed,${PENSTOCK_LIBCRYPTO},--pop-state)
+      set(options -Wl,--push-state,--no-as-needed,${PENSTOCK_LIBCRYPTO},--pop-state)
     endif()
   else()
     find_package(Parquet ${wanted} QUIET CONFIG HINTS ${ARGN})

@@ -1,12 +1,13 @@
 # Shortens the time from an edit of a program to its next start. The installed package includes this file too.
 
-# penstock_fast_linker(TARGET) links with mold or gold if the compiler can start one, unless the project has chosen a linker.
+# penstock_fast_linker(TARGET [LINKERS...]) links with mold, or else with one of LINKERS, if the compiler can start it and
+# the project has chosen no linker. gold is no default: with -static-libstdc++, std::cout would print nothing.
 function(penstock_fast_linker target)
   get_target_property(options ${target} LINK_OPTIONS)
   if(CMAKE_LINKER_TYPE OR "${CMAKE_CXX_FLAGS} ${CMAKE_EXE_LINKER_FLAGS} ${options}" MATCHES "-fuse-ld=|--ld-path=")
     return()
   endif()
-  foreach(linker mold gold)
+  foreach(linker mold ${ARGN})
     # The answer is not cached, because a linker may be installed or removed later.
     execute_process(COMMAND ${CMAKE_CXX_COMPILER} -fuse-ld=${linker} -Wl,--version
                     RESULT_VARIABLE status OUTPUT_QUIET ERROR_QUIET)

@@ -63,6 +63,9 @@ foreach(folder IN LISTS folders)
           DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT dev)
 endforeach()
 
+install(FILES ${penstock_settings_header} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/penstock/detail COMPONENT dev)
+include(${CMAKE_CURRENT_LIST_DIR}/pkg_config.cmake)
+
 configure_package_config_file(
   ${PROJECT_SOURCE_DIR}/deploy/cmake/penstock-config.cmake.in
   ${PROJECT_BINARY_DIR}/penstock-config.cmake

@@ -13,7 +13,7 @@ function(penstock_run_target name)
                          $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>)
   # ccache does not store files that use a precompiled header.
   set_target_properties(${name} PROPERTIES UNITY_BUILD OFF CXX_COMPILER_LAUNCHER "")
-  penstock_fast_linker(${name})
+  penstock_fast_linker(${name} gold)  # these programs have no options of their own
 endfunction()
 
 file(CONFIGURE OUTPUT programs/.builds/empty_main.cpp CONTENT "int main() {}\n")

@@ -7,6 +7,8 @@ target_compile_options(penstock_warnings INTERFACE
   $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-subobject-linkage -Wno-restrict>
   # GCC collects no garbage in its first GiB of memory, and compiles faster.
   $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>
+  # The libraries need exact arithmetic, also in a parent project that has -ffast-math.
+  -fno-fast-math
   # A program that is built in two folders must have the same build-id in both. Otherwise workers refuse its tasks.
   -ffile-prefix-map=${CMAKE_SOURCE_DIR}=.)
 if(PENSTOCK_SANITIZE)

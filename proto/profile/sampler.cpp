@@ -22,6 +22,7 @@
 #include <stdexcept>
 #include <thread>
 
+#include "penstock/detail/fork.hpp"
 #include "proto/profile/part.hpp"
 
 namespace penstock::proto_profile {
@@ -180,7 +181,8 @@ Sampler::Sampler(const WorkOffsets& offsets) : offsets_(offsets) {
   if (!has_safe_timers()) throw std::runtime_error("profiles need Linux 5.10 on x86-64, or Linux 5.16 on ARM64");
   if (!memory_.is_open())
     throw std::runtime_error("it cannot open /proc/self/mem, for example because it has changed its user");
-  if (anchor_of(gettid()) == 0) throw std::runtime_error("its sandbox refuses the system call get_robust_list");
+  if (anchor_of(detail::kernel_thread_id()) == 0)
+    throw std::runtime_error("its sandbox refuses the system call get_robust_list");
   if (offsets != WorkOffsets::of_this_thread())
     throw std::runtime_error("it has loaded Penstock with dlopen(). Link Penstock into the program");
   signal_ = install_handler();
@@ -208,7 +210,8 @@ std::string Sampler::find_threads() {
   std::set<pid_t> ids;
   for (const auto& entry : std::filesystem::directory_iterator("/proc/self/task"))
     ids.insert(std::stoi(entry.path().filename()));
-  if (!ids.contains(gettid())) throw std::runtime_error("its /proc belongs to another namespace of process ids");
+  if (!ids.contains(detail::kernel_thread_id()))
+    throw std::runtime_error("its /proc belongs to another namespace of process ids");
   std::erase_if(threads_, [&](const auto& each) {
     if (!ids.contains(each.first)) release(each.second);
     return !ids.contains(each.first);

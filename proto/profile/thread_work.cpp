@@ -6,6 +6,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph/outlet_meter.hpp"
 
 namespace penstock::proto_profile {
@@ -33,7 +34,7 @@ std::uintptr_t anchor_of(pid_t thread) {
 }
 
 WorkOffsets WorkOffsets::of_this_thread() {
-  const std::uintptr_t anchor = anchor_of(gettid());
+  const std::uintptr_t anchor = anchor_of(detail::kernel_thread_id());
   return {reinterpret_cast<std::uintptr_t>(&task_work()) - anchor,
           reinterpret_cast<std::uintptr_t>(&detail::InWatchedGraph::current) - anchor};
 }

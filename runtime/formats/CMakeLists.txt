@@ -87,6 +87,6 @@ else()
   target_link_libraries(penstock_formats PRIVATE simdjson::simdjson)
 endif()
 # Lets from_textfile() decompress, also in a program that uses nothing else of this library.
-target_link_options(penstock_formats INTERFACE LINKER:--undefined=penstock_new_decompressor)
+target_link_options(penstock_formats INTERFACE -Wl,--undefined=penstock_new_decompressor)
 set_target_properties(penstock_formats PROPERTIES EXPORT_NAME formats)
 add_library(penstock::formats ALIAS penstock_formats)

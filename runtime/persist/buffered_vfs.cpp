@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <cstdio>
 #include <memory>
 #include <new>
 #include <utility>
@@ -170,7 +171,10 @@ int open_buffered(sqlite3_vfs* /*vfs*/, const char* name, sqlite3_file* file, in
 const char* buffered_vfs() {
   static const char* const name = [] {
     static sqlite3_vfs vfs = unbuffered_vfs();
-    vfs.zName = "penstock-buffered";
+    // A process may have several copies of Penstock, but it has one list of these names.
+    static std::array<char, 40> own_name{};
+    std::snprintf(own_name.data(), own_name.size(), "penstock-buffered-%p", static_cast<void*>(&vfs));
+    vfs.zName = own_name.data();
     vfs.szOsFile += static_cast<int>(sizeof(BufferedSqliteFile));
     vfs.xOpen = open_buffered;
     sqlite3_vfs_register(&vfs, 0);

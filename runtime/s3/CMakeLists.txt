@@ -37,6 +37,6 @@ target_link_libraries(penstock_s3
   PRIVATE CURL::libcurl pugixml::pugixml OpenSSL::SSL OpenSSL::Crypto $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>
           absl::strings absl::time)
 # The runtime has only a weak reference, for which a linker takes nothing from a static library.
-target_link_options(penstock_s3 INTERFACE LINKER:--undefined=penstock_object_store)
+target_link_options(penstock_s3 INTERFACE -Wl,--undefined=penstock_object_store)
 set_target_properties(penstock_s3 PROPERTIES EXPORT_NAME s3)
 add_library(penstock::s3 ALIAS penstock_s3)

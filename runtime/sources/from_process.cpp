@@ -1,7 +1,7 @@
 #include "penstock/sources/from_process.hpp"
 
+#include <poll.h>
 #include <signal.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <asio/cancellation_state.hpp>
@@ -23,7 +23,6 @@ namespace {
 
 using Out = Emitter<std::string>;
 constexpr std::size_t kChunkBytes = std::size_t{64} << 10;
-constexpr auto kByPidfd = static_cast<idtype_t>(3);  // P_PIDFD of Linux, which glibc declares only since 2.36
 
 struct Command {
   detail::ChildCommand child;
@@ -121,10 +120,10 @@ class Run {
   std::string_view bytes() const { return {chunk_.data(), size_}; }
 
   bool has_exited() {
-    siginfo_t info{};
-    // An error means that another part of the program has reaped the child.
-    const auto child = static_cast<id_t>(exit_.native_handle());
-    return ::waitid(kByPidfd, child, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0;
+    pollfd exit{exit_.native_handle(), POLLIN, 0};
+    while (::poll(&exit, 1, 0) < 0 && errno == EINTR) {
+    }
+    return exit.revents != 0;
   }
 
   // Terminates the child after a stop or an error.

@@ -66,14 +66,29 @@ std::string find_in(ElfFile& file, const ElfW(Shdr) & table, const ElfW(Shdr) & 
   return {};
 }
 
+// Returns nothing if the file is no sound ELF file.
+std::vector<ElfW(Shdr)> sections_of(ElfFile& file, ElfW(Ehdr) & header) {
+  if (!file.read(0, &header, 1) || !sound(header)) return {};
+  std::vector<ElfW(Shdr)> sections(header.e_shnum);
+  if (!file.read(header.e_shoff, sections.data(), sections.size())) return {};
+  return sections;
+}
+
 }  // namespace
+
+bool has_section(const std::string& path, std::string_view name) {
+  ElfFile file(path);
+  ElfW(Ehdr) header{};
+  const std::vector<ElfW(Shdr)> sections = sections_of(file, header);
+  return header.e_shstrndx < sections.size() && std::ranges::any_of(sections, [&](const ElfW(Shdr) & section) {
+           return file.text(sections[header.e_shstrndx].sh_offset + section.sh_name) == name;
+         });
+}
 
 std::string function_symbol(const std::string& path, std::uint64_t offset) {
   ElfFile file(path);
   ElfW(Ehdr) header;
-  if (!file.read(0, &header, 1) || !sound(header)) return {};
-  std::vector<ElfW(Shdr)> sections(header.e_shnum);
-  if (!file.read(header.e_shoff, sections.data(), sections.size())) return {};
+  const std::vector<ElfW(Shdr)> sections = sections_of(file, header);
   for (const ElfW(Shdr) & section : sections) {
     if (section.sh_type != SHT_SYMTAB || section.sh_link >= sections.size()) continue;
     return find_in(file, section, sections[section.sh_link], offset);

@@ -126,7 +126,7 @@ std::vector<Library> loaded_libraries() {
   std::vector<Library> libraries;
   // Module 0 is the program itself.
   for (std::size_t i = 1; i < modules.size(); ++i) {
-    const auto& [module, soname, address] = modules[i];
+    const auto& [module, soname, address, needed] = modules[i];
     const auto found = mappings.upper_bound(address);
     if (found == mappings.end() || found->second.begin > address) continue;  // the kernel's library has no file
     const LibraryMapping& mapping = found->second;

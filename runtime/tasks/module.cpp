@@ -121,15 +121,20 @@ void for_each_module(Visit visit) {
 }
 #endif
 
-std::string soname_in(const dl_phdr_info& info, std::uintptr_t dynamic_section) {
+// Returns the names in the entries with this tag, which is DT_SONAME or DT_NEEDED.
+std::vector<std::string> names_in(const dl_phdr_info& info, std::uintptr_t dynamic_section, int tag) {
   std::uintptr_t strings = 0;
-  std::optional<std::uintptr_t> offset;
+  std::vector<std::uintptr_t> offsets;
   for (const auto* entry = reinterpret_cast<const ElfW(Dyn)*>(dynamic_section); entry->d_tag != DT_NULL; ++entry) {
     if (entry->d_tag == DT_STRTAB) strings = entry->d_un.d_ptr;
-    if (entry->d_tag == DT_SONAME) offset = entry->d_un.d_val;
+    if (entry->d_tag == tag) offsets.push_back(entry->d_un.d_val);
   }
   if (!holds(info, strings, PF_R)) strings += info.dlpi_addr;  // a read-only section is not relocated
-  return offset && holds(info, strings + *offset, PF_R) ? reinterpret_cast<const char*>(strings + *offset) : "";
+  std::vector<std::string> names;
+  for (const std::uintptr_t offset : offsets) {
+    if (holds(info, strings + offset, PF_R)) names.emplace_back(reinterpret_cast<const char*>(strings + offset));
+  }
+  return names;
 }
 
 dl_phdr_info first_module() {
@@ -176,7 +181,8 @@ std::vector<ListedModule> list_modules() {
     for (int i = 0; i < info.dlpi_phnum; ++i) {
       if (info.dlpi_phdr[i].p_type != PT_DYNAMIC) continue;
       listed.address = info.dlpi_addr + info.dlpi_phdr[i].p_vaddr;
-      listed.soname = soname_in(info, listed.address);
+      for (std::string& name : names_in(info, listed.address, DT_SONAME)) listed.soname = std::move(name);
+      listed.needed = names_in(info, listed.address, DT_NEEDED);
     }
     return false;
   });

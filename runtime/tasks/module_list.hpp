@@ -12,8 +12,9 @@ namespace penstock::detail {
 
 struct ListedModule {
   LoadedModule module;
-  std::string soname;          // can be empty
-  std::uintptr_t address = 0;  // an address in its mapped file
+  std::string soname;                 // can be empty
+  std::uintptr_t address = 0;         // an address in its mapped file
+  std::vector<std::string> needed{};  // the names of the libraries that it links
 };
 
 // Returns all modules. The program comes first.

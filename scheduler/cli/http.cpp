@@ -7,12 +7,12 @@
 #include <stdexcept>
 
 #include "scheduler/cli/connection.hpp"
-#include "scheduler/cli/http_parser.hpp"
+#include "scheduler/dashboard/http_parser.hpp"
 
 namespace penstock::cli {
 namespace {
 
-constexpr std::size_t kMaxAnswerBytes = std::size_t{1} << 30;
+constexpr scheduler::HttpLimits kAnswerLimits{.header_bytes = 80 << 10, .body_bytes = 1 << 30};
 
 struct Url {
   bool is_https = false;
@@ -64,40 +64,24 @@ struct Answer {
   bool is_http = true;
 };
 
-Callbacks answer_callbacks() {
-  Callbacks callbacks{};
-  callbacks.on_headers_complete = [](Parser* parser) {
-    static_cast<Answer*>(parser->data)->status = parser->status_code;
-    return 0;
-  };
-  callbacks.on_body = [](Parser* parser, const char* bytes, std::size_t size) {
-    std::string& body = static_cast<Answer*>(parser->data)->body;
-    return body.append(bytes, size).size() > kMaxAnswerBytes ? -1 : 0;
-  };
-  callbacks.on_message_complete = [](Parser* parser) {
-    if (parser->status_code < 200) return 0;  // the real answer follows
-    static_cast<Answer*>(parser->data)->is_complete = true;
-    return -1;  // stops the parser
-  };
-  return callbacks;
-}
-
 // Does not wait for the end of the connection, because a proxy may keep it open.
 Answer read_answer(Connection& connection) {
-  const Callbacks callbacks = answer_callbacks();
-  Answer answer;
-  Parser parser{};
-  expect_response(parser, callbacks);
-  parser.data = &answer;
-  while (!answer.is_complete && answer.is_http) {
-    const std::string bytes = connection.read();
-    if (bytes.empty()) {
-      if (connection.has_ended()) parse(parser, callbacks, {});
-      break;
+  using scheduler::HttpParser;
+  HttpParser parser(HttpParser::Kind::kResponses, kAnswerLimits);
+  scheduler::HttpMessage message;
+  for (bool has_input = true;;) {
+    const HttpParser::Result result = parser.next(message);
+    if (result == HttpParser::Result::kInvalid) return {.is_http = false};
+    if (result == HttpParser::Result::kMessage) {
+      if (message.status < 200) continue;  // the real answer follows
+      return {.status = message.status, .body = std::move(message.body), .is_complete = true};
     }
-    answer.is_http = parse(parser, callbacks, bytes) || answer.is_complete;
+    if (!has_input) return {.status = message.status};
+    const std::string bytes = connection.read();
+    parser.append(bytes);
+    has_input = !bytes.empty();
+    if (!has_input && connection.has_ended()) parser.end();
   }
-  return answer;
 }
 
 }  // namespace
@@ -133,7 +117,7 @@ nlohmann::json ask(const std::string& dashboard, const std::string& path, const 
   }
   if (answer.status > 200 && answer.status != 404) {
     throw std::runtime_error(fmt::format("the server at {} answered {} {}. Check --dashboard, and the proxy if any",
-                                         where, answer.status, reason_of(answer.status)));
+                                         where, answer.status, scheduler::reason_of(answer.status)));
   }
   throw std::runtime_error("the server at " + where + " is not a dashboard of this version of Penstock");
 }

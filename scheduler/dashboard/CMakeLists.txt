@@ -1,15 +1,6 @@
-# The dashboard. Its pages and the chart library are embedded in the program.
+# The dashboard. Its pages are embedded in the program.
 find_package(prometheus-cpp REQUIRED COMPONENTS core)
 find_package(nlohmann_json REQUIRED)
-
-find_file(PENSTOCK_CHART_JS chart.min.js
-  PATHS /usr/share/javascript/chart.js /usr/share/nodejs/chart.js/dist
-  NO_DEFAULT_PATH
-  DOC "Chart.js 3, from libjs-chart.js")
-if(NOT PENSTOCK_CHART_JS MATCHES "/chart\\.min\\.js$")  # the pages ask for this name
-  message(FATAL_ERROR "The dashboard needs the file chart.min.js of Chart.js 3. Install Debian's libjs-chart.js, or get "
-                      "it with `npm install chart.js@3` and configure with -DPENSTOCK_CHART_JS=/path/to/chart.min.js")
-endif()
 
 set(pages ${CMAKE_CURRENT_SOURCE_DIR}/pages)
 set(dashboard_files
@@ -19,8 +10,7 @@ set(dashboard_files
   ${pages}/elements.js ${pages}/elements.css
   ${pages}/workers_page.js ${pages}/tables.js ${pages}/timeline.js ${pages}/graph.js ${pages}/layout.js
   ${pages}/plots.js ${pages}/dom.js ${pages}/words.js ${pages}/ended.js ${pages}/progress.js ${pages}/copies.js
-  ${pages}/zoom.js
-  ${PENSTOCK_CHART_JS})
+  ${pages}/zoom.js ${pages}/chart.js)
 
 add_custom_command(
   OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/assets.cpp
@@ -37,6 +27,8 @@ penstock_library(penstock_dashboard
   elements_json.cpp
   ended_json.cpp
   errors_json.cpp
+  http_connection.cpp
+  http_parser.cpp
   json.cpp
   metrics.cpp
   profiles.cpp
@@ -44,9 +36,8 @@ penstock_library(penstock_dashboard
   server.cpp
   streams_json.cpp
   traffic.cpp)
-target_include_directories(penstock_dashboard SYSTEM PRIVATE
-  $<TARGET_PROPERTY:restinio::restinio,INTERFACE_INCLUDE_DIRECTORIES>)
+penstock_use_boost(penstock_dashboard)
 target_link_libraries(penstock_dashboard
   PUBLIC penstock_scheduler_monitor absl::status absl::statusor
-  PRIVATE penstock_runtime penstock_asio fmt::fmt ${penstock_restinio} prometheus-cpp::core spdlog::spdlog
+  PRIVATE penstock_runtime penstock_asio fmt::fmt prometheus-cpp::core spdlog::spdlog
           absl::strings $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)

@@ -1,124 +1,26 @@
 #include "scheduler/dashboard/server.hpp"
 
-#include <poll.h>
+#include <fcntl.h>
 
-#include <algorithm>
-#include <asio.hpp>
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+#include <asio/steady_timer.hpp>
 #include <atomic>
-#include <exception>
-#include <restinio/all.hpp>
-#include <restinio/version.hpp>
-#include <string_view>
 #include <system_error>
 #include <thread>
 #include <utility>
-#include <variant>
 
+#include "scheduler/dashboard/http_connection.hpp"
 #include "scheduler/dashboard/router.hpp"
 #include "scheduler/dashboard/traffic.hpp"
 #include "scheduler/log.hpp"
 
-#if defined(ASIO_NO_DEPRECATED) && RESTINIO_VERSION < RESTINIO_VERSION_MAKE(0, 7, 0)
-// Defining it only for the rest of the program does not help: it changes inline functions of Asio that allocate
-// handlers, and the linker keeps one version of each.
-#error "RESTinio 0.6 needs names that ASIO_NO_DEPRECATED takes out of Asio"
-#endif
-
 namespace penstock::scheduler {
 namespace {
 
-using SteadyClock = std::chrono::steady_clock;
-
 constexpr std::uint16_t kDefaultPort = 8787;
 constexpr std::uint16_t kPortsToTry = 101;
-constexpr std::size_t kMaxUrl = 2048;
-constexpr std::size_t kMaxFieldName = 128;
-constexpr std::size_t kMaxFieldValue = 8192;
-constexpr std::size_t kMaxFields = 64;
-// No request needs a body. Small bodies are read and ignored, so that the client receives the answer 405.
-constexpr std::uint64_t kMaxBody = 1024;
-// RESTinio closes a connection that sends more requests than this before it reads an answer.
-constexpr std::size_t kMaxPipelined = 8;
-constexpr auto kWatchPeriod = std::chrono::seconds(1);
-
-// RESTinio logs each connection that it drops as an error, and everything else at lower levels. Errors while opening a
-// port are ignored here, because open() returns them.
-class DropLogger {
- public:
-  DropLogger(Traffic* traffic, const bool* is_opening) : traffic_(traffic), is_opening_(is_opening) {}
-
-  template <typename Builder>
-  void trace(Builder&&) const noexcept {}
-  template <typename Builder>
-  void info(Builder&&) const noexcept {}
-  template <typename Builder>
-  void warn(Builder&&) const noexcept {}
-  template <typename Builder>
-  void error(Builder&& builder) {
-    if (!*is_opening_) traffic_->dropped(builder(), SteadyClock::now());
-  }
-
- private:
-  Traffic* traffic_;
-  const bool* is_opening_;
-};
-
-// Replaces RESTinio's limit on connections. That limit never recovers from clients that disconnect between accept() and
-// getpeername(), and in the end accepts no connection.
-class Gate {
- public:
-  Gate(Traffic* traffic, bool* seems_stuck) : traffic_(traffic), seems_stuck_(seems_stuck) {}
-
-  restinio::ip_blocker::inspection_result_t inspect(const restinio::ip_blocker::incoming_info_t&) noexcept {
-    *seems_stuck_ = false;
-    return traffic_->admit(SteadyClock::now()) ? restinio::ip_blocker::allow() : restinio::ip_blocker::deny();
-  }
-
- private:
-  Traffic* traffic_;
-  bool* seems_stuck_;
-};
-
-class Listener {
- public:
-  explicit Listener(Traffic* traffic) : traffic_(traffic) {}
-
-  void state_changed(const restinio::connection_state::notice_t& notice) noexcept {
-    using restinio::connection_state::accepted_t;
-    using restinio::connection_state::closed_t;
-    if (std::holds_alternative<accepted_t>(notice.cause())) {
-      traffic_->opened(notice.connection_id(), SteadyClock::now());
-    } else if (std::holds_alternative<closed_t>(notice.cause())) {
-      traffic_->closed(notice.connection_id(), SteadyClock::now());
-    }
-  }
-
- private:
-  Traffic* traffic_;
-};
-
-struct Traits : restinio::single_thread_traits_t<restinio::asio_timer_manager_t, DropLogger> {
-  using ip_blocker_t = Gate;
-  using connection_state_listener_t = Listener;
-};
-using HttpServer = restinio::http_server_t<Traits>;
-
-restinio::request_handling_status_t send(const restinio::request_handle_t& request, HttpResponse response) {
-  using restinio::http_connection_header_t;
-  const auto& header = request->header();
-  auto builder = request->create_response<restinio::user_controlled_output_t>(
-      {restinio::http_status_code_t(static_cast<std::uint16_t>(response.status)), std::move(response.reason)});
-  for (auto& [name, value] : response.fields) builder.append_header(name, std::move(value));
-  builder.set_content_length(response.body.size());
-  // After an error, nothing more is read from the client. The same applies if the client asked for another protocol.
-  if (response.status >= 400 || header.connection() == http_connection_header_t::upgrade) {
-    builder.connection_close();
-  }
-  // RESTinio always sends a length. With 304, that must be the length of the file: RFC 9110, 8.6.
-  if (header.method() != restinio::http_method_head() && response.status != 304)
-    builder.set_body(std::move(response.body));
-  return builder.done();
-}
+constexpr auto kPauseAfterError = std::chrono::seconds(1);
 
 absl::Status bind_error(const std::error_code& error, const DashboardOptions& options, std::uint16_t port) {
   const std::string address = fmt::format("{} port {}", options.address, port);
@@ -152,8 +54,7 @@ class Dashboard::Server {
         traffic_(options_.max_connections, options_.read_timeout),
         router_(
             std::move(snapshot), [this] { return traffic_.counters(); }, options_.reuse_snapshot,
-            allowed_hosts(options_, address_), options_.login, options_.dismiss, options_.profiles),
-        watch_timer_(context_) {}
+            allowed_hosts(options_, address_), options_.login, options_.dismiss, options_.profiles) {}
 
   ~Server() {
     context_.stop();
@@ -173,7 +74,7 @@ class Dashboard::Server {
     if (!options_.port && port_ != first) {
       log().info("port {} is in use by another program, so the dashboard uses port {}", first, port());
     }
-    watch();
+    accept();
     thread_ = std::thread([this] { context_.run(); });
     return absl::OkStatus();
   }
@@ -184,109 +85,59 @@ class Dashboard::Server {
 
  private:
   absl::Status listen(std::uint16_t port) {
-    absl::Status status;
-    is_opening_ = true;
     try {
-      http_ = make_http(port);
-      http_->open_sync();
+      acceptor_ = asio::ip::tcp::acceptor(context_, {address_, port});
+      fcntl(acceptor_.native_handle(), F_SETFD, FD_CLOEXEC);
+      port_ = acceptor_.local_endpoint().port();
+      return absl::OkStatus();
     } catch (const std::system_error& error) {
-      http_.reset();
-      status = bind_error(error.code(), options_, port);
+      return bind_error(error.code(), options_, port);
     }
-    is_opening_ = false;
-    return status;
   }
 
-  std::unique_ptr<HttpServer> make_http(std::uint16_t port) {
-    restinio::server_settings_t<Traits> settings;
-    const auto check_period = std::min<SteadyClock::duration>(
-        std::chrono::seconds(1), std::min(options_.read_timeout, options_.write_timeout) / 4);
-    settings.port(port)
-        .address(address_)
-        .protocol(address_.is_v6() ? asio::ip::tcp::v6() : asio::ip::tcp::v4())
-        .timer_manager(check_period)
-        .logger(&traffic_, &is_opening_)
-        .ip_blocker(std::make_shared<Gate>(&traffic_, &seems_stuck_))
-        .connection_state_listener(std::make_shared<Listener>(&traffic_))
-        .read_next_http_message_timelimit(options_.read_timeout)
-        .write_http_response_timelimit(options_.write_timeout)
-        .max_pipelined_requests(kMaxPipelined)
-        .incoming_http_msg_limits(restinio::incoming_http_msg_limits_t{}
-                                      .max_url_size(kMaxUrl)
-                                      .max_field_name_size(kMaxFieldName)
-                                      .max_field_value_size(kMaxFieldValue)
-                                      .max_field_count(kMaxFields)
-                                      .max_body_size(kMaxBody))
-        .acceptor_post_bind_hook([this](asio::ip::tcp::acceptor& acceptor) {
-          port_ = acceptor.local_endpoint().port();
-          listening_ = acceptor.native_handle();
-        })
-        .request_handler([this](const restinio::request_handle_t& request) { return handle(request); });
-    return std::make_unique<HttpServer>(restinio::external_io_context(context_), std::move(settings));
-  }
-
-  restinio::request_handling_status_t handle(const restinio::request_handle_t& request) {
-    const auto& header = request->header();
-    const std::string method = header.method().c_str();
-    const std::string& target = header.request_target();
-    const auto field = [&header](restinio::http_field_t name) {
-      const auto value = header.opt_value_of(name);
-      return value ? std::string_view(value->data(), value->size()) : std::string_view();
-    };
-    HttpResponse response;
-    try {
-      response = router_.respond({method, target, field(restinio::http_field::if_none_match),
-                                  field(restinio::http_field::host), field(restinio::http_field::cookie),
-                                  field(restinio::http_field::authorization)});
-    } catch (const std::exception& error) {
-      log().error("dashboard: {} failed: {}", target.substr(0, target.find('?')), error.what());
-      response = {500, "Internal Server Error", {{"Content-Type", "text/plain"}}, "failed\n"};
-    }
-    traffic_.answered(request->connection_id(), response.status);
-    return send(request, std::move(response));
-  }
-
-  void watch() {
-    watch_timer_.expires_after(kWatchPeriod);
-    watch_timer_.async_wait([this](const std::error_code& error) {
-      if (error) return;
-      check_listening();
-      watch();
+  void accept() {
+    acceptor_.async_accept([this](const std::error_code& error, asio::ip::tcp::socket socket) {
+      if (error) return recover(error);
+      if (traffic_.admit(Traffic::Clock::now())) {
+        fcntl(socket.native_handle(), F_SETFD, FD_CLOEXEC);
+        const HttpConnection::Shared shared{&router_, &traffic_, options_.read_timeout, options_.write_timeout};
+        std::make_shared<HttpConnection>(std::move(socket), ++connections_, shared)->start();
+      }
+      accept();
     });
   }
 
-  // If accept() fails, for example without a free file descriptor, RESTinio never calls it again. Then connections wait
-  // in the backlog and the socket stays readable, so the socket is opened again.
-  void check_listening() {
-    if (http_ != nullptr) {
-      pollfd listening = {listening_, POLLIN, 0};
-      const bool is_waiting = ::poll(&listening, 1, 0) > 0;
-      const bool seemed_stuck = std::exchange(seems_stuck_, is_waiting);
-      if (!is_waiting || !seemed_stuck) return;
-      http_.reset();
+  // Most errors pass, such as a lack of file descriptors. A socket that no longer listens is opened again.
+  void recover(const std::error_code& error) {
+    log().warn("dashboard: cannot accept connections, trying again: {}", error.message());
+    const bool is_lost = error == asio::error::invalid_argument || error == asio::error::bad_descriptor;
+    pause_.expires_after(kPauseAfterError);
+    pause_.async_wait([this, is_lost](const std::error_code&) {
+      if (is_lost) reopen();
+      accept();
+    });
+  }
+
+  void reopen() {
+    std::error_code ignored;
+    acceptor_.close(ignored);
+    if (const absl::Status status = listen(port_); !status.ok()) {
+      log().warn("dashboard: cannot listen: {}", std::string(status.message()));
+      return;
     }
-    seems_stuck_ = false;
-    const absl::Status status = listen(port_);
-    if (status.ok()) {
-      traffic_.reopened();
-      log().warn("dashboard: listening on port {} again", port());
-    } else {
-      log().warn("dashboard: cannot listen, trying again: {}", std::string(status.message()));
-    }
+    traffic_.reopened();
+    log().warn("dashboard: listening on port {} again", port());
   }
 
   const DashboardOptions options_;
   const asio::ip::address address_;
-  bool is_opening_ = false;
   Traffic traffic_;
   Router router_;
-  // Declared before http_, because pending handlers in the context refer only to the shared settings.
-  asio::io_context context_{1};
-  asio::steady_timer watch_timer_;
-  std::unique_ptr<HttpServer> http_;
+  asio::io_context context_{1};  // its pending handlers own the connections
+  asio::ip::tcp::acceptor acceptor_{context_};
+  asio::steady_timer pause_{context_};
   std::atomic<std::uint16_t> port_ = 0;
-  int listening_ = -1;
-  bool seems_stuck_ = false;  // connections waited at the last check, and none was accepted since
+  std::uint64_t connections_ = 0;  // how many have been accepted
   std::thread thread_;
 };
 

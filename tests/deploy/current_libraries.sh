@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
-# Usage: tests/deploy/current_libraries.sh [RESTINIO_PREFIX]
+# Usage: tests/deploy/current_libraries.sh
 # Builds and installs Penstock with the newest compiler and libraries of conda-forge. Runs the tests of every
 # component and the manual's first program, and prints the versions. The use of a deprecated name is an error. Needs
 # micromamba, and the servers and Python packages that `./test.sh -L extended` installs.
-#
-# The cluster and the dashboard need RESTinio 0.7, which this script does not get from conda-forge. RESTINIO_PREFIX is
-# a folder in which you have installed RESTinio, llhttp and expected-lite. Without it, the script builds only local
-# streams and the connectors. The dashboard also needs Chart.js: install libjs-chart.js, or set PENSTOCK_CHART_JS.
 #
 # The next run reuses build/current. Delete that folder to get newer versions.
 set -euo pipefail
@@ -15,11 +11,6 @@ work=$source/build/current
 env=$work/env build=$work/build
 fail() { echo "FAILED: $*" >&2; exit 1; }
 
-restinio='' cluster=OFF
-if [ $# -gt 0 ]; then
-  [ -e "$1/include/restinio/version.hpp" ] || fail "RESTinio is not installed in '$1'. Usage: $0 [RESTINIO_PREFIX]"
-  restinio=$(cd "$1" && pwd) cluster=ON
-fi
 command -v micromamba >/dev/null || fail "micromamba is missing. Install it, and add its folder to PATH"
 
 # fmt comes with spdlog. If it were listed, the solver could choose an old spdlog to get a newer fmt.
@@ -37,7 +28,7 @@ fi
 
 # This compiler has its own C library and does not search /usr. CMake and pkg-config must not search there either.
 unset CPATH CPLUS_INCLUDE_PATH LIBRARY_PATH LD_LIBRARY_PATH PKG_CONFIG_PATH CXXFLAGS LDFLAGS
-export PATH=$env/bin:$PATH CXX=$env/bin/g++ CMAKE_GENERATOR=Ninja CMAKE_PREFIX_PATH=$env${restinio:+:$restinio}
+export PATH=$env/bin:$PATH CXX=$env/bin/g++ CMAKE_GENERATOR=Ninja CMAKE_PREFIX_PATH=$env
 export PKG_CONFIG_LIBDIR=$env/lib/pkgconfig:$env/share/pkgconfig CMAKE_TOOLCHAIN_FILE=$work/toolchain.cmake
 [ -e "$CMAKE_TOOLCHAIN_FILE" ] || echo 'set(CMAKE_IGNORE_PREFIX_PATH / /usr /usr/local)' >"$CMAKE_TOOLCHAIN_FILE"
 if command -v ccache >/dev/null; then
@@ -54,20 +45,18 @@ check_origins() {
     # The C library of the system runs all programs.
     find "$1" -type f -executable -not -path '*/CMakeFiles/*' -exec ldd {} + 2>/dev/null |
       awk '$2 == "=>" && $1 !~ /^(lib(c|m|dl|rt|pthread|resolv|util)\.so|.*ld-linux)/ { print $3 }'
-  } | grep -E '^/(usr|lib|lib64)/' | grep -vF -e "$source/" -e "${restinio:-$source}/" | sort -u) || true
+  } | grep -E '^/(usr|lib|lib64)/' | grep -vF -e "$source/" | sort -u) || true
   [ -z "$foreign" ] || fail "$1 uses files of the system:"$'\n'"$foreign"
 }
 
 cmake -S "$source" -B "$build" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DPENSTOCK_MOLD=OFF \
-  -DPENSTOCK_BUILD_CLUSTER=$cluster -DPENSTOCK_BUILD_{CONNECTORS,FORMATS,PERSIST,POSTGRES,PARQUET,S3}=ON \
+  -DPENSTOCK_BUILD_{CONNECTORS,FORMATS,PERSIST,POSTGRES,PARQUET,S3}=ON \
   -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_CXX_FLAGS=-Werror=deprecated-declarations \
-  -DPython3_EXECUTABLE=/usr/bin/python3 ${PENSTOCK_CHART_JS:+"-DPENSTOCK_CHART_JS=$PENSTOCK_CHART_JS"}
+  -DPython3_EXECUTABLE=/usr/bin/python3
 targets=(unit_tests thorough runtime/all tests/runtime/{connectors,parquet,postgres}/all kafka_exactly_once_test s3_tool)
 tests='connectors_test_.*|durable_sources_test|kafka_exactly_once_test|parquet_.*|simdjson_.*|postgres_test|s3_store_.*'
-if [ $cluster = ON ]; then
-  targets+=({proto,scheduler,worker,client}/all penstock-demo listener_test scheduler_server_test checked_stream uploader)
-  tests+='|listener_test|scheduler_server_test|tls\..*|access\..*'
-fi
+targets+=({proto,scheduler,worker,client}/all penstock-demo listener_test scheduler_server_test checked_stream uploader)
+tests+='|listener_test|scheduler_server_test|tls\..*|access\..*'
 cmake --build "$build" --parallel "$(nproc)" --target "${targets[@]}" -- -k 0
 check_origins "$build"
 
@@ -80,13 +69,11 @@ run_tests -R "^($tests)\$"
 rm -rf "$work/penstock" "$work/first" "$work/consumer/CMakeCache.txt"
 cmake --install "$build" --prefix "$work/penstock" >/dev/null
 expect() { [ "$2" = "$3" ] || fail "$1 printed '$2', not '$3'"; }
-if [ $cluster = ON ]; then
-  python3 "$source/tests/install/first_program.py" "$source/docs/operate/installing.md" "$work/first"
-  # The manual installs to ~/penstock.
-  (cd "$work/first" && HOME=$work sh build.sh >output) || { cat "$work/first/output"; fail "the manual's commands"; }
-  expect "the manual's first program" "$(tail -5 "$work/first/output" | xargs)" "17.3885 18.0816 18.4871 18.7748 18.9979"
-  check_origins "$work/first/build"
-fi
+python3 "$source/tests/install/first_program.py" "$source/docs/operate/installing.md" "$work/first"
+# The manual installs to ~/penstock.
+(cd "$work/first" && HOME=$work sh build.sh >output) || { cat "$work/first/output"; fail "the manual's commands"; }
+expect "the manual's first program" "$(tail -5 "$work/first/output" | xargs)" "17.3885 18.0816 18.4871 18.7748 18.9979"
+check_origins "$work/first/build"
 cmake -S "$source/tests/install/connectors" -B "$work/consumer" -DCMAKE_PREFIX_PATH="$work/penstock"
 cmake --build "$work/consumer"
 expect "a program with the connectors" "$("$work/consumer/net_consumer")" "sent and received "
@@ -94,9 +81,3 @@ check_origins "$work/consumer"
 
 echo "Passed with these versions:"
 micromamba list --prefix "$env" | awk -v names=" ${packages[*]} fmt " 'index(names, " " $1 " ") { print "  " $1, $2 }'
-if [ $cluster = ON ]; then
-  sed -n 's/^#define RESTINIO_VERSION_\(MAJOR\|MINOR\|PATCH\) \([0-9]*\).*/\2/p' \
-    "$restinio/include/restinio/version.hpp" | paste -sd. | sed 's/^/  restinio /'
-else
-  echo "NOT TESTED: the cluster, the dashboard and the manual's first program. They need RESTINIO_PREFIX."
-fi

@@ -10,8 +10,9 @@ namespace {
 enum Step : std::uint32_t { kClientBatch = 1, kClientInbox, kWorkerBatch, kWorkerInbox, kTaskBatch, kSliceBytes };
 
 // Protobuf skips groups. FrameReader leaves a small item in one slice to protobuf, and refuses groups elsewhere.
-bool has_group(const google::protobuf::Message& item) {
-  const google::protobuf::UnknownFieldSet& unknown = item.GetReflection()->GetUnknownFields(item);
+bool has_group(const google::protobuf::MessageLite& item) {
+  google::protobuf::UnknownFieldSet unknown;
+  PENSTOCK_CHECK(unknown.ParseFromString(item.SerializeAsString()));
   for (int i = 0; i < unknown.field_count(); ++i) {
     if (unknown.field(i).type() == google::protobuf::UnknownField::TYPE_GROUP) return true;
   }

@@ -11,6 +11,7 @@
 #include "proto/batch.hpp"
 #include "proto/frame.hpp"
 #include "tests/fuzz/target.hpp"
+#include "tests/support/protocol.hpp"
 
 namespace penstock::fuzz {
 
@@ -34,7 +35,9 @@ std::string encoded(proto_frame::Frame<Batch>& frame) {
 template <class Message>
 Message message(const std::string& text) {
   Message result;
-  PENSTOCK_CHECK(google::protobuf::TextFormat::ParseFromString(text, &result));
+  const auto parsed = protocol::reflected(result);
+  PENSTOCK_CHECK(google::protobuf::TextFormat::ParseFromString(text, parsed.get()));
+  PENSTOCK_CHECK(result.ParseFromString(parsed->SerializeAsString()));
   return result;
 }
 

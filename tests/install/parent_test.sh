@@ -34,7 +34,7 @@ git -C "$source" --git-dir="$repository" --work-tree=. -c user.name=test -c user
   commit --quiet --untracked-files=no --message Snapshot
 
 hidden=
-for package in Protobuf gRPC OpenSSL fmt spdlog restinio prometheus-cpp nlohmann_json CLI11 PkgConfig Boost SQLite3; do
+for package in Protobuf gRPC OpenSSL fmt spdlog prometheus-cpp nlohmann_json CLI11 PkgConfig Boost SQLite3; do
   hidden="$hidden -DCMAKE_DISABLE_FIND_PACKAGE_$package=ON"
 done
 # shellcheck disable=SC2086 # a list of options

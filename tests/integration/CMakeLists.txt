@@ -368,6 +368,30 @@ set_tests_properties(cluster.shows_a_running_stream_in_a_browser cluster.says_in
                      cluster.shows_in_a_browser_which_task_kills_workers
                      PROPERTIES PROCESSORS 2 COST 40)
 
+# Libraries that contain Penstock, in a Python that does not. With a sanitizer, Python would need its runtime.
+if(NOT PENSTOCK_SANITIZE)
+  add_library(extension_table STATIC extension_table.cpp)
+  add_library(extension MODULE extension.cpp)
+  target_link_libraries(extension PRIVATE penstock_warnings penstock::penstock extension_table)
+  target_compile_options(extension PRIVATE -O0)
+  penstock_fast_linker(extension)
+  penstock_extended(TARGETS extension extension_table)
+  foreach(case
+      runs_the_tasks_of_two_extensions_in_worker_processes
+      restarts_the_workers_of_an_extension_whose_file_is_gone
+      runs_an_extension_through_a_command
+      runs_an_extension_on_the_workers_that_its_client_advises
+      refuses_two_copies_of_penstock_in_one_worker)
+    penstock_cluster_test(${case} integration extension_test.py)
+    penstock_extended(TESTS cluster.${case})
+  endforeach()
+  if(TARGET primes)
+    penstock_extended(TARGETS primes)
+    penstock_cluster_test(runs_the_python_example_beside_another_extension integration extension_test.py)
+    penstock_extended(TESTS cluster.runs_the_python_example_beside_another_extension)
+  endif()
+endif()
+
 # Uses an installed Penstock. Not with a sanitizer, because programs that link the libraries would need it too.
 if(NOT PENSTOCK_SANITIZE)
   penstock_add_test(NAME install
@@ -392,5 +416,11 @@ if(NOT PENSTOCK_SANITIZE)
                             ${PROJECT_BINARY_DIR}/builds_test)
   set_tests_properties(builds PROPERTIES LABELS release PROCESSORS 2 FIXTURES_REQUIRED installed)
   penstock_allow_silence(600 builds)
+  set(prefix ${PROJECT_BINARY_DIR}/install_test/prefix)
+  penstock_add_test(NAME neighbours COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/builds/neighbours_test.py ${prefix})
+  penstock_add_test(NAME pkg_config
+                    COMMAND ${PROJECT_SOURCE_DIR}/tests/install/pkg_config_test.sh ${prefix} ${PROJECT_BINARY_DIR}/pkg_config_test)
+  set_tests_properties(neighbours pkg_config PROPERTIES LABELS release PROCESSORS 2 FIXTURES_REQUIRED installed)
+  penstock_allow_silence(600 neighbours pkg_config)
   set_tests_properties(install parent_project builds PROPERTIES COST 50)  # long tests start first
 endif()

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tests/support/matchers.hpp"
+#include "tests/support/protocol.hpp"
 
 namespace penstock::proto_frame {
 namespace {
@@ -202,7 +203,7 @@ TEST(Frame, KeepsNoItemsOfAnEarlierBatchWithAFieldThatCannotBeRead) {
 
 // A `string` field would end the connection if its text is not UTF-8, because protobuf then rejects the whole message.
 TEST(Protocol, HasNoFieldThatMustBeUtf8) {
-  const auto* file = v1::ClientBatch::descriptor()->file();
+  const auto* file = protocol::descriptors().FindFileByName("cluster.proto");
   const std::function<void(const google::protobuf::Descriptor&)> check = [&](const auto& message) {
     for (int i = 0; i < message.field_count(); ++i) {
       EXPECT_NE(message.field(i)->type(), google::protobuf::FieldDescriptor::TYPE_STRING)

@@ -10,6 +10,8 @@
 #include <string>
 #include <utility>
 
+#include "tests/support/protocol.hpp"
+
 namespace penstock::proto_report {
 namespace {
 
@@ -45,8 +47,11 @@ void fill_all_fields(google::protobuf::Message& message, std::uint64_t& last) {
 TEST(ReportMessage, KeepsEveryFieldOfTheProtocol) {
   v1::StreamReport full;
   std::uint64_t last = 0;
-  fill_all_fields(full, last);
-  EXPECT_EQ(encode(decode(v1::StreamReport(full), kTimeOfReport), kTimeOfReport).DebugString(), full.DebugString());
+  const auto filled = protocol::reflected(full);
+  fill_all_fields(*filled, last);
+  ASSERT_TRUE(full.ParseFromString(filled->SerializeAsString()));
+  EXPECT_EQ(protocol::reflected(encode(decode(std::move(full), kTimeOfReport), kTimeOfReport))->DebugString(),
+            filled->DebugString());
 }
 
 TEST(ReportMessage, OfAnOlderClientHasNoRowsAndNoTimeOfItsCopies) {

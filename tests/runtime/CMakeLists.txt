@@ -29,8 +29,9 @@ penstock_test(runtime_test LABEL unit
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(penstock_test_loops REQUIRED IMPORTED_TARGET libuv glib-2.0)
 penstock_test(runtime_integration_test LABEL integration BUSY
-  SOURCES foreign_loops_test.cpp fork_test.cpp from_process_test.cpp group_guard_test.cpp run_test.cpp strand_test.cpp
+  SOURCES foreign_loops_test.cpp fork_test.cpp from_process_test.cpp group_guard_test.cpp run_test.cpp spawn_test.cpp strand_test.cpp
   LIBRARIES penstock_runtime PkgConfig::penstock_test_loops)
+penstock_test_on_old_kernel(runtime_integration_test *FromProcess*:ChildOfAKilledProgram*:Spawn*)
 
 penstock_test(event_time_test LABEL unit
   SOURCES event_time/as_of_test.cpp event_time/calendar_test.cpp event_time/event_time_test.cpp event_time/interval_join_test.cpp

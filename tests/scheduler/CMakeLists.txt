@@ -19,7 +19,8 @@ penstock_test(scheduler_server_test LABEL integration
   SOURCES access_test.cpp driver_test.cpp local_dashboard_test.cpp program_store_test.cpp resume_test.cpp roles_test.cpp
           server_test.cpp strangers_test.cpp withdrawal_test.cpp
           ${PROJECT_SOURCE_DIR}/scheduler/cli/report.cpp
-  LIBRARIES penstock_scheduler penstock_transport penstock_worker penstock::dashboard penstock::penstock OpenSSL::Crypto)
+  LIBRARIES penstock_scheduler penstock_transport penstock_worker penstock::dashboard penstock::penstock OpenSSL::Crypto
+            protocol_reflection)
 target_compile_definitions(scheduler_server_test PRIVATE PENSTOCK_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 penstock_test(busy_dashboard_test LABEL integration SOURCES busy_dashboard_test.cpp LIBRARIES penstock_dashboard penstock_asio)

@@ -360,6 +360,31 @@ TEST_F(DashboardServer, KeepsRunningAfterARequestOverALimit) {
   expect_alive();
 }
 
+TEST_F(DashboardServer, LimitsABodyAndAFieldInEveryForm) {
+  start();
+  const std::string begin = "POST /health HTTP/1.1\r\nHost: localhost\r\n";
+  const std::string chunked = begin + "Transfer-Encoding: chunked\r\n\r\n";
+  EXPECT_THAT(exchange(chunked + "3\r\nabc\r\n0\r\n\r\n"), StartsWith("HTTP/1.1 405 "));
+  for (const std::string& bytes :
+       {chunked + "800\r\n" + std::string(0x800, 'a') + "\r\n0\r\n\r\n", chunked + "1;" + std::string(1 << 20, 'a'),
+        begin + "Content-Length: 2000\r\n\r\n" + std::string(2000, 'a'),
+        begin + "Cookie: " + std::string(9000, 'a') + "\r\n\r\n",
+        begin + "Cookie: " + std::string(70'000, 'a') + "\r\n\r\n"}) {
+    EXPECT_EQ(exchange(bytes), "") << bytes.substr(0, 90);
+  }
+  expect_alive();
+}
+
+TEST_F(DashboardServer, AnswersARequestThatArrivesByteByByte) {
+  start();
+  Peer peer(dashboard_->port());
+  for (const char byte : std::string("\r\nGET /health HTTP/1.1\r\nhOsT: localhost\r\nConnection: close\r\n\r\n")) {
+    peer.send({byte});
+    expect_alive();  // the server has read the byte by now
+  }
+  EXPECT_THAT(peer.read_to_end(), StartsWith("HTTP/1.1 200 "));
+}
+
 TEST_F(DashboardServer, KeepsRunningAfterGarbage) {
   start();
   std::string noise;
@@ -444,8 +469,6 @@ TEST_F(DashboardServer, AnswersSeveralRequestsFromOneSnapshotWhileItIsYoung) {
   dashboard_.reset();
 }
 
-// RESTinio stops accepting connections after accept() has failed, for example without a free file descriptor. The
-// dashboard must recover from that.
 TEST_F(DashboardServer, ListensAgainWhenAcceptingFailed) {
   start();
   const int listening = listening_socket(dashboard_->port());

@@ -18,6 +18,7 @@
 #include "proto/limits.hpp"
 #include "tests/scheduler/secure_cluster.hpp"
 #include "tests/support/deadline.hpp"
+#include "tests/support/protocol.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -315,7 +316,7 @@ TEST_F(Roles, MayDoExactlyWhatTheTableSays) {
   const auto tries = rows();
   ASSERT_EQ(table.size(), tries.size() + 1);
   ASSERT_EQ(table[0].size(), 9U);
-  ASSERT_EQ(v1::ClientBatch::descriptor()->file()->FindServiceByName("Cluster")->method_count(), 7)
+  ASSERT_EQ(protocol::descriptors().FindServiceByName("penstock.v1.Cluster")->method_count(), 7)
       << "a new call needs a row";
   for (std::size_t role = 1; role < table[0].size(); ++role) {
     const Credentials who = column(table[0][role]);

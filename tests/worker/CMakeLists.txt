@@ -4,6 +4,7 @@ penstock_test(worker_test LABEL unit
           abandoned_tasks_test.cpp resources_text_test.cpp task_output_test.cpp
           process_stat_test.cpp slow_tasks_test.cpp uploaded_libraries_test.cpp value_store_test.cpp wire_test.cpp
   LIBRARIES penstock_worker penstock_worker_core penstock_worker_options penstock_proto penstock_transport)
+penstock_test_on_old_kernel(worker_test ProgramFile*)
 
 penstock_test_program(worker_helper worker_helper.cpp)
 target_link_libraries(worker_helper PRIVATE penstock_worker penstock_worker_core)
@@ -15,3 +16,4 @@ target_compile_definitions(worker_process_test PRIVATE
   WORKER_HELPER="$<TARGET_FILE:worker_helper>"
   WORKER_PROGRAM="$<TARGET_FILE:penstock-worker>")
 add_dependencies(worker_process_test worker_helper penstock-worker)
+penstock_test_on_old_kernel(worker_process_test *Supervisor*)

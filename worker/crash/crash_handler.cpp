@@ -16,6 +16,7 @@
 #include <string>
 #include <utility>
 
+#include "penstock/detail/fork.hpp"
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/detail/tasks/task_context.hpp"
 
@@ -145,9 +146,9 @@ void record_crash(CrashRecord& record, int signal, const siginfo_t& info, uconte
 void handle_crash(int signal, siginfo_t* info, void* context) {
   const bool is_own_fault = info->si_code > 0 || (info->si_code == SI_TKILL && info->si_pid == getpid());
   if (getpid() == crash_owner && is_own_fault) {  // not a child of a task, and not `kill -SEGV`
-    if (pid_t first = 0; crashing_thread.compare_exchange_strong(first, gettid())) {
+    if (pid_t first = 0; crashing_thread.compare_exchange_strong(first, detail::kernel_thread_id())) {
       record_crash(*crash_record, signal, *info, *static_cast<ucontext_t*>(context));
-    } else if (first != gettid()) {
+    } else if (first != detail::kernel_thread_id()) {
       sleep(kRecordingSeconds);  // the first thread ends the process
     }
   }

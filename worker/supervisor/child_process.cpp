@@ -2,59 +2,19 @@
 
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
-#include <string.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
-#include <string_view>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "runtime/spawn.hpp"
 
 namespace penstock::worker {
 namespace {
-
-std::vector<std::string> merged_environment(const Spawn& spawn, const Surroundings& surroundings) {
-  std::vector<std::string> merged;
-  for (const std::string_view text : surroundings.variables()) {
-    const std::string_view name = text.substr(0, text.find('='));
-    const bool replaced = std::any_of(spawn.variables.begin(), spawn.variables.end(),
-                                      [&](const auto& variable) { return variable.first == name; });
-    if (!replaced) merged.emplace_back(text);
-  }
-  for (const auto& [name, value] : spawn.variables) merged.push_back(absl::StrCat(name, "=", value));
-  return merged;
-}
-
-std::vector<char*> pointers(std::vector<std::string>& strings) {
-  std::vector<char*> out;
-  for (std::string& string : strings) out.push_back(string.data());
-  out.push_back(nullptr);
-  return out;
-}
-
-// The settings for posix_spawn.
-struct Settings {
-  Settings() {
-    posix_spawn_file_actions_init(&files);
-    posix_spawnattr_init(&attributes);
-  }
-  ~Settings() {
-    posix_spawn_file_actions_destroy(&files);
-    posix_spawnattr_destroy(&attributes);
-  }
-  Settings(const Settings&) = delete;
-  Settings& operator=(const Settings&) = delete;
-
-  posix_spawn_file_actions_t files;
-  posix_spawnattr_t attributes;
-};
 
 // Returns a descriptor from which `bytes` can be read, or -1.
 int open_input(const std::string& bytes) {
@@ -67,33 +27,12 @@ int open_input(const std::string& bytes) {
   return ends[0];
 }
 
-void settle(Settings& settings, const Spawn& spawn, int folder_fd, int input_fd, int output_fd) {
-  if (folder_fd >= 0) posix_spawn_file_actions_addfchdir_np(&settings.files, folder_fd);
-  posix_spawn_file_actions_adddup2(&settings.files, input_fd, STDIN_FILENO);
-  posix_spawn_file_actions_adddup2(&settings.files, output_fd, STDOUT_FILENO);
-  posix_spawn_file_actions_adddup2(&settings.files, output_fd, STDERR_FILENO);
-  for (const int fd : spawn.inherited_fds) {  // duplicating it onto itself clears close-on-exec in the child only
-    if (fd >= 0) posix_spawn_file_actions_adddup2(&settings.files, fd, fd);
-  }
-  // The child starts with default signal handling, whatever this process ignores or blocks.
-  sigset_t none;
-  sigset_t all;
-  sigemptyset(&none);
-  sigfillset(&all);
-  posix_spawnattr_setsigmask(&settings.attributes, &none);
-  posix_spawnattr_setsigdefault(&settings.attributes, &all);
-  posix_spawnattr_setpgroup(&settings.attributes, 0);
-  posix_spawnattr_setflags(&settings.attributes, (spawn.without_terminal ? POSIX_SPAWN_SETSID : POSIX_SPAWN_SETPGROUP) |
-                                                     POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-}
-
 }  // namespace
 
 std::string Death::in_words() const {
   if (signal == 0 && exit_code < 0) return "unknown cause";
   if (signal == 0) return absl::StrCat("exit code ", exit_code);
-  const char* name = sigabbrev_np(signal);
-  return absl::StrCat("signal ", signal, name != nullptr ? absl::StrCat(" (SIG", name, ")") : "");
+  return detail::signal_in_words(signal);
 }
 
 absl::StatusOr<ChildProcess> ChildProcess::spawn(const Spawn& spawn) {
@@ -103,17 +42,21 @@ absl::StatusOr<ChildProcess> ChildProcess::spawn(const Spawn& spawn) {
   int pipe_fds[2];
   if (pipe2(pipe_fds, O_CLOEXEC) != 0) return absl::ErrnoToStatus(errno, "pipe");
   const std::string& title = spawn.title.empty() ? spawn.program : spawn.title;
-  std::vector<std::string> arguments{title};
-  arguments.insert(arguments.end(), spawn.args.begin(), spawn.args.end());
   std::optional<Surroundings> current;
   const Surroundings& surroundings = spawn.surroundings != nullptr ? *spawn.surroundings : current.emplace();
-  std::vector<std::string> environment = merged_environment(spawn, surroundings);
-
-  Settings settings;
-  settle(settings, spawn, surroundings.folder_fd(), input_fd, pipe_fds[1]);
+  detail::SpawnRequest request{
+      .program = spawn.program,
+      .arguments = {title},
+      .environment = detail::with_variables(surroundings.variables(), spawn.variables),
+      .descriptors = {{input_fd, STDIN_FILENO}, {pipe_fds[1], STDOUT_FILENO}, {pipe_fds[1], STDERR_FILENO}},
+      .has_own_session = spawn.without_terminal,
+      .folder = surroundings.folder_fd()};
+  request.arguments.insert(request.arguments.end(), spawn.args.begin(), spawn.args.end());
+  for (const int fd : spawn.inherited_fds) {
+    if (fd >= 0) request.descriptors.emplace_back(fd, fd);
+  }
   pid_t pid = 0;
-  const int error = posix_spawn(&pid, spawn.program.c_str(), &settings.files, &settings.attributes,
-                                pointers(arguments).data(), pointers(environment).data());
+  const int error = detail::spawn(std::move(request), pid);
   close(pipe_fds[1]);
   if (error != 0) {
     close(pipe_fds[0]);
@@ -124,7 +67,7 @@ absl::StatusOr<ChildProcess> ChildProcess::spawn(const Spawn& spawn) {
 }
 
 ChildProcess::ChildProcess(pid_t pid, int output_fd)
-    : pid_(pid), pidfd_(static_cast<int>(syscall(SYS_pidfd_open, pid, 0))), output_fd_(output_fd) {}
+    : pid_(pid), pidfd_(detail::open_pidfd(pid)), output_fd_(output_fd) {}
 
 ChildProcess::ChildProcess(ChildProcess&& other) noexcept
     : pid_(std::exchange(other.pid_, 0)),

@@ -19,6 +19,7 @@
 #include "proto/log.hpp"
 #include "worker/log.hpp"
 #include "worker/process.hpp"
+#include "worker/supervisor/preload.hpp"
 #include "worker/supervisor/scheduler_address.hpp"
 #include "worker/system/library_threads.hpp"
 #include "worker/system/lifetime.hpp"
@@ -176,6 +177,9 @@ Spawn launch_command(const std::string& prefix, const SupervisorOptions& worker,
   if (!level.empty()) settings.emplace_back(proto_log::kEnvironment, level);
   for (const auto& [name, value] : settings) {
     spawn.args.push_back(name + "=" + (name == kRoleVariable ? kSupervisorRole : percent_encoded(value)));
+  }
+  for (const auto& [name, value] : preload_variables(worker.settings.load, surroundings)) {
+    spawn.args.push_back(absl::StrCat(name, "=", value));
   }
   spawn.args.push_back(worker.program);
   spawn.args.insert(spawn.args.end(), worker.args.begin(), worker.args.end());

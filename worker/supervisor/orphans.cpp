@@ -7,6 +7,8 @@
 
 #include <cerrno>
 
+#include "penstock/detail/fork.hpp"
+
 namespace penstock::worker {
 namespace {
 
@@ -44,8 +46,7 @@ void leave_orphans_to_parent() {
   sigset_t before;
   sigfillset(&all);
   sigprocmask(SIG_BLOCK, &all, &before);  // so that no signal is lost during the fork
-  const pid_t program =
-      _Fork();  // runs no fork handlers, because they would regard the child as a copy of a running program
+  const pid_t program = detail::fork_as_same_program();
   if (program > 0) attend(program, all);
   sigprocmask(SIG_SETMASK, &before, nullptr);
 }

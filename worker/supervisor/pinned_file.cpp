@@ -58,4 +58,9 @@ std::string PinnedFile::path_for_others() const {
   return is_in_place() ? name_ : absl::StrCat("/proc/", getpid(), "/fd/", fd_);
 }
 
+std::string PinnedFile::path_for_list() const {
+  const bool has_separator = name_.find_first_of(" :") != std::string::npos;
+  return fd_ >= 0 && has_separator ? absl::StrCat("/proc/", getpid(), "/fd/", fd_) : path_for_others();
+}
+
 }  // namespace penstock::worker

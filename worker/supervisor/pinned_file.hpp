@@ -23,6 +23,8 @@ class PinnedFile {
   std::string path() const;
   // Returns the path for other processes.
   std::string path_for_others() const;
+  // The same, but without the spaces and colons that separate the paths in LD_PRELOAD.
+  std::string path_for_list() const;
 
  private:
   bool is_in_place() const;

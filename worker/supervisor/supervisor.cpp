@@ -28,6 +28,7 @@
 #include "worker/supervisor/child_process.hpp"
 #include "worker/supervisor/line_tail.hpp"
 #include "worker/supervisor/own_processes.hpp"
+#include "worker/supervisor/preload.hpp"
 #include "worker/system/black_box.hpp"
 #include "worker/system/devices.hpp"
 #include "worker/system/environment.hpp"
@@ -253,7 +254,7 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
   }
   Environment environment{.settings = options_.settings};
   environment.settings.load.clear();
-  for (const PinnedFile& library : program_->libraries) environment.settings.load.push_back(library.path_for_others());
+  for (const PinnedFile& library : program_->libraries) environment.settings.load.push_back(library.path_for_list());
   if (environment.settings.resource_group.empty()) environment.settings.resource_group = options_.settings.name;
   environment.settings.grace = std::max(options_.settings.grace - kChildMargin, options_.settings.grace / 2);
   environment.black_box_fd = (*black_box)->fd();
@@ -271,6 +272,8 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
   }
   for (auto& devices : device_variables(options_.settings.resources, options_.has_gpu_units))
     variables.push_back(std::move(devices));
+  for (auto& preload : preload_variables(environment.settings.load, program_->surroundings))
+    variables.push_back(std::move(preload));
   const unsigned cpus = cpus_of_a_task(options_.workers_here, options_.settings.threads);
   for (auto& limit : library_thread_variables(program_->surroundings, cpus)) variables.push_back(std::move(limit));
   auto child = ChildProcess::spawn({.program = program_->file.path(),
@@ -475,7 +478,7 @@ std::optional<SupervisorEnd> Supervisor::judge(const Life& life) {
   return SupervisorEnd{
       Reason::kGaveUp,
       fmt::format("{} exited right after its start {} times in a row, last with {}, and is not restarted. "
-                  "Its main() must begin with penstock::init()",
+                  "Its main() must begin with penstock::init(). A library that an interpreter loads must not call that",
                   program_name(), quick_exits_, death.in_words())};
 }
 

@@ -76,7 +76,7 @@ class OwnProcesses;
 class Supervisor {
  public:
   explicit Supervisor(SupervisorOptions options);
-  // For an own process, which runs the very program of its parent.
+  // For supervisors that run the very same program, such as an own process and its parent.
   Supervisor(SupervisorOptions options, std::shared_ptr<const PinnedProgram> program);
   // Stops the child and waits for its end.
   ~Supervisor();

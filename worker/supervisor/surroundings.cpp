@@ -3,11 +3,12 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "runtime/spawn.hpp"
+
 namespace penstock::worker {
 
-Surroundings::Surroundings() : folder_fd_(open(".", O_PATH | O_DIRECTORY | O_CLOEXEC)) {
-  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) variables_.emplace_back(*entry);
-}
+Surroundings::Surroundings()
+    : folder_fd_(open(".", O_PATH | O_DIRECTORY | O_CLOEXEC)), variables_(detail::own_environment()) {}
 
 Surroundings::~Surroundings() {
   if (folder_fd_ >= 0) close(folder_fd_);

@@ -120,7 +120,7 @@ class AsCompleted {
   using Wait = detail::PendingPtr<std::optional<Future<T>>>;
 
   struct State : std::enable_shared_from_this<State> {
-    explicit State(Interval time) : timeout(time), deadline(detail::deadline_after(time)) {}
+    explicit State(Interval time) : timeout{time}, deadline(detail::deadline_after(time)) {}
 
     const Duration timeout;
     const std::chrono::steady_clock::time_point deadline;

@@ -53,6 +53,7 @@
 #include "penstock/detail/calls/plucker.hpp"
 #include "penstock/detail/distributed_parts.hpp"
 #include "penstock/detail/not_on_futures.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/tasks/batch_task.hpp"
 #include "penstock/scatter_options.hpp"
 #include "penstock/stream.hpp"

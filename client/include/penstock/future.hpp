@@ -28,7 +28,6 @@
 #pragma once
 
 #include <algorithm>
-#include <asio/use_awaitable.hpp>
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
@@ -39,6 +38,7 @@
 #include <vector>
 
 #include "penstock/codec.hpp"
+#include "penstock/detail/asio.hpp"
 #include "penstock/detail/cell.hpp"
 #include "penstock/detail/task_port.hpp"
 #include "penstock/detail/tasks/task_host.hpp"

@@ -4,6 +4,9 @@
 #include <csignal>  // programs have relied on these two
 #include <iostream>
 
+// This comes first, because it checks the settings of the build.
+#include "penstock/detail/asio.hpp"
+
 #include "penstock/array.hpp"
 #include "penstock/client.hpp"
 #include "penstock/distributed_stream.hpp"

@@ -26,8 +26,8 @@ namespace detail {
 // An option without effect. It takes no number, so a priority that is given by position cannot end up here.
 struct IgnoredFlag {
   constexpr IgnoredFlag() = default;
-  template <std::same_as<bool> Bool>
-  [[deprecated("local_when_short has no effect: remove it")]] constexpr IgnoredFlag(Bool flag)
+  template <std::same_as<bool> Flag>
+  [[deprecated("local_when_short has no effect: remove it")]] constexpr IgnoredFlag(Flag flag)
       : value(flag) {}                               // NOLINT
   constexpr operator bool() const { return value; }  // NOLINT
   friend constexpr auto operator<=>(const IgnoredFlag&, const IgnoredFlag&) = default;

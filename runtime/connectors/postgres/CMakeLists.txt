@@ -49,4 +49,4 @@ penstock_connector(postgres
   values.cpp)
 target_link_libraries(penstock_postgres PUBLIC penstock_formats PRIVATE PostgreSQL::PostgreSQL absl::time absl::strings)
 # persist() refers to the store only weakly, which takes nothing out of a static library.
-target_link_options(penstock_postgres INTERFACE LINKER:--undefined=penstock_state_server)
+target_link_options(penstock_postgres INTERFACE -Wl,--undefined=penstock_state_server)

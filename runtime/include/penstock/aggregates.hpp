@@ -68,6 +68,7 @@
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/exact_sum.hpp"
 #include "penstock/detail/nodes/integer_sum.hpp"
+#include "penstock/detail/real.hpp"
 #include "penstock/error.hpp"
 #include "penstock/size.hpp"
 
@@ -93,12 +94,6 @@ inline constexpr R kNan = std::numeric_limits<R>::quiet_NaN();
 // std::sqrt() without its large header.
 double square_root(double value);
 long double square_root(long double value);
-
-template <class V>
-constexpr bool is_nan(const V& value) {
-  if constexpr (std::is_floating_point_v<V>) return value != value;
-  return false;
-}
 
 template <class V>
 constexpr auto number(const V& value) {

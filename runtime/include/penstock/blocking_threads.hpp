@@ -19,13 +19,13 @@
 //   for (;;) co_await out.emit(co_await thread.call(out.loop(), read));
 #pragma once
 
-#include <asio/awaitable.hpp>
 #include <memory>
 #include <optional>
 #include <type_traits>
 #include <utility>
 #include <variant>
 
+#include "penstock/detail/asio.hpp"
 #include "penstock/loop.hpp"
 #include "penstock/size.hpp"
 

@@ -62,6 +62,10 @@
 #include <string>
 #include <string_view>
 
+// X11 has a macro of this name.
+#pragma push_macro("Status")
+#undef Status
+
 #include "absl/status/status.h"
 #include "penstock/detail/codec/encoding.hpp"
 
@@ -76,3 +80,5 @@ absl::Status decode(std::string_view in, T& out) {
 }
 
 }  // namespace penstock
+
+#pragma pop_macro("Status")

@@ -11,19 +11,19 @@
 // thread.
 #pragma once
 
-#include <asio/any_io_executor.hpp>
-#include <asio/awaitable.hpp>
 #include <cstdint>
 #include <exception>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "penstock/detail/asio.hpp"
 #include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/partitions.hpp"
 #include "penstock/detail/graph/source_progress.hpp"
 #include "penstock/detail/loop/coroutine.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/error.hpp"
 #include "penstock/loop.hpp"
 #include "penstock/token.hpp"

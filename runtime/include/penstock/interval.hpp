@@ -20,6 +20,7 @@
 #include <string_view>
 #include <type_traits>
 
+#include "penstock/detail/real.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock {
@@ -69,10 +70,11 @@ class Interval : public Duration {
   static constexpr Duration limited(const std::chrono::duration<Rep, Period>& time) {
     constexpr double kMostSeconds = static_cast<double>(kLongest.count()) / 1e9;
     const double seconds = static_cast<double>(time.count()) * Period::num / Period::den;
+    if (detail::is_nan(time.count()))
+      throw Error("a duration is not a number (NaN): check the calculation that it comes from");
     if (seconds >= kMostSeconds) return kLongest;
     if (seconds <= -kMostSeconds) return -kLongest;
     if constexpr (std::chrono::treat_as_floating_point_v<Rep>) {
-      if (seconds != seconds) throw Error("a duration is not a number (NaN): check the calculation that it comes from");
       return std::chrono::round<Duration>(time);
     } else {
       return std::chrono::duration_cast<Duration>(time);

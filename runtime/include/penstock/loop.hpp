@@ -22,9 +22,6 @@
 //   source.rate_limit(500ms, {.loop = asio::make_strand(pool.get_executor())});
 #pragma once
 
-#include <asio/any_io_executor.hpp>
-#include <asio/execution_context.hpp>
-#include <asio/io_context.hpp>
 #include <atomic>
 #include <chrono>
 #include <concepts>
@@ -36,6 +33,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
+#include "penstock/detail/asio.hpp"
 #include "penstock/detail/owned.hpp"
 #include "penstock/interval.hpp"
 

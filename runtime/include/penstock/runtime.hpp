@@ -1,8 +1,8 @@
 // Includes the whole local library: streams, nodes, sources and loops. It needs no cluster and no network.
 #pragma once
 
-#include <asio/co_spawn.hpp>  // for coroutines that use streams
-#include <asio/detached.hpp>  // for async_emit(x, asio::detached)
+// This comes first, because it checks the settings of the build.
+#include "penstock/detail/asio.hpp"
 
 #include "penstock/aggregates.hpp"
 #include "penstock/error.hpp"

@@ -17,6 +17,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/real.hpp"
+
 namespace penstock {
 
 // A number of elements, bytes or threads. Negative numbers throw Error.
@@ -27,7 +29,7 @@ class Size {
   static constexpr std::integral auto integer(const Number& number) {
     const auto plain = +number;  // also of an enumeration, or of a class that converts to a number
     if constexpr (std::is_floating_point_v<decltype(+number)>) {
-      if (plain != plain) return std::int64_t{0};
+      if (detail::is_nan(plain)) return std::int64_t{0};
       return plain >= 0x1p63    ? std::numeric_limits<std::int64_t>::max()
              : plain <= -0x1p63 ? std::numeric_limits<std::int64_t>::min()
                                 : static_cast<std::int64_t>(plain);

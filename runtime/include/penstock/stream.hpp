@@ -33,6 +33,9 @@
 //   source.emit(1);                                   // prints 2 before it returns
 #pragma once
 
+// This comes first, because it checks the settings of the build.
+#include "penstock/detail/asio.hpp"
+
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/nodes/accumulate.hpp"
 #include "penstock/nodes/buffer.hpp"

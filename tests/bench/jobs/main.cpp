@@ -17,6 +17,8 @@
 #include "peak_memory.hpp"
 #include "penstock/penstock.hpp"
 
+#include "penstock/detail/fork.hpp"
+
 namespace {
 
 using namespace std::chrono_literals;
@@ -62,7 +64,7 @@ int measure(const std::string& name, bool has_workers, bool persists) {
   std::promise<void> finished;
   std::thread watch([&, end = finished.get_future()] {  // a thread may end before the job does
     while (has_workers && end.wait_for(50ms) == std::future_status::timeout) note_threads(after);
-    after.erase(std::to_string(gettid()));
+    after.erase(std::to_string(penstock::detail::kernel_thread_id()));
   });
   const double cpu_before = cpu_seconds(RUSAGE_SELF);
   const auto start = std::chrono::steady_clock::now();

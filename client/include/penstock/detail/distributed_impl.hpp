@@ -13,6 +13,7 @@
 
 #include "penstock/detail/block_task.hpp"
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/remote_join.hpp"
 #include "penstock/detail/state/shown_keys.hpp"
 #include "penstock/detail/tasks/keyed_batch.hpp"

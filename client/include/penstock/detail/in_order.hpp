@@ -13,6 +13,7 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/inner_watermarks.hpp"
 #include "penstock/detail/nodes/offload.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/remote_element.hpp"
 #include "penstock/scatter_options.hpp"
 

@@ -16,6 +16,7 @@
 
 #include "penstock/detail/key_calls.hpp"
 #include "penstock/detail/keyed_rounds.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/nodes/keyed_process.hpp"
 
 namespace penstock::detail {

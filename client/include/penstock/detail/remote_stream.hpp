@@ -56,7 +56,7 @@ class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker, public 
   // Null unless blocks may stand for its elements.
   virtual const TaskEntry* entry_for_blocks() const = 0;
   // Passes the results of a block on, after the elements that have entered. They count as so many slots and bytes.
-  void enter(std::shared_ptr<BlockResults> results, std::size_t slots, std::size_t bytes, Delivery& delivery);
+  void enter(std::shared_ptr<BlockResults> results, std::size_t slot_count, std::size_t bytes, Delivery& delivery);
 
  protected:
   // For an Origin.

@@ -1,8 +1,6 @@
 // The interface through which streams and futures use a cluster. The session implements it.
 #pragma once
 
-#include <asio/execution/outstanding_work.hpp>
-#include <asio/prefer.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -10,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/asio.hpp"
 #include "penstock/detail/cell.hpp"
 #include "penstock/detail/codec/payload.hpp"
 #include "penstock/detail/graph/graph.hpp"

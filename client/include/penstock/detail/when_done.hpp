@@ -1,10 +1,6 @@
 // Turns functions with callbacks into asynchronous operations for any completion token, with Asio's cancellation.
 #pragma once
 
-#include <asio/associated_cancellation_slot.hpp>
-#include <asio/associated_executor.hpp>
-#include <asio/async_result.hpp>
-#include <asio/post.hpp>
 #include <atomic>
 #include <exception>
 #include <functional>
@@ -13,6 +9,7 @@
 #include <tuple>
 #include <utility>
 
+#include "penstock/detail/asio.hpp"
 #include "penstock/detail/graph/completion.hpp"
 #include "penstock/detail/task_port.hpp"
 

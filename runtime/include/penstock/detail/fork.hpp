@@ -11,6 +11,12 @@ std::uint64_t next_thread_number();
 // The number of the calling thread.
 std::uint64_t this_thread_number();
 
+// Returns the kernel's id of the calling thread, as gettid() does since glibc 2.30. Signal handlers may call it.
+int kernel_thread_id();
+
+// Calls fork() in a process with one thread. The child continues the program, so it does not count as a forked child.
+int fork_as_same_program();
+
 // Whether this process was made by fork().
 bool in_forked_child();
 

@@ -1,12 +1,6 @@
 // The classes that stream.hpp documents. The headers in nodes/ define the members of Stream<T>.
 #pragma once
 
-#include <asio/associated_executor.hpp>
-#include <asio/async_result.hpp>
-#include <asio/bind_executor.hpp>
-#include <asio/post.hpp>
-#include <asio/prefer.hpp>
-#include <asio/use_awaitable.hpp>
 #include <cstddef>
 #include <cstdlib>
 #include <functional>
@@ -16,11 +10,13 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/asio.hpp"
 #include "penstock/detail/calls/lambda_location.hpp"
 #include "penstock/detail/calls/local_call.hpp"
 #include "penstock/detail/calls/with_extra.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/error.hpp"
 #include "penstock/event_time/options.hpp"
 #include "penstock/failure.hpp"
@@ -565,7 +561,7 @@ class Stream : public NodeHandle {
     PENSTOCK_RETURN_LOCATED(F, make_sink, std::move(function));
   }
   // Does not compile: sink() needs a function. See nodes/sink.hpp.
-  template <class None = T>
+  template <class Missing = T>
   Sink sink() const;
   // Stores all elements in a vector, for tests and small results. See nodes/sink_to_vector.hpp.
   VectorSink<T> sink_to_vector() const;

@@ -5,6 +5,7 @@
 
 #include "penstock/detail/graph/completion.hpp"
 #include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {

@@ -37,6 +37,7 @@
 #include <utility>
 
 #include "penstock/detail/nodes/recent_keys.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/state/by_time.hpp"
 #include "penstock/detail/time/join_node.hpp"
 

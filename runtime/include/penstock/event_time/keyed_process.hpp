@@ -52,6 +52,7 @@
 
 #include "penstock/detail/graph/viewed_input.hpp"
 #include "penstock/detail/nodes/state_access.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/state/by_time.hpp"
 #include "penstock/detail/time/key_slot.hpp"
 #include "penstock/detail/time/timed_node.hpp"

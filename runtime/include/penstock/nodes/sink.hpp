@@ -66,9 +66,9 @@ Sink Stream<T>::make_sink(F function, Extra... extra) const {
 }
 
 template <class T>
-template <class None>
+template <class Missing>
 Sink Stream<T>::sink() const {
-  static_assert(!std::is_same_v<None, T>,
+  static_assert(!std::is_same_v<Missing, T>,
                 "sink() needs the function that is called with each element, as in sink([](const auto& x) { ... "
                 "}); sink_to_vector() collects them");
   return sink([](const T&) {});

@@ -40,6 +40,7 @@
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/joins/join.hpp"
 #include "penstock/detail/nodes/joins/side.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/nodes/options.hpp"
 

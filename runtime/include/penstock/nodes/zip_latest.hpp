@@ -36,6 +36,7 @@
 #include "penstock/detail/nodes/joins/latest.hpp"
 #include "penstock/detail/nodes/joins/side.hpp"
 #include "penstock/detail/nodes/joins/unused_values.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/nodes/options.hpp"
 

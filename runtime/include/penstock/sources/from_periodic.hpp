@@ -27,6 +27,7 @@
 #include <utility>
 
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/sources/from_coroutine.hpp"
 
 namespace penstock {

@@ -30,6 +30,7 @@
 #include <memory>
 #include <utility>
 
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/queue.hpp"
 #include "penstock/sources/from_coroutine.hpp"
 

@@ -51,6 +51,7 @@
 
 #include "penstock/connectors/detail/postgres_rows.hpp"
 #include "penstock/connectors/detail/row_predicate.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/reconnect.hpp"
 #include "penstock/sources/from_coroutine.hpp"
 #include "penstock/transactional_sink.hpp"

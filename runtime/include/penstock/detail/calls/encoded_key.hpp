@@ -8,26 +8,9 @@
 
 #include "penstock/detail/calls/owning.hpp"
 #include "penstock/detail/codec/encoding.hpp"
+#include "penstock/detail/tables/key_hash.hpp"
 
 namespace penstock::detail {
-
-// Turns each -0.0 in the key into 0.0. The two numbers are equal, so they must have the same bytes.
-template <class K>
-void drop_signs_of_zeros([[maybe_unused]] K& key) {
-  [[maybe_unused]] const auto in_each = [](auto&... part) { (detail::drop_signs_of_zeros(part), ...); };
-  if constexpr (std::is_floating_point_v<K>) {
-    // In floating-point arithmetic, -0.0 + 0.0 is 0.0.
-    key += K();
-  } else if constexpr (kIs<K, std::optional>) {
-    if (key) in_each(*key);
-  } else if constexpr (kIsStdArray<K> || kIsPlainVector<K>) {
-    for (auto& item : key) in_each(item);
-  } else if constexpr (PairOrTuple<K>) {
-    detail::apply(in_each, key);
-  } else if constexpr (PlainStruct<K>) {
-    detail::visit_fields(key, in_each);
-  }
-}
 
 // Returns the bytes of a key. insight_into() gives kParts for the types whose parts Penstock can visit and which may
 // contain a floating-point number. Only these keys are copied to drop the signs.
@@ -39,7 +22,7 @@ std::string encoded_key(const K& key) {
   std::string bytes;
   if constexpr (insight_into<K>() == Insight::kParts) {
     K copy = key;
-    detail::drop_signs_of_zeros(copy);
+    detail::for_each_real(copy, [](auto& number) { number = detail::without_sign_of_zero(number); });
     penstock::encode(copy, bytes);
   } else {
     penstock::encode(key, bytes);

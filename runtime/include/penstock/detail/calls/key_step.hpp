@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/qt_check.hpp"
 
 namespace penstock::detail {
 

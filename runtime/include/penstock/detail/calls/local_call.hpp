@@ -2,11 +2,11 @@
 // awaitable.
 #pragma once
 
-#include <asio/awaitable.hpp>
 #include <functional>
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/asio.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/error.hpp"
 

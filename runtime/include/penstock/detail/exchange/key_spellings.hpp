@@ -36,7 +36,7 @@ class KeySpellings<K> {
   // Remembers the key, and returns whether an equal key had another hash.
   bool has_another(const K& key) {
     if constexpr (std::equality_comparable<K>) {
-      if (!(key == key)) return false;  // the key contains a NaN
+      if (!detail::equals_itself(key)) return false;  // the key contains a NaN
     }
     if (hashes_.size() == kMostKeys) hashes_.clear();
     const std::uint64_t hash = detail::stable_hash(key);

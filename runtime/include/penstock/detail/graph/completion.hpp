@@ -1,15 +1,11 @@
 // Calls the completion handler of an asynchronous operation.
 #pragma once
 
-#include <asio/any_io_executor.hpp>
-#include <asio/associated_cancellation_slot.hpp>
-#include <asio/associated_executor.hpp>
-#include <asio/post.hpp>
-#include <asio/prefer.hpp>
 #include <exception>
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/asio.hpp"
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/loop.hpp"

@@ -2,11 +2,10 @@
 // templates for each source and node.
 #pragma once
 
-#include <asio/awaitable.hpp>
-#include <asio/cancellation_signal.hpp>
 #include <memory>
 
 #include "absl/functional/any_invocable.h"
+#include "penstock/detail/asio.hpp"
 #include "penstock/loop.hpp"
 
 namespace penstock::detail {

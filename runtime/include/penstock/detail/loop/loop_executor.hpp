@@ -3,10 +3,10 @@
 // that nobody runs, would keep that loop alive.
 #pragma once
 
-#include <asio/execution.hpp>
 #include <memory>
 #include <utility>
 
+#include "penstock/detail/asio.hpp"
 #include "penstock/loop.hpp"
 
 namespace penstock::detail {

@@ -2,12 +2,12 @@
 #pragma once
 
 #include <any>
-#include <asio/awaitable.hpp>
 #include <exception>
 #include <optional>
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/asio.hpp"
 #include "penstock/detail/calls/local_call.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/loop/coroutine.hpp"

@@ -23,7 +23,7 @@ namespace penstock::detail {
 template <class V>
 decltype(auto) distinct_form(const V& value) {
   if constexpr (std::is_same_v<V, float> || std::is_same_v<V, double>) {
-    return std::bit_cast<std::uint64_t>(is_nan(value) ? kNan<double> : static_cast<double>(value) + 0.0);
+    return std::bit_cast<std::uint64_t>(is_nan(value) ? kNan<double> : detail::without_sign_of_zero<double>(value));
   } else if constexpr (CanLast<V> && (Hashable<V> || Ordered<V>)) {
     return detail::lasting(checked_key(value));
   } else {

@@ -69,7 +69,7 @@ class PENSTOCK_EXPORT ExactSum {
   // Divides the rounded sum, even if that is too large for R.
   R divided_by(R count) const {
     const R sum = sum_ + lost_;
-    return rest_ == nullptr && __builtin_isfinite(sum) ? sum / count : divide_slowly(count);
+    return rest_ == nullptr && !__FINITE_MATH_ONLY__ && __builtin_isfinite(sum) ? sum / count : divide_slowly(count);
   }
 
   void encode(std::string& out) const;

@@ -16,6 +16,7 @@
 #include "penstock/detail/nodes/latest_rows.hpp"
 #include "penstock/detail/nodes/state_access.hpp"
 #include "penstock/detail/nodes/table_load.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/state/by_time.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 

@@ -1,8 +1,6 @@
 // The node of a source that runs a coroutine on the graph's loop.
 #pragma once
 
-#include <asio/cancellation_signal.hpp>
-#include <asio/this_coro.hpp>
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -11,11 +9,13 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "penstock/detail/asio.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/source_progress.hpp"
 #include "penstock/detail/graph/source_throttle.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/sources/source_phase.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/emitter.hpp"

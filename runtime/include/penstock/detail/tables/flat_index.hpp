@@ -22,10 +22,10 @@ class FlatIndex {
   FlatIndex() = default;
   FlatIndex(FlatIndex&& other) noexcept { *this = std::move(other); }
   FlatIndex& operator=(FlatIndex&& other) noexcept {
-    Slot* const slots = std::exchange(other.slots_, nullptr);
+    Slot* const taken = std::exchange(other.slots_, nullptr);
     const std::uint32_t capacity = std::exchange(other.capacity_, 0);
     if (slots_ != nullptr) free_slots(slots_, capacity_);
-    slots_ = slots;
+    slots_ = taken;
     capacity_ = capacity;
     size_ = std::exchange(other.size_, 0);
     return *this;
@@ -99,7 +99,7 @@ class FlatIndex {
   }
 
   static Slot* new_slots(std::uint32_t capacity);
-  static void free_slots(Slot* slots, std::uint32_t capacity) noexcept;
+  static void free_slots(Slot* table, std::uint32_t capacity) noexcept;
   void grow();
   void shrink();
   void resize(std::uint32_t capacity);

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "penstock/detail/codec/storable.hpp"
+#include "penstock/detail/real.hpp"
 #include "penstock/detail/tables/short_text.hpp"
 #include "penstock/error.hpp"
 
@@ -108,11 +109,41 @@ template <class K>
   }
 }
 
+// Calls `visit` with each floating-point number in a key whose Insight is not kNone.
+template <class Key, class Visit>
+void for_each_real([[maybe_unused]] Key& key, [[maybe_unused]] const Visit& visit) {
+  using K = std::remove_const_t<Key>;
+  [[maybe_unused]] const auto in_each = [&](auto&... part) { (detail::for_each_real(part, visit), ...); };
+  if constexpr (std::is_floating_point_v<K>) {
+    visit(key);
+  } else if constexpr (kIs<K, std::optional>) {
+    if (key) in_each(*key);
+  } else if constexpr (kIsStdArray<K> || kIsPlainVector<K>) {
+    for (auto& item : key) in_each(item);
+  } else if constexpr (kIs<K, std::pair> || kIs<K, std::tuple>) {
+    std::apply(in_each, key);
+  } else if constexpr (PlainStruct<K>) {
+    detail::visit_fields(key, in_each);
+  }
+}
+
+// Returns false for a key with a NaN. With -ffast-math, == would not notice that.
+template <class K>
+bool equals_itself(const K& key) {
+  auto is_equal = static_cast<bool>(key == key);  // NOLINT(misc-redundant-expression): NaN does not equal itself
+#if __FINITE_MATH_ONLY__
+  if constexpr (std::is_floating_point_v<K> || insight_into<K>() == Insight::kParts) {
+    detail::for_each_real(key, [&](const auto& number) { is_equal = is_equal && !detail::is_nan(number); });
+  }
+#endif
+  return is_equal;
+}
+
 // Returns its argument. Throws Error for a key such as NaN, which no table could find again.
 template <class K>
 const K& checked_key(const K& key) {
   if constexpr (std::equality_comparable<K> && !kIsPlainKey<K>) {
-    if (!(key == key)) throw Error("a key must equal itself, and NaN does not");
+    if (!detail::equals_itself(key)) throw Error("a key must equal itself, and NaN does not");
   }
   return key;
 }

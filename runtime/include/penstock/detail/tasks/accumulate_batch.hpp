@@ -14,6 +14,7 @@
 #include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/codec/exception_codec.hpp"
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/tasks/registration.hpp"
 #include "penstock/detail/tasks/task_context.hpp"
 

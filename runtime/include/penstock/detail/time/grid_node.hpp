@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/state/paned_state.hpp"
 #include "penstock/detail/time/cut_windows.hpp"
 #include "penstock/detail/time/exact_folds.hpp"

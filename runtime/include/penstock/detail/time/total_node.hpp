@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/state/keyed_state.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/time/window_node.hpp"

@@ -4,7 +4,6 @@
 // libpq.
 #pragma once
 
-#include <asio/awaitable.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
@@ -14,6 +13,7 @@
 #include <optional>
 #include <string>
 
+#include "penstock/detail/asio.hpp"
 #include "penstock/detail/formats/shape.hpp"
 #include "penstock/loop.hpp"
 

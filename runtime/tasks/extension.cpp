@@ -1,0 +1,77 @@
+#include "runtime/tasks/extension.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+#include <optional>
+
+#include "penstock/detail/tasks/libraries.hpp"
+#include "penstock/detail/tasks/stage.hpp"
+#include "runtime/tasks/module_list.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): it describes the process
+constinit std::atomic<bool> init_was_called{false};
+
+// Returns `first`, and the positions of all modules that it links, also indirectly.
+std::vector<std::size_t> linked_by(const std::vector<ListedModule>& modules, std::size_t first) {
+  std::vector<std::size_t> found{first};
+  for (std::size_t next = 0; next < found.size(); ++next) {
+    for (const std::string& name : modules[found[next]].needed) {
+      const auto module = std::ranges::find_if(modules, [&](const ListedModule& each) {
+        return name == each.soname || name == each.module.name || name == each.module.path;
+      });
+      const auto position = static_cast<std::size_t>(module - modules.begin());
+      if (module != modules.end() && std::ranges::count(found, position) == 0) found.push_back(position);
+    }
+  }
+  return found;
+}
+
+// Returns nothing outside of an extension.
+std::optional<std::size_t> position_of_extension(const std::vector<ListedModule>& modules) {
+  const auto own = view_module_of(reinterpret_cast<std::uintptr_t>(&init_was_called));
+  if (!own) return std::nullopt;
+  const auto module = std::ranges::find(modules, own->base, [](const ListedModule& each) { return each.module.base; });
+  const auto position = static_cast<std::size_t>(module - modules.begin());
+  if (module == modules.end() || std::ranges::count(linked_by(modules, 0), position) > 0) return std::nullopt;
+  return position;
+}
+
+}  // namespace
+
+bool note_init() { return !init_was_called.exchange(true); }
+
+bool was_init_called() { return init_was_called; }
+
+bool is_in_extension() { return !init_was_called && position_of_extension(list_modules()); }
+
+std::vector<std::string> libraries_of_extension() {
+  if (init_was_called) return {};
+  const std::vector<ListedModule> modules = list_modules();
+  const std::optional<std::size_t> extension = position_of_extension(modules);
+  if (!extension) return {};
+  std::vector<std::string> paths;
+  const std::vector<Library> files = loaded_libraries();
+  // The linker's own path may be relative to an earlier working directory. It serves only if the file has been replaced.
+  const auto add = [&](const ListedModule& listed) {
+    const auto file = std::ranges::find(files, listed.module.build_id, &Library::build_id);
+    const std::string& path = file != files.end() && !file->path.empty() ? file->path : listed.module.path;
+    if (std::ranges::count(paths, path) == 0) paths.push_back(path);
+  };
+  const std::vector<std::size_t> of_host = linked_by(modules, 0);
+  for (const std::size_t position : linked_by(modules, *extension)) {
+    if (position != *extension && std::ranges::count(of_host, position) == 0) add(modules[position]);
+  }
+  add(modules[*extension]);
+  for (const Module& with_tasks : task_modules()) {
+    for (std::size_t i = 1; i < modules.size(); ++i) {
+      if (modules[i].module.build_id == with_tasks.build_id) add(modules[i]);
+    }
+  }
+  return paths;
+}
+
+}  // namespace penstock::detail

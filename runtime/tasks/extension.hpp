@@ -1,0 +1,23 @@
+// An *extension* is a shared library that contains Penstock, and that its *host* loads with dlopen(), as Python loads a
+// module. The host knows nothing of Penstock and never calls penstock::init(). So the workers of an extension start in
+// another way than those of a program: worker/supervisor/preload.hpp describes it. All functions are thread-safe.
+#pragma once
+
+#include <string>
+#include <vector>
+
+namespace penstock::detail {
+
+// penstock::init() calls this. It returns false if it has been called before.
+bool note_init();
+bool was_init_called();
+
+// Returns whether this copy of Penstock is in a library from dlopen(), and penstock::init() has not been called.
+bool is_in_extension();
+
+// Returns the paths of the libraries that a worker of this extension loads, and nothing outside of an extension. First come
+// those that it links and its host does not, because the host may have found them in a way of its own. Then follow the
+// extension itself, and other libraries that have registered tasks with it.
+std::vector<std::string> libraries_of_extension();
+
+}  // namespace penstock::detail

@@ -1,0 +1,143 @@
+#include "scheduler/dashboard/http_connection.hpp"
+
+#include <algorithm>
+#include <asio/write.hpp>
+#include <exception>
+#include <system_error>
+#include <utility>
+
+#include "scheduler/log.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+constexpr std::size_t kMaxUrl = 2048;
+constexpr std::size_t kMaxFieldName = 128;
+constexpr std::size_t kMaxFieldValue = 8192;
+constexpr std::size_t kMaxFields = 64;
+constexpr std::uint32_t kMaxHeader = (kMaxFields + 1) * (kMaxFieldName + kMaxFieldValue);
+// No request needs a body. Small bodies are read and ignored, so that the client receives the answer 405.
+constexpr std::uint64_t kMaxBody = 1024;
+// A connection ends if it sends more requests than this before it reads an answer.
+constexpr std::size_t kMaxPipelined = 8;
+
+// Returns null if the request keeps all limits.
+const char* exceeded_limit(const HttpMessage& request) {
+  if (request.target.size() > kMaxUrl) return "its URL is too long";
+  if (request.fields.size() > kMaxFields) return "it has too many fields";
+  const bool has_long_field = std::ranges::any_of(request.fields, [](const auto& field) {
+    return field.first.size() > kMaxFieldName || field.second.size() > kMaxFieldValue;
+  });
+  return has_long_field ? "a field is too long" : nullptr;
+}
+
+HttpResponse response_to(const HttpMessage& request, Router& router) {
+  try {
+    return router.respond({request.method, request.target, request.field("If-None-Match"), request.field("Host"),
+                           request.field("Cookie"), request.field("Authorization")});
+  } catch (const std::exception& error) {
+    log().error("dashboard: {} failed: {}", request.target.substr(0, request.target.find('?')), error.what());
+    return {500, "Internal Server Error", {{"Content-Type", "text/plain"}}, "failed\n"};
+  }
+}
+
+}  // namespace
+
+HttpConnection::HttpConnection(asio::ip::tcp::socket socket, std::uint64_t number, const Shared& shared)
+    : socket_(std::move(socket)),
+      timer_(socket_.get_executor()),
+      number_(number),
+      shared_(shared),
+      parser_(HttpParser::Kind::kRequests, {.header_bytes = kMaxHeader, .body_bytes = kMaxBody}) {}
+
+void HttpConnection::start() {
+  shared_.traffic->opened(number_, Traffic::Clock::now());
+  await_request();
+}
+
+// NOLINTBEGIN(misc-no-recursion): each step only starts an operation, whose handler takes the next one
+void HttpConnection::await_request() {
+  close_after(shared_.read_timeout);
+  take_request();
+}
+
+void HttpConnection::take_request() {
+  HttpMessage request;
+  const HttpParser::Result result = parser_.next(request);
+  if (result == HttpParser::Result::kIncomplete) {
+    read();
+  } else if (result == HttpParser::Result::kInvalid) {
+    drop(parser_.error());
+  } else if (const char* const limit = exceeded_limit(request)) {
+    drop(limit);
+  } else {
+    answer(request);
+  }
+}
+
+void HttpConnection::read() {
+  pipelined_ = 0;
+  socket_.async_read_some(asio::buffer(received_),
+                          [this, self = shared_from_this()](std::error_code error, std::size_t size) {
+                            if (!socket_.is_open()) return;
+                            if (!error) {
+                              parser_.append({received_.data(), size});
+                              take_request();
+                            } else if (parser_.has_more()) {
+                              drop("the connection ended within it");
+                            } else {
+                              close();
+                            }
+                          });
+}
+
+void HttpConnection::answer(const HttpMessage& request) {
+  HttpResponse response = response_to(request, *shared_.router);
+  shared_.traffic->answered(number_, response.status);
+  // After an error, nothing more is read from the client.
+  const bool is_last =
+      !request.keeps_alive || response.status >= 400 || (++pipelined_ >= kMaxPipelined && parser_.has_more());
+  // With 304, the length is that of the file: RFC 9110, 8.6.
+  head_ = fmt::format("HTTP/1.1 {} {}\r\nConnection: {}\r\nContent-Length: {}\r\n", response.status, response.reason,
+                      is_last ? "close" : "keep-alive", response.body.size());
+  for (const auto& [name, value] : response.fields) head_ += fmt::format("{}: {}\r\n", name, value);
+  head_ += "\r\n";
+  if (request.method != "HEAD" && response.status != 304) body_ = std::move(response.body);
+  close_after(shared_.write_timeout);
+  asio::async_write(socket_, std::array{asio::buffer(head_), asio::buffer(body_)},
+                    [this, self = shared_from_this(), is_last](std::error_code error, std::size_t) {
+                      std::string().swap(body_);
+                      if (error || is_last || !socket_.is_open()) {
+                        close();
+                      } else {
+                        await_request();
+                      }
+                    });
+}
+// NOLINTEND(misc-no-recursion)
+
+void HttpConnection::close_after(std::chrono::milliseconds timeout) {
+  timer_.expires_after(timeout);
+  timer_.async_wait([this, self = shared_from_this()](std::error_code error) {
+    // The timer may have been set again after this handler was queued.
+    if (!error && timer_.expiry() <= Traffic::Clock::now()) close();
+  });
+}
+
+void HttpConnection::drop(const std::string& why) {
+  shared_.traffic->dropped(why, Traffic::Clock::now());
+  close();
+}
+
+void HttpConnection::close() {
+  if (!socket_.is_open()) return;
+  std::error_code ignored;
+  // NOLINTBEGIN(bugprone-unused-return-value,cert-err33-c): they return `ignored`
+  socket_.shutdown(asio::ip::tcp::socket::shutdown_both, ignored);
+  socket_.close(ignored);
+  // NOLINTEND(bugprone-unused-return-value,cert-err33-c)
+  timer_.cancel();
+  shared_.traffic->closed(number_, Traffic::Clock::now());
+}
+
+}  // namespace penstock::scheduler

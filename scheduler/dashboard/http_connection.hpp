@@ -1,0 +1,56 @@
+// One connection to the dashboard's server. It reads requests within the limits, and answers them one after the other.
+#pragma once
+
+#include <array>
+#include <asio/ip/tcp.hpp>
+#include <asio/steady_timer.hpp>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "scheduler/dashboard/http_parser.hpp"
+#include "scheduler/dashboard/router.hpp"
+#include "scheduler/dashboard/traffic.hpp"
+
+namespace penstock::scheduler {
+
+// Lives as long as one of its operations is pending. Use it only on the HTTP thread.
+class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
+ public:
+  // The parts of the server that all connections share. They must outlive the handlers that run.
+  struct Shared {
+    Router* router;
+    Traffic* traffic;
+    std::chrono::milliseconds read_timeout;
+    std::chrono::milliseconds write_timeout;
+  };
+
+  HttpConnection(asio::ip::tcp::socket socket, std::uint64_t number, const Shared& shared);
+
+  void start();
+
+ private:
+  static constexpr std::size_t kReadBytes = 8192;
+
+  void await_request();
+  void take_request();
+  void read();
+  void answer(const HttpMessage& request);
+  void close_after(std::chrono::milliseconds timeout);
+  void drop(const std::string& why);
+  void close();
+
+  asio::ip::tcp::socket socket_;
+  asio::steady_timer timer_;
+  const std::uint64_t number_;
+  const Shared shared_;
+  HttpParser parser_;
+  std::array<char, kReadBytes> received_{};
+  std::string head_;  // of the answer that is being sent
+  std::string body_;
+  std::size_t pipelined_ = 0;  // requests in a row after which the next one had already arrived
+};
+
+}  // namespace penstock::scheduler

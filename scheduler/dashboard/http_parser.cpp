@@ -1,0 +1,84 @@
+#include "scheduler/dashboard/http_parser.hpp"
+
+#include <absl/strings/match.h>
+
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
+#include <stdexcept>
+#include <variant>
+
+namespace penstock::scheduler {
+
+namespace http = boost::beast::http;
+
+std::string_view HttpMessage::field(std::string_view name) const {
+  for (const auto& [own, value] : fields) {
+    if (absl::EqualsIgnoreCase(own, std::string(name))) return value;
+  }
+  return {};
+}
+
+// The parser of one message.
+struct HttpParser::Beast {
+  std::variant<http::request_parser<http::string_body>, http::response_parser<http::string_body>> parser;
+};
+
+HttpParser::HttpParser(Kind kind, HttpLimits limits) : kind_(kind), limits_(limits) {}
+
+HttpParser::~HttpParser() = default;
+
+bool HttpParser::has_more() const { return beast_ != nullptr || !unread_.empty(); }
+
+HttpParser::Result HttpParser::next(HttpMessage& message) {
+  if (beast_ == nullptr) {
+    unread_.erase(0, unread_.find_first_not_of("\r\n"));  // RFC 9112, 2.2 allows empty lines before a message
+    if (unread_.empty()) return Result::kIncomplete;
+    beast_ = std::make_unique<Beast>();
+    if (kind_ == Kind::kResponses) beast_->parser.emplace<1>();
+  }
+  try {
+    const Result result = std::visit([&](auto& parser) { return parse(parser, message); }, beast_->parser);
+    if (result == Result::kMessage) beast_.reset();
+    return result;
+  } catch (const std::length_error& error) {  // Beast cannot store a field of 64 KiB
+    error_ = error.what();
+    return Result::kInvalid;
+  }
+}
+
+template <class Parser>
+HttpParser::Result HttpParser::parse(Parser& parser, HttpMessage& message) {
+  if (!parser.got_some()) {
+    parser.header_limit(limits_.header_bytes);
+    parser.body_limit(limits_.body_bytes);
+  }
+  // Each call stops after the header. Otherwise Beast of Boost 1.74 would lose the error for a body that is too long.
+  boost::beast::error_code error;
+  while (!parser.is_done() && !unread_.empty() && !error) {
+    unread_.erase(0, parser.put(boost::asio::const_buffer(unread_.data(), unread_.size()), error));
+  }
+  // Beast has no limit for the line that begins a chunk.
+  const bool is_waiting = error == http::error::need_more && unread_.size() <= limits_.header_bytes;
+  if (error && !is_waiting) {
+    error_ = error == http::error::need_more ? "a line is too long" : error.message();
+    return Result::kInvalid;
+  }
+  if (has_ended_ && parser.is_header_done() && parser.need_eof()) parser.put_eof(error);
+  auto& parsed = parser.get();
+  message = {};
+  if constexpr (Parser::is_request::value) {
+    message.method = std::string(parsed.method_string());
+    message.target = std::string(parsed.target());
+  } else if (parser.is_header_done()) {
+    message.status = parsed.result_int();
+  }
+  if (!parser.is_done()) return Result::kIncomplete;
+  for (const auto& field : parsed) message.fields.emplace_back(field.name_string(), field.value());
+  message.keeps_alive = parser.keep_alive() && !parser.upgrade();
+  message.body = std::move(parsed.body());
+  return Result::kMessage;
+}
+
+std::string reason_of(unsigned status) { return std::string(http::obsolete_reason(http::int_to_status(status))); }
+
+}  // namespace penstock::scheduler
