@@ -30,7 +30,7 @@ std::optional<penstock::Client>& client() {
 extern "C" [[gnu::visibility("default")]] void run_task(const char* through) {
   try {
     std::optional<penstock::Client>& own = client();
-    if (!own) own = penstock::Client::from_environment({.workers = 1, .dashboard = false, .through = through});
+    if (!own) own = penstock::Client::from_environment({.workers = 1, .through = through, .dashboard = false});
     std::cout << own->submit(describe, 21).get() << '\n' << std::flush;
   } catch (const std::exception& error) {
     std::cout << error.what() << '\n' << std::flush;
