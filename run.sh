@@ -112,7 +112,10 @@ describe_program() {
 define_program() {
   local options=() kinds=(cluster)
   if [ -z "${PENSTOCK_BUILD:-}" ]; then
-    [[ $2 != *postgres* ]] || options+=(-DPENSTOCK_BUILD_POSTGRES=ON)
+    if [[ $2 == *postgres* ]]; then
+      kinds+=(libpq)
+      options+=(-DPENSTOCK_BUILD_POSTGRES=ON)
+    fi
     if [[ $2 =~ kafka|mqtt|net ]]; then
       kinds+=(build)
       options+=(-DPENSTOCK_BUILD_CONNECTORS=ON)

@@ -31,6 +31,8 @@ if [[ ${1:--} != -* ]]; then
 fi
 
 source deploy/shared-build.sh
+# Other versions of the linters have other findings.
+has_linters=$(grep -sx 'VERSION_CODENAME=bookworm' /etc/os-release || true)
 later_tiers='extended|thorough|deploy|release'
 is_first_tier=1 options=() excluded=
 while [ $# -gt 0 ]; do
@@ -72,14 +74,18 @@ add_later_tiers() {
 
 build() {
   local targets=(all)
-  provide "$PWD" cluster test lint
-  if [ -n "$has_debian_packages" ]; then
-    tests/lint/install.sh
-    export PENSTOCK_REQUIRE_TOOLS=1
-  elif [ -z "$is_first_tier" ]; then
-    echo "These tests need the packages of Debian 12, and the right to install them." >&2
+  if [ -n "$is_first_tier" ]; then
+    provide "$PWD" cluster test ${has_linters:+lint}
+  elif [ -e build/env ]; then
+    echo "These tests need the packages of Debian 12, but this clone uses conda-forge's. To change that, delete the folder build." >&2
     exit 1
+  else
+    deploy/install-packages.sh cluster test lint
+    has_debian_packages=1
   fi
+  [ -n "$has_debian_packages" ] || has_linters=
+  [ -z "$has_linters" ] || tests/lint/install.sh
+  [ -z "$has_linters" ] || export PENSTOCK_REQUIRE_TOOLS=1
   if [ -n "$is_first_tier" ]; then
     start_build "$PWD"
     configure_tests
@@ -94,7 +100,7 @@ build() {
 
 with_build_lock build/dev build
 say "testing"
-[ -n "$has_debian_packages" ] || excluded+="|lint"  # other versions of the linters have other findings
+[ -n "$has_linters" ] || [ -z "$is_first_tier" ] || excluded+="|lint"
 [ -z "$excluded" ] || options+=(-LE "${excluded#|}")
 # Debian's wrapper of psql takes more processor time than psql itself.
 [ -n "$is_first_tier" ] || PATH=$(pg_config --bindir):$PATH
@@ -108,5 +114,5 @@ This run has left out:
 - these, the thorough tests, Compose and AddressSanitizer:          .ci/run
 - the long checks before a release:                                 tests/release_check.sh
 END
-[ -n "$has_debian_packages" ] || echo "It has also left out the linters. They and these commands need the packages of Debian 12."
+[ -n "$has_linters" ] || [ -z "$is_first_tier" ] || echo "It has also left out the linters. They and these commands need the packages of Debian 12."
 exit $status

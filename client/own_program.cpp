@@ -19,8 +19,14 @@
 #include "proto/sha256.hpp"
 #include "runtime/tasks/extension.hpp"
 
+extern "C" void penstock_begin_extension();
+
 namespace penstock::client {
 namespace {
+
+// A library with a client can be its own worker, although it does not call init(): see worker/supervisor/preload.hpp. This
+// reference makes the linker add the code for that.
+[[gnu::used]] constexpr auto kWorkerOfExtension = &penstock_begin_extension;
 
 // The default of the scheduler's --max-program-bytes.
 constexpr std::uint64_t kMaxBytesWithLibraries = std::uint64_t{256} << 20;
@@ -44,7 +50,8 @@ absl::StatusOr<std::string> read_at(int fd, std::uint64_t offset, std::size_t si
 absl::StatusOr<std::unique_ptr<OwnProgram>> OwnProgram::open() {
   if (detail::is_in_extension()) {
     return absl::FailedPreconditionError(
-        "cannot upload this program, because Penstock is in a library that it has loaded. Turn ClientOptions::upload "
+        "cannot upload this program, because Penstock is in a shared library, and main() has not called "
+        "penstock::init(). Turn ClientOptions::upload "
         "off, and start the workers with --app PROGRAM --load LIBRARY");
   }
   std::unique_ptr<OwnProgram> program(new OwnProgram);

@@ -51,7 +51,7 @@ std::string worker_command(const std::string& scheduler, std::span<const detail:
   }
   if (detail::is_in_extension()) {
     options.insert(option_for(detail::module_of(reinterpret_cast<const void*>(&this_program)).value().build_id));
-    options.insert(" --app " + in_quotes(this_program()));
+    if (!detail::contains_penstock(this_program())) options.insert(" --app " + in_quotes(this_program()));
   }
   if (options.empty()) options.insert(" --app " + in_quotes(this_program()));
   std::string command = "penstock-worker --scheduler " + in_quotes(scheduler);

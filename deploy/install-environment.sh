@@ -32,12 +32,12 @@ END
   exit 1
 fi
 
-echo "installing into build/env, from conda-forge: ${packages[*]}" >&2
+echo "installing into build/env, from conda-forge" >&2
 action=install
 if [ ! -e "$record" ]; then
   action=create
   # An interrupted installation has left a part of the environment. CMake remembers the compiler of an earlier build.
   rm -rf "$env" "$root"/build/{dev,edit}/{CMakeCache.txt,CMakeFiles,build.ninja}
 fi
-"$tool" $action --yes --quiet --prefix "$env" --override-channels --channel conda-forge "${packages[@]}" >&2
+"$tool" $action --yes --prefix "$env" --override-channels --channel conda-forge "${packages[@]}" >&2
 printf '%s\n' "${packages[@]}" >"$record"

@@ -33,6 +33,8 @@ system_suffices() {
   [[ $kinds != *" test "* ]] || options+=(-DPENSTOCK_BUILD_TESTS=ON)
   [[ $kinds != *" build "* ]] || options+=(-DPENSTOCK_BUILD_CONNECTORS=ON)
   [[ $kinds != *" s3 "* ]] || options+=(-DPENSTOCK_BUILD_S3=ON)
+  [[ $kinds != *" libpq "* ]] || options+=(-DPENSTOCK_BUILD_POSTGRES=ON)
+  [[ $kinds != *" arrow "* ]] || PATH=/usr/bin:$PATH python3 -c 'import ensurepip' 2>/dev/null || return 1
   trial=$(mktemp -d)
   cmake -S "$root" -B "$trial" --preset dev "${options[@]}" >/dev/null 2>&1 || status=1
   rm -rf "$trial"
@@ -41,7 +43,7 @@ system_suffices() {
 }
 
 # provide ROOT KIND... installs what these kinds of deploy/packages.txt need, unless it is there. It sets $has_debian_packages
-# if all of Debian's packages for them are installed, which include the linters and the other tools of the tests.
+# if apt has installed all packages for them, which include the tools of the tests.
 # shellcheck disable=SC2034 # test.sh reads the variable
 provide() {
   local root=$1 kinds=("${@:2}") for_tests=()

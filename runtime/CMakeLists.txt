@@ -33,6 +33,7 @@ penstock_public_library(penstock_runtime
   child_process.cpp
   fork.cpp
   group_guard.cpp
+  imports.cpp
   log.cpp
   own_generator.cpp
   reconnect.cpp

@@ -16,6 +16,7 @@
 #include <spdlog/common.h>
 
 #include "proto/log.hpp"
+#include "runtime/tasks/extension.hpp"
 #include "worker/log.hpp"
 #include "worker/options.hpp"
 #include "worker/process.hpp"
@@ -55,7 +56,7 @@ SupervisorOptions worker_options(const ProgramOptions& program) {
 SupervisorOptions app_options(const ProgramOptions& program) {
   SupervisorOptions options = worker_options(program);
   // Without --app, the workers run penstock-worker itself, which loads the libraries, unless one has its own Penstock.
-  const bool has_extension = std::ranges::any_of(program.settings.load, contains_penstock);
+  const bool has_extension = std::ranges::any_of(program.settings.load, detail::contains_penstock);
   const char* const loader = has_extension ? kNeutralHost : kThisProgram;
   options.program = program.app.empty() ? loader : program.app;
   options.args = program.app_args;

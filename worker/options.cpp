@@ -18,7 +18,7 @@
 #include "proto/limits.hpp"
 #include "proto/printable.hpp"
 #include "proto/resources.hpp"
-#include "worker/supervisor/preload.hpp"
+#include "runtime/tasks/extension.hpp"
 
 namespace penstock::worker {
 namespace {
@@ -151,7 +151,7 @@ absl::Status read_credentials(ProgramOptions& options) {
 absl::Status check_copies(const ProgramOptions& options) {
   std::vector<std::string> files = options.settings.load;
   files.insert(files.begin(), options.app);
-  std::erase_if(files, [](const std::string& path) { return !contains_penstock(path); });
+  std::erase_if(files, [](const std::string& path) { return !detail::contains_penstock(path); });
   if (files.size() < 2) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
       files[0], " and ", files[1],

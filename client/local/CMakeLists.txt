@@ -5,7 +5,6 @@ set_target_properties(penstock PROPERTIES UNITY_BUILD OFF)  # programs without C
 target_link_libraries(penstock
   PUBLIC penstock_client penstock_runtime
   PRIVATE penstock_scheduler penstock_worker)
-target_link_options(penstock INTERFACE -Wl,--undefined=penstock_extension_worker)  # see init.cpp
 
 # For tasks or pipelines in shared libraries that a program loads. The library links penstock::plugin, which has headers
 # only. The program links penstock::plugin_host, which exports all of Penstock, so that there is only one copy.

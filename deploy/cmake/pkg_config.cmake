@@ -1,12 +1,13 @@
 # Installs a file for pkg-config for each component. The files find the installation relative to themselves, so it can move.
 
-# penstock_pkg_config(NAME TARGET DESCRIPTION [REQUIRES ...] [CFLAGS ...] [LIBS ...]) installs NAME.pc if the target exists.
+# penstock_pkg_config(NAME TARGET DESCRIPTION [REQUIRES ...] [CFLAGS ...] [LIBS ...] [VARIABLE NAME=VALUE])
+# installs NAME.pc if the target exists.
 # The libraries are static, so the files have no private parts. Each library in LIBS comes before those that it uses.
 function(penstock_pkg_config name target description)
   if(NOT TARGET ${target})
     return()
   endif()
-  cmake_parse_arguments(arg "" "" "REQUIRES;CFLAGS;LIBS" ${ARGN})
+  cmake_parse_arguments(arg "" VARIABLE "REQUIRES;CFLAGS;LIBS" ${ARGN})
   # The options of the target, such as --undefined, are the same for all build systems.
   get_target_property(options ${target} INTERFACE_LINK_OPTIONS)
   if(options AND NOT options MATCHES "\\$<")
@@ -22,6 +23,7 @@ function(penstock_pkg_config name target description)
 prefix=${pcfiledir}/@to_prefix@
 libdir=${pcfiledir}/..
 includedir=${prefix}/@to_headers@
+@arg_VARIABLE@
 
 Name: @name@
 Description: @description@
@@ -81,7 +83,10 @@ if(TARGET penstock_parquet)
   if(arrow STREQUAL "Parquet::parquet_shared")
     set(arrow REQUIRES parquet)
   else()
+    # pkg-config --define-variable=arrow=FOLDER names another place of pyarrow's libraries.
     set(arrow ${arrow_options} ${arrow} -Wl,-rpath,${penstock_arrow_folder})
+    string(REPLACE "${penstock_arrow_folder}" [[${arrow}]] arrow "${arrow}")
+    list(APPEND arrow VARIABLE arrow=${penstock_arrow_folder})
   endif()
 endif()
 penstock_pkg_config(penstock-parquet penstock_parquet "Parquet files for Penstock"

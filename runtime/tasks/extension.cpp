@@ -7,6 +7,7 @@
 
 #include "penstock/detail/tasks/libraries.hpp"
 #include "penstock/detail/tasks/stage.hpp"
+#include "runtime/tasks/elf_symbols.hpp"
 #include "runtime/tasks/module_list.hpp"
 
 namespace penstock::detail {
@@ -36,11 +37,13 @@ std::optional<std::size_t> position_of_extension(const std::vector<ListedModule>
   if (!own) return std::nullopt;
   const auto module = std::ranges::find(modules, own->base, [](const ListedModule& each) { return each.module.base; });
   const auto position = static_cast<std::size_t>(module - modules.begin());
-  if (module == modules.end() || std::ranges::count(linked_by(modules, 0), position) > 0) return std::nullopt;
+  if (module == modules.end() || position == 0) return std::nullopt;
   return position;
 }
 
 }  // namespace
+
+bool contains_penstock(const std::string& path) { return has_section(path, PENSTOCK_WORKER_SECTION); }
 
 bool note_init() { return !init_was_called.exchange(true); }
 

@@ -15,7 +15,7 @@ constexpr std::size_t kMaxUrl = 2048;
 constexpr std::size_t kMaxFieldName = 128;
 constexpr std::size_t kMaxFieldValue = 8192;
 constexpr std::size_t kMaxFields = 64;
-constexpr std::uint32_t kMaxHeader = (kMaxFields + 1) * (kMaxFieldName + kMaxFieldValue);
+constexpr std::uint32_t kMaxHeader = 64 << 10;
 // No request needs a body. Small bodies are read and ignored, so that the client receives the answer 405.
 constexpr std::uint64_t kMaxBody = 1024;
 // A connection ends if it sends more requests than this before it reads an answer.

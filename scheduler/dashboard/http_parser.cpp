@@ -21,7 +21,20 @@ std::string_view HttpMessage::field(std::string_view name) const {
 // The parser of one message.
 struct HttpParser::Beast {
   std::variant<http::request_parser<http::string_body>, http::response_parser<http::string_body>> parser;
+  std::size_t taken = 0;  // the bytes that it has consumed
 };
+
+namespace {
+
+// Ends each line of a header with CR LF. Simple health checks send only LF, which RFC 9112, 2.2 allows but Beast refuses.
+void complete_line_ends(std::string& bytes) {
+  for (std::size_t begin = 0, end = 0; (end = bytes.find('\n', begin)) != std::string::npos; begin = end + 1) {
+    if (end == begin || bytes[end - 1] != '\r') bytes.insert(end++, 1, '\r');
+    if (end == begin + 1) return;  // the empty line
+  }
+}
+
+}  // namespace
 
 HttpParser::HttpParser(Kind kind, HttpLimits limits) : kind_(kind), limits_(limits) {}
 
@@ -52,15 +65,20 @@ HttpParser::Result HttpParser::parse(Parser& parser, HttpMessage& message) {
     parser.header_limit(limits_.header_bytes);
     parser.body_limit(limits_.body_bytes);
   }
+  if (!parser.is_header_done()) complete_line_ends(unread_);
   // Each call stops after the header. Otherwise Beast of Boost 1.74 would lose the error for a body that is too long.
   boost::beast::error_code error;
   while (!parser.is_done() && !unread_.empty() && !error) {
-    unread_.erase(0, parser.put(boost::asio::const_buffer(unread_.data(), unread_.size()), error));
+    const std::size_t taken = parser.put(boost::asio::const_buffer(unread_.data(), unread_.size()), error);
+    unread_.erase(0, taken);
+    beast_->taken += taken;
   }
-  // Beast has no limit for the line that begins a chunk.
-  const bool is_waiting = error == http::error::need_more && unread_.size() <= limits_.header_bytes;
-  if (error && !is_waiting) {
-    error_ = error == http::error::need_more ? "a line is too long" : error.message();
+  if (error == http::error::need_more) error = {};
+  // Beast does not limit a header that arrives line by line, nor the line that begins a chunk.
+  const std::size_t pending = unread_.size() + (parser.is_header_done() ? 0 : beast_->taken);
+  if (!error && !parser.is_done() && pending > limits_.header_bytes) error = http::error::header_limit;
+  if (error) {
+    error_ = error.message();
     return Result::kInvalid;
   }
   if (has_ended_ && parser.is_header_done() && parser.need_eof()) parser.put_eof(error);

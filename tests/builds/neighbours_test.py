@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -25,6 +26,20 @@ TASK = """
 int main() {
   penstock::init();
   std::cout << penstock::Client::local({.workers = 1}).submit([](int x) { return 2 * x; }, 21).get();
+}
+"""
+OTHER_ASIO = """
+#include <utility>
+#include <asio.hpp>
+int other() {
+  asio::io_context context;
+  asio::steady_timer timer(context, std::chrono::milliseconds(5));
+  int calls = 0;
+  timer.async_wait([&](auto) { ++calls; });
+  asio::post(asio::any_io_executor(context.get_executor()), [&] { ++calls; });
+  asio::co_spawn(context, [&]() -> asio::awaitable<void> { co_await timer.async_wait(asio::use_awaitable); ++calls; }, asio::detached);
+  context.run();
+  return calls;
 }
 """
 
@@ -64,7 +79,7 @@ class Neighbours(unittest.TestCase):
         self.assertIn("#pragma pack", self.first_error("#pragma pack(4)\n" + STREAM))
 
     def test_settings_that_keep_the_layouts_work(self):
-        self.assertEqual(self.output(STREAM, "-std=c++23", "-D_GLIBCXX_ASSERTIONS", "-DNDEBUG", "-funsigned-char",
+        self.assertEqual(self.output(STREAM, "-std=c++23", "-D_GLIBCXX_ASSERTIONS", "-DNDEBUG", "-DASIO_NO_DEPRECATED", "-funsigned-char",
                                      "-fvisibility=hidden", "-fsanitize=address,undefined"), "42")
 
     def test_thread_sanitizer_gets_a_note_that_the_libraries_lack_it(self):
@@ -94,17 +109,51 @@ class Neighbours(unittest.TestCase):
         self.assertIn("penstock_boost::", names)
         self.assertNotRegex(names, r"\bboost::|_2eproto")
 
-    def test_another_version_of_asio_stops_the_linker(self):
-        # Each of the two classes exists only in some versions, which then define its table of virtual functions.
-        (self.folder / "other.cpp").write_text("""
-            namespace asio { struct config_service { virtual ~config_service() {} }; namespace detail {
-              struct scheduler { struct thread_function; };
-              struct posix_thread { template <class F> struct func { virtual ~func() {} }; }; } }
-            void* newer() { return new asio::config_service; }
-            void* older() { return new asio::detail::posix_thread::func<asio::detail::scheduler::thread_function>; }""")
-        built = self.compile(STREAM, "other.cpp")
-        self.assertNotEqual(built.returncode, 0)
-        self.assertRegex(built.stderr, "another.version.of.Asio")
+    @unittest.skipUnless(shutil.which("micromamba"), "it gets other versions of Asio from conda-forge")
+    def test_another_version_of_asio_works_or_is_named(self):
+        (self.folder / "other.cpp").write_text(OTHER_ASIO)
+        program = STREAM.replace("int main() {", "int other();\nint main() { std::cout << other();")
+        self.assertEqual(self.compile(program, "-c").returncode, 0)
+        libraries = call("pkg-config", "--libs", "penstock-runtime").stdout.split()
+        refusals = 0
+        for version in "1.22", "1.24", "1.27", "1.29", "1.36":
+            subprocess.run(["micromamba", "create", "--yes", "--quiet", "--no-deps", "--prefix", self.folder / version,
+                            "--override-channels", "--channel", "conda-forge", f"asio={version}"], check=True)
+            subprocess.run(["g++", "-std=c++20", "-O2", "-fPIC", "-w", f"-I{version}/include", "-c", "other.cpp"], cwd=self.folder, check=True)
+            for linker in "bfd", "mold":
+                with self.subTest(version=version, linker=linker):
+                    built = call("g++", "main.o", "other.o", *libraries, f"-fuse-ld={linker}", "-Wl,--gc-sections", cwd=self.folder)
+                    if built.returncode == 0:
+                        self.assertEqual(call(self.folder / "a.out", timeout=120).stdout, "342")
+                    else:
+                        self.assertIn("another_version_of_Asio", built.stderr)
+                        refusals += 1
+                        last_refused = shutil.copy(self.folder / "other.o", self.folder / "refused.o")
+        self.assertGreater(refusals, 0)
+        subprocess.run(["g++", "-shared", "-o", "libother.so", last_refused], cwd=self.folder, check=True)
+        self.assertEqual(self.compile(STREAM, "-Wl,--no-as-needed", self.folder / "libother.so").returncode, 0)
+        self.assertIn("another version of Asio", call(self.folder / "a.out", timeout=120).stderr)
+
+    def test_the_worker_of_a_library_has_initialised_its_host(self):
+        (self.folder / "host.cpp").write_text("""
+            #include <vector>
+            std::vector<int> factors{2};
+            int factor() { return factors.empty() ? 0 : factors[0]; }
+            void run();
+            int main() { run(); }""")
+        library = """
+            #include <penstock/penstock.hpp>
+            int factor();
+            void run() { std::cout << penstock::Client::local({.workers = 1}).submit([](int x) { return factor() * x; }, 21).get(); }"""
+        self.assertEqual(self.compile(library, "-shared", "-fPIC", "-o", "libjob.so", package="penstock").returncode, 0)
+        for options in [], ["-no-pie", "-Wl,-z,now"]:
+            subprocess.run(["g++", "host.cpp", self.folder / "libjob.so", *options], cwd=self.folder, check=True)
+            self.assertEqual(call(self.folder / "a.out", timeout=120).stdout, "42")
+
+    def test_a_library_with_only_tasks_has_no_worker_of_its_own(self):
+        library = "#include <penstock/penstock.hpp>\nint twice(int x) { return 2 * x; }\nPENSTOCK_TASK(twice)"
+        self.assertEqual(self.compile(library, "-shared", "-fPIC", package="penstock").returncode, 0)
+        self.assertNotIn(".penstock.worker", call("readelf", "--wide", "--sections", self.folder / "a.out").stdout)
 
     def test_a_program_can_have_a_cluster_proto_of_its_own(self):
         (self.folder / "cluster.proto").write_text('syntax = "proto3"; package shop; message Site { string name = 1; }')

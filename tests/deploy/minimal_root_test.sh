@@ -15,7 +15,7 @@ make_root() {
   micromamba create --yes --quiet --prefix "$root/usr" --relocate-prefix /usr --override-channels --channel conda-forge \
     bash coreutils diffutils findutils gawk grep gzip sed tar util-linux "sysroot_linux-${machine/x86_64/64}=2.28"
   mv "$root"/usr/*-conda-linux-gnu/sysroot/lib64 "$root/lib64"
-  rm -rf "$root"/usr/{*-conda-*,conda-meta,include,share/doc,bin/python*}
+  rm -rf "$root"/usr/{*-conda-*,conda-meta,include,share/doc,ssl,bin/python*}
   cp "$(command -v micromamba)" "$root/usr/bin"
   ln -sf bash "$root/usr/bin/sh"
   ln -s usr/bin "$root/bin"

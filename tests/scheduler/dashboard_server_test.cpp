@@ -366,13 +366,20 @@ TEST_F(DashboardServer, LimitsABodyAndAFieldInEveryForm) {
   const std::string chunked = begin + "Transfer-Encoding: chunked\r\n\r\n";
   EXPECT_THAT(exchange(chunked + "3\r\nabc\r\n0\r\n\r\n"), StartsWith("HTTP/1.1 405 "));
   for (const std::string& bytes :
-       {chunked + "800\r\n" + std::string(0x800, 'a') + "\r\n0\r\n\r\n", chunked + "1;" + std::string(1 << 20, 'a'),
-        begin + "Content-Length: 2000\r\n\r\n" + std::string(2000, 'a'),
+       {chunked + "800\r\n" + std::string(0x800, 'a') + "\r\n0\r\n\r\n", "GET /" + std::string(100'000, 'a'),
+        chunked + "1;" + std::string(1 << 20, 'a'), begin + "Content-Length: 2000\r\n\r\n" + std::string(2000, 'a'),
         begin + "Cookie: " + std::string(9000, 'a') + "\r\n\r\n",
         begin + "Cookie: " + std::string(70'000, 'a') + "\r\n\r\n"}) {
     EXPECT_EQ(exchange(bytes), "") << bytes.substr(0, 90);
   }
   expect_alive();
+}
+
+TEST_F(DashboardServer, AcceptsLinesThatEndWithoutCarriageReturn) {
+  start();
+  EXPECT_THAT(exchange("GET /metrics HTTP/1.0\n\n"), StartsWith("HTTP/1.1 200 "));
+  EXPECT_THAT(exchange("GET /health HTTP/1.1\nHost: localhost\r\nContent-Length: 2\n\n\n\nGET /none HTTP/1.1\n\n"),
+              AllOf(StartsWith("HTTP/1.1 200 "), HasSubstr("HTTP/1.1 404 ")));
 }
 
 TEST_F(DashboardServer, AnswersARequestThatArrivesByteByByte) {

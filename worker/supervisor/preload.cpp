@@ -1,22 +1,24 @@
 #include "worker/supervisor/preload.hpp"
 
-#include <link.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
-#include <span>
+#include <string_view>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "penstock/detail/tasks/module.hpp"
-#include "runtime/tasks/elf_symbols.hpp"
+#include "runtime/imports.hpp"
+#include "runtime/tasks/extension.hpp"
+#include "worker/process.hpp"
 
-// A program that is linked statically has no such section, and is no extension.
-#pragma weak _DYNAMIC
+// Each program begins by passing its main() to this function of the C library, which runs the program's initialisers first.
+// NOLINTNEXTLINE(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,readability-identifier-naming)
+extern "C" int __libc_start_main(int (*main)(int, char**, char**), int argc, char** argv, void* init, void* fini,
+                                 void* linker_fini, void* stack_end);
 
 namespace penstock::worker {
 namespace {
@@ -24,47 +26,44 @@ namespace {
 // The value of LD_PRELOAD that the tasks should see.
 constexpr const char* kOwnPreload = "PENSTOCK_OWN_PRELOAD";
 
+int start_worker_instead(void* /*main*/, int argc, char** argv, void* init, void* fini, void* linker_fini,
+                         void* stack_end) {
+  return __libc_start_main([](int, char**, char**) -> int { run_worker_process(); }, argc, argv, init, fini,
+                           linker_fini, stack_end);
+}
+
+void* replacement_in_host(std::string_view function) {
+  return function == "__libc_start_main" ? reinterpret_cast<void*>(&start_worker_instead) : nullptr;
+}
+
 }  // namespace
 
-bool contains_penstock(const std::string& path) { return detail::has_section(path, PENSTOCK_WORKER_SECTION); }
-
 Variables preload_variables(const std::vector<std::string>& libraries, const Surroundings& surroundings) {
-  const auto extension = std::ranges::find_if(libraries, contains_penstock);
+  const auto extension = std::ranges::find_if(libraries, detail::contains_penstock);
   if (extension == libraries.end()) return {};
-  // The runtime of a sanitizer must stay first. Libraries are initialised in the reverse order of this list.
+  // The runtime of a sanitizer must stay first.
   const std::string own(surroundings.value_of("LD_PRELOAD"));
   return {{"LD_PRELOAD", absl::StrCat(own, ":", *extension, ":", absl::StrJoin(libraries.begin(), extension, ":"))},
           {kOwnPreload, own}};
 }
 
-// NOLINTBEGIN(concurrency-mt-unsafe): the process has no other thread yet
-bool continue_preloaded_library(void (*running)()) {
+// The client refers to this initialiser, so that the linker takes it into every library that has a client.
+// NOLINTBEGIN(concurrency-mt-unsafe): main() has not begun
+extern "C" [[gnu::constructor, gnu::section(PENSTOCK_WORKER_SECTION), gnu::noinline]] void penstock_begin_extension() {
   const char* const own = std::getenv(kOwnPreload);
-  const auto module = detail::view_module_of(reinterpret_cast<std::uintptr_t>(running));
-  if (own == nullptr || !module || module->path.empty()) return false;
+  if (own == nullptr) return;
+  const auto module = detail::view_module_of(reinterpret_cast<std::uintptr_t>(&replacement_in_host));
+  if (!module || module->path.empty()) return;  // this copy is in the host itself
   if (*own == '\0') {
     unsetenv("LD_PRELOAD");
   } else {
     setenv("LD_PRELOAD", own, 1);
   }
   unsetenv(kOwnPreload);
-
-  // The linker has put the initialisers of later files, such as static libraries of the application, after the running one.
-  std::uintptr_t begin = 0;
-  std::size_t bytes = 0;
-  for (const ElfW(Dyn)* entry = static_cast<const ElfW(Dyn)*>(_DYNAMIC); entry->d_tag != DT_NULL; ++entry) {
-    if (entry->d_tag == DT_INIT_ARRAY) begin = module->base + entry->d_un.d_ptr;
-    if (entry->d_tag == DT_INIT_ARRAYSZ) bytes = entry->d_un.d_val;
-  }
-  using Initialiser = void (*)(int argc, char** argv, char** variables);
-  std::array<char*, 2> arguments{program_invocation_name, nullptr};
-  bool is_due = false;
-  // NOLINTNEXTLINE(performance-no-int-to-ptr): the dynamic linker has addresses as numbers
-  for (void (*const each)() : std::span(reinterpret_cast<void (**)()>(begin), bytes / sizeof running)) {
-    if (is_due) reinterpret_cast<Initialiser>(each)(1, arguments.data(), environ);
-    is_due = is_due || each == running;
-  }
-  return true;
+  if (detail::replace_imports([](std::string_view path) { return path.empty(); }, replacement_in_host) > 0) return;
+  std::fputs("penstock: the host of this library does not start through the C library, so it cannot be a worker\n",
+             stderr);
+  _exit(kExitRefused);
 }
 // NOLINTEND(concurrency-mt-unsafe)
 

@@ -6,6 +6,7 @@
 #include <cmath>
 #include <type_traits>
 
+#include "penstock/detail/real.hpp"
 #include "penstock/detail/reduction/tree.hpp"
 
 namespace penstock::detail {
@@ -49,7 +50,8 @@ class AssociativityCheck<T, Combine> {
     if constexpr (std::is_floating_point_v<T>) {
       constexpr T kRounding = 1e-4F;  // relative to the largest number; `combine` may compute with floats
       const T largest = std::max({std::abs(first_), std::abs(second_), std::abs(third), std::abs(from_left)});
-      differs = std::abs(from_left - from_right) > kRounding * largest && std::isfinite(from_right);
+      differs = std::abs(from_left - from_right) > kRounding * largest &&
+                magnitude_bits(static_cast<double>(from_right)) < kInfinityBits;
     }
     static std::atomic<bool> has_warned{false};  // a program may repeat the call in a loop
     if (differs && !has_warned.exchange(true))
