@@ -7,6 +7,7 @@ channels:
   - nodefaults
 dependencies:
   - gxx=14
+  - binutils
   - sysroot_linux-64=2.28  # the programs run with the C library of RHEL 8
   - cmake
   - ninja

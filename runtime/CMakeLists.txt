@@ -26,8 +26,9 @@ add_custom_target(penstock_settings DEPENDS ${penstock_settings_header})
 add_dependencies(penstock_runtime_headers penstock_settings)
 set(penstock_settings_header ${penstock_settings_header} PARENT_SCOPE)
 
-penstock_public_library(penstock_asio loop/asio.cpp)
-target_link_libraries(penstock_asio PUBLIC penstock_asio_headers)
+penstock_public_library(penstock_asio loop/asio.cpp loop/other_asio.cpp)
+set_source_files_properties(loop/other_asio.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -fno-lto)
+target_link_libraries(penstock_asio PUBLIC penstock_asio_headers PRIVATE ${CMAKE_DL_LIBS})
 
 penstock_public_library(penstock_runtime
   child_process.cpp

@@ -49,6 +49,7 @@ requirements:
   # The libraries are static, so a program is compiled and linked with the same libraries as they were.
   run:
     - gxx >=14
+    - binutils
     - cmake >=3.25
     - make
     - pkg-config
