@@ -25,11 +25,11 @@ may_install_packages() {
 
 # system_suffices ROOT KIND... returns whether CMake finds everything for these kinds. build/dev remembers a success.
 system_suffices() {
-  local root=$1 kinds=" ${*:2} " options=(-DPENSTOCK_BUILD_{TESTS,EXAMPLES,BENCHMARKS,CONNECTORS,PARQUET}=OFF) trial status=0
+  local root=$1 kinds=" ${*:2} " options=(-DPENSTOCK_BUILD_{TESTS,EXAMPLES,BENCHMARKS,CONNECTORS,PARQUET}"=OFF") trial status=0
   local record=$root/build/dev/found-libraries
   ! grep -qsxF "$kinds" "$record" || return 0
   command -v cmake >/dev/null || return 1
-  options+=(-DPENSTOCK_BUILD_{FORMATS,PERSIST}=ON)
+  options+=(-DPENSTOCK_BUILD_{FORMATS,PERSIST}"=ON")
   [[ $kinds != *" test "* ]] || options+=(-DPENSTOCK_BUILD_TESTS=ON)
   [[ $kinds != *" build "* ]] || options+=(-DPENSTOCK_BUILD_CONNECTORS=ON)
   [[ $kinds != *" s3 "* ]] || options+=(-DPENSTOCK_BUILD_S3=ON)

@@ -42,7 +42,7 @@ VARIABLES = {
                         "[for a debugger](../do/debugging.md#use-a-debugger).",
 }
 # Users do not set these: Penstock passes them to its own child processes, or only the tests need them.
-INTERNAL_VARIABLES = {"PENSTOCK_ACCESS_CONTENT", "PENSTOCK_DETECT_DEADLOCKS", "PENSTOCK_ROLE"}
+INTERNAL_VARIABLES = {"PENSTOCK_ACCESS_CONTENT", "PENSTOCK_DETECT_DEADLOCKS", "PENSTOCK_OWN_PRELOAD", "PENSTOCK_ROLE"}
 INTERNAL_SOURCE = ROOT / "worker/system/environment.cpp"
 
 

@@ -216,6 +216,16 @@ def check_public_headers_hide_heavy_libraries():
                     breach(path, f"a public header must not include {header}")
 
 
+def check_public_headers_suit_other_code():
+    for room in ROOMS:
+        for path in sources(f"{room}/include"):
+            if path.stem not in ("asio", "build_settings") and any(header.startswith("asio") for header in includes(path)):
+                breach(path, "a public header must include Asio through penstock/detail/asio.hpp")
+            code = re.sub(r'//.*|"[^"\n]*"|#ifdef emit', "", path.read_text())
+            if re.search(r"\bemit\b", code) and "penstock/detail/qt_check.hpp" not in includes(path):
+                breach(path, "uses the name emit, which is a macro of Qt: include penstock/detail/qt_check.hpp")
+
+
 def check_only_wire_and_driver_see_both_vocabularies():
     for room in ("client", "scheduler", "worker"):
         for path in sources(room):
@@ -235,9 +245,8 @@ def check_nodes():
     for path in sources("runtime/include/penstock/nodes"):
         if path.stem == "options":
             continue
-        for header in includes(path):
-            if header.startswith("asio/") and header not in ("asio/co_spawn.hpp", "asio/awaitable.hpp"):
-                breach(path, f"a node must use Loop for timing, not {header}")
+        if timer := re.search(r"\basio::\w*timer\b", path.read_text()):
+            breach(path, f"a node must use Loop for timing, not {timer.group(0)}")
         if not (ROOT / f"tests/runtime/{path.stem}_test.cpp").exists():
             breach(path, f"has no test: add tests/runtime/{path.stem}_test.cpp")
         lines = path.read_text().splitlines()
