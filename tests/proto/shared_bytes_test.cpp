@@ -96,14 +96,28 @@ TEST(SharedBytes, AreNotConfusedWithOtherFiles) {
   close(file);
 }
 
+TEST(SharedBytes, CannotBeResizedByOthers) {
+  const auto made = make("fixed");
+  const std::string path = "/proc/self/fd/" + std::to_string(made->location().descriptor);
+  const int file = open(path.c_str(), O_RDWR);
+  ASSERT_GE(file, 0);
+  EXPECT_NE(ftruncate(file, 1), 0);
+  EXPECT_NE(ftruncate(file, 1 << 30), 0);
+  close(file);
+  EXPECT_EQ(read(*made)->view, "fixed");
+}
+
 TEST(SharedBytes, CannotBeWrittenByOthers) {
+  constexpr int kSealFutureWrite = 0x10;
+  const int probe = memfd_create("probe", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+  const bool has_seal = fcntl(probe, F_ADD_SEALS, kSealFutureWrite) == 0;
+  close(probe);
+  if (!has_seal) GTEST_SKIP() << "this seal needs Linux 5.1";
   const auto made = make("fixed");
   const std::string path = "/proc/self/fd/" + std::to_string(made->location().descriptor);
   const int file = open(path.c_str(), O_RDWR);
   ASSERT_GE(file, 0);
   EXPECT_EQ(pwrite(file, "other", 5, 0), -1);
-  EXPECT_NE(ftruncate(file, 1), 0);
-  EXPECT_NE(ftruncate(file, 1 << 30), 0);
   EXPECT_EQ(mmap(nullptr, 5, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0), MAP_FAILED);
   close(file);
   EXPECT_EQ(read(*made)->view, "fixed");

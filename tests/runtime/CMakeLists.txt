@@ -118,7 +118,7 @@ add_library(plugin_without_build_id MODULE plugin_a.cpp)
 target_link_libraries(plugin_without_build_id PRIVATE
                       $<BUILD_INTERFACE:penstock_warnings> penstock_runtime_headers penstock_asio_headers)
 target_include_directories(plugin_without_build_id PRIVATE ${PROJECT_SOURCE_DIR})
-target_link_options(plugin_without_build_id PRIVATE LINKER:--build-id=none)
+target_link_libraries(plugin_without_build_id PRIVATE -Wl,--build-id=none)  # as a library, it follows the inherited options
 add_dependencies(task_registry_test plugin_without_build_id)
 target_compile_definitions(task_registry_test PRIVATE
                            PLUGIN_WITHOUT_BUILD_ID="$<TARGET_FILE:plugin_without_build_id>")
