@@ -135,7 +135,9 @@ class Link final : private Connection::Owner {
       {
         detail::UniqueLock lock(mutex_);
         sleeps_until_ = next.time_since_epoch().count();
-        changed_.wait_until(lock.native(), next,
+        // Before glibc 2.30, libstdc++ converts this time to the system clock. TimePoint::max() would overflow, and the wait
+        // would spin with the lock held.
+        changed_.wait_until(lock.native(), std::min(next, Connection::Clock::now() + std::chrono::hours(1)),
                             [this]() PENSTOCK_REQUIRES(mutex_) { return woken_ || !events_.empty(); });
         woken_ = false;
         events.swap(events_);

@@ -310,7 +310,9 @@ TEST_F(FromProcess, AChildIsKilledWithTheContextOfItsLoop) {
 TEST_F(FromProcess, ASlowStreamMakesTheChildWait) {
   std::atomic<bool> open = false;
   std::atomic<int> count = 0;
-  const auto source = from_process({"/bin/sh", "-c", "echo $$; exec yes 0123456789abcde"}, {.loop = thread});
+  // Newer versions of `yes` do not call write(), so /proc would not count their bytes.
+  const auto source =
+      from_process({"/bin/sh", "-c", "echo $$; while :; do echo 0123456789abcde; done"}, {.loop = thread});
   std::promise<pid_t> told;
   source.sink([&](const std::string& line) -> asio::awaitable<void> {
     if (++count == 1) told.set_value(std::stoi(line));
