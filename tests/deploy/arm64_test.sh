@@ -55,5 +55,7 @@ fi
 
 # The demo compares the result of its cluster with that of a single thread.
 PENSTOCK_BUILD=$build ./demo.sh docs runtime
+# qemu refuses the seccomp filters of some cases. The last one needs a second user, which the namespace does not have.
+export GTEST_FILTER='-*WithoutInotify:WithAndWithoutInotify/*/0:*InASandbox*:CompleteFilenames.AnOpenFileWaits*'
 ctest --test-dir "$build" --parallel "$(nproc)" --output-on-failure --no-tests=error -L unit -LE 'extended|thorough' \
   -E '^(tidy|docs|release|stages|watchdog)$' "$@"

@@ -177,6 +177,7 @@ foreach(case
 endforeach()
 if(TARGET example_quotes)
   penstock_compile_quickly(example_quotes program_header)
+  target_link_options(example_quotes PRIVATE LINKER:--enable-new-dtags)  # lets LD_LIBRARY_PATH choose its library
   # Other versions of its library. They have no build-id.
   foreach(cents 520 550)
     add_library(pricing_${cents} MODULE ${PROJECT_SOURCE_DIR}/examples/quotes/pricing.cpp)

@@ -301,7 +301,7 @@ def survives_kill_9_of_the_scheduler(cluster):
 
 
 def fails_a_connection_within_its_timeout_naming_the_address(cluster):
-    demo = cluster.start("demo", [cluster.demo_bin, "--scheduler", "127.0.0.1:1", "/etc/hostname"])
+    demo = cluster.start("demo", [cluster.demo_bin, "--scheduler", "127.0.0.1:1", SOURCE / "LICENSE"])
     assert demo.wait() == 1  # dialler_test.cpp checks the exact time
     assert "no scheduler at 127.0.0.1:1" in demo.log(), demo.log()
 
@@ -310,7 +310,7 @@ def refuses_a_worker_of_another_build(cluster):
     cluster.scheduler("--code-timeout", "0.5")
     # This program has tasks, but not those of the demo.
     cluster.worker("stranger", app=cluster.build / "tests/client/client_test")
-    demo = cluster.demo("/etc/hostname", "--no-single", workers=1)
+    demo = cluster.demo(SOURCE / "LICENSE", "--no-single", workers=1)
     demo.wait()
     log = demo.log()
     assert "code not available" in log and "which no worker has" in log, log

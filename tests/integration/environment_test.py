@@ -35,7 +35,7 @@ def wants_its_token(cluster):
     refused = cluster.start("scheduler", [cluster.scheduler_bin, "--address", "0.0.0.0", "--port", 0])
     assert refused.wait() == 1 and "without a token" in refused.log(), refused.log()
     scheduler = cluster.scheduler(env=secret)
-    stranger = cluster.demo("/etc/hostname", workers=0, env={"PENSTOCK_TOKEN": "wrong"})
+    stranger = cluster.demo(cluster_test.SOURCE / "LICENSE", workers=0, env={"PENSTOCK_TOKEN": "wrong"})
     assert stranger.wait() == 1
     assert "token" in stranger.log() and "PENSTOCK_TOKEN" in stranger.log(), stranger.log()
     worker = cluster.worker("no-token")

@@ -247,6 +247,8 @@ TEST_F(TableRows, ARestartDropsOnlyTheRowsOfTheSourcesThatRefresh) {
   EXPECT_EQ(run_with({"1c", "3c"}), "1c3c");
   EXPECT_EQ(run_with({}), "1p3p");
   std::filesystem::remove("state.db");
+  if (!std::is_signed_v<char>)
+    GTEST_SKIP() << "the sample has keys of type char, which was signed where it was written";
   std::filesystem::copy_file(PERSIST_SAMPLES "/format_1_refreshed.db", "state.db");
   EXPECT_EQ(run_with({}), "1p3p");
 }
@@ -289,6 +291,8 @@ TEST_F(TableRows, ARestartWarnsIfARowThatWasInFlightMayBeDeletedOrFromAnotherSou
 
 // The sample has the rows 1a and 2b, without their origins.
 TEST_F(TableRows, ARestartDropsRowsThatWereSavedWithoutOrigins) {
+  if (!std::is_signed_v<char>)
+    GTEST_SKIP() << "the sample has keys of type char, which was signed where it was written";
   std::filesystem::copy_file(PERSIST_SAMPLES "/format_1_table.db", "state.db");
   job.join(job.refreshed(table));
   job.keys.persist("state.db");
@@ -366,6 +370,8 @@ TEST(SavedKeys, AreReadableAtOnceAndDoNotExpireBetweenTwoRuns) {
     first.keys.emit('b');
     state.copy_to(std::string(to) + "/format_1_keys.db");
   }
+  if (!std::is_signed_v<char>)
+    GTEST_SKIP() << "the sample has keys of type char, which was signed where it was written";
   std::filesystem::copy_file(PERSIST_SAMPLES "/format_1_keys.db", "state.db");
   {
     CountingRun second({.expire_after = 10s}, 24h);
