@@ -1,6 +1,9 @@
 #include "penstock/detail/codec/decoder.hpp"
 
 #include <algorithm>
+#include <array>
+#include <cstring>
+#include <limits>
 #include <stdexcept>
 #include <utility>
 
@@ -88,6 +91,19 @@ bool Signature::open(const std::type_info& type) {
   }
   open_.push_back(&type);
   return false;
+}
+
+bool has_own_format(Decoder& in, const long double& number) {
+  std::array<std::uint64_t, 2> halves{};
+  if (sizeof number != sizeof halves) return true;
+  std::memcpy(halves.data(), &number, sizeof number);
+  // The x87 format leaves the last six bytes clear, and sets the top bit of the first eight. In the other format, only numbers
+  // below 1e-4940 look like that.
+  const bool has_padding = halves[1] >> 16U == 0;
+  const bool is_foreign =
+      std::numeric_limits<long double>::digits == 64 ? !has_padding : has_padding && halves[0] >> 63U != 0;
+  return !is_foreign ||
+         in.fail("a long double was written by another kind of processor, which has another format for it");
 }
 
 }  // namespace detail

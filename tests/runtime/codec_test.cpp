@@ -213,6 +213,15 @@ TEST(Codec, KeepsTheUnusedBytesOfLongDoubleClear) {
   EXPECT_EQ(encoded(1.0L).substr(10), std::string(6, '\0'));
 }
 
+TEST(Codec, RefusesALongDoubleOfAnotherKindOfProcessor) {
+  const std::string of_x86("\0\0\0\0\0\0\0\xC0\xFF\x3F\0\0\0\0\0\0", 16);  // both are 1.5
+  const std::string of_arm("\0\0\0\0\0\0\0\0\0\0\0\0\0\x80\xFF\x3F", 16);
+  const bool is_x86 = std::numeric_limits<long double>::digits == 64;
+  EXPECT_EQ(encoded(1.5L), is_x86 ? of_x86 : of_arm);
+  EXPECT_EQ(error_of<long double>(is_x86 ? of_x86 : of_arm), "");
+  EXPECT_THAT(error_of<long double>(is_x86 ? of_arm : of_x86), ::testing::HasSubstr("another kind of processor"));
+}
+
 TEST(Codec, IsLittleEndianAndOfFixedWidth) {
   EXPECT_EQ(encoded(std::uint32_t{0x04030201}), "\1\2\3\4");
   EXPECT_EQ(encoded(std::string("ab")), std::string("\2\0\0\0\0\0\0\0ab", 10));

@@ -203,6 +203,9 @@ struct Coder<T, Kind::kNumber> {
   }
 };
 
+// Fails the decoder if the number comes from a processor with the other format of 16 bytes: that of x86-64 or of ARM64.
+bool has_own_format(Decoder& in, const long double& number);
+
 template <>
 struct Coder<long double, Kind::kNumber> {
   using Parts = Types<>;
@@ -214,7 +217,7 @@ struct Coder<long double, Kind::kNumber> {
     out.append(reinterpret_cast<const char*>(&value), kUsed);
     out.append(sizeof value - kUsed, '\0');
   }
-  static bool decode(Decoder& in, long double& out) { return in.bytes(&out, sizeof out); }
+  static bool decode(Decoder& in, long double& out) { return in.bytes(&out, sizeof out) && has_own_format(in, out); }
   static void sign(Signature& out) { out.text("f").number(sizeof(long double)); }
 };
 
