@@ -151,6 +151,8 @@ penstock_add_test(NAME tidy COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_
 set_tests_properties(tidy PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 penstock_add_test(NAME release COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/deploy/release_test.sh)
 set_tests_properties(release PROPERTIES LABELS unit)
+penstock_add_test(NAME provide COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/deploy/provide_test.sh)
+set_tests_properties(provide PROPERTIES LABELS release)
 foreach(script watchdog stages)
   penstock_add_test(NAME ${script} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py)
   set_tests_properties(${script} PROPERTIES LABELS unit)
