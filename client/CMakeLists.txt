@@ -77,7 +77,7 @@ target_include_directories(penstock_client PUBLIC
 target_link_libraries(penstock_client
   PUBLIC penstock_runtime absl::status
   PRIVATE penstock_client_core penstock_profile penstock_transport spdlog::spdlog
-          $<LINK_ONLY:penstock_worker>)  # see own_program.cpp
+          penstock_worker)  # see own_program.cpp
 # penstock_fast_rebuild() asks for this property, which each target inherits from the libraries that it links.
 set_target_properties(penstock_client PROPERTIES COMPATIBLE_INTERFACE_BOOL PENSTOCK_HAS_CLIENT INTERFACE_PENSTOCK_HAS_CLIENT ON)
 
