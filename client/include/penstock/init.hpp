@@ -6,6 +6,8 @@
 // In the first process of a container (process id 1), init() forks and returns in the child. The parent forwards
 // signals, reaps processes that tasks leave behind, and exits with the child's exit status.
 //
+// A shared library whose program does not know Penstock, such as a Python module, does not call it.
+//
 // Thread safety: call it before the program starts threads. Further calls have no effect.
 //
 // Example:

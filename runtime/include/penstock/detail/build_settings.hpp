@@ -3,6 +3,7 @@
 #pragma once
 
 #include <asio/detail/config.hpp>
+#include <asio/detail/thread_info_base.hpp>
 #include <asio/version.hpp>
 #include <version>
 
