@@ -35,6 +35,7 @@ requirements:
     - cli11
     - nlohmann_json
     - prometheus-cpp
+    - elfutils
     - zlib
     - zstd
     - libiconv

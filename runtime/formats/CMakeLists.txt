@@ -74,7 +74,8 @@ if(simdjson_type STREQUAL "SHARED_LIBRARY")  # see json/private_simdjson.hpp
   target_include_directories(penstock_formats SYSTEM PRIVATE
     $<TARGET_PROPERTY:simdjson::simdjson,INTERFACE_INCLUDE_DIRECTORIES>)
   target_compile_definitions(penstock_formats PRIVATE $<TARGET_PROPERTY:simdjson::simdjson,INTERFACE_COMPILE_DEFINITIONS>
-    PENSTOCK_SHARED_SIMDJSON="$<TARGET_SONAME_FILE:simdjson::simdjson>")
+    PENSTOCK_SHARED_SIMDJSON="$<TARGET_SONAME_FILE:simdjson::simdjson>"
+    PENSTOCK_SIMDJSON_NAME="$<TARGET_SONAME_FILE_NAME:simdjson::simdjson>")
   # The objects of the library have other type names than the inline code expects. The option must follow those of
   # penstock_warnings, and a target's own options come first.
   add_library(penstock_without_vptr_check INTERFACE)

@@ -88,6 +88,10 @@ def runs_the_python_example_beside_another_extension(cluster):
     assert program.wait() == 0, program.log()
     first, *rest = program.out().splitlines()
     assert first.startswith("42 ") and rest == ["[78498, 70435, 67883, 66330]"], program.out()
+    cluster.scheduler()
+    module = next((cluster.build / "examples/python").glob("primes*.so"))
+    worker = cluster.start("worker", [cluster.worker_bin, "--scheduler", cluster.address, "--load", module])
+    assert worker.wait() == 2 and "name that program with --app" in worker.log(), worker.log()
 
 
 if __name__ == "__main__":

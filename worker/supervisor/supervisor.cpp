@@ -475,11 +475,14 @@ std::optional<SupervisorEnd> Supervisor::judge(const Life& life) {
       !life.black_box.opened() && death.signal == 0 && code != kExitStuck && life.lived < options_.quick_exit;
   quick_exits_ = quick ? quick_exits_ + 1 : 0;
   if (quick_exits_ < options_.max_quick_exits) return std::nullopt;
+  const char* const advice =
+      options_.program == kNeutralHost
+          ? "If the library needs symbols of a program, as a Python module does, name that program with --app"
+          : "Its main() must begin with penstock::init(). A library that an interpreter loads must not call that";
   return SupervisorEnd{
       Reason::kGaveUp,
-      fmt::format("{} exited right after its start {} times in a row, last with {}, and is not restarted. "
-                  "Its main() must begin with penstock::init(). A library that an interpreter loads must not call that",
-                  program_name(), quick_exits_, death.in_words())};
+      fmt::format("{} exited right after its start {} times in a row, last with {}, and is not restarted. {}",
+                  program_name(), quick_exits_, death.in_words(), advice)};
 }
 
 // The pause grows only for a program that fails to start. If workers are killed again and again, longer pauses would leave

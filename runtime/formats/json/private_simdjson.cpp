@@ -10,7 +10,6 @@ void penstock::detail::load_simdjson() {}
 
 #include <dlfcn.h>
 
-#include <cstring>
 #include <string>
 
 #include "penstock/error.hpp"
@@ -41,9 +40,10 @@ void* loaded_or_throw(void* result) {
 }
 
 // Loads the library once: by its file name if the system finds that, or else from the path that the build has found.
+// The name is a text of its own, because conda shortens that path when it installs the package.
 void* simdjson_library() {
   static void* const library = [] {
-    void* const by_name = open_simdjson(std::strrchr(PENSTOCK_SHARED_SIMDJSON, '/') + 1);
+    void* const by_name = open_simdjson(PENSTOCK_SIMDJSON_NAME);
     return by_name != nullptr ? by_name : loaded_or_throw(open_simdjson(PENSTOCK_SHARED_SIMDJSON));
   }();
   return library;
