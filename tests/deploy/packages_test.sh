@@ -40,6 +40,7 @@ sums=$(timeout 400 docker run --rm --name "$container" --network host -v "$work:
 [ "$sums" = "17.3885 18.0816 18.4871 18.7748 18.9979 " ] || fail "the first program printed '$sums'"
 [[ $(dpkg-deb -f "$work"/packages/penstock_*.deb Depends) == *libgrpc++* ]] || fail "the programs do not depend on gRPC"
 [[ $(dpkg-deb -f "$work"/packages/libpenstock-dev_*.deb Depends) == *libsqlite3-dev* ]] || fail "the libraries do not depend on SQLite"
+[[ $(dpkg-deb -c "$work"/packages/libpenstock-dev_*.deb) == */pkgconfig/penstock.pc* ]] || fail "the libraries lack their files for pkg-config"
 for package in penstock libpenstock-dev; do
   files=$(dpkg-deb -c "$work/packages/$package"_*.deb)
   [[ $files == *"/usr/share/doc/$package/copyright"* ]] || fail "$package lacks its licence"
