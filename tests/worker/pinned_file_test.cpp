@@ -1,4 +1,5 @@
 #include "worker/supervisor/pinned_file.hpp"
+#include "worker/supervisor/preload.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -7,6 +8,7 @@
 #include <fstream>
 #include <iterator>
 #include <string>
+#include <vector>
 
 namespace penstock::worker {
 namespace {
@@ -59,6 +61,15 @@ TEST_F(WorkerPinnedFile, LeavesAScriptToItsInterpreter) {
 
 TEST_F(WorkerPinnedFile, NamesThisProgram) {
   EXPECT_EQ(PinnedFile(kThisProgram).name(), std::filesystem::read_symlink(kThisProgram));
+}
+
+TEST(PathsToLoad, KeepTheFolderOfAnOrdinaryLibraryWithASpaceInItsPath) {
+  const std::string path = ::testing::TempDir() + "my tasks " + std::to_string(getpid()) + ".so";
+  std::ofstream(path) << "no extension";
+  std::vector<PinnedFile> libraries;
+  libraries.emplace_back(path);
+  EXPECT_EQ(paths_to_load(libraries), std::vector{path});
+  std::filesystem::remove(path);
 }
 
 }  // namespace

@@ -20,6 +20,7 @@
 #include "worker/core/fleet.hpp"
 #include "worker/log.hpp"
 #include "worker/supervisor/launched.hpp"
+#include "worker/supervisor/preload.hpp"
 #include "worker/supervisor/scheduler_address.hpp"
 #include "worker/supervisor/scheduler_calls.hpp"
 
@@ -247,7 +248,7 @@ class Launcher::Thread {
     if (!action.is_extra && options_.min_workers < options_.max_workers) worker.settings.leave_when_idle = {};
     if (options_.through.empty()) {
       worker.program = program_.path_for_others();
-      for (std::size_t i = 0; i < libraries_.size(); ++i) worker.settings.load[i] = libraries_[i].path_for_list();
+      worker.settings.load = paths_to_load(libraries_);
     }
     if (const absl::Status file = worker.credentials.refresh(); !file.ok() && !options_.through.empty()) {
       log().warn("{}. {} gets {}", std::string(file.message()), action.worker,

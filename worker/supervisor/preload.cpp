@@ -38,6 +38,16 @@ void* replacement_in_host(std::string_view function) {
 
 }  // namespace
 
+std::vector<std::string> paths_to_load(const std::vector<PinnedFile>& libraries) {
+  const bool has_extension = std::ranges::any_of(
+      libraries, [](const PinnedFile& library) { return detail::contains_penstock(library.path()); });
+  std::vector<std::string> paths;
+  paths.reserve(libraries.size());
+  for (const PinnedFile& library : libraries)
+    paths.push_back(has_extension ? library.path_for_list() : library.path_for_others());
+  return paths;
+}
+
 Variables preload_variables(const std::vector<std::string>& libraries, const Surroundings& surroundings) {
   const auto extension = std::ranges::find_if(libraries, detail::contains_penstock);
   if (extension == libraries.end()) return {};

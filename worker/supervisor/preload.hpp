@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "worker/supervisor/pinned_file.hpp"
 #include "worker/supervisor/surroundings.hpp"
 #include "worker/system/environment.hpp"
 
@@ -14,6 +15,10 @@ namespace penstock::worker {
 
 // The host of an extension that needs none. Any program without Penstock would do.
 inline constexpr const char* kNeutralHost = "/usr/bin/env";
+
+// Returns the paths under which a worker loads these libraries. Only with an extension must they fit into LD_PRELOAD. Otherwise
+// a path with a space stays, because the library may find others in its own folder.
+std::vector<std::string> paths_to_load(const std::vector<PinnedFile>& libraries);
 
 // Returns the variables that preload the first library that contains Penstock, and those before it. Returns none if there is
 // no such library. The worker loads the libraries after it with dlopen().

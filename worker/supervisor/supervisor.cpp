@@ -253,8 +253,7 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
     return SupervisorEnd{Reason::kCannotStart, std::string(black_box.status().message())};
   }
   Environment environment{.settings = options_.settings};
-  environment.settings.load.clear();
-  for (const PinnedFile& library : program_->libraries) environment.settings.load.push_back(library.path_for_list());
+  environment.settings.load = paths_to_load(program_->libraries);
   if (environment.settings.resource_group.empty()) environment.settings.resource_group = options_.settings.name;
   environment.settings.grace = std::max(options_.settings.grace - kChildMargin, options_.settings.grace / 2);
   environment.black_box_fd = (*black_box)->fd();
