@@ -60,6 +60,7 @@ std::shared_ptr<const RegisteredPlan> Driver::register_plan(std::vector<detail::
   PlanTerms terms{wire::label_of(stages), options.retries, options.pause,
                   options.timeout > Duration::zero() ? 1 : std::size_t{options.batch}};
   if (!stages.empty()) terms.node = stages.front().node;
+  terms.is_built_in = !runs_functions(stages);
   if (!options_.task_key.empty()) terms.account = detail::task_context().account;
   if (!options.worker.empty()) terms.worker = std::make_shared<const std::string>(options.worker);
   auto plan = std::make_shared<const RegisteredPlan>(PlanId{++last_plan_}, std::move(stages), std::move(options),

@@ -27,6 +27,7 @@
 #include "client/core/action.hpp"
 #include "client/core/batching.hpp"
 #include "client/core/event.hpp"
+#include "client/core/function_counts.hpp"
 #include "client/core/ledger.hpp"
 #include "client/core/setup_failures.hpp"
 #include "client/core/stored_state.hpp"
@@ -62,6 +63,7 @@ class Core {
   bool is_closed() const { return closed_.has_value(); }
   Load load() const { return {ledger_.size(), bytes_, busy_plans_}; }
   std::size_t tasks_of(const std::vector<std::uint64_t>& sorted_nodes) const;  // without an outcome
+  std::vector<FunctionCounts> function_counts() const { return functions_.all(); }
   // The most elements that one task of the plan should get. Large results travel in runs only through shared memory,
   // and only if they would come here anyway.
   std::size_t longest_run(PlanId plan, bool may_share) const;
@@ -84,6 +86,7 @@ class Core {
     std::size_t tasks = 0;     // of them
     std::uint8_t sent = 0;     // the forms that the current session knows, as bits
     SetupFailures setup_failures = {};
+    FunctionCounts* counts = nullptr;  // null until it has had a future
   };
 
   // The states of a task.
@@ -115,6 +118,7 @@ class Core {
     std::uint8_t lost_inputs = 0;  // times
     std::uint8_t missed = 0;       // times that its worker did not have a broadcast value
     bool wanted_here = true;
+    bool is_future = false;
     bool pinned = false;  // to the worker `near`
     bool is_run = false;  // also after it has become a task that reads the result
     bool alone = false;   // never in a batch, because one that it was in killed workers or took too long
@@ -196,6 +200,7 @@ class Core {
   bool refuse_too_large(TaskId id, Task& task, Actions& out);
   TaskId add(Task&& task);
   void settle(TaskId id, Task& task, Outcome outcome, Duration run, Actions& out);
+  static void count_end(const Task& task, const FailurePtr* failure, Duration run);
   void log_cancelled_tasks(Actions& out);
   void fail(TaskId id, Task& task, FailureKind kind, std::string text, Actions& out, const char* type = "");
   std::pair<PlanPtr, Input> remove(TaskId id, Task& task, bool can_rerun, Actions& out);
@@ -336,6 +341,7 @@ class Core {
   std::set<std::pair<TimePoint, TaskId>> deadlines_;
   Values values_;
   Memory memory_;
+  FunctionTable functions_;
   std::map<std::string, Broadcast> broadcasts_;
   std::unordered_map<TaskId, Gift> gifts_;
   Questions questions_;

@@ -53,6 +53,11 @@ void Core::on(TaskSubmitted&& event, Actions& out) {
   task.pinned = plan.terms.worker != nullptr;
   task.wanted_here = event.wanted_here;
   task.is_run = task.input.is_run;
+  task.is_future = !task.wanted_here && plan.terms.node == 0;
+  if (task.is_future && !plan.terms.is_built_in) {
+    if (plan.counts == nullptr) plan.counts = &functions_.of(plan.terms.label);
+    ++plan.counts->ready;
+  }
   task.position = event.before.position;
   task.deadline = event.deadline;
   task.straggler = std::move(event.straggler);
@@ -165,6 +170,18 @@ std::pair<PlanPtr, Input> Core::remove(TaskId id, Task& task, bool can_rerun, Ac
   return {std::move(plan), std::move(input)};
 }
 
+void Core::count_end(const Task& task, const FailurePtr* failure, Duration run) {
+  if (!task.is_future || task.plan->counts == nullptr) return;
+  FunctionCounts& counts = *task.plan->counts;
+  --counts.ready;
+  if (failure != nullptr) {
+    ++((*failure)->kind == FailureKind::kCancelled ? counts.cancelled : counts.failed);
+  } else {
+    ++counts.done;
+    counts.run += run;
+  }
+}
+
 void Core::settle(TaskId id, Task& task, Outcome outcome, Duration run, Actions& out) {
   if (task.receiver == nullptr) {
     const FailurePtr* const failure = std::get_if<FailurePtr>(&outcome);
@@ -180,6 +197,7 @@ void Core::settle(TaskId id, Task& task, Outcome outcome, Duration run, Actions&
   }
   const FailurePtr* const failure = std::get_if<FailurePtr>(&outcome);
   const bool can_rerun = failure != nullptr && task.plan != nullptr && (*failure)->kind != FailureKind::kCancelled;
+  count_end(task, failure, run);
   Receiver receiver = std::move(task.receiver);
   const bool is_run = task.is_run;
   const bool is_counted = count_result(task, outcome, out);

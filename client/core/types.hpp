@@ -110,6 +110,7 @@ struct PlanTerms {
   WorkerPtr worker = nullptr;  // the only one that may run them
   std::uint64_t node = 0;      // of the stream that runs them; 0: none
   std::uint64_t account = 0;   // as in TaskContext, if a task has made the plan
+  bool is_built_in = false;    // it runs no function of the program
 };
 
 }  // namespace penstock::client
