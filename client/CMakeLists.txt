@@ -17,6 +17,7 @@ penstock_public_library(penstock_client
   run_cells.cpp
   run_task.cpp
   set_up.cpp
+  show_progress.cpp
   task_error.cpp
   task_options.cpp
   tenants.cpp

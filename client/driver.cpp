@@ -81,7 +81,7 @@ Driver::Driver(DriverOptions options, Ready ready)
     : options_(std::move(options)),
       dropped_(std::make_shared<DroppedHandles>([this] { link_.wake(Clock::now() + proto_limits::kLongestHold); })),
       state_{.core = Core(options_.max_bytes), .ready = std::move(ready)},
-      streams_([this] { make_round_trip(*this); }, options_.show_elements),
+      streams_([this] { make_round_trip(*this); }, [this] { return function_counts(); }, options_.show_elements),
       fetcher_(options_.credentials),
       link_(link_options(options_), *this) {
   if (!options_.shared_memory || (options_.channel == nullptr && !is_this_machine(options_.address))) return;

@@ -92,6 +92,7 @@ class Driver final : public detail::TaskPort,
   bool has_room() const;
   void wait_for_room(TimePoint deadline = TimePoint::max());
   void wait_until_settled();
+  std::vector<FunctionCounts> function_counts() const;
 
   void watch(const detail::Shared<detail::Graph>& graph) override { streams_.watch(graph); }
 

@@ -26,9 +26,10 @@ inline constexpr Feature kOutput{"output", "forward the output of tasks, which C
 inline constexpr Feature kOwnAnswers{"own answers", "mark its answers, which tells them from those of a proxy"};
 inline constexpr Feature kOwnProcesses{
     "own processes", "give a client its own processes, which set_up() and ClientOptions::threads_per_process need"};
+inline constexpr Feature kFutureCounts{"future counts", "show the futures of a program"};
 
-inline constexpr std::array kAll{kManyStreams, kStreamEnds, kBuilds,     kProfiles,    kAbandonedTasks,
-                                 kUnits,       kOutput,     kOwnAnswers, kOwnProcesses};
+inline constexpr std::array kAll{kManyStreams, kStreamEnds, kBuilds,     kProfiles,     kAbandonedTasks,
+                                 kUnits,       kOutput,     kOwnAnswers, kOwnProcesses, kFutureCounts};
 
 // Lists all features in the greeting, which is a ClientHello, a WorkerHello or a Welcome.
 template <class Greeting>

@@ -196,6 +196,11 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     const TimePoint now = std::chrono::steady_clock::now();
     for (auto& stream : *batch.mutable_streams()->mutable_streams())
       event.streams.push_back(proto_report::decode(std::move(stream), now));
+    for (const v1::FunctionReport& each : batch.streams().functions()) {
+      event.futures.functions.push_back(
+          {each.name(), each.blocked(), each.ready(), each.done(), each.failed(), each.cancelled(), each.run_us()});
+    }
+    event.futures.has_ended = batch.streams().is_last();
     events.emplace_back(std::move(event));
   }
   return events;

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/core/function_counts.hpp"
 #include "cluster.pb.h"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/mutex.hpp"
@@ -21,8 +22,9 @@ namespace penstock::client {
 class StreamReports {
  public:
   // deliver() sends a message, and waits a short time until the scheduler has it.
-  explicit StreamReports(std::function<void()> deliver, bool shows_elements = false)
-      : deliver_(std::move(deliver)), shows_elements_(shows_elements) {}
+  StreamReports(std::function<void()> deliver, std::function<std::vector<FunctionCounts>()> count_futures,
+                bool shows_elements)
+      : deliver_(std::move(deliver)), count_futures_(std::move(count_futures)), shows_elements_(shows_elements) {}
 
   // Measures the graph from now on.
   void watch(const detail::Shared<detail::Graph>& graph);
@@ -46,6 +48,7 @@ class StreamReports {
   bool replace(v1::StreamReports reports, std::vector<detail::GraphReport> ended) PENSTOCK_REQUIRES(mutex_);
 
   const std::function<void()> deliver_;
+  const std::function<std::vector<FunctionCounts>()> count_futures_;
   const bool shows_elements_;
   const std::shared_ptr<detail::LastReports> ended_ = std::make_shared<detail::LastReports>();
   std::atomic<bool> is_open_{false};                        // between watch() and close()
