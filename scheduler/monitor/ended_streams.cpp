@@ -110,7 +110,9 @@ std::optional<TimePoint> EndedStreams::continue_row(StreamSnapshot& stream, Time
   const TimePoint ended = has_reconnected || best->needs_attention(now) ? TimePoint::max() : best->at;
   // Another program may have taken the row meanwhile.
   stream.first_run = best->back ? stream.key() : last.row();
-  stream.restarts = last.restarts + (has_reconnected ? 0 : 1);
+  // After a normal end, the stream is a new run in the same row, and no restart.
+  const bool is_new_run = best->how == How::kFinished && !best->is_incomplete;
+  stream.restarts = has_reconnected ? last.restarts : is_new_run ? 0 : last.restarts + 1;
   continue_history(stream, last);
   if (has_reconnected) {
     // fill() may have shown this loss in the totals already, and a total must not fall.

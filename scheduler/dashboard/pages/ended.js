@@ -56,7 +56,8 @@ function ended_row(stream) {
   const update = (now) => {
     set(pill, "class", "pill " + level_of(now));
     set_text(pill, now.state);
-    const since = now.back !== null ? "back after " + duration(Math.max(now.back, 1)) : now.dismissed ? "dismissed" : "";
+    const is_normal = now.state === "finished" && !now.incomplete;
+    const since = now.back !== null && !is_normal ? "back after " + duration(Math.max(now.back, 1)) : now.dismissed ? "dismissed" : "";
     set_text(note, [now.reason, since].filter(Boolean).join("; "));
     set_text(when, ago(now.now - now.at));
   };

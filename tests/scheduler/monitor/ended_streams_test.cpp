@@ -135,6 +135,18 @@ TEST_F(StreamEnds, AnOlderProgramIsLostOnlyIfItFallsSilent) {
   EXPECT_EQ(ended(), (Lines{"freezes lost!", "exits ended"}));
 }
 
+TEST_F(StreamEnds, ARunAfterANormalEndIsNoRestart) {
+  run_and_kill(1, "orders");
+  join(2);
+  report(2, "second", {last(running("orders"))});
+  leave(2);
+  join(3);
+  report(3, "third", {running("orders")});
+  EXPECT_EQ(get("overview")["ended"][0]["restarts"], 1);
+  EXPECT_EQ(get("overview")["streams"][0]["restarts"], 0);
+  EXPECT_EQ(get("overview")["streams"][0]["row"], "1-7");
+}
+
 TEST_F(StreamEnds, ARestartedProgramContinuesItsRow) {
   join(1);
   for (const std::uint64_t elements : {100, 200, 300}) report(1, "a", {running("orders", 7, elements)});
