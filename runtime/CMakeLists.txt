@@ -134,8 +134,8 @@ penstock_public_library(penstock_runtime
   monitor/frequent_keys.cpp
   monitor/inner_nodes.cpp
   monitor/progress/job_figures.cpp
-  monitor/progress/job_progress.cpp
   monitor/progress/progress.cpp
+  monitor/progress/progress_printer.cpp
   monitor/progress/progress_text.cpp
   monitor/row_counts.cpp
   monitor/state_reader.cpp

@@ -5,7 +5,8 @@
 
 namespace penstock::detail {
 
-inline constexpr const char* kEraseStatusLine = "\r\033[K";
+// It also erases the lines below the cursor, where further bars may be.
+inline constexpr const char* kEraseStatusLine = "\033[J\r\033[K";
 
 // While this count is not 0, the log erases the status line before it writes.
 inline std::atomic<int> shown_status_lines{0};

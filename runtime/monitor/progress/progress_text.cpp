@@ -31,7 +31,14 @@ std::string progress_bytes(double bytes) {
 
 std::string progress_rate(double elements) { return with_decimals(elements, elements < 10 ? 2 : 0) + " per second"; }
 
-// Returns a text such as "42 s", "2 min 40 s" or "1 h 5 min". The limits end in .5 so that rounding never gives "60 s".
+// Scales the finished share of the input to `whole`, such as 100 percent or the width of the bar.
+std::size_t done_of(const SourceProgress::Figures& input, std::size_t whole) {
+  return static_cast<std::size_t>(static_cast<long double>(input.done) * whole / input.total);
+}
+
+}  // namespace
+
+// The limits end in .5 so that rounding never gives "60 s".
 std::string progress_time(double seconds, int decimals) {
   if (seconds < 59.5) return with_decimals(seconds, decimals) + " s";
   const bool has_hours = seconds >= 3599.5;
@@ -39,13 +46,6 @@ std::string progress_time(double seconds, int decimals) {
   return with_decimals(std::floor(parts / 60), 0) + (has_hours ? " h " : " min ") +
          with_decimals(std::fmod(parts, 60), 0) + (has_hours ? " min" : " s");
 }
-
-// Scales the finished share of the input to `whole`, such as 100 percent or the width of the bar.
-std::size_t done_of(const SourceProgress::Figures& input, std::size_t whole) {
-  return static_cast<std::size_t>(static_cast<long double>(input.done) * whole / input.total);
-}
-
-}  // namespace
 
 std::string ProgressText::line(const JobFigures& figures, double seconds) {
   const SourceProgress::Figures input = figures.input.value_or(SourceProgress::Figures{.unit = unit_});

@@ -30,6 +30,9 @@ class ProgressText {
   ProgressUnit unit_ = ProgressUnit::kElements;
 };
 
+// Returns a text such as "42 s", "2 min 40 s" or "1 h 5 min".
+std::string progress_time(double seconds, int decimals);
+
 // Puts a bar before the line if there is room. The result has fewer characters than `columns`, so that it does not
 // wrap.
 std::string with_progress_bar(const std::string& line, const JobFigures& figures, std::size_t columns);
