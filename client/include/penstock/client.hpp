@@ -417,6 +417,10 @@ class Client {
   // Returns the address of the dashboard; it is empty if there is none.
   std::string dashboard() const;
 
+  // Waits until all tasks have a result or an error, and meanwhile shows a bar for each function of the futures on
+  // standard error. Without a terminal, the figures go to the log. It does not throw the errors of tasks.
+  void show_progress() const;
+
   // Waits until all tasks have a result or an error, then closes the connection. Tasks that are submitted later fail
   // with TaskRefused. Call drain() first on streams that use this client.
   void close() const;
