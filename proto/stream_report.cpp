@@ -69,6 +69,12 @@ void encode(const detail::NodeReport& from, ReportTime now, v1::NodeReport& to) 
   to.set_ready(from.ready);
   to.set_has_failed(from.has_failed);
   to.set_slow_path(shortened(from.slow_path));
+  if (from.input) {
+    to.mutable_input()->set_done(from.input->done);
+    to.mutable_input()->set_total(from.input->total);
+    to.mutable_input()->set_is_in_bytes(from.input->is_in_bytes);
+    to.mutable_input()->set_at_start(from.input->at_start);
+  }
   if (from.lag) {
     to.mutable_lag()->set_amount(from.lag->amount);
     to.mutable_lag()->set_is_in_bytes(from.lag->is_in_bytes);
@@ -192,6 +198,8 @@ detail::NodeReport decode(v1::NodeReport& from, ReportTime now) {
                         .title = std::move(*from.mutable_title()),
                         .rows = decode(from.rows())};
   if (!from.elements().empty()) to.elements = std::make_shared<const std::string>(from.elements());
+  if (from.has_input())
+    to.input = {from.input().done(), from.input().total(), from.input().is_in_bytes(), from.input().at_start()};
   if (from.has_lag()) to.lag = {from.lag().amount(), from.lag().is_in_bytes()};
   if (from.has_event_time()) {
     const v1::EventTimeReport& time = from.event_time();

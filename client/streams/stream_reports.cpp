@@ -14,6 +14,7 @@
 #include "proto/features.hpp"
 #include "proto/link/callback_thread.hpp"
 #include "proto/stream_report.hpp"
+#include "proto/text.hpp"
 #include "runtime/monitor/element_samples.hpp"
 
 namespace penstock::client {
@@ -59,9 +60,38 @@ bool can_deliver() { return !proto_link::CallbackThread::here() && !detail::clus
 
 }  // namespace
 
+void StreamReports::deliver_at_exit() { [[maybe_unused]] static const int registered = std::atexit(deliver_all_ends); }
+
+// Makes sure that a last report will follow. Heartbeats must not wait for the last delivery of another client.
+bool StreamReports::try_to_open() {
+  const detail::MutexLock lock(mutex_);
+  if (is_open_) return true;
+  if (is_closed_ || !open_reports().mutex.try_lock()) return false;
+  open_reports().all.insert(this);
+  is_open_ = true;
+  open_reports().mutex.unlock();
+  deliver_at_exit();
+  return true;
+}
+
+void StreamReports::add_futures(v1::StreamReports& reports) {
+  constexpr std::size_t kLongestFunction = 256;  // bytes; the scheduler shows fewer
+  if (!shows_futures_) return;
+  for (const FunctionCounts& counts : count_futures_()) {
+    v1::FunctionReport& function = *reports.add_functions();
+    function.set_name(std::string(proto_text::beginning(counts.name, kLongestFunction)));
+    function.set_blocked(counts.blocked);
+    function.set_ready(counts.ready);
+    function.set_done(counts.done);
+    function.set_failed(counts.failed);
+    function.set_cancelled(counts.cancelled);
+    function.set_run_us(static_cast<std::uint64_t>(std::clamp(counts.run.count() * 1e6, 0.0, 1e19)));
+  }
+}
+
 void StreamReports::watch(const detail::Shared<detail::Graph>& graph) {
   if (!detail::cluster_stayed_in_parent() && !is_open_.exchange(true)) {
-    [[maybe_unused]] static const int registered = std::atexit(deliver_all_ends);
+    deliver_at_exit();
     const detail::MutexLock lock(open_reports().mutex);
     open_reports().all.insert(this);
   }
@@ -76,6 +106,7 @@ void StreamReports::connected(const std::string& address, const v1::Welcome& wel
   shows_many_ = proto_features::has(welcome, proto_features::kManyStreams);
   upgrade_ = shows_many_ ? "" : proto_features::needs_upgrade(address, proto_features::kManyStreams);
   shows_ends_ = proto_features::has(welcome, proto_features::kStreamEnds);
+  shows_futures_ = proto_features::has(welcome, proto_features::kFutureCounts);
   is_connected_ = true;
   had_streams_ = is_open_;  // the scheduler regards them as lost until the next reports, even if they have ended
 }
@@ -90,9 +121,12 @@ void StreamReports::renew() {
   std::vector<detail::Shared<detail::Graph>> graphs;
   std::size_t shown = 0;
   std::string upgrade;
+  v1::StreamReports reports;
+  add_futures(reports);
+  const bool has_futures = !reports.functions().empty() && try_to_open();
   {
     const detail::MutexLock lock(mutex_);
-    if (graphs_.empty() && !had_streams_) return;
+    if (graphs_.empty() && !had_streams_ && !has_futures) return;
     keep_distinct(graphs_);
     graphs = graphs_;
     had_streams_ = !graphs.empty();
@@ -100,7 +134,6 @@ void StreamReports::renew() {
     if (shown < graphs.size()) upgrade = std::exchange(upgrade_, "");
   }
   if (!upgrade.empty()) log().warn("{}", upgrade);
-  v1::StreamReports reports;
   for (std::size_t i = 0; i < shown; ++i) {
     detail::GraphReport report = detail::report(*graphs[i]);
     if (report.nodes.empty() || report.is_standby) continue;
@@ -154,7 +187,12 @@ proto_profile::Subject StreamReports::subject_of(std::uint64_t stream) {
 }
 
 void StreamReports::close() {
-  if (!is_open_ || !can_deliver()) return;
+  if (!can_deliver()) return;
+  {
+    const detail::MutexLock lock(mutex_);
+    is_closed_ = true;
+  }
+  if (!is_open_) return;
   const detail::MutexLock lock(open_reports().mutex);
   if (open_reports().all.erase(this) == 0) return;
   is_open_ = false;
@@ -181,10 +219,13 @@ void StreamReports::deliver_ends() {
     if (detail::GraphReport report = detail::report(*graphs[i]); !report.nodes.empty() && !report.is_standby)
       ended.push_back(std::move(report));
   }
+  v1::StreamReports last;
+  last.set_is_last(true);
+  add_futures(last);
   {
     const detail::MutexLock lock(mutex_);
     // Only errors are worth waiting for a scheduler that is away.
-    const bool is_wanted = replace({}, std::move(ended)) || (is_connected_ && shows_ends_);
+    const bool is_wanted = replace(std::move(last), std::move(ended)) || (is_connected_ && shows_ends_);
     is_over_ = true;
     if (!is_wanted) return;
   }

@@ -1,4 +1,4 @@
-// Tells the scheduler what the distributed streams of this program do, for the dashboard.
+// Tells the scheduler what the distributed streams and the futures of this program do, for the dashboard.
 #pragma once
 
 #include <atomic>
@@ -42,6 +42,9 @@ class StreamReports {
   void close();
 
  private:
+  static void deliver_at_exit();
+  bool try_to_open();
+  void add_futures(v1::StreamReports& reports);
   static void deliver_all_ends();
   void deliver_ends();
   // Makes `reports` the next ones, and adds the last reports of streams. Returns whether one of those has errors.
@@ -51,7 +54,7 @@ class StreamReports {
   const std::function<std::vector<FunctionCounts>()> count_futures_;
   const bool shows_elements_;
   const std::shared_ptr<detail::LastReports> ended_ = std::make_shared<detail::LastReports>();
-  std::atomic<bool> is_open_{false};                        // between watch() and close()
+  std::atomic<bool> is_open_{false};                        // from the first stream or report until close()
   const std::string reporter_ = proto_random::letters(12);  // as in GraphReport
   detail::Mutex mutex_;
   std::vector<detail::Shared<detail::Graph>> graphs_ PENSTOCK_GUARDED_BY(mutex_);
@@ -59,6 +62,8 @@ class StreamReports {
   bool had_streams_ PENSTOCK_GUARDED_BY(mutex_) = false;  // in the last reports, or on an earlier connection
   bool is_connected_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool is_over_ PENSTOCK_GUARDED_BY(mutex_) = false;  // it has reported the end of all streams
+  bool is_closed_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  std::atomic<bool> shows_futures_{false};
   bool shows_ends_ PENSTOCK_GUARDED_BY(mutex_) = true;
   bool shows_many_ PENSTOCK_GUARDED_BY(mutex_) = true;
   std::string upgrade_ PENSTOCK_GUARDED_BY(mutex_);  // logged once, when the scheduler cannot show all streams

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <exception>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -12,6 +13,8 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/graph/snapshotter.hpp"
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/graph/source_progress.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/utf8.hpp"
 #include "runtime/monitor/element_samples.hpp"
@@ -36,6 +39,13 @@ std::string failure_of(const NodeReport& node, const NodeLife& life) {
   if (!node.has_failed && (node.figures.failed == 0 || life.error_kind() != ErrorPolicy::Kind::kRaise)) return "";
   const std::string text = "error in '" + node.name + "'";
   return node.figures.errors.empty() ? text : text + ": " + node.figures.errors.back().text;
+}
+
+std::optional<InputReport> input_report_of(NodeBase& node) {
+  const SourceProgress* const progress = node.as_source() != nullptr ? node.as_source()->progress() : nullptr;
+  const auto figures = progress != nullptr ? progress->figures() : std::nullopt;
+  if (!figures) return std::nullopt;
+  return InputReport{figures->done, figures->total, figures->unit == ProgressUnit::kBytes, figures->at_start};
 }
 
 void sum_mail(const std::vector<NodeReport>& nodes, CopiesReport& copies) {
@@ -69,6 +79,7 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
     NodeReport& node =
         report.nodes.emplace_back(NodeReport{id, std::move(name), std::move(kind), std::string(word_of(role))});
     nodes[i]->report(node);
+    node.input = input_report_of(*nodes[i]);
     if (const char* const location = nodes[i]->life()->location()) node.location = valid_utf8(location);
     if (!node.on_workers) node.figures = start_meter(*nodes[i]).figures();
     if (NodeMeter* const meter = nodes[i]->meter()) {

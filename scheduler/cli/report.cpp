@@ -11,59 +11,11 @@
 #include <tuple>
 #include <vector>
 
-#include "proto/printable.hpp"
 #include "proto/text.hpp"
+#include "scheduler/cli/table.hpp"
 
 namespace penstock::cli {
 namespace {
-
-using Row = std::vector<std::string>;
-
-// The number of characters, not bytes.
-std::size_t width(const std::string& text) {
-  return static_cast<std::size_t>(std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xC0) != 0x80; }));
-}
-
-// Makes a text from outside fit into one line. If `keep` has a newline, further lines are indented instead.
-std::string clean(std::string text, std::string_view keep = "") {
-  if (keep.find('\n') != std::string_view::npos) {
-    return proto_text::printable_lines(text.erase(text.find_last_not_of("\r\n") + 1), "    | ");
-  }
-  std::replace_if(
-      text.begin(), text.end(), [](char c) { return c == '\n' || c == '\r' || c == '\t'; }, ' ');
-  return proto_text::printable(text);
-}
-
-// The first row has the titles. Titles that begin with ">" are aligned to the right.
-std::string table(std::vector<Row> rows) {
-  if (rows.size() < 2) return "";
-  std::vector<std::size_t> widths(rows[0].size());
-  std::vector<bool> right;
-  for (std::string& title : rows[0]) {
-    right.push_back(title.starts_with(">"));
-    if (right.back()) title.erase(0, 1);
-  }
-  for (const Row& row : rows) {
-    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], width(row[i]));
-  }
-  std::string out;
-  for (const Row& row : rows) {
-    std::string line;
-    for (std::size_t i = 0; i < row.size(); ++i) {
-      const std::string space(widths[i] - width(row[i]), ' ');
-      line += (i > 0 ? "  " : "") + (right[i] ? space + row[i] : row[i] + space);
-    }
-    line.erase(line.find_last_not_of(' ') + 1);
-    out += line + "\n";
-  }
-  return out;
-}
-
-std::string age(double ms) {
-  const auto seconds = static_cast<long>(ms / 1000);
-  if (seconds < 120) return fmt::format("{} s", seconds);
-  return seconds < 7200 ? fmt::format("{} min", seconds / 60) : fmt::format("{} h", seconds / 3600);
-}
 
 constexpr std::size_t kKeptErrors = 100;  // by the scheduler
 
@@ -162,6 +114,48 @@ std::string lags(const json& overview) {
   return rows.size() > 1 ? "\n" + table(std::move(rows)) : "";
 }
 
+std::string bar(double done, double total) {
+  constexpr std::size_t kWidth = 10;
+  const auto full = static_cast<std::size_t>(kWidth * std::clamp(done / std::max(total, 1.0), 0.0, 1.0));
+  return "[" + std::string(full, '#') + std::string(kWidth - full, '-') + "]";
+}
+
+std::string time_left(const json& work) { return work["left"].is_null() ? "-" : age(work["left"]); }
+
+// Empty if no stream knows the size of its input.
+std::string inputs(const json& overview) {
+  std::vector<Row> rows = {{"STREAM", "PROGRAM", "PROGRESS", ">DONE", ">TOTAL", ">LEFT"}};
+  for (const json& stream : overview["streams"]) {
+    if (!stream.contains("input")) continue;
+    const json& input = stream["input"];
+    const auto amount = [&](const json& value) { return input["unit"] == "bytes" ? size_text(value) : value.dump(); };
+    rows.push_back({clean(stream["name"]), clean(stream["client"]["name"]), bar(input["done"], input["total"]),
+                    amount(input["done"]), amount(input["total"]), time_left(input)});
+  }
+  return rows.size() > 1 ? "\n" + table(std::move(rows)) : "";
+}
+
+// A table for each program with futures, unless it has ended normally. An older scheduler reports none.
+std::string futures(const json& overview) {
+  std::string out;
+  for (const json& program : overview.value("futures", json::array())) {
+    if (program["state"] == "ended") continue;
+    std::vector<Row> rows = {
+        {"FUNCTION", "PROGRESS", ">DONE", ">TOTAL", ">RUNNING", ">QUEUED", ">AWAIT INPUTS", ">FAILED", ">LEFT"}};
+    for (const json& one : program["functions"]) {
+      rows.push_back({clean(one["name"]), bar(one["done"].get<double>() + one["failed"].get<double>(), one["total"])});
+      for (const char* count : {"done", "total", "running", "queued", "blocked", "failed"})
+        rows.back().push_back(one[count].dump());
+      rows.back().push_back(time_left(one));
+      if (one["cancelled"] > 0) rows.back().front() += " (" + one["cancelled"].dump() + " cancelled)";
+    }
+    out += fmt::format("\nFutures of {} ({}):\n{}", clean(program["client"]["name"]), clean(program["state"]),
+                       table(std::move(rows)));
+  }
+  const std::uint64_t left_out = overview.value("futures_left_out", std::uint64_t{0});
+  return left_out == 0 ? out : out + fmt::format("Not shown: the futures of {}.\n", counted(left_out, "program"));
+}
+
 constexpr std::size_t kMostEnded = 10;  // lines
 
 // Those that need attention come first. An older scheduler reports none.
@@ -185,7 +179,10 @@ std::string ended_table(const json& overview) {
   for (const json& stream : all) {
     if (rows.size() > kMostEnded) break;
     const double at = stream["at"];
-    const char* const note = !stream["back"].is_null() ? ", restarted" : stream["dismissed"] ? ", dismissed" : "";
+    const bool is_normal = stream["state"] == "finished" && !stream.value("incomplete", false);
+    const char* const note = !stream["back"].is_null() && !is_normal ? ", restarted"
+                             : stream["dismissed"]                   ? ", dismissed"
+                                                                     : "";
     rows.push_back({clean(stream["name"]), clean(stream["client"]["name"]),
                     clean(stream["state"]) + (stream.value("incomplete", false) ? ", incomplete" : "") + note,
                     age(overview["at"].get<double>() - at), age(at - stream["joined"].get<double>()),
@@ -428,7 +425,7 @@ std::string summary(const json& overview) {
                        age(overview["at"].get<double>() - last["at"].get<double>()), clean(last["reason"]));
   }
   if (overview["workers"].empty() && !overview["is_local"]) out += "No worker is connected: start penstock-worker.\n";
-  return out;
+  return out + inputs(overview) + futures(overview);
 }
 
 std::string page(const json& overview, const json& status) {

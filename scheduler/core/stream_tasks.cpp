@@ -63,6 +63,16 @@ void add_work_of(const Worker& worker, TimePoint now, WorkOfPlans& work) {
   }
 }
 
+// Counts the futures of the client that have begun on this worker, including those that wait for tasks of their own.
+void add_futures_of(const Worker& worker, const Client& client, RunningByLabel& running) {
+  if (worker.absence) return;
+  std::uint32_t threads = worker.threads;
+  for (const Task* task = worker.assigned.front(); task != nullptr && threads > 0; task = TaskList::next(*task)) {
+    if (!task->assigned()->waits) --threads;
+    if (task->lane->client == &client && task->plan->owner.nodes.empty()) ++running[*task->plan->label];
+  }
+}
+
 // Notes the tasks that may be stuck. A worker lists its longest tasks first, so the loop ends at the first short one.
 void add_long_tasks_of(const Worker& worker, const TaskTable& tasks, WorkOfPlans& work) {
   for (const WorkerReported::Task& running : worker.running) {
@@ -141,7 +151,11 @@ std::unordered_map<std::uint64_t, NodeTasks> tasks_of_nodes(const WorkOfPlans& w
 void Core::State::on(StreamsReported& event) {
   const Client* const client = hear(event.client);
   if (client == nullptr) return;
-  // First sum up the work of each plan, and count the threads of the cluster.
+  RunningByLabel running;
+  if (!event.futures.functions.empty() && client->assigned > 0)
+    workers.for_each([&](const Worker& worker) { add_futures_of(worker, *client, running); });
+  streams.futures().report(client->id, client->name, event.reporter, std::move(event.futures), running, now);
+  // For streams, first sum up the work of each plan, and count the threads of the cluster.
   WorkOfPlans work = plans_of_streams(*client);
   std::uint64_t threads = 0;
   std::uint64_t idle_threads = 0;

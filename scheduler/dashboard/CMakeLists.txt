@@ -10,7 +10,7 @@ set(dashboard_files
   ${pages}/elements.js ${pages}/elements.css
   ${pages}/workers_page.js ${pages}/tables.js ${pages}/timeline.js ${pages}/graph.js ${pages}/layout.js
   ${pages}/plots.js ${pages}/dom.js ${pages}/words.js ${pages}/ended.js ${pages}/progress.js ${pages}/copies.js
-  ${pages}/zoom.js ${pages}/chart.js)
+  ${pages}/zoom.js ${pages}/chart.js ${pages}/futures.js)
 
 add_custom_command(
   OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/assets.cpp
@@ -32,6 +32,7 @@ penstock_library(penstock_dashboard
   json.cpp
   metrics.cpp
   profiles.cpp
+  progress_json.cpp
   router.cpp
   server.cpp
   streams_json.cpp

@@ -11,6 +11,7 @@
 #include "scheduler/dashboard/elements_json.hpp"
 #include "scheduler/dashboard/ended_json.hpp"
 #include "scheduler/dashboard/errors_json.hpp"
+#include "scheduler/dashboard/progress_json.hpp"
 #include "scheduler/monitor/diagnosis.hpp"
 #include "scheduler/monitor/text.hpp"
 #include "scheduler/monitor/user_graph.hpp"
@@ -196,6 +197,8 @@ class Writer {
     for (const EndedStream& one : snapshot_.ended) ended.push_back(ended_json(one, snapshot_));
     return {{"streams", std::move(streams)},
             {"ended", std::move(ended)},
+            {"futures", futures_json(snapshot_)},
+            {"futures_left_out", snapshot_.futures_left_out},
             {"copies", copies_json(snapshot_)},
             {"certificates", certificates_json(snapshot_.certificates)},
             {"streams_left_out", snapshot_.streams_left_out},
@@ -249,6 +252,7 @@ class Writer {
       former += one.rows->destroyed;
       if (former != RowCounts()) out["former_rows"] = fates_json(former);
     }
+    if (one.input) out["input"] = input_json(*one.input);
     if (one.event_time) out["event_time"] = event_time_json(*one.event_time);
     if (one.saving) out["snapshot"] = saving_json(*one.saving, one.name, snapshot_.at);
     if (one.copies)

@@ -18,10 +18,12 @@
 //                   "rows": {"read": .., "filtered": .., "late": .., "failed": .., "aggregated": .., "waiting": ..,
 //                            "written": .., "set_aside": .., "is_partial": ..},   older clients have none
 //                   "former_rows": {"read": .., ..},         if nodes that the stream no longer has have counted any
+//                   "input": {..},                           if its size is known: see progress_json.hpp
 //                   "shard": {"name": .., "index": .., "count": ..},   if its state is in PostgreSQL
 //                   "sources": [{"node": .., "name": .., "lag": .., "unit": "messages|bytes",
 //                                "trend": "unknown|steady|grows|shrinks", "per_second": ..}]}],
 //      "ended": [..],                                      newest first: see ended_json.hpp
+//      "futures": [..], "futures_left_out": ..,            programs with futures: see progress_json.hpp
 //      "copies": [..],                                     see copies.hpp; a single stream has its own entry
 //      "certificates": [{"name": .., "role": .., "left": .., "text": ..}],   those that must be renewed, the first 100
 //      "workers": [{"name": .., "threads": .., "running": .., "memory": .., "memory_limit": .., "cpu": ..,

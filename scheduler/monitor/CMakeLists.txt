@@ -2,6 +2,7 @@
 penstock_library(penstock_scheduler_monitor
   diagnosis.cpp
   ended_streams.cpp
+  futures.cpp
   histogram.cpp
   node_errors.cpp
   run_time_estimate.cpp

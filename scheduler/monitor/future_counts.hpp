@@ -1,6 +1,7 @@
 // The futures of a program by their function: as its client reports them, and as the dashboard shows them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -40,6 +41,10 @@ struct FuturesSnapshot {
   std::vector<FunctionSnapshot> functions;
   std::optional<TimePoint> ended;
   bool is_lost = false;  // It has left with unfinished futures, and without a last report.
+
+  bool has_unfinished() const {
+    return std::ranges::any_of(functions, [](const FunctionSnapshot& each) { return each.unfinished() > 0; });
+  }
 };
 
 }  // namespace penstock::scheduler

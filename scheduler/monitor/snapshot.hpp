@@ -13,6 +13,7 @@
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "proto/allocation.hpp"
+#include "scheduler/monitor/future_counts.hpp"
 #include "scheduler/monitor/ids.hpp"
 
 namespace penstock::scheduler {
@@ -269,6 +270,14 @@ struct StreamInFlight {
   std::uint64_t idle_threads = 0;
 };
 
+// The input of a stream whose sources know their size.
+struct StreamInput {
+  std::uint64_t done = 0;  // without the part that still waits in the stream
+  std::uint64_t total = 0;
+  bool is_in_bytes = false;  // otherwise in elements
+  std::optional<double> seconds_left = {};
+};
+
 // The elements that a stream loses: see stream_losses.hpp.
 struct StreamLoss {
   double share = 0;        // of all nodes on one path together
@@ -346,6 +355,7 @@ struct StreamSnapshot {
   std::shared_ptr<const CopiesReport> copies;  // only with `saving`; its `own` is one of its shards
   std::optional<StreamLoss> loss;              // only a large one
   std::optional<StreamRows> rows;              // older clients count none
+  std::optional<StreamInput> input;
 
   bool has_shard_of(const StreamSnapshot& other) const {
     return copies && other.copies && copies->name == other.copies->name && copies->own == other.copies->own;
@@ -426,6 +436,8 @@ struct Snapshot {
   std::vector<WorkerExitSnapshot> exits;       // the last 50, newest first
   std::vector<EndedStream> ended;              // newest first
   std::array<std::uint64_t, 4> ended_total{};  // since the start, by EndedStream::How
+  std::vector<FuturesSnapshot> futures;        // connected programs by id, then those that have ended
+  std::uint64_t futures_left_out = 0;          // further programs
 
   // The number of workers without the own processes of clients.
   std::size_t shared_workers() const {

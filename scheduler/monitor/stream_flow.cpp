@@ -3,6 +3,8 @@
 #include "scheduler/monitor/stream_flow.hpp"
 
 #include <algorithm>
+#include <array>
+#include <cmath>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -94,6 +96,33 @@ std::optional<StreamRows> sum_rows(GraphReport& report, const StreamSnapshot& be
   rows.destroyed.waiting = 0;
   add_up(nodes, report.edges, rows);
   return rows;
+}
+
+std::optional<StreamInput> input_of(const StreamSnapshot& stream) {
+  constexpr std::uint64_t kLargestInput = std::uint64_t{1} << 53;  // so that no sum overflows
+  const auto share = [](std::uint64_t part, std::uint64_t whole) {
+    return whole == 0 ? 1 : static_cast<double>(part) / static_cast<double>(whole);
+  };
+  // A source may have emitted everything long before the tasks end.
+  const double finished = share(stream.total_done, stream.total_in);
+  std::array sums{StreamInput{}, StreamInput{.is_in_bytes = true}};
+  bool has_unknown_rest = false;
+  for (const StreamNode& node : stream.nodes) {
+    if (!node.input || node.input->total == 0) {
+      has_unknown_rest = has_unknown_rest || (node.role == "source" && entered_at(node, stream.edges) > 0);
+      continue;
+    }
+    const std::uint64_t emitted = std::min(node.input->done, kLargestInput);
+    const std::uint64_t earlier = std::min(node.input->at_start, emitted);
+    StreamInput& sum = sums.at(node.input->is_in_bytes ? 1 : 0);
+    sum.done += earlier + static_cast<std::uint64_t>(std::round(static_cast<double>(emitted - earlier) * finished));
+    sum.total += std::clamp(node.input->total, emitted, kLargestInput);
+  }
+  // Bytes and elements cannot be added, so the unit that is further from its end counts.
+  const StreamInput least = std::ranges::min(
+      sums, {}, [&](const StreamInput& sum) { return std::pair(sum.total == 0, share(sum.done, sum.total)); });
+  if (least.total == 0 || has_unknown_rest) return std::nullopt;
+  return least;
 }
 
 std::set<std::uint64_t> mark_sides(StreamSnapshot& stream) {

@@ -20,6 +20,10 @@ std::uint64_t entered_at(const NodeReport& node, const std::vector<EdgeReport>& 
 // Returns how many elements are between scatter() and gather(), in a queue, or in a function that is running.
 std::uint64_t unfinished_in(const GraphReport& report);
 
+// Returns how much of its input the stream has finished, or nothing if its size is unknown. It needs the stream's nodes
+// and totals, and does not estimate the time.
+std::optional<StreamInput> input_of(const StreamSnapshot& stream);
+
 // Sets `after_gather` of the nodes downstream of a gather(). Returns the ids of each scatter() and the nodes before it.
 std::set<std::uint64_t> mark_sides(StreamSnapshot& stream);
 

@@ -216,6 +216,7 @@ void Streams::end_missing(OfClient& client, const std::set<std::uint64_t>& repor
 
 // An older client closes its connection in the same way whether it exits or is killed.
 std::vector<std::string> Streams::leave(ClientId client, TimePoint now, bool was_silent) {
+  futures_.leave(client, now);
   auto left = clients_.extract(client);
   if (left.empty() || left.mapped().streams.empty()) return {};
   const bool is_lost = was_silent || !left.mapped().reporter.empty();
@@ -377,6 +378,11 @@ void Streams::renew(Watched& watched, GraphReport&& report, OfClient& client, Ti
   shown.event_time = event_time_of(shown);
   shown.total_in = sample.in;
   shown.total_done = sample.done;
+  if (const std::optional<StreamInput> before = std::exchange(shown.input, input_of(shown)); shown.input) {
+    StreamInput& input = *shown.input;
+    if (before && before->is_in_bytes != input.is_in_bytes) watched.time_left = {};
+    input.seconds_left = watched.time_left.update(seconds(now - shown.joined), input.done, input.total - input.done);
+  }
 
   // Reports may arrive together after a pause. Two that are very close give no useful rate, so the later one replaces
   // the earlier one.
@@ -453,6 +459,7 @@ void Streams::fill(Snapshot& snapshot) const {
   for (const auto& [client, own] : clients_) snapshot.streams_left_out += own.left_out;
   snapshot.node_errors = errors_.snapshot(snapshot.at);
   ended_.fill(snapshot);
+  futures_.fill(snapshot);
 }
 
 }  // namespace penstock::scheduler

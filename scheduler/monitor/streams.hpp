@@ -14,8 +14,10 @@
 #include <utility>
 #include <vector>
 
+#include "proto/time_left.hpp"
 #include "scheduler/monitor/diagnosis.hpp"
 #include "scheduler/monitor/ended_streams.hpp"
+#include "scheduler/monitor/futures.hpp"
 #include "scheduler/monitor/ids.hpp"
 #include "scheduler/monitor/node_errors.hpp"
 #include "scheduler/monitor/run_time_estimate.hpp"
@@ -61,6 +63,9 @@ class Streams {
     return ended_.dismiss(stream, now);
   }
 
+  // The counts of futures arrive with the reports of streams. leave() and fill() include them.
+  Futures& futures() { return futures_; }
+
   std::vector<StreamSnapshot> snapshot() const;
   // Fills in the streams, their errors, and those that have ended. Needs the time of the snapshot.
   void fill(Snapshot& snapshot) const;
@@ -95,6 +100,7 @@ class Streams {
     bool told_unhealthy = false;
     std::optional<TimePoint> replaced;  // the result of EndedStreams::continue_row()
     LossDetector losses;
+    proto_progress::TimeLeft time_left;
   };
   struct OnWorkers {
     StageFigures all;
@@ -132,6 +138,7 @@ class Streams {
   std::map<ClientId, OfClient> clients_;
   NodeErrors errors_;
   EndedStreams ended_;
+  Futures futures_;
 };
 
 }  // namespace penstock::scheduler

@@ -87,7 +87,10 @@ target_compile_options(profiled_functions PRIVATE -O2 -g -fomit-frame-pointer)
 penstock_test_program(profiled profiled.cpp)
 target_link_libraries(profiled PRIVATE profiled_functions penstock::penstock penstock::dashboard ${CMAKE_DL_LIBS})
 
-penstock_extended(TARGETS bottlenecks profiled profiled_functions)
+penstock_test_program(finite_work finite_work.cpp)
+target_link_libraries(finite_work PRIVATE penstock::penstock)
+
+penstock_extended(TARGETS bottlenecks finite_work profiled profiled_functions)
 
 # penstock_cluster_test(CASE LABEL [SCRIPT]) defines a test. It gets the label extended if it needs a browser, or if its
 # script tests what the dashboard shows.
@@ -99,7 +102,7 @@ function(penstock_cluster_test case label)
                             --build ${PROJECT_BINARY_DIR} ${case})
   set_tests_properties(cluster.${case} PROPERTIES LABELS ${label})
   penstock_sanitized_test(cluster.${case})
-  if(label STREQUAL "browser" OR script MATCHES "^(dashboard|elements|ended|figures|profile|row_counts)_test")
+  if(label STREQUAL "browser" OR script MATCHES "^(dashboard|elements|ended|figures|profile|progress|row_counts)_test")
     penstock_extended(TESTS cluster.${case})
   endif()
 endfunction()
@@ -316,6 +319,10 @@ foreach(case
     prints_equal_errors_in_one_row)
   penstock_cluster_test(${case} integration figures_test.py)
 endforeach()
+penstock_cluster_test(counts_futures_across_a_restart_of_the_scheduler integration progress_test.py)
+penstock_cluster_test(draws_a_bar_for_each_function_in_a_terminal integration progress_test.py)
+penstock_cluster_test(shows_futures_in_a_browser browser progress_test.py)
+penstock_cluster_test(shows_the_total_of_a_stream_and_no_restart_after_its_end browser progress_test.py)
 penstock_cluster_test(shows_true_figures_in_a_browser browser figures_test.py)
 foreach(case
     warns_of_a_killed_program_until_it_is_back_or_dismissed

@@ -6,7 +6,7 @@ penstock_test(scheduler_test LABEL unit BUSY
     profiles_test.cpp quarantine_test.cpp random_events_test.cpp requests_test.cpp resources_test.cpp scaling_test.cpp
     scenario_test.cpp shared_cluster_test.cpp snapshot_test.cpp stream_tasks_test.cpp structures_test.cpp tasks_test.cpp
     threads_test.cpp ticks_test.cpp waits_test.cpp workers_test.cpp
-    monitor/copies_test.cpp monitor/diagnosis_test.cpp monitor/ended_streams_test.cpp monitor/histogram_test.cpp
+    monitor/copies_test.cpp monitor/diagnosis_test.cpp monitor/ended_streams_test.cpp monitor/futures_test.cpp monitor/histogram_test.cpp
     monitor/stream_losses_test.cpp monitor/stream_progress_test.cpp monitor/stream_rows_test.cpp monitor/streams_test.cpp
     monitor/timeline_test.cpp
   LIBRARIES penstock_scheduler_core penstock_scheduler_options penstock_dashboard nlohmann_json::nlohmann_json

@@ -175,7 +175,8 @@ def check_scheduler_sees_only_small_headers_of_the_runtime():
 
 # Headers without state that a core may include.
 PURE = ("penstock/detail/check.hpp", "penstock/detail/few.hpp", "proto/failure.hpp", "proto/limits.hpp",
-        "proto/allocation.hpp", "proto/awake_clock.hpp", "proto/peer_clock.hpp", "absl/strings/cord.h", *SHARED_WITH_SCHEDULER)
+        "proto/allocation.hpp", "proto/awake_clock.hpp", "proto/peer_clock.hpp", "proto/time_left.hpp",
+        "absl/strings/cord.h", *SHARED_WITH_SCHEDULER)
 # The pure folders, and the other folders that each may include.
 PURE_FOLDERS = {"scheduler/monitor": (), "scheduler/core": ("scheduler/monitor/",), "worker/core": (), "client/core": ()}
 
@@ -229,10 +230,11 @@ def check_public_headers_suit_other_code():
 def check_only_wire_and_driver_see_both_vocabularies():
     for room in ("client", "scheduler", "worker"):
         for path in sources(room):
+            # stream_reports translates the core's counts of futures.
             # The last three read messages that the core only forwards, and name values by the core's ids.
             if path.parent.name == "core" or path.stem in ("wire", "driver", "link", "launcher", "worker",
-                                                           "worker_parts", "input_assembler", "published",
-                                                           "value_server"):
+                                                           "worker_parts", "stream_reports", "input_assembler",
+                                                           "published", "value_server"):
                 continue
             found = includes(path)
             sees_core = any(h.startswith((f"{room}/core/", f"{room}/monitor/")) for h in found)

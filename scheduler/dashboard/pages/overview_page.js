@@ -1,8 +1,9 @@
-// All streams and workers. Streams that are held up come first, in words.
+// All streams, futures and workers. Streams that are held up come first, in words.
 
 import {CopiesCards, shard_words} from "./copies.js";
 import {EndedCard, dismiss_button, level_of} from "./ended.js";
-import {short_lag} from "./progress.js";
+import {FuturesCard} from "./futures.js";
+import {input_meter, short_lag} from "./progress.js";
 import {bar, card, hint, keep_list, link, make, set, set_text, spark} from "./dom.js";
 import {age, ago, by_name, bytes, count, counted, duration, in_flight_text, rate, share, tasks_text} from "./words.js";
 
@@ -78,7 +79,8 @@ function stream_row(stream) {
   const restarts = make("span");
   const anchor = link("#/streams/" + stream.row, name);
   anchor.className = "row";
-  cell(row, "two-lines").append(anchor, client, restarts);
+  const input = input_meter();
+  cell(row, "two-lines").append(anchor, client, restarts, input);
   const pill = make("span", "pill");
   cell(row, "state").append(pill);
   const taken = cell(row, "r", "In / s");
@@ -96,6 +98,7 @@ function stream_row(stream) {
     set_text(name, now.name + shard_words(now));
     set_text(client, now.client.name);
     set_text(restarts, now.restarts ? ", " + counted(now.restarts, "restart") : "");
+    input.update(now.input);
     set(pill, "class", "pill " + now.level);
     set_text(pill, now.words);
     set_text(taken, now.is_dead ? "–" : rate(now.in));
@@ -156,7 +159,7 @@ export class OverviewPage {
       head.append(th);
     }
     const table = make("table", "streams", make("thead", "", head), this.streams);
-    this.no_stream = hint("No streams. A stream appears here when a connected program calls scatter(). To connect:", "penstock::Client::connect(\"HOST:8786\")");
+    this.no_stream = hint("No streams or futures. They appear here when a connected program calls scatter() or submit(). To connect:", "penstock::Client::connect(\"HOST:8786\")");
     this.table = make("div", "scroll", table);
     this.filter = make("input", "filter");
     Object.assign(this.filter, {type: "search", placeholder: "Filter by name", hidden: true});
@@ -167,8 +170,9 @@ export class OverviewPage {
     this.no_worker = hint("No worker is connected. Start one:", "penstock-worker --scheduler HOST:8786 --app ./YOUR_PROGRAM");
     this.worker_card = card("Workers", "", this.workers, this.no_worker);
     this.copies = new CopiesCards();
+    this.futures = new FuturesCard();
     this.ended = new EndedCard();
-    this.element = make("div", "", this.news_card, this.copies.element, this.stream_card, this.worker_card, this.ended.element);
+    this.element = make("div", "", this.news_card, this.copies.element, this.stream_card, this.futures.element, this.worker_card, this.ended.element);
   }
 
   accepts() { return true; }
@@ -209,9 +213,11 @@ export class OverviewPage {
     this.table.classList.toggle("no-lag", streams.every((one) => one.sources.length === 0));
     this.worker_card.hidden = data.is_local;
     this.table.hidden = this.all.length === 0;
-    this.no_stream.hidden = this.all.length > 0;
+    this.no_stream.hidden = this.all.length + data.futures.length > 0;
     this.no_worker.hidden = workers.length > 0;
     this.filter.hidden = streams.length + ended.length < kFilterFrom;
+    this.futures.update(data);
+    this.stream_card.hidden = this.all.length === 0 && data.futures.length > 0 && this.filter.hidden;
     this.show_streams();
     const programs = new Set(streams.map((one) => one.client.id)).size;
     const left_out = data.streams_left_out ? `; ${count(data.streams_left_out)} of them are not shown` : "";

@@ -1,8 +1,8 @@
 // How far a stream is behind: its unread input, the delay of its watermark, and its last snapshots.
 
 import {DelayPlot} from "./plots.js";
-import {card, keep_list, make, set_text, spark} from "./dom.js";
-import {ago, bytes, count, counted, duration, rate} from "./words.js";
+import {bar, card, keep_list, make, set_text, spark} from "./dom.js";
+import {age, ago, bytes, count, counted, duration, rate} from "./words.js";
 
 /**
  * @typedef {{node: number, name: string, lag: number, unit: string, trend: string, per_second: number,
@@ -21,6 +21,24 @@ export function short_lag(sources) {
   });
   const has = (/** @type {string} */ trend) => sources.some((one) => one.trend === trend);
   return (sums.join(" + ") || "–") + (has("grows") ? " ↗" : has("shrinks") ? " ↘" : "");
+}
+
+// A bar for a stream whose sources know their size.
+export function input_meter() {
+  const [done, text] = [bar(), make("span")];
+  const out = make("div", "input-meter", done, text);
+  /**
+   * @param {{done: number, total: number, unit: string, left: ?number} | undefined} input
+   * @param {boolean} has_ended
+   */
+  const update = (input, has_ended = false) => {
+    out.hidden = !input;
+    if (!input) return;
+    const words = input.unit === "bytes" ? bytes : count;
+    done.update([["held", input.done / input.total]]);
+    set_text(text, `${words(input.done)} of ${words(input.total)} done` + (input.left === null || has_ended ? "" : `, ${age(input.left)} left`));
+  };
+  return Object.assign(out, {update});
 }
 
 /** @param {Source} source */

@@ -10,7 +10,7 @@ import {full_name, Graph, worker_words} from "./graph.js";
 import {RowsCard} from "./rows.js";
 import {ElementCards} from "./elements.js";
 import {ProfileCard} from "./profile.js";
-import {ProgressCards} from "./progress.js";
+import {ProgressCards, input_meter} from "./progress.js";
 
 // The elements in flight, by what they wait for.
 const kParts = [
@@ -184,6 +184,7 @@ export class StreamPage {
     this.rows = new RowsCard();
     this.copies = new CopiesCards();
     this.progress = new ProgressCards();
+    this.input = input_meter();
     this.figures = {in: figure("In", "/s"), done: figure("Done", "/s"), oldest: figure("Oldest"), failed: figure("Errors")};
     this.times = {watermark: figure("Watermark"), behind: figure("Behind"), open: figure("Open windows"), late: figure("Late")};
     this.event_time = make("dl", "figures event-time", ...Object.values(this.times));
@@ -202,7 +203,7 @@ export class StreamPage {
     const head = make("section", "card stream-head",
                       make("div", "about", make("div", "crumbs", back, " / "), make("div", "title", this.name, this.pill, this.client, this.dismiss), this.verdict,
                            this.snapshot_problem),
-                      make("div", "", make("dl", "figures", ...Object.values(this.figures)), this.event_time, this.snapshot, this.window),
+                      make("div", "", make("dl", "figures", ...Object.values(this.figures)), this.input, this.event_time, this.snapshot, this.window),
                       make("div", "rates", make("h3", "", "Elements per second ", make("span", "key in", "in"), make("span", "key done", "done")), this.rates));
     this.graph = new Graph((id) => this.choose(id));
     this.graph_card = card("Where the time goes", "", this.graph.element, legend());
@@ -257,6 +258,7 @@ export class StreamPage {
     this.figures.failed.show(count(stream.failed), stream.rows?.failed > stream.failed ? "this run" : "");
     this.show_event_time(stream.event_time, stream.rows);
     this.show_snapshot(stream.snapshot);
+    this.input.update(stream.input, !!end);
     this.show_window(stream);
     this.profile.update(stream);
     this.rates.plot.update(stream.history.map(([at, taken, done]) => [(at - last) / 1000, taken, done]));

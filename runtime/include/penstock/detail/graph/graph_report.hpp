@@ -81,6 +81,14 @@ struct LagReport {
   bool is_in_bytes = false;  // otherwise in messages
 };
 
+// The input of a source that knows its size.
+struct InputReport {
+  std::uint64_t done = 0;  // the part that the source has emitted, also in earlier runs
+  std::uint64_t total = 0;
+  bool is_in_bytes = false;    // otherwise in elements
+  std::uint64_t at_start = 0;  // the part of earlier runs
+};
+
 // The mail that waits in an exchange between several shards.
 struct MailReport {
   std::uint64_t incoming_bytes = 0;  // that wait for this shard
@@ -158,6 +166,7 @@ struct NodeReport {
   std::uint64_t part_of = 0;   // the id of the node that shows it; 0: it is shown itself
   std::string title = {};      // replaces its name in the drawing
   RowCounts rows = {};         // a node sets only those that its meter cannot tell
+  std::optional<InputReport> input = {};
 
   // The runtime completes the report with the following members, and does not send them.
   std::optional<MailReport> mail = {};
