@@ -8,6 +8,7 @@ penstock_public_library(penstock_client
   cell.cpp
   client.cpp
   driver.cpp
+  driver_dependencies.cpp
   driver_options.cpp
   driver_tasks.cpp
   fetcher.cpp

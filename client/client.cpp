@@ -258,7 +258,7 @@ detail::CellPtr Client::run(const detail::Stage& named, detail::CallArguments ar
 
 detail::CellPtr Client::cell_of(detail::Payload bytes) const {
   if (bytes.size() > proto_limits::kMaxInlineBytes) return store(std::move(bytes));
-  return std::make_shared<detail::Cell>(detail::Outcome{bytes.take(), nullptr, {}});
+  return driver().constant(bytes.take());
 }
 
 detail::CellPtr Client::store(detail::Payload bytes) const {

@@ -154,6 +154,8 @@ void Driver::carry_out(std::vector<Action>& actions, const std::shared_ptr<Sessi
       has_ended = true;
     } else if (const auto* const value = std::get_if<ReadValue>(&action)) {
       read(*value);
+    } else if (auto* const input = std::get_if<ShareInput>(&action)) {
+      share(std::move(*input));
     } else if (auto* const answer = std::get_if<Answer>(&action)) {
       // The core may keep the question, to publish a name again.
       const auto tell = std::exchange(answer->question->answer, nullptr);
@@ -187,6 +189,12 @@ void Driver::add(ClientLink::Outgoing& message, Action& action) {
 }
 
 void Driver::settle(Settle&& end) {
+  if (const auto* const input = std::get_if<FailedInput>(&end.outcome)) {
+    // Without Outcome::failed, because retry() is for the task of the input. This one has never run.
+    return input->receiver->watch([from = input->receiver, to = end.receiver] {
+      to->settle({"", from->outcome().error, {}});
+    });
+  }
   detail::Outcome outcome;
   outcome.run = end.run;
   outcome.is_divided = end.is_divided;
@@ -315,7 +323,7 @@ void Driver::up(const std::shared_ptr<Session>& session, const v1::Welcome& welc
     was_lost = std::exchange(state_.lost, false);
     ready = std::exchange(state_.ready, nullptr);
     resent = core.load().tasks;
-    core.handle(Connected{}, now, out);
+    core.handle(Connected{proto_features::has(welcome, proto_features::kGaps)}, now, out);
   });
   streams_.connected(options_.address, welcome);
   if (was_lost) log().info("reconnected to the scheduler at {}; resent tasks: {}", options_.address, resent);

@@ -69,9 +69,8 @@ class Driver final : public detail::TaskPort,
                          detail::WorkerNamePtr near = nullptr) override;
   detail::CellPtr submit_run(const detail::PlanPtr& plan, const detail::Run& inputs, detail::Want want) override;
   void remind(TimePoint at, Reminders::Reminder reminder) override;
-  std::shared_ptr<void> expire(const detail::CellPtr& cell, const detail::Plan& plan, TimePoint deadline) override;
   detail::CellPtr bring(detail::Encoded value) override;
-  std::shared_ptr<void> expect_task(std::size_t bytes) override;
+  std::shared_ptr<void> expect_task() override;
   detail::CellPtr submit_again(const detail::FailedTask& task, TimePoint deadline) override;
   void cancel(const detail::CellPtr& cell) override;
   void make_optional(const detail::CellPtr& cell, bool is_invitation) override;
@@ -100,6 +99,8 @@ class Driver final : public detail::TaskPort,
 
   // Stores a value as the result of a task: a large one stays on a worker.
   detail::CellPtr store(detail::Payload bytes);
+  // Returns a settled cell with a small value, which travels only once for all tasks that get it.
+  detail::CellPtr constant(std::string bytes) const;
   // Gives a value to all workers that need it, until the handle is destroyed.
   std::shared_ptr<const void> broadcast(const std::string& name, detail::Payload bytes) override;
   // Reads a value that a worker stores.
@@ -178,7 +179,18 @@ class Driver final : public detail::TaskPort,
   Input input_of(detail::Encoded& input) const;
   void share(Input& input, std::shared_ptr<const proto_values::SharedBytes> bytes) const;
   detail::CellPtr submit(TaskSubmitted&& task, detail::CellPtr cell);  // makes the cell its receiver
-  detail::CellPtr submit_when_here(const detail::PlanPtr& plan, detail::Encoded input, detail::Want want);
+  void number(const TaskSubmitted& task, TaskId id) const;             // tells its cells their id and position
+  bool verifies(const detail::Plan& plan) const;
+  bool owns(const detail::KeptValue& value) const {
+    return static_cast<const StoredValue&>(value).belongs_to(dropped_);
+  }
+
+  // ---- driver_dependencies.cpp
+  detail::CellPtr submit_dependent(const detail::PlanPtr& plan, detail::Encoded input, detail::Want want);
+  Dependency::Value value_of(const detail::CellPtr& cell) const;
+  void provide_later(TaskId task, std::size_t index, const detail::CellPtr& cell);
+  void verify_later(const detail::CellPtr& cell, const detail::PlanPtr& plan, const detail::Encoded& input);
+  void share(ShareInput&& action);
 
   struct State {
     Core core;
@@ -194,18 +206,15 @@ class Driver final : public detail::TaskPort,
     std::atomic<bool> is_cut_off{false};  // the numbers count again if the session is resumed
     std::atomic<bool> shares{false};      // its workers can read memory of this process
   };
-  // Tasks whose arguments are not there yet.
-  struct Expected {
-    std::atomic<std::size_t> tasks{0};
-    std::atomic<std::size_t> bytes{0};
-  };
 
+  static inline std::atomic<std::uint32_t> last_number{0};
+  const std::uint32_t number_ = ++last_number;  // as in Cell::client
   const DriverOptions options_;
   const DroppedHandlesPtr dropped_;
   mutable detail::Mutex mutex_;
   State state_ PENSTOCK_GUARDED_BY(mutex_);
   Cluster cluster_;
-  Expected expected_;
+  std::atomic<std::size_t> expected_tasks_{0};  // their arguments are not there yet
   ChangeSignal changes_;
   Reminders reminders_;
   OptionalTasks optional_blocks_;

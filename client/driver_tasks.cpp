@@ -134,39 +134,49 @@ detail::PlanPtr Driver::call_plan(const detail::Stage& named, const TaskOptions&
 detail::CellPtr Driver::submit(const detail::PlanPtr& plan, detail::Encoded input, detail::Want want,
                                detail::WorkerNamePtr near) {
   if (const detail::PlanPtr later = plan_for_now(plan)) return submit(later, std::move(input), want, std::move(near));
-  const bool is_foreign = std::any_of(input.kept.begin(), input.kept.end(), [this](const detail::KeptPart& part) {
-    return !static_cast<const StoredValue&>(*part.value).belongs_to(dropped_);
-  });
-  if (is_foreign) return submit_when_here(plan, std::move(input), want);
-  const TaskId position{input.position};
+  if (!input.futures.empty()) return submit_dependent(plan, std::move(input), want);
+  if (!std::ranges::all_of(input.kept, [this](const detail::KeptPart& part) { return owns(*part.value); })) {
+    // Values of another client come here first.
+    detail::Encoded whole;
+    whole.uses = input.uses;
+    whole.deadline = input.deadline;
+    whole.futures.push_back({0, bring(std::move(input))});
+    return submit_dependent(plan, std::move(whole), want);
+  }
   detail::CellPtr cell = new_cell(plan, input);
   return submit(
-      {id_of(plan), input_of(input), nullptr, want == detail::Want::kHere, std::move(near), {position}, input.deadline},
+      {id_of(plan), input_of(input), nullptr, want == detail::Want::kHere, std::move(near), {}, input.deadline},
       std::move(cell));
 }
 
 detail::CellPtr Driver::new_cell(const detail::PlanPtr& plan, const detail::Encoded& input, bool is_run) {
   detail::check_cluster();
   auto cell = std::make_shared<detail::Cell>();
-  // The functions of later calls of set_up() have run in this process too, so an earlier task would see them.
-  if (verifier_ && tenants_.is_current(static_cast<const RegisteredPlan&>(*plan).needs.tenant)) {
-    verifier_->expect(cell, plan, input, is_run);
-  }
+  if (verifies(*plan)) verifier_->expect(cell, plan, input, is_run);
   return cell;
+}
+
+// The functions of later calls of set_up() have run in this process too, so an earlier task would see them.
+bool Driver::verifies(const detail::Plan& plan) const {
+  return verifier_ && tenants_.is_current(static_cast<const RegisteredPlan&>(plan).needs.tenant);
 }
 
 detail::CellPtr Driver::submit(TaskSubmitted&& task, detail::CellPtr cell) {
   task.receiver = cell;
   with_core([&](Core& core, TimePoint now, std::vector<Action>& out) {
-    cell->id = static_cast<std::uint64_t>(core.next_task());
-    // The position may be that of another client's task.
-    task.before.position = std::min(task.before.position, core.next_task());
-    const auto inherited = static_cast<std::uint64_t>(task.before.position);
-    cell->position.store(inherited != 0 ? inherited : cell->id, std::memory_order_relaxed);
-    if (task.straggler) task.straggler->id = cell->id;
+    number(task, core.next_task());
     core.submit(std::move(task), now, out);
   });
   return cell;
+}
+
+void Driver::number(const TaskSubmitted& task, TaskId id) const {
+  detail::Cell& cell = *task.receiver;
+  cell.id = static_cast<std::uint64_t>(id);
+  cell.client = number_;
+  const auto inherited = static_cast<std::uint64_t>(task.before.position);
+  cell.position.store(inherited != 0 ? inherited : cell.id, std::memory_order_relaxed);
+  if (task.straggler) task.straggler->id = cell.id;
 }
 
 detail::CellPtr Driver::submit_again(const detail::FailedTask& task, TimePoint deadline) {
@@ -180,52 +190,11 @@ detail::CellPtr Driver::submit_again(const detail::FailedTask& task, TimePoint d
                 std::make_shared<detail::Cell>());
 }
 
-// Values of another client come here first.
-detail::CellPtr Driver::submit_when_here(const detail::PlanPtr& plan, detail::Encoded input, detail::Want want) {
-  auto result = std::make_shared<detail::Cell>();
-  const auto uses = input.uses;
-  const TimePoint deadline = input.deadline;
-  const auto here = bring(std::move(input));
-  here->watch(
-      [weak = weak_from_this(), plan, want, here, result, uses, deadline, expiry = expire(result, *plan, deadline)] {
-        if (result->settled()) return;  // cancelled
-        const auto driver = weak.lock();
-        if (here->outcome().error) return result->settle({"", here->outcome().error, {}});
-        if (!driver) return result->settle(closed_outcome());
-        detail::Encoded all(here->outcome());
-        all.uses = uses;
-        all.deadline = deadline;
-        const auto cell = driver->submit(plan, std::move(all), want);
-        cell->watch([cell, result] { result->settle(cell->outcome()); });
-        result->watch([cell, weak] {
-          if (const auto alive = weak.lock(); alive && !cell->settled()) alive->cancel(cell);
-        });
-      });
-  return result;
-}
-
-std::shared_ptr<void> Driver::expire(const detail::CellPtr& cell, const detail::Plan& plan, TimePoint deadline) {
-  if (deadline == TimePoint::max()) return nullptr;
-  const auto fail = [weak = std::weak_ptr<detail::Cell>(cell), task = wire::label_of(plan.stages())](TimePoint) {
-    const detail::CellPtr late = weak.lock();
-    if (!late) return;
-    late->settle({"",
-                  make_task_error({TaskErrorKind::kTimedOut, "",
-                                   "it missed its deadline before its arguments were ready", task, "", 0}),
-                  {}});
-  };
-  reminders_.add(deadline, fail, cell.get());
-  link_.wake(deadline);
-  return {nullptr, [weak = weak_from_this(), deadline, key = cell.get()](void*) {
-            if (const auto driver = weak.lock()) driver->reminders_.remove(deadline, key);
-          }};
-}
-
 void Driver::cancel(const detail::CellPtr& cell) {
   detail::check_cluster();
   handle(TaskCancelled{TaskId{cell->id}, cell.get()});
   if (cell->settled()) return;
-  // A task that waits for its arguments is not in the core yet.
+  // A stream's task that waits for its input is not in the core yet.
   cell->settle({"", make_task_error({TaskErrorKind::kCancelled, "", "the task was cancelled", "", "", 0}), {}});
 }
 
@@ -312,14 +281,12 @@ void Driver::share(Input& input, std::shared_ptr<const proto_values::SharedBytes
 
 // ---- room ---------------------------------------------------------------------------------------
 
-std::shared_ptr<void> Driver::expect_task(std::size_t bytes) {
-  ++expected_.tasks;
-  expected_.bytes += bytes;
-  return {nullptr, [weak = weak_from_this(), bytes](void*) {
+std::shared_ptr<void> Driver::expect_task() {
+  ++expected_tasks_;
+  return {nullptr, [weak = weak_from_this()](void*) {
             const auto driver = weak.lock();
             if (!driver) return;
-            --driver->expected_.tasks;
-            driver->expected_.bytes -= bytes;
+            --driver->expected_tasks_;
             driver->changes_.notify();
           }};
 }
@@ -332,8 +299,8 @@ std::size_t Driver::tasks_of(const std::vector<std::uint64_t>& nodes) const {
 bool Driver::has_room() const {
   const detail::MutexLock lock(mutex_);
   const Load load = state_.core.load();
-  return state_.core.is_closed() || (load.tasks + expected_.tasks < options_.max_tasks &&
-                                     load.bytes + expected_.bytes < options_.max_bytes && load.plans < kMaxPlans);
+  return state_.core.is_closed() || (load.tasks + expected_tasks_ < options_.max_tasks &&
+                                     load.bytes < options_.max_bytes && load.plans < kMaxPlans);
 }
 
 void Driver::wait_for_room(TimePoint deadline) {
@@ -348,7 +315,7 @@ void Driver::wait_until_settled() {
   give_up(invitations_);
   const auto is_done = [this] {
     const detail::MutexLock lock(mutex_);
-    return state_.core.is_closed() || state_.core.load().tasks + expected_.tasks == 0;
+    return state_.core.is_closed() || state_.core.load().tasks + expected_tasks_ == 0;
   };
   if (!changes_.wait(std::nullopt, is_done)) detail::throw_stopped();
   if (verifier_) verifier_->wait_until_idle();
@@ -392,10 +359,9 @@ detail::CellPtr Driver::read(ValueId value) {
 }
 
 LocationPtr Driver::location_of(const detail::KeptValue& value) {
-  const auto& stored = static_cast<const StoredValue&>(value);
-  if (!stored.belongs_to(dropped_)) return nullptr;
+  if (!owns(value)) return nullptr;
   const detail::MutexLock lock(mutex_);
-  return state_.core.location_of(stored.id);
+  return state_.core.location_of(static_cast<const StoredValue&>(value).id);
 }
 
 detail::CellPtr Driver::bring(detail::Encoded value) { return bring_here(std::move(value)); }

@@ -13,21 +13,15 @@
 
 namespace penstock::client {
 
-// A queue of reminders, ordered by time. They are called without the lock. Each stream, each plan and each task has at
+// A queue of reminders, ordered by time. They are called without the lock. Each stream and each plan has at
 // most one reminder, which bounds the queue. Thread-safe.
 class Reminders {
  public:
   using Reminder = absl::AnyInvocable<void(TimePoint)>;
 
-  // A caller that may want to remove the reminder passes a `key`, and later gives remove() the same time and key.
-  void add(TimePoint at, Reminder reminder, const void* key = nullptr) {
+  void add(TimePoint at, Reminder reminder) {
     const detail::MutexLock lock(mutex_);
-    waiting_.emplace(std::pair(at, key), std::move(reminder));
-  }
-
-  void remove(TimePoint at, const void* key) {
-    const detail::MutexLock lock(mutex_);
-    waiting_.erase(std::pair(at, key));
+    waiting_.emplace(at, std::move(reminder));
   }
 
   // Calls and removes the reminders that are due. Returns whether there was any.
@@ -35,7 +29,7 @@ class Reminders {
     std::vector<Reminder> due;
     {
       const detail::MutexLock lock(mutex_);
-      while (!waiting_.empty() && waiting_.begin()->first.first <= now)
+      while (!waiting_.empty() && waiting_.begin()->first <= now)
         due.push_back(std::move(waiting_.extract(waiting_.begin()).mapped()));
     }
     for (Reminder& reminder : due) reminder(now);
@@ -44,12 +38,12 @@ class Reminders {
 
   TimePoint next() const {
     const detail::MutexLock lock(mutex_);
-    return waiting_.empty() ? TimePoint::max() : waiting_.begin()->first.first;
+    return waiting_.empty() ? TimePoint::max() : waiting_.begin()->first;
   }
 
  private:
   mutable detail::Mutex mutex_;
-  std::multimap<std::pair<TimePoint, const void*>, Reminder> waiting_ PENSTOCK_GUARDED_BY(mutex_);
+  std::multimap<TimePoint, Reminder> waiting_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::client

@@ -43,6 +43,8 @@ v1::Submit& add_submit(ClientBatch& to, Dispatch&& from, PlanForm form, absl::Co
   submit.set_deadline_ns(proto_clock::number_of(from.deadline));
   submit.set_divisible(from.divisible);
   if (from.failed_on != nullptr) submit.mutable_failed_on()->Assign(from.failed_on->begin(), from.failed_on->end());
+  submit.mutable_keys()->Add(from.keys.begin(), from.keys.end());
+  submit.set_generation(from.generation);
   to.payloads.push_back(std::move(input));
   return submit;
 }
@@ -62,9 +64,10 @@ Result result_of(v1::Outcome& from, absl::Cord&& value) {
 Event outcome_of(v1::Outcome& from, absl::Cord&& value) {
   const Duration run{static_cast<std::int64_t>(from.run_ns())};
   const SendId send = send_of(from.id());
-  if (from.has_failure()) return OutcomeArrived{send, result_of(from, std::move(value)), run};
-  if (from.id() % 2 == 0) return OutcomeArrived{send, result_of(from, std::move(value)), run, from.running()};
-  BatchArrived arrived{send, {}, run, !from.running().empty()};
+  if (from.has_failure()) return OutcomeArrived{send, result_of(from, std::move(value)), run, {}, from.receipt()};
+  if (from.id() % 2 == 0)
+    return OutcomeArrived{send, result_of(from, std::move(value)), run, from.running(), from.receipt()};
+  BatchArrived arrived{send, {}, run, !from.running().empty(), from.receipt()};
   const absl::string_view bytes = value.Flatten();
   proto_batch::Reader items({bytes.data(), bytes.size()});
   arrived.results.reserve(items.count(proto_limits::kMostInBatch));
@@ -148,6 +151,7 @@ void add(ClientBatch& to, SendTask&& action) {
   }
   v1::Submit& submit = add_submit(to, std::move(action.dispatch), action.form, std::move(action.input));
   if (kept.inputs_size() > 0) submit.set_kept(kept.SerializeAsString());
+  proto_gaps::encode(action.gaps, *submit.mutable_gaps());
 }
 
 void add(ClientBatch& to, SendBatch&& action) {
@@ -234,6 +238,14 @@ void add(ClientBatch& to, SendFree&& action) {
   v1::ValueName& name = *free.add_values();
   name.set_task(value.task);
   name.set_attempt(value.attempt);
+}
+
+void add(ClientBatch& to, SendResultNews&& action) {
+  v1::ResultNews& news = *to.batch.mutable_results();
+  news.set_acknowledged(action.acknowledged);
+  news.mutable_pinned()->Add(action.pinned.begin(), action.pinned.end());
+  news.mutable_unpinned()->Add(action.unpinned.begin(), action.unpinned.end());
+  proto_gaps::add_uploads(action.uploaded, news);
 }
 
 void add(ClientBatch& to, SendQuestion&& action) {

@@ -51,6 +51,7 @@ void add(ClientBatch& to, SendPlan&& action);
 void add(ClientBatch& to, SendForgetPlan&& action);
 void add(ClientBatch& to, SendCancel&& action);
 void add(ClientBatch& to, SendFree&& action);
+void add(ClientBatch& to, SendResultNews&& action);
 void add(ClientBatch& to, SendQuestion&& action);
 void add(ClientBatch& to, SendForgetQuestion&& action);
 void add(ClientBatch& to, SendWithdraw&& action);

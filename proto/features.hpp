@@ -27,9 +27,10 @@ inline constexpr Feature kOwnAnswers{"own answers", "mark its answers, which tel
 inline constexpr Feature kOwnProcesses{
     "own processes", "give a client its own processes, which set_up() and ClientOptions::threads_per_process need"};
 inline constexpr Feature kFutureCounts{"future counts", "show the futures of a program"};
+inline constexpr Feature kGaps{"gaps", "insert results into the inputs of other tasks"};
 
-inline constexpr std::array kAll{kManyStreams, kStreamEnds, kBuilds,     kProfiles,     kAbandonedTasks,
-                                 kUnits,       kOutput,     kOwnAnswers, kOwnProcesses, kFutureCounts};
+inline constexpr std::array kAll{kManyStreams, kStreamEnds, kBuilds,       kProfiles, kAbandonedTasks, kUnits,
+                                 kOutput,      kOwnAnswers, kOwnProcesses, kGaps,     kFutureCounts};
 
 // Lists all features in the greeting, which is a ClientHello, a WorkerHello or a Welcome.
 template <class Greeting>

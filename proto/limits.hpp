@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 namespace penstock::proto_limits {
 
@@ -48,9 +49,20 @@ constexpr std::size_t piece_size(std::uint32_t wanted, std::size_t most) {
 // The maximum size of an argument or result that is sent in a message. Two of them fit into one message.
 inline constexpr std::size_t kMaxValueBytes = std::size_t{kMaxMessageBytes} / 2;
 
+inline std::string too_large_arguments(std::size_t bytes) {
+  return "the arguments have " + std::to_string(bytes) + " bytes, but a task can have at most " +
+         std::to_string(kMaxValueBytes) + ": split them";
+}
+
 // A server closes a connection that has had no call for this time. Clients and workers always have a call, or they
 // reconnect.
 inline constexpr std::chrono::milliseconds kIdleTimeout{10'000};
+
+// Returns whether the next result in a chain of stored values must be sent to the client, which then forgets the chain.
+// `generation` is the length of the chain, and `bytes` the size of its last value.
+constexpr bool ends_chain(std::uint32_t generation, std::uint64_t bytes) {
+  return generation >= 64 && bytes <= kMaxValueBytes / 4;
+}
 
 // The maximum number of simultaneous calls on one connection. Further calls wait.
 inline constexpr int kMaxCallsPerConnection = 256;

@@ -138,6 +138,7 @@ class Driver {
   void perform(SendPlan& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendForgetPlan& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendTask& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendUnpin& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendCancel& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendOutcome& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendFree& action) PENSTOCK_REQUIRES(mutex_);

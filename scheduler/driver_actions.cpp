@@ -73,8 +73,17 @@ void Driver::perform(SendForgetPlan& action) {
 
 void Driver::perform(SendTask& action) {
   if (auto* peer = peer_of(action.worker)) {
-    peer->append(kItemBytes + action.input.size() + action.kept.size(),
-                 [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+    std::size_t bytes =
+        kItemBytes + action.input.size() + action.kept.size() + action.gaps.size() * sizeof(proto_gaps::Gap);
+    for (const proto_gaps::KeyedResult& result : action.uploaded) bytes += result.value.size();
+    for (const auto& [at, value] : action.stored) bytes += value->location.size();
+    peer->append(bytes, [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
+void Driver::perform(SendUnpin& action) {
+  if (auto* peer = peer_of(action.worker)) {
+    peer->append(sizeof(std::uint64_t) * action.keys.size(), [&](auto& inbox) { wire::add(inbox, action); });
   }
 }
 

@@ -50,6 +50,19 @@ Event event_of(WorkerId worker, v1::TaskDone& done, absl::Cord&& value) {
   return event;
 }
 
+// Returns nothing for unreadable bytes. The task then has too few values for its gaps, and is refused.
+std::vector<StoredValuePtr> stored_values_of(const std::string& kept) {
+  v1::KeptInputs inputs;
+  if (!inputs.ParseFromString(kept)) return {};
+  std::vector<StoredValuePtr> values;
+  for (const v1::KeptInput& input : inputs.inputs()) {
+    const v1::KeptValue& value = input.value();
+    values.push_back(
+        std::make_shared<const StoredValue>(StoredValue{value.worker(), value.size(), value.SerializeAsString()}));
+  }
+  return values;
+}
+
 TasksAbandoned abandoned_of(WorkerId worker, const v1::AbandonedTasks& from) {
   TasksAbandoned event{worker, from.count(), {}, from.cancels()};
   for (const v1::AbandonedTask& task : from.tasks()) {
@@ -70,6 +83,7 @@ WorkerJoined joined_of(WorkerId worker, v1::WorkerHello& hello) {
   event.resources = std::move(all.amounts);
   event.units = std::move(all.units);
   event.lists_abandoned = proto_features::has(hello, proto_features::kAbandonedTasks);
+  event.fills_gaps = proto_features::has(hello, proto_features::kGaps);
   event.resource_group = std::move(*hello.mutable_resource_group());
   event.leave_when_idle = duration_of(hello.leave_when_idle_ns());
   event.launcher = std::move(*hello.mutable_launcher());
@@ -100,7 +114,7 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
   v1::ClientBatch& batch = frame.batch;
   std::vector<Event> events;
   events.reserve(batch.plans_size() + batch.submits_size() + batch.cancels_size() + batch.forget_plans_size() +
-                 batch.free_size() + 2);
+                 batch.free_size() + 4);
   if (batch.has_hello()) {
     v1::ClientHello& hello = *batch.mutable_hello();
     ClientJoined event{client, std::move(*hello.mutable_name()), std::max(hello.weight(), 1U)};
@@ -142,6 +156,11 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.tenant = plan.tenant();
     events.emplace_back(std::move(event));
   }
+  const v1::ResultNews& news = batch.results();
+  if (!news.pinned().empty() || !news.uploaded().empty()) {
+    events.emplace_back(
+        ResultsPinned{client, {news.pinned().begin(), news.pinned().end()}, proto_gaps::uploads_of(news)});
+  }
   auto input = frame.payloads.begin();
   for (auto& submit : *batch.mutable_submits()) {
     TaskSubmitted event{client, submit.id(), submit.plan(), std::move(*input++)};
@@ -155,8 +174,14 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.deadline = submit.deadline_ns();
     event.divisible = submit.divisible();
     for (auto& worker : *submit.mutable_failed_on()) event.failed_on.push_back(std::move(worker));
+    event.keys.assign(submit.keys().begin(), submit.keys().end());
+    event.generation = submit.generation();
+    event.gaps = proto_gaps::decode(submit.gaps());
+    if (!event.gaps.empty() && !event.kept.empty()) event.stored = stored_values_of(std::exchange(event.kept, {}));
     events.emplace_back(std::move(event));
   }
+  if (batch.has_results())
+    events.emplace_back(ResultsReleased{client, news.acknowledged(), {news.unpinned().begin(), news.unpinned().end()}});
   for (const auto id : batch.cancels()) events.emplace_back(TaskCancelled{client, id});
   for (const auto& skip : batch.skips()) events.emplace_back(TaskCancelled{client, skip.task(), skip.index()});
   for (const auto plan : batch.forget_plans()) events.emplace_back(PlanForgotten{client, plan});

@@ -39,6 +39,7 @@ void add(WorkerInbox& inbox, SendPlan&& action);
 void add(WorkerInbox& inbox, const SendForgetPlan& action);
 void add(WorkerInbox& inbox, SendTask&& action);
 void add(WorkerInbox& inbox, const SendCancel& action);
+void add(WorkerInbox& inbox, const SendUnpin& action);
 void add(WorkerInbox& inbox, const SendFree& action);
 void add(ClientInbox& inbox, SendAnswer&& action);
 void add(ClientInbox& inbox, SendNameAsked&& action);

@@ -40,6 +40,7 @@ void add(ClientInbox& inbox, SendProgramRequest&& action) { inbox.batch.set_send
 void add(ClientInbox& inbox, SendOutcome&& action) {
   auto& outcome = *inbox.batch.add_outcomes();
   outcome.set_id(action.id);
+  outcome.set_receipt(action.receipt);
   outcome.set_run_ns(action.run.count());
   // Each outcome has a payload, which stays empty for a failure.
   auto& value = inbox.payloads.emplace_back();
@@ -146,7 +147,24 @@ void add(WorkerInbox& inbox, SendTask&& action) {
   if (action.resources)
     proto_resources::encode(action.resources->amounts, action.resources->units, *run.mutable_resources());
   for (const std::uint32_t input : action.skipped) run.add_skipped(input);
+  run.set_key(action.key);
+  proto_gaps::encode(action.gaps, *run.mutable_gaps());
+  if (!action.uploaded.empty()) proto_gaps::add_uploads(action.uploaded, *inbox.batch.mutable_results());
+  if (!action.stored.empty()) {
+    v1::KeptInputs kept;
+    for (const auto& [at, value] : action.stored) {
+      v1::KeptInput& input = *kept.add_inputs();
+      input.set_at(at);
+      // The worker reports an empty location as a lost input.
+      if (!input.mutable_value()->ParseFromString(value->location)) input.clear_value();
+    }
+    run.set_kept(kept.SerializeAsString());
+  }
   inbox.payloads.push_back(std::move(action.input));
+}
+
+void add(WorkerInbox& inbox, const SendUnpin& action) {
+  inbox.batch.mutable_results()->mutable_unpinned()->Add(action.keys.begin(), action.keys.end());
 }
 
 // Cancels a whole task or, with `input`, one input of a batch. If the reason is that a client has left, the message

@@ -29,6 +29,8 @@ void Inbound::clear() {
   freed.clear();
   gone_clients.clear();
   skips.clear();
+  uploaded = {};
+  unpinned = {};
 }
 
 class PENSTOCK_SCOPED_LOCK Driver::Round {
@@ -149,6 +151,7 @@ void Driver::arrived(Inbound& inbound) {
       return;
     }
     round.handle(SchedulerHeard{inbound.clock});
+    if (!inbound.uploaded.results.empty()) round.handle(std::move(inbound.uploaded));
     for (Inbound::Plan& plan : inbound.plans) {
       round.handle(PlanArrived{plan.plan, plan.runnable->fixed_batches});
       plans_[plan.plan] = std::move(plan.runnable);
@@ -173,6 +176,10 @@ void Driver::arrived(Inbound& inbound) {
       for (const PlanId plan : inbound.forgotten) round.handle(PlanForgotten{plan});
     }
     stop_requests_.add(std::move(to_stop));
+  }
+  if (!inbound.unpinned.keys.empty()) {
+    Round round(*this);
+    round.handle(std::move(inbound.unpinned));
   }
   if (!inbound.freed.empty()) values_->free(inbound.freed);
   for (const ClientId client : inbound.gone_clients) values_->drop(client);

@@ -72,6 +72,8 @@ struct Inbound {
   std::vector<ClientId> gone_clients;  // clients that have disconnected, so their values are no longer needed
   std::vector<InputSkipped> skips;
   std::uint64_t clock = 0;  // as in SchedulerHeard
+  ResultsUploaded uploaded;
+  ResultsUnpinned unpinned;
 
   void clear();
 };

@@ -109,12 +109,12 @@ Duration Driver::longest_hold(Duration run) const {
 }
 
 // Returns whether the outcome of a task that took the time `run` may wait for others. Nothing urgent may be waiting,
-// and more tasks must be queued than outcomes are held.
+// and more tasks must be queued or following than outcomes are held.
 bool Driver::may_hold(Duration run) const {
   // `outbox_` is null without a session. While a message is being written, outcomes collect anyway.
   return outbox_ && !writing_ && run < longest_hold(run) && outbound_bytes_ < kMostHeldBytes &&
-         outbound_.done.size() < core_.queued() && outbound_.waits.empty() && outbound_.returned.empty() &&
-         !outbound_.status && !outbound_.leaving;
+         outbound_.done.size() < core_.queued() + core_.followers() && outbound_.waits.empty() &&
+         outbound_.returned.empty() && !outbound_.status && !outbound_.leaving;
 }
 
 }  // namespace penstock::worker

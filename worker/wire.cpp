@@ -323,6 +323,8 @@ void wire::decode(WorkerInbox& from, const Binder& bind, Inbound& to) {
                                    inputs});
     TaskArrived& task = to.tasks.back();
     task.account = {ClientId{run.account() != 0 ? run.account() : run.client()}, run.shows_output()};
+    task.key = run.key();
+    task.gaps = proto_gaps::decode(run.gaps());
     if (!run.resources().empty()) {
       task.resources =
           std::make_shared<const proto_resources::Allocation>(proto_resources::allocation_of(run.resources()));
@@ -331,6 +333,8 @@ void wire::decode(WorkerInbox& from, const Binder& bind, Inbound& to) {
   for (const std::uint64_t task : inbox.cancels()) to.cancels.push_back(TaskId{task});
   for (const v1::SkippedInput& skip : inbox.skips()) to.skips.push_back({TaskId{skip.task()}, skip.index()});
   to.clock = inbox.clock_ns();
+  to.uploaded.results = proto_gaps::uploads_of(inbox.results());
+  to.unpinned.keys.assign(inbox.results().unpinned().begin(), inbox.results().unpinned().end());
   for (const std::uint64_t plan : inbox.forget_plans()) to.forgotten.push_back(PlanId{plan});
   for (const v1::ValueName& name : inbox.free()) {
     to.freed.push_back({TaskId{name.task()}, name.attempt()});

@@ -2,12 +2,14 @@
 penstock_library(penstock_client_core
   broadcasts.cpp
   core.cpp
+  dependencies.cpp
   gate.cpp
   invariants.cpp
   memory.cpp
   outcomes.cpp
   questions.cpp
   sending.cpp
+  sending_ahead.cpp
   tasks.cpp
   values.cpp)
 target_link_libraries(penstock_client_core PUBLIC penstock_runtime_headers absl::cord)

@@ -10,6 +10,7 @@
 
 #include "client/core/event.hpp"
 #include "client/core/types.hpp"
+#include "proto/gaps.hpp"
 
 namespace penstock::client {
 
@@ -39,6 +40,8 @@ struct Dispatch {
   TimePoint deadline = TimePoint::max();
   bool divisible = false;  // a batch or a run that its worker may divide
   WorkersPtr failed_on = nullptr;
+  std::vector<std::uint64_t> keys = {};  // as in the message Submit
+  std::uint32_t generation = 0;          // the same
 };
 struct SendTask {
   struct Stored {
@@ -50,6 +53,7 @@ struct SendTask {
   absl::Cord input;
   std::vector<Stored> stored = {};
   std::shared_ptr<const void> shared = nullptr;  // as in Input; then `input` need not be sent
+  std::vector<proto_gaps::Gap> gaps = {};        // as in the message Submit
 };
 struct SendBatch {
   Dispatch dispatch;
@@ -76,6 +80,14 @@ struct SendWithdraw {
 struct SendReply {
   ReplyPtr reply;
 };
+// Says which results later tasks may still refer to, as the message ResultNews does.
+struct SendResultNews {
+  std::uint64_t acknowledged = 0;
+  std::vector<std::uint64_t> pinned = {};
+  std::vector<proto_gaps::KeyedResult> uploaded = {};
+  std::vector<std::uint64_t> unpinned = {};
+};
+
 // The next piece of the program's file.
 struct SendProgramPiece {};
 struct SendBeat {};
@@ -101,6 +113,12 @@ struct Release {
   Input input;
   PlanPtr plan;
 };
+// The input of the task is complete and large, so it should be in shared memory. InputShared follows.
+struct ShareInput {
+  TaskId task;
+  absl::Cord bytes;
+};
+
 // ValueRead follows.
 struct ReadValue {
   TaskId task;
@@ -132,11 +150,11 @@ struct Log {
 };
 
 using Action = std::variant<SendTask, SendBatch, SendPlan, SendForgetPlan, SendCancel, SendFree, SendQuestion,
-                            SendForgetQuestion, SendWithdraw, SendReply, SendProgramPiece, SendBeat, Settle, Release,
-                            ReadValue, Answer, TellWait, HurryCancel, StopSharing, Log>;
+                            SendForgetQuestion, SendWithdraw, SendReply, SendResultNews, SendProgramPiece, SendBeat,
+                            ShareInput, Settle, Release, ReadValue, Answer, TellWait, HurryCancel, StopSharing, Log>;
 
 // Whether the scheduler gets it.
-inline bool is_sent(const Action& action) { return action.index() < 12; }
-static_assert(std::is_same_v<std::variant_alternative_t<11, Action>, SendBeat>);
+inline bool is_sent(const Action& action) { return action.index() < 13; }
+static_assert(std::is_same_v<std::variant_alternative_t<12, Action>, SendBeat>);
 
 }  // namespace penstock::client

@@ -8,6 +8,7 @@ namespace penstock::client {
 void Core::handle(Event&& event, TimePoint now, Actions& out) {
   now_ = now;
   std::visit([&](auto&& specific) { on(std::move(specific), out); }, std::move(event));
+  continue_unblocked(out);
 }
 
 std::optional<TimePoint> Core::next_deadline() const {
@@ -19,13 +20,18 @@ std::optional<TimePoint> Core::next_deadline() const {
 
 // A new session knows nothing. So all tasks are sent again, in their old order, except those that wait for something
 // else.
-void Core::on(Connected&&, Actions& out) {
+void Core::on(Connected&& event, Actions& out) {
+  connection_.fills_gaps = event.fills_gaps;
   connection_.is_up = true;
   connection_.writing = false;
   if (connection_.session++ > 0) connection_.reconnected = now_;
   outgoing_ = {};
   for (auto& [id, plan] : plans_) plan.sent = 0;
   ledger_.for_each([&](TaskId id, Task& task) {
+    if (task.is_blocked) {
+      task.state = Blocked{};
+      offer_ahead(id, task);
+    }
     if (task.is<Sent>()) task.state = Unsent{};
     if (task.is<Unsent>()) outgoing_.tasks.push_back(id);
   });
@@ -58,6 +64,7 @@ void Core::on(BeatDue&&, Actions& out) {
   if (connection_.writing) return;
   connection_.writing = true;
   out.emplace_back(SendBeat{});
+  if (outgoing_.results.has_news(now_)) out.emplace_back(outgoing_.results.take_news(now_));
 }
 
 void Core::on(Tick&&, Actions& out) {
@@ -100,6 +107,7 @@ void Core::on(Closed&& event, Actions& out) {
   while (ledger_.size() > 0) {
     const TaskId id = ledger_.first_from(TaskId{0});
     fail(id, *ledger_.find(id), event.kind, *closed_, out);
+    continue_unblocked(out);
   }
   for (auto& [id, value] : values_.stored) {  // no value is made again
     Input recipe{std::exchange(value.recipe.bytes, {}),

@@ -29,6 +29,7 @@
 #include "client/core/event.hpp"
 #include "client/core/function_counts.hpp"
 #include "client/core/ledger.hpp"
+#include "client/core/pinned_results.hpp"
 #include "client/core/setup_failures.hpp"
 #include "client/core/stored_state.hpp"
 #include "client/core/submissions.hpp"
@@ -56,10 +57,13 @@ class Core {
   void submit(TaskSubmitted&& event, TimePoint now, Actions& out) {
     now_ = now;
     on(std::move(event), out);
+    if (!unblocked_.empty()) continue_unblocked(out);
   }
 
   TaskId next_task() const { return ledger_.next_id(); }  // the id of the task that is submitted next
   std::optional<TimePoint> next_deadline() const;         // when it needs a Tick
+  // Returns whether the task is unfinished and has this receiver, so that a Dependency can be OfTask.
+  bool will_provide(TaskId task, const detail::Cell* receiver) const;
   bool is_closed() const { return closed_.has_value(); }
   Load load() const { return {ledger_.size(), bytes_, busy_plans_}; }
   std::size_t tasks_of(const std::vector<std::uint64_t>& sorted_nodes) const;  // without an outcome
@@ -99,19 +103,37 @@ class Core {
   };
   struct Waiting {};  // for a stored value, which is being made again
   struct Reading {};  // a stored value, which is the outcome
+  struct Blocked {};  // by its dependencies, and the scheduler does not have it
+
+  // The edges of a task in a graph of futures.
+  struct Edges {
+    struct Dependant {
+      TaskId task;
+      std::size_t index;  // among its dependencies
+    };
+    std::vector<Dependant> dependants;  // Some may have ended.
+    std::vector<Dependency> dependencies;
+    absl::Cord own_bytes;         // This is the input without the dependencies.
+    std::size_t missing = 0;      // So many dependencies have no value or error yet.
+    std::size_t outside = 0;      // So many of these are FromOutside.
+    std::size_t bytes_ahead = 0;  // This is its part of Outgoing::bytes_ahead.
+    bool stays = false;           // It is not sent ahead.
+    bool may_share = false;       // as in TaskSubmitted
+  };
 
   // A task without a plan runs no function. It reads the stored value in its input.
   struct Task {
     Plan* plan = nullptr;
     Input input = {};
     Receiver receiver = nullptr;  // null: the core itself needs the outcome
-    std::variant<Unsent, Sent, Pausing, Waiting, Reading> state = {};
+    std::variant<Unsent, Sent, Pausing, Waiting, Reading, Blocked> state = {};
     WorkerPtr near = nullptr;
     TaskId position{};  // in the queue; 0: its own id
     ValueId makes{};    // the stored value that it makes again
     TimePoint deadline = TimePoint::max();
     Receiver straggler = nullptr;  // as in TaskSubmitted, until the run is divided
     WorkersPtr failed_on = nullptr;
+    std::unique_ptr<Edges> edges = nullptr;  // null for most tasks
     std::uint32_t attempts = 0;
     std::uint32_t lost_workers = 0;
     std::uint32_t failed = 0;      // times
@@ -119,9 +141,11 @@ class Core {
     std::uint8_t missed = 0;       // times that its worker did not have a broadcast value
     bool wanted_here = true;
     bool is_future = false;
-    bool pinned = false;  // to the worker `near`
-    bool is_run = false;  // also after it has become a task that reads the result
-    bool alone = false;   // never in a batch, because one that it was in killed workers or took too long
+    bool has_key = false;     // the scheduler may give its result to other tasks
+    bool is_blocked = false;  // its input is not complete; it is Blocked, or Sent ahead
+    bool pinned = false;      // to the worker `near`
+    bool is_run = false;      // also after it has become a task that reads the result
+    bool alone = false;       // never in a batch, because one that it was in killed workers or took too long
 
     template <class State>
     bool is() const {
@@ -200,7 +224,7 @@ class Core {
   bool refuse_too_large(TaskId id, Task& task, Actions& out);
   TaskId add(Task&& task);
   void settle(TaskId id, Task& task, Outcome outcome, Duration run, Actions& out);
-  static void count_end(const Task& task, const FailurePtr* failure, Duration run);
+  static void count_end(const Task& task, const Outcome& outcome, Duration run);
   void log_cancelled_tasks(Actions& out);
   void fail(TaskId id, Task& task, FailureKind kind, std::string text, Actions& out, const char* type = "");
   std::pair<PlanPtr, Input> remove(TaskId id, Task& task, bool can_rerun, Actions& out);
@@ -222,8 +246,32 @@ class Core {
   PlanForm form_of(const Task& task) const;
   void add_parts(Input& input, SendTask& action) const;
   void send_plan(Plan& plan, PlanForm form, Actions& out);
-  static bool travels_alone(const Task& task);
+  Dispatch dispatch_of(TaskId id, const Task& task) const;
+  bool travels_alone(const Task& task) const;
   static TaskId position_of(TaskId id, const Task& task);
+
+  // ---- dependencies.cpp
+  void on(DependencyArrived&& event, Actions& out);
+  void on(InputShared&& event, Actions& out);
+  void block(TaskId id, Task& task, TaskSubmitted& event);
+  void add_dependant(Task& producer, Edges::Dependant dependant);
+  void provide(TaskId id, Task& task, std::size_t index, Dependency::Value value);
+  void pass_to_dependants(Task& task, const Outcome& outcome, Actions& out);
+  void continue_unblocked(Actions& out);
+  void unblock(TaskId id, Task& task, Actions& out);
+  void complete_input(TaskId id, Task& task);
+
+  // ---- sending_ahead.cpp
+  void offer_ahead(TaskId id, const Task& task);
+  std::size_t sendable_ahead() const;
+  std::size_t send_ahead(Actions& out);
+  bool can_send_gaps(const Task& task) const;
+  void add_gaps(Task& task, SendTask& action);
+  void end_ahead(TaskId id, Task& task);
+  void take_back(TaskId id, Task& task, Actions& out);
+  void isolate(Task& task, Actions& out);
+  void note_receipt(std::uint64_t receipt, std::size_t bytes);
+  void note_result(TaskId id, const Task& task, const Result& result, Actions& out);
 
   // ---- outcomes.cpp
   void on(OutcomeArrived&& event, Actions& out);
@@ -292,6 +340,8 @@ class Core {
     unsigned threads = 0;       // of all workers
     unsigned workers = 0;
     std::optional<TimePoint> reconnected = {};
+    bool fills_gaps = false;   // as in Connected
+    bool has_receipt = false;  // the scheduler keeps the results of the outcome that is being handled
   };
   struct Outgoing {
     std::deque<TaskId> tasks;  // those to send, and some that were cancelled
@@ -302,6 +352,10 @@ class Core {
     std::optional<TimePoint> flush_at = {};  // something waits for more
     bool program = false;                    // its file is being sent
     bool is_due = false;                     // the next message must follow the current one at once
+    std::set<TaskId> ahead = {};             // blocked tasks that can be sent ahead
+    std::size_t tasks_ahead = 0;             // blocked tasks that were sent
+    std::size_t bytes_ahead = 0;             // of their inputs
+    PinnedResults results = {};
   };
   struct Values {
     std::unordered_map<ValueId, Value> stored;
@@ -337,6 +391,9 @@ class Core {
   Ledger<Task> ledger_;
   std::size_t bytes_ = 0;
   std::size_t bursts_ = 0;
+  std::size_t blocked_ = 0;                  // tasks
+  std::deque<TaskId> unblocked_;             // their last dependency has arrived in the current event
+  bool has_dependencies_ = false;            // the program has ever passed a future to a task
   std::multimap<TimePoint, TaskId> pauses_;  // some are over already
   std::set<std::pair<TimePoint, TaskId>> deadlines_;
   Values values_;

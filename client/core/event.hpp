@@ -13,7 +13,9 @@ namespace penstock::client {
 // ---- the connection ----
 
 // The scheduler has accepted the client. A new session begins, which knows no tasks, plans and values.
-struct Connected {};
+struct Connected {
+  bool fills_gaps = false;  // The scheduler can insert results into the inputs of other tasks.
+};
 struct Disconnected {};
 // The message of the last Send actions has been written, so more can be sent.
 struct Written {};
@@ -66,6 +68,21 @@ struct TaskSubmitted {
   TimePoint deadline = TimePoint::max();
   // Lets a worker divide a run. `receiver` then gets the first results, and this one that of the slow element.
   Receiver straggler = nullptr;
+  std::vector<Dependency> dependencies = {};  // They are in the order of `at`. With them, `input` has no parts.
+  bool may_share = false;                     // The driver can put a large input with dependencies into shared memory.
+};
+
+// Provides a dependency that was FromOutside.
+struct DependencyArrived {
+  TaskId task;
+  std::size_t index;
+  Dependency::Value value;
+};
+
+// This answers ShareInput.
+struct InputShared {
+  TaskId task;
+  Input input;
 };
 // So many elements of a run have taken this time, and their results have this size.
 struct RunMeasured {
@@ -88,7 +105,8 @@ struct OutcomeArrived {
   SendId send;
   Result result;
   Duration run{};
-  std::string running = {};  // if a run was divided: the input with which it continues
+  std::string running = {};   // if a run was divided: the input with which it continues
+  std::uint64_t receipt = 0;  // as in the message Outcome
 };
 // The outcomes of a batch, in the order of its tasks.
 struct BatchArrived {
@@ -96,6 +114,7 @@ struct BatchArrived {
   std::vector<Result> results;  // of the first tasks, if the worker has ended the batch early
   Duration run{};               // of all of them
   bool is_divided = false;      // the next task still runs, and gets a BatchArrived of its own
+  std::uint64_t receipt = 0;    // as in the message Outcome
 };
 // No worker can run some tasks, such as this one. An empty reason means that workers can run all tasks again.
 struct TasksWait {
@@ -177,6 +196,6 @@ using Event = std::variant<OutcomeArrived, BatchArrived, TaskSubmitted, BurstBeg
                            Tick, BeatDue, ClusterChanged, Connected, Disconnected, Closed, PlanMade, PlanDropped,
                            TasksWait, ValueWanted, ValueDropped, ValueRead, BroadcastMade, BroadcastDropped, Asked,
                            Answered, QuestionDropped, NameWithdrawn, Replied, ProgramAsked, ProgramSent, RunMeasured,
-                           StorePlanChosen, ResultDropped>;
+                           StorePlanChosen, ResultDropped, DependencyArrived, InputShared>;
 
 }  // namespace penstock::client

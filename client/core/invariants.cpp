@@ -16,6 +16,7 @@ bool Core::needs(const Location& value) const {
 
 void Core::check_invariants() const {
   std::size_t unsent = 0, bytes = 0;
+  std::size_t blocked = 0, tasks_ahead = 0, bytes_ahead = 0;
   std::unordered_map<ValueId, unsigned> holds;
   std::unordered_map<const Plan*, std::size_t> users;
   auto& ledger = const_cast<Ledger<Task>&>(ledger_);
@@ -24,6 +25,19 @@ void Core::check_invariants() const {
     bytes += task.input.bytes.size();
     unsent += task.is<Unsent>();
     for (const Input::Part& part : task.input.parts) ++holds[part.value];
+    PENSTOCK_CHECK(task.is_blocked || !task.is<Blocked>());
+    if (task.is_blocked) {
+      ++blocked;
+      tasks_ahead += task.is<Sent>();
+      bytes_ahead += task.is<Sent>() ? task.edges->bytes_ahead : 0;
+      PENSTOCK_CHECK(task.edges->missing > 0 && (task.is<Blocked>() || (task.is<Sent>() && !task.edges->stays)));
+      for (const Dependency& dependency : task.edges->dependencies) {
+        if (const auto* const value = std::get_if<ValueId>(&dependency.value)) ++holds[*value];
+        if (!std::holds_alternative<Dependency::OfTask>(dependency.value)) continue;
+        const Task* const producer = ledger_.find(TaskId{dependency.key});
+        PENSTOCK_CHECK(producer != nullptr && (producer->has_key || task.edges->stays));
+      }
+    }
     if (task.plan != nullptr) ++users[task.plan];
     if (const Sent* const sent = std::get_if<Sent>(&task.state); sent != nullptr && connection_.is_up) {
       const Submission* const submission = submissions.find(sent->send);
@@ -37,6 +51,9 @@ void Core::check_invariants() const {
     PENSTOCK_CHECK(task.plan != nullptr || task.is<Waiting>() || task.is<Reading>());
   });
   PENSTOCK_CHECK(unsent == outgoing_.unsent && bytes == bytes_);
+  PENSTOCK_CHECK(blocked == blocked_ && tasks_ahead == outgoing_.tasks_ahead && bytes_ahead == outgoing_.bytes_ahead);
+  for (const TaskId id : outgoing_.ahead)
+    PENSTOCK_CHECK(ledger_.find(id) != nullptr && ledger_.find(id)->is<Blocked>());
   // Only the outcomes of its own tasks are expected in a session.
   if (connection_.is_up && ledger_.size() == 0) PENSTOCK_CHECK(submissions.empty());
   // Whatever can be sent is sent, or something will come that continues.

@@ -38,6 +38,14 @@ std::size_t size_of(const Result& result) {
 
 void Core::on(OutcomeArrived&& event, Actions& out) {
   event.run = plausible(event.run);
+  note_receipt(event.receipt, std::holds_alternative<LocationPtr>(event.result) ? 0 : size_of(event.result));
+  if (const Submission* const sent = blocked_ > 0 ? outgoing_.submissions.find(event.send) : nullptr) {
+    // The scheduler has refused a task that was sent ahead. The task gets that error only if its inputs have none.
+    if (Task* const task = ledger_.find(sent->task); task != nullptr && task->is_blocked) {
+      take_back(sent->task, *task, out);
+      isolate(*task, out);
+    }
+  }
   if (outgoing_.submissions.find(event.send) == nullptr) {  // cancelled
     if (auto* const where = std::get_if<LocationPtr>(&event.result)) free(std::move(*where), connection_.session);
     return;
@@ -62,6 +70,9 @@ void Core::on(OutcomeArrived&& event, Actions& out) {
 
 void Core::on(BatchArrived&& event, Actions& out) {
   event.run = plausible(event.run);
+  std::size_t bytes = 0;
+  for (const Result& result : event.results) bytes += size_of(result);
+  note_receipt(event.receipt, bytes);
   const Submission* const found = outgoing_.submissions.find(event.send);
   if (found == nullptr) return;
   if (event.is_divided && event.results.size() < found->batch.size()) return divide_batch(event, out);
@@ -149,6 +160,7 @@ void Core::failed_with_others(TaskId id, Task& task, const Failure& failure, Act
       (failure.kind == FailureKind::kBadArguments && failure.outage)) {
     return finish(id, task, std::make_unique<Failure>(failure), {}, out);
   }
+  if (failure.kind == FailureKind::kBadArguments) isolate(task, out);  // the scheduler may have read its result
   task.alone = true;
   task.attempts = failure.attempt;
   send_again(id, task);
@@ -161,6 +173,7 @@ void Core::finish(TaskId id, Task& task, Result&& result, Duration run, Actions&
     return settle(id, task, std::move(*failure), run, out);
   }
   if (task.plan != broken_plan_) task.plan->setup_failures.succeeded();
+  if (has_dependencies_ && task.has_key) note_result(id, task, result, out);
   for (const Input::Part& part : task.input.parts) values_.stored.at(part.value).failed_reads = 0;
   if (task.makes != ValueId{}) {
     const ValueId value = task.makes;

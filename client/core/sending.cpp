@@ -43,15 +43,19 @@ void Core::on(BurstEnded&&, Actions& out) {
 
 // Waits for more tasks if all threads have work.
 void Core::write_if_due(Actions& out, std::size_t new_bytes) {
-  const TaskCounts tasks{ledger_.size(), outgoing_.unsent, connection_.threads, bursts_ > 0};
+  const TaskCounts tasks{ledger_.size() - blocked_, outgoing_.unsent, connection_.threads, bursts_ > 0};
   const bool has_items = outgoing_.unsent > 0 || !outgoing_.others.empty();
-  if (has_items && !outgoing_.is_due && may_hold(tasks, new_bytes)) return write_soon();
+  const std::size_t ahead = sendable_ahead();
+  const TaskCounts blocked{outgoing_.tasks_ahead + ahead, ahead, connection_.threads, bursts_ > 0};
+  const bool is_due = outgoing_.is_due || outgoing_.results.has_urgent_news() ||
+                      (has_items && !may_hold(tasks, new_bytes)) || (ahead > 0 && !may_hold(blocked, new_bytes));
+  if (!is_due && (has_items || ahead > 0)) return write_soon();
   write(out);
 }
 
 // Returns everything that is ready, unless a message is being written. Written continues.
 void Core::write(Actions& out) {
-  outgoing_.is_due = outgoing_.unsent > 0 || outgoing_.program || !outgoing_.others.empty();
+  outgoing_.is_due = outgoing_.unsent > 0 || outgoing_.program || !outgoing_.others.empty() || sendable_ahead() > 0;
   if (!connection_.is_up || connection_.writing) return;
   outgoing_.flush_at.reset();
   const std::size_t before = out.size();
@@ -59,15 +63,39 @@ void Core::write(Actions& out) {
   outgoing_.others.clear();
   if (outgoing_.program) out.emplace_back(SendProgramPiece{});
   outgoing_.shared = outgoing_.unsent;
-  for (std::size_t bytes = 0; !outgoing_.tasks.empty() && bytes < proto_limits::kBatchBytes;) bytes += send_next(out);
+  for (std::size_t bytes = 0; bytes < proto_limits::kBatchBytes;) {
+    if (sendable_ahead() > 0 && (outgoing_.tasks.empty() || *outgoing_.ahead.begin() < outgoing_.tasks.front())) {
+      bytes += send_ahead(out) + kOverheadBytes;
+    } else if (!outgoing_.tasks.empty()) {
+      bytes += send_next(out);
+    } else {
+      break;
+    }
+  }
   // A task may have failed instead, and then no Written follows.
   connection_.writing = std::any_of(out.begin() + static_cast<std::ptrdiff_t>(before), out.end(), is_sent);
-  outgoing_.is_due = outgoing_.unsent > 0 || outgoing_.program;
+  connection_.writing = connection_.writing || outgoing_.results.has_urgent_news();
+  if (connection_.writing && outgoing_.results.has_news(now_)) out.emplace_back(outgoing_.results.take_news(now_));
+  outgoing_.is_due = outgoing_.unsent > 0 || outgoing_.program || sendable_ahead() > 0;
 }
 
-bool Core::travels_alone(const Task& task) {
+Dispatch Core::dispatch_of(TaskId id, const Task& task) const {
+  Dispatch dispatch{outgoing_.submissions.next_id(),
+                    position_of(id, task),
+                    task.plan->id,
+                    task.near,
+                    task.pinned,
+                    task.attempts,
+                    task.lost_workers,
+                    task.deadline};
+  dispatch.failed_on = task.failed_on;
+  if (connection_.fills_gaps && task.has_key) dispatch.keys.push_back(static_cast<std::uint64_t>(id));
+  return dispatch;
+}
+
+bool Core::travels_alone(const Task& task) const {
   return task.alone || task.deadline != TimePoint::max() || task.input.is_run || task.receiver == nullptr ||
-         !task.input.parts.empty() || task.input.shared != nullptr;
+         !task.input.parts.empty() || task.input.shared != nullptr || (task.edges && can_send_gaps(task));
 }
 
 TaskId Core::position_of(TaskId id, const Task& task) { return task.position != TaskId{} ? task.position : id; }
@@ -90,21 +118,17 @@ std::size_t Core::send_next(Actions& out) {
   }
   if (refuse_too_large(id, *first, out)) return 0;
   Plan& plan = *first->plan;
-  Dispatch dispatch{outgoing_.submissions.next_id(),
-                    position_of(id, *first),
-                    plan.id,
-                    first->near,
-                    first->pinned,
-                    first->attempts,
-                    first->lost_workers,
-                    first->deadline};
-  dispatch.failed_on = first->failed_on;
+  Dispatch dispatch = dispatch_of(id, *first);
   const std::size_t most = travels_alone(*first) ? 1 : plan.batching.size(outgoing_.shared, connection_.threads);
   std::vector<TaskId> batch;
   std::vector<absl::Cord> inputs;
   std::size_t bytes = first->input.bytes.size();
   if (most > 1) bytes = add_similar(id, *first, most, dispatch, batch, inputs);
   dispatch.divisible = !batch.empty() || first->straggler != nullptr;
+  if (!batch.empty() && !dispatch.keys.empty()) {
+    dispatch.keys.resize(batch.size());
+    std::ranges::transform(batch, dispatch.keys.begin(), [](TaskId each) { return static_cast<std::uint64_t>(each); });
+  }
   first->state = Sent{dispatch.send};
   outgoing_.unsent -= std::max<std::size_t>(batch.size(), 1);
   outgoing_.submissions.add({id, std::move(batch), std::max<std::size_t>(inputs.size(), 1)});
@@ -130,7 +154,7 @@ std::size_t Core::add_similar(TaskId id, const Task& first, std::size_t most, Di
     if (task != nullptr && task->is<Unsent>()) {
       // Tasks of a batch share its number of attempts, and the workers that it avoids.
       if (task->plan != first.plan || task->attempts != first.attempts || travels_alone(*task)) break;
-      if (!are_equal(task->failed_on, first.failed_on)) break;
+      if (!are_equal(task->failed_on, first.failed_on) || task->has_key != first.has_key) break;
       if (!are_equal(task->near, first.near)) {
         others.push_back(next);
         tasks.pop_front();
@@ -174,40 +198,43 @@ std::size_t Core::send_alone(Task& task, Dispatch dispatch, Actions& out) {
   Plan& plan = *task.plan;
   const PlanForm form = form_of(task);
   SendTask action{std::move(dispatch), form, task.input.bytes, {}, task.input.shared};
-  if (!task.input.parts.empty()) add_parts(task.input, action);
+  if (can_send_gaps(task)) {
+    add_gaps(task, action);
+  } else if (!task.input.parts.empty()) {
+    add_parts(task.input, action);
+  }
   send_plan(plan, form, out);
-  const std::size_t bytes = action.shared != nullptr ? 0 : action.input.size();
+  const std::size_t bytes =
+      action.shared != nullptr ? 0 : action.input.size() + action.gaps.size() * sizeof(proto_gaps::Gap);
   out.emplace_back(std::move(action));
   return bytes;
 }
 
 // Inserts the values that are here into the input, and lists where the others are.
 void Core::add_parts(Input& input, SendTask& action) const {
-  absl::Cord bytes;
-  std::size_t done = 0;                            // of the input's own bytes
+  proto_gaps::Splicer bytes(input.bytes);
   std::map<std::string_view, std::size_t> stored;  // bytes, by worker
   std::size_t most = 0;                            // on one worker
   for (Input::Part& part : input.parts) {
-    const StoredState& state = values_.stored.at(part.value).state;
+    const Value& value = values_.stored.at(part.value);
+    const StoredState& state = value.state;
     part.version = state.version();
-    bytes.Append(input.bytes.Subcord(done, part.at - done));
-    done = part.at;
+    action.dispatch.generation = std::max(action.dispatch.generation, value.generation);
     if (state.is_here()) {
       part.index = -1;
       const absl::string_view here(state.bytes()->data(), state.bytes()->size());
-      bytes.Append(absl::MakeCordFromExternal(here, [keep = state.bytes()] {}));
+      bytes.insert(part.at, absl::MakeCordFromExternal(here, [keep = state.bytes()] {}));
       continue;
     }
     part.index = static_cast<std::int32_t>(action.stored.size());
-    action.stored.push_back({bytes.size(), state.where()});
+    action.stored.push_back({bytes.advance_to(part.at), state.where()});
     std::size_t& there = stored[state.where()->worker];
     there += state.where()->size;
     if (there < most || action.dispatch.pinned) continue;
     most = there;
     action.dispatch.near = WorkerPtr(state.where(), &state.where()->worker);
   }
-  bytes.Append(input.bytes.Subcord(done, input.bytes.size() - done));
-  action.input = std::move(bytes);
+  action.input = bytes.finish();
 }
 
 void Core::send_plan(Plan& plan, PlanForm form, Actions& out) {

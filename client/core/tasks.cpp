@@ -53,10 +53,12 @@ void Core::on(TaskSubmitted&& event, Actions& out) {
   task.pinned = plan.terms.worker != nullptr;
   task.wanted_here = event.wanted_here;
   task.is_run = task.input.is_run;
-  task.is_future = !task.wanted_here && plan.terms.node == 0;
+  task.is_future = task.has_key = !task.wanted_here && plan.terms.node == 0;
+  task.is_blocked = !event.dependencies.empty();
+  if (task.is_blocked) task.state = Blocked{};
   if (task.is_future && !plan.terms.is_built_in) {
     if (plan.counts == nullptr) plan.counts = &functions_.of(plan.terms.label);
-    ++plan.counts->ready;
+    ++(task.is_blocked ? plan.counts->blocked : plan.counts->ready);
   }
   task.position = event.before.position;
   task.deadline = event.deadline;
@@ -64,8 +66,11 @@ void Core::on(TaskSubmitted&& event, Actions& out) {
   FailurePtr& failure = event.before.failure;
   if (failure != nullptr) task.state = Waiting{};
   if (!values_.shares) task.input.shared = nullptr;
+  const bool is_blocked = task.is_blocked;
   const TaskId id = add(std::move(task));
+  if (is_blocked) block(id, *ledger_.find(id), event);
   if (closed_) return fail(id, *ledger_.find(id), FailureKind::kRefused, *closed_, out);
+  if (is_blocked) return write_if_due(out, bytes);
   if (refuse_too_large(id, *ledger_.find(id), out)) return;
   if (plan.setup_failures.refuses(now_) && (failure == nullptr || event.before.of_all)) {
     settle(id, *ledger_.find(id), plan.setup_failures.last(), {}, out);
@@ -82,7 +87,7 @@ TaskId Core::add(Task&& task) {
   const TaskId id = ledger_.next_id();
   if (task.plan != nullptr) {
     use(*task.plan);
-    if (task.plan->tasks++ == 0) ++busy_plans_;
+    if (!task.is_blocked && task.plan->tasks++ == 0) ++busy_plans_;
   }
   hold(task.input);
   bytes_ += task.input.bytes.size();
@@ -105,6 +110,7 @@ void Core::on(TaskCancelled&& event, Actions& out) {
 
 void Core::miss_deadline(TaskId id, Task& task, Actions& out) {
   std::string text = "it missed its deadline";
+  if (task.is_blocked) text += " before its arguments were ready";
   if (connection_.threads == 0)
     text += connection_.is_up ? ", and no worker is connected" : ", and the scheduler cannot be reached";
   withdraw(id, task, out);
@@ -139,6 +145,11 @@ void Core::fail_broken_plan(Actions& out) {
   for (const TaskId id : tasks) {
     Task* const task = ledger_.find(id);
     if (task == nullptr) continue;  // it has failed with its input
+    if (task->is_blocked) {         // the plan may work again when its arguments are ready
+      take_back(id, *task, out);
+      isolate(*task, out);
+      continue;
+    }
     withdraw(id, *task, out);
     settle(id, *task, plan->setup_failures.last(), {}, out);
   }
@@ -170,12 +181,14 @@ std::pair<PlanPtr, Input> Core::remove(TaskId id, Task& task, bool can_rerun, Ac
   return {std::move(plan), std::move(input)};
 }
 
-void Core::count_end(const Task& task, const FailurePtr* failure, Duration run) {
+void Core::count_end(const Task& task, const Outcome& outcome, Duration run) {
   if (!task.is_future || task.plan->counts == nullptr) return;
   FunctionCounts& counts = *task.plan->counts;
   --counts.ready;
-  if (failure != nullptr) {
-    ++((*failure)->kind == FailureKind::kCancelled ? counts.cancelled : counts.failed);
+  if (is_cancellation(outcome)) {
+    ++counts.cancelled;
+  } else if (std::holds_alternative<FailurePtr>(outcome) || std::holds_alternative<FailedInput>(outcome)) {
+    ++counts.failed;
   } else {
     ++counts.done;
     counts.run += run;
@@ -196,8 +209,11 @@ void Core::settle(TaskId id, Task& task, Outcome outcome, Duration run, Actions&
     return;
   }
   const FailurePtr* const failure = std::get_if<FailurePtr>(&outcome);
-  const bool can_rerun = failure != nullptr && task.plan != nullptr && (*failure)->kind != FailureKind::kCancelled;
-  count_end(task, failure, run);
+  const bool can_rerun =
+      failure != nullptr && task.plan != nullptr && !task.is_blocked && (*failure)->kind != FailureKind::kCancelled;
+  if (task.is_blocked) complete_input(id, task);
+  if (task.edges) pass_to_dependants(task, outcome, out);
+  count_end(task, outcome, run);
   Receiver receiver = std::move(task.receiver);
   const bool is_run = task.is_run;
   const bool is_counted = count_result(task, outcome, out);
@@ -210,8 +226,7 @@ void Core::settle(TaskId id, Task& task, Outcome outcome, Duration run, Actions&
 std::string Core::refusal_of(const Input& input) const {
   const std::size_t bytes = input.bytes.size();
   if ((input.shared != nullptr && values_.shares) || bytes <= proto_limits::kMaxValueBytes) return "";
-  return "the arguments have " + std::to_string(bytes) + " bytes, but a task can have at most " +
-         std::to_string(proto_limits::kMaxValueBytes) + ": split them";
+  return proto_limits::too_large_arguments(bytes);
 }
 
 bool Core::refuse_too_large(TaskId id, Task& task, Actions& out) {

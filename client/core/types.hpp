@@ -85,7 +85,30 @@ struct StoredResult {
   ValueId value;
   std::size_t size;
 };
-using Outcome = std::variant<std::string, FailurePtr, StoredResult, SharedText>;
+// The task has not run. It gets the error of this receiver, whose result it needed.
+struct FailedInput {
+  Receiver receiver;
+  bool is_cancelled = false;
+};
+using Outcome = std::variant<std::string, FailurePtr, StoredResult, SharedText, FailedInput>;
+
+inline bool is_cancellation(const Outcome& outcome) {
+  if (const auto* const input = std::get_if<FailedInput>(&outcome)) return input->is_cancelled;
+  const auto* const failure = std::get_if<FailurePtr>(&outcome);
+  return failure != nullptr && (*failure)->kind == FailureKind::kCancelled;
+}
+
+// An argument of a task that is the result of another task.
+struct Dependency {
+  struct OfTask {};       // The unfinished task whose id is the key will provide it.
+  struct FromOutside {};  // A DependencyArrived will provide it.
+  using Value = std::variant<OfTask, FromOutside, absl::Cord, ValueId, FailedInput>;
+
+  std::size_t at = 0;     // It belongs before this byte of the task's other arguments.
+  std::uint64_t key = 0;  // Dependencies with the same key have the same value, unless the key is 0.
+  Value value = {};
+  unsigned version = 0;  // The core sets this, as in Input::Part.
+};
 
 // The forms in which the scheduler gets a plan.
 enum class PlanForm : std::uint8_t {

@@ -15,9 +15,6 @@ namespace {
 // How often the inputs of one task are made again. More means that it cannot work.
 constexpr unsigned kMostLostInputs = 100;
 
-// A value that was made of a longer chain of stored values is sent, and then the chain is forgotten.
-constexpr unsigned kMostGenerations = 64;
-
 SharedText shared(std::string text) {
   const auto owner = std::make_shared<std::pair<std::string, std::string_view>>(std::move(text), "");
   owner->second = owner->first;
@@ -54,6 +51,7 @@ void Core::keep(TaskId id, Task& task, LocationPtr where, Duration run, Actions&
   let_go(task.input, out);
   leave_plan(task);  // not the last user
   task.input = {};
+  task.edges = nullptr;
   task.input.parts.push_back({0, value});
   read(id, task, out);
 }
@@ -165,7 +163,7 @@ bool Core::lost_inputs(TaskId id, Task& task, const Failure& failure, Actions& o
 bool Core::cuts_chain(const Input& input) const {
   return std::any_of(input.parts.begin(), input.parts.end(), [this](const Input::Part& part) {
     const Value& value = values_.stored.at(part.value);
-    return value.generation >= kMostGenerations && value.size <= proto_limits::kMaxValueBytes / 4;
+    return proto_limits::ends_chain(value.generation, value.size);
   });
 }
 

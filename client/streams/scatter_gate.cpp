@@ -346,7 +346,7 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
   }
 
   void expect_task() PENSTOCK_REQUIRES(mutex_) {
-    if (!expected_) expected_ = port_->expect_task(0);
+    if (!expected_) expected_ = port_->expect_task();
   }
 
   // Not with a timer of the loop, which a slow sink may block.

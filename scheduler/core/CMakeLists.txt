@@ -7,8 +7,10 @@ penstock_library(penstock_scheduler_core
   core.cpp
   credit.cpp
   deadlines.cpp
+  dependencies.cpp
   dispatch.cpp
   families.cpp
+  followers.cpp
   invariants.cpp
   lane.cpp
   lifetimes.cpp
@@ -23,6 +25,7 @@ penstock_library(penstock_scheduler_core
   programs.cpp
   quarantine.cpp
   resources.cpp
+  result_table.cpp
   rights.cpp
   scaling.cpp
   shares.cpp

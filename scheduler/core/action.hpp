@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "proto/gaps.hpp"
 #include "scheduler/core/resources.hpp"
 #include "scheduler/core/types.hpp"
 
@@ -39,6 +40,16 @@ struct SendTask {
   AllocationPtr resources = nullptr;
   ClientId account{};         // the client that has caused the task
   bool shows_output = false;  // as in Account
+  std::uint64_t key = 0;      // these two are as in the message Run
+  std::vector<proto_gaps::Gap> gaps = {};
+  std::vector<proto_gaps::KeyedResult> uploaded = {};  // the results for gaps that the worker does not have yet
+  std::vector<std::pair<std::size_t, StoredValuePtr>> stored = {};  // instead of `kept`: each belongs before this byte
+};
+
+// No later gap refers to these results.
+struct SendUnpin {
+  WorkerId worker;
+  std::vector<std::uint64_t> keys;
 };
 
 struct SendCancel {
@@ -54,8 +65,9 @@ struct SendOutcome {
   Result result;
   Duration run{};
   bool kept = false;
-  bool may_wait = false;     // for other outcomes: see hold.hpp
-  std::string running = {};  // as in TaskFinished
+  bool may_wait = false;      // for other outcomes: see hold.hpp
+  std::string running = {};   // as in TaskFinished
+  std::uint64_t receipt = 0;  // as in the message Outcome
 };
 
 // The information about a worker that clients can request.
@@ -234,6 +246,6 @@ using Action =
     std::variant<SendPlan, SendForgetPlan, SendTask, SendCancel, SendOutcome, SendFree, SendGoneClient, SendWorkers,
                  SendAnswer, SendNameAsked, SendRetire, SendProgramRequest, DropProgram, SendOrders, RefuseReport,
                  SendLaunch, SendClusterState, SendWait, SendWarning, SendOutput, SendProcessOrders, SendSetUps,
-                 SendSharedProcess, SendHeartbeats, CloseClient, CloseWorker, Log>;
+                 SendSharedProcess, SendUnpin, SendHeartbeats, CloseClient, CloseWorker, Log>;
 
 }  // namespace penstock::scheduler

@@ -39,6 +39,11 @@ void Core::State::on(BuildChanged& event) {
     count_threads(*worker);
     refresh_credit(*worker);
   }
+  const auto has_conflict = [&](const Task& task) {
+    return conflict(kit.libraries, task.plan->kit.libraries) != nullptr;
+  };
+  while (Task* const follower = worker->followers.find_if(has_conflict))
+    recall_followers(*follower, /*may_have_run=*/true);
   // Find the tasks whose libraries fitted this worker before the change, but no longer do.
   for (Task* task = worker->assigned.front(); task != nullptr; task = TaskList::next(*task)) {
     compare_pools(*task->lane);

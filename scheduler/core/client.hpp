@@ -28,6 +28,8 @@ struct ClientPlan {
 };
 
 struct Client {
+  explicit Client(ResultTotals& totals) : results(totals) {}
+
   ClientId id{};
   std::string name;
   Rights rights;
@@ -45,6 +47,7 @@ struct Client {
   proto_clock::PeerClock clock;
   std::optional<std::uint64_t> last_id;
   TaskIndex tasks;
+  ResultTable results;
   std::map<std::uint32_t, ClientPlan> plans;
   // The order depends on addresses, so nothing may depend on it.
   std::map<LaneKey, std::unique_ptr<Lane>> lanes;

@@ -26,7 +26,7 @@ void Core::State::on(ClientJoined& event) {
     emit(CloseClient{event.client, std::move(refusal)});
     return;
   }
-  auto client = std::make_unique<Client>();
+  auto client = std::make_unique<Client>(result_totals);
   client->id = event.client;
   client->name = std::move(event.name);
   client->account = {event.client, event.weight, event.shows_output};
@@ -61,7 +61,7 @@ void Core::State::on(ClientHeard& event) {
   if (program != nullptr && program->coming && program->coming->from == client->id) program->progressed = now;
 }
 
-// A client that is behind has not yet submitted the tasks that would use these results, and so would free their memory.
+// A client that is behind cannot free the results that its finished tasks have used.
 void Core::State::on(ClientBacklog& event) {
   Client* const client = clients.find(event.client);
   if (client == nullptr) return;
@@ -110,6 +110,7 @@ void Core::State::lose_client(Client& client, bool was_silent) {
       "client " + in_quotes(client.name) + " " + why + " with " + counted(unfinished, "unfinished task"));
   client.knows_of_wait = false;  // the client has left, so it need not hear that no task waits
   while (Task* task = client.tasks.front()) call_back(*task, client.id);
+  client.results.clear();
   cancel_tasks_caused_by(client);
   for (auto& [number, defined] : client.plans) {
     if (defined.plan == nullptr) continue;

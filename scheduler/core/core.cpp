@@ -24,12 +24,16 @@ void Core::handle(Event&& event, TimePoint now, std::vector<Action>& out) {
     state_->leave_out(pause);
   std::visit([this](auto& happened) { state_->on(happened); }, event);
   if (state_->has_held_back) state_->needs_dispatch = true;
-  while (state_->needs_dispatch || !state_->changed_families.empty()) {
+  while (state_->needs_dispatch || !state_->changed_families.empty() || !state_->followed_workers.empty()) {
     state_->dispatch_in_families();
     if (state_->needs_dispatch) state_->dispatch_all();
+    state_->send_followers();
   }
+  state_->unpin_needless_results();
   state_->out = nullptr;
 }
+
+std::size_t Core::result_bytes() const { return state_->result_totals.bytes; }
 
 std::optional<TimePoint> Core::next_deadline() const { return state_->deadlines.next(); }
 

@@ -47,6 +47,8 @@ class Core {
 
   // Aborts with a message if the state is inconsistent. Visits everything, so only tests call it.
   void check_invariants() const;
+  // Returns the memory of the results that it keeps for dependent tasks.
+  std::size_t result_bytes() const;
 
  private:
   struct State;

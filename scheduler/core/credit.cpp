@@ -21,6 +21,13 @@ constexpr std::uint64_t kPrefetchedBytes = std::uint64_t{8} << 20;
 constexpr double kNoticeable = 1.5;
 constexpr double kMostDifferent = 100;
 
+constexpr Duration kShortestDetour = std::chrono::microseconds(100);
+
+Duration charge_for_memory(Duration budget, std::uint64_t bytes) {
+  const double share = static_cast<double>(std::min(bytes, kPrefetchedBytes)) / kPrefetchedBytes;
+  return std::chrono::duration_cast<Duration>(budget * share);
+}
+
 Duration budget_of(const CoreOptions& options, const Worker& worker) {
   const Duration trip = worker.round_trip;
   return options.prefetch + (trip > options.prefetch / kNearShare && trip <= kLongestRoundTrip ? trip : Duration{0});
@@ -36,8 +43,7 @@ Duration charge_of(const CoreOptions& options, const Plan& plan, const Worker& w
   const bool differs = worker.slowness > kNoticeable || worker.slowness < 1 / kNoticeable;
   const Duration run = differs ? std::chrono::duration_cast<Duration>(plan.mean_run * worker.slowness) : plan.mean_run;
   if (run >= options.prefetch) return budget;
-  const double memory = static_cast<double>(std::min(plan.stored_bytes, kPrefetchedBytes)) / kPrefetchedBytes;
-  return std::min(std::max(run, std::chrono::duration_cast<Duration>(budget * memory)), (budget + Duration{1}) / 2);
+  return std::min(std::max(run, charge_for_memory(budget, plan.stored_bytes)), (budget + Duration{1}) / 2);
 }
 
 Duration charge_within(const CoreOptions& options, const Worker& worker, Duration charge, Duration time_left) {
@@ -67,8 +73,26 @@ Credit credit_of(const CoreOptions& options, const Worker& worker) {
   if (family != nullptr && family->is_contended) return Credit::kNone;
   if (worker.stalled || worker.has_just_failed) return Credit::kNone;
   const bool room = worker.outstanding < worker.threads * budget_of(options, worker) &&
-                    assigned < worker.threads * (1 + options.max_prefetch);
+                    assigned + worker.followers.size() < worker.threads * (1 + options.max_prefetch);
   return room ? Credit::kSpare : Credit::kNone;
+}
+
+bool is_short(const CoreOptions& options, const Plan& plan) {
+  return plan.measured && plan.mean_run < options.prefetch / kNearShare && plan.stored_bytes == 0;
+}
+
+bool has_room_for_follower(const CoreOptions& options, const Worker& worker) {
+  return worker.pool != nullptr && worker.credit != Credit::kNone &&
+         worker.following < worker.threads * budget_of(options, worker) &&
+         worker.followers.size() < worker.threads * options.max_prefetch / 2;
+}
+
+Duration charge_of_follower(const CoreOptions& options, const Plan& plan, const Worker& worker) {
+  return std::max(charge_of(options, plan, worker), charge_for_memory(budget_of(options, worker), plan.sent_bytes));
+}
+
+Duration detour_of(const Worker& worker) {
+  return worker.round_trip <= kLongestRoundTrip ? std::max(worker.round_trip, kShortestDetour) : kShortestDetour;
 }
 
 }  // namespace penstock::scheduler

@@ -27,4 +27,11 @@ void measure(Worker& worker, const Plan& plan, Duration run, Duration since_disp
 
 Credit credit_of(const CoreOptions& options, const Worker& worker);
 
+// Followers (followers.cpp) have a second budget of the same size, which only short tasks with small results may use.
+bool is_short(const CoreOptions& options, const Plan& plan);
+bool has_room_for_follower(const CoreOptions& options, const Worker& worker);
+Duration charge_of_follower(const CoreOptions& options, const Plan& plan, const Worker& worker);
+// Returns about the time in which a result of this worker reaches another one through the scheduler.
+Duration detour_of(const Worker& worker);
+
 }  // namespace penstock::scheduler

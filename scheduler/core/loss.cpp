@@ -82,6 +82,7 @@ void Core::State::lose_worker(Worker& worker, std::string_view why) {
   // A worker that has left returns only if its supervisor reports that it restarts the process.
   if (const auto found = awaited.find(worker.name); found != awaited.end() && found->second.until == TimePoint::max())
     found->second.until = now + options.exit_report_timeout;
+  worker.lost_followers = lose_followers(worker);
   const bool fresh_report = has_fresh_report(worker);
   if (presumed_dead && fresh_report) history.retract_exit(worker.name, *presumed_dead);
   if (worker.leaving || worker.is_alive) {
@@ -154,6 +155,9 @@ void Core::State::settle_with_report(Worker& worker, const WorkerExited& report)
   last_end = in_quotes(worker.name) + " died: " + cause_of_death(&report);
   log(Log::Level::kWarning, "worker " + last_end);
   note_exit(worker.name, now, &report);
+  for (const TaskId id : worker.lost_followers) {
+    if (names(report, id)) blame(*tasks.find(id), {true, names_several(report)}, worker.name, &report);
+  }
   while (Task* task = worker.assigned.front()) {
     settle(*task, {names(report, task->id()), names_several(report), task->assigned()->is_trial}, worker.name, &report);
   }
@@ -181,6 +185,7 @@ LostWorker& Core::State::suspect(Worker& worker, const WorkerExited* report) {
   lost.name = worker.name;
   lost.number = losses;
   lost.at = now;
+  lost.requeued = std::move(worker.lost_followers);
   lost.ran_several = worker.runs_several();
   lost.deadline = deadlines.add(now + options.exit_report_timeout, ExitReportOverdue{&lost});
   PresumedRunning was_running(worker);

@@ -49,6 +49,7 @@ struct Plan {
   bool measured = false;
   Duration mean_run{};             // an exponentially weighted mean
   std::uint64_t stored_bytes = 0;  // the size of the last result, if its worker has stored it
+  std::uint64_t sent_bytes = 0;    // the same, if its worker has sent it
   std::uint64_t waiting = 0;
   std::uint64_t assigned = 0;
   std::uint64_t done = 0;

@@ -149,8 +149,34 @@ struct Core::State {
   void detach(Task& task);
   void forget(Task& task);  // detach() and the end of its life, without an outcome
   void fail(Task& task, FailureKind kind, std::string text, std::string worker = {});
-  void send_outcome(Task& task, Result&& result, Duration run, bool kept = false);
+  void send_outcome(Task& task, Result&& result, Duration run, bool kept = false, std::uint64_t receipt = 0);
   ErrorSample& note_failure(const Task& task, const Failure& failure, Duration run);
+
+  // ---- dependencies.cpp
+  void on(ResultsPinned& event);
+  void on(ResultsReleased& event);
+  static bool has_valid_edges(const TaskSubmitted& event);
+  static void connect(Task& task, TaskSubmitted& event);
+  static void disconnect(Task& task);
+  std::uint64_t keep_results(Task& task, const TaskFinished& event);  // returns the receipt
+  bool has_room_for_results(const Client& client, std::size_t bytes) const;
+  void release_dependants();
+  void unblock(Task& task);
+  void fill_gaps(const Task& task, Worker& worker, SendTask& action);
+  void unpin_needless_results();
+  void send_unpinned(Worker& worker);
+
+  // ---- followers.cpp
+  std::uint64_t open_output(Task& task, Worker& worker);  // returns the key for the worker, or 0
+  void close_output(Task& task, std::vector<Task*>& followers);
+  void suggest_follower(Task& task);
+  void send_followers();
+  bool may_follow(const Task& task, const Worker& worker) const;
+  void promote_follower(Task& task);
+  void remove_follower(Task& task);
+  void recall_followers(Task& first, bool may_have_run);
+  bool recall_if_follower(Task* task, const Worker& worker);
+  std::vector<TaskId> lose_followers(Worker& worker);
 
   // ---- abandoned.cpp
   void on(TasksAbandoned& event);
@@ -265,6 +291,7 @@ struct Core::State {
   Lane* next_lane(const Worker& worker) const;
   static bool is_ahead(const Lane& lane, const Lane& other, const Worker& worker);
   void assign(Task& task, Worker& worker);
+  void send_task(Task& task, Worker& worker, bool is_trial = false, AllocationPtr resources = nullptr);
   void attach(Task& task, Assigned assigned);  // the reverse of detach()
   static void pay(Task& task, Duration run);   // an assigned task has run for this time
   static void count_thread(Task& task);
@@ -410,6 +437,10 @@ struct Core::State {
   proto_clock::AwakeClock awake;
   std::vector<Action>* out = nullptr;  // during handle()
 
+  ResultTotals result_totals;
+  std::uint64_t last_key_on_workers = 0;
+  std::vector<KnownResult*> awaited_results;  // they have become ready in this event
+  std::vector<WorkerId> followed_workers;     // they may have got candidates, or room for them, in this event
   TaskTable tasks;
   PlanTable plans;
   Pools pools;

@@ -14,13 +14,14 @@ void TaskTable::release(Task& task) {
   task.input.Clear();
   task.affinity.reset();
   task.skipped.reset();
+  task.edges.reset();
   task.lane = nullptr;
   task.plan = nullptr;
   task.state = Waiting{};
   task.attempt = 0;
   task.presumed = 0;
   task.blamed = 0;
-  if (++task.generation == 0) task.generation = 1;
+  task.renew_id();
   // The slot that was used last is reused first, because it is still in the caches.
   free_.push_front(task);
   --size_;

@@ -61,7 +61,10 @@ void Core::State::on_due(HeartbeatDue) {
   review_reservations();
   review_tenants();
   review_clients_without_workers();
-  workers.for_each([this](Worker& worker) { cancel_needless_strays(worker); });
+  workers.for_each([this](Worker& worker) {
+    cancel_needless_strays(worker);
+    send_unpinned(worker);
+  });
   renew_output_limits();
   review_shares();
   history.expire(now);

@@ -5,6 +5,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <variant>
 #include <vector>
@@ -24,6 +25,15 @@ struct ValueName {
 
   friend bool operator==(const ValueName&, const ValueName&) = default;
 };
+
+// A value that a worker stores, as an input of another task.
+struct StoredValue {
+  std::string worker;  // its name
+  std::uint64_t bytes = 0;
+  std::string location;          // a serialised KeptValue
+  std::uint32_t generation = 0;  // as in the message Submit
+};
+using StoredValuePtr = std::shared_ptr<const StoredValue>;
 
 // The file of a client's program.
 struct ProgramOffer {
@@ -75,6 +85,8 @@ struct CoreOptions {
   Duration upload_timeout = std::chrono::seconds{120};  // how long tasks wait for an upload that makes no progress
   Duration program_idle = std::chrono::minutes{5};  // how long a program keeps running after its last client has left
   std::size_t max_tenants = 16;                     // for which one worker runs own processes at the same time
+  // The scheduler keeps results of about this size for dependent tasks, and a quarter of it for one client.
+  std::size_t max_result_bytes = std::size_t{512} << 20;
 };
 
 }  // namespace penstock::scheduler

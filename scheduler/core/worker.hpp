@@ -99,6 +99,15 @@ struct Worker {
   std::vector<AbandonedTask> abandoned_tasks;  // as of `abandoned_reported`
   TimePoint abandoned_reported;
 
+  bool fills_gaps = false;  // as in WorkerJoined
+  TaskList followers;
+  Duration following{};                 // the sum of their charges
+  std::vector<TaskId> lost_followers;   // those that it had when its session ended
+  std::deque<TaskId> candidates;        // these may become followers when there is room
+  std::size_t pinned_bytes = 0;         // of the results that it has for gaps
+  std::vector<std::uint64_t> unpinned;  // the keys of needless results, until it is told
+  std::size_t unpinned_bytes = 0;
+
   Pool* pool = nullptr;  // null while it is leaving or away
   Hook<Worker> hook;     // in the pool's list for its credit
   Credit credit = Credit::kNone;
@@ -135,6 +144,8 @@ struct Worker {
         std::ranges::count_if(strays, [](const auto& each) { return !each.second.assigned.waits; });
     return assigned.size() - waiting + abandoned + static_cast<std::size_t>(busy_strays);
   }
+  static constexpr std::size_t kMostPinnedBytes = std::size_t{32} << 20;
+  bool can_pin() const { return fills_gaps && pinned_bytes < kMostPinnedBytes; }
   bool runs_several() const { return threads > 1 && active_tasks() > 1; }
   bool is_own_process() const { return !tenant.empty(); }
   bool is_idle_since(TimePoint time) const { return assigned.empty() && needed <= time; }

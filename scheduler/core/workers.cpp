@@ -49,6 +49,7 @@ void Core::State::on(WorkerJoined& event) {
   worker->resource_group = std::move(event.resource_group);
   worker->units = std::move(event.units);
   worker->stock = stock_of(*worker);
+  worker->fills_gaps = event.fills_gaps;
   worker->lists_abandoned = event.lists_abandoned;
   take_abandoned(*worker, std::move(event.abandoned));
   worker->health = &health[worker->name];

@@ -19,7 +19,7 @@ class NoCluster : public TaskPort {
   PlanPtr make_plan(std::vector<Stage>, TaskOptions) override { return nullptr; }
   PlanPtr call_plan(const TaskEntry&, const std::string&, const TaskOptions&) override { return nullptr; }
   PlanPtr call_plan(const Stage&, const TaskOptions&) override { return nullptr; }
-  std::shared_ptr<void> expect_task(std::size_t) override { return expected; }
+  std::shared_ptr<void> expect_task() override { return expected; }
   CellPtr submit_again(const FailedTask&, TimePoint) override { return nullptr; }
   CellPtr submit(const PlanPtr&, Encoded, Want, WorkerNamePtr) override { return nullptr; }
   CellPtr submit_run(const PlanPtr&, const Run&, Want) override { return nullptr; }

@@ -15,6 +15,7 @@ penstock_test(cluster_simulation_test LABEL sim BUSY SHARDS 2 COST 50 OPTIMISED
     ${simulation}/event_queue.cpp
     ${simulation}/faults.cpp
     ${simulation}/function.cpp
+    ${simulation}/future_graph.cpp
     ${simulation}/judge.cpp
     ${simulation}/launcher_process.cpp
     ${simulation}/messages.cpp

@@ -123,6 +123,10 @@ TEST_F(ClusterSimulation, DeliversEveryElementOnceAndInOrderDespiteAllFaults) {
   EXPECT_GT(interventions_.late_returns, seeds / 4);
   EXPECT_GT(interventions_.hurried_cancels, seeds / 10);
   EXPECT_GT(interventions_.slow_batches, seeds / 10);
+  EXPECT_GT(interventions_.graph_results, seeds * 20);
+  EXPECT_GT(interventions_.sent_ahead, seeds * 10);
+  EXPECT_GT(interventions_.followers, seeds * 2);
+  EXPECT_GT(interventions_.uploads, seeds / 20);
   EXPECT_GT(values_.kept, seeds * 10);
   EXPECT_GT(values_.read, seeds * 10);
   EXPECT_GT(values_.freed, seeds * 10);

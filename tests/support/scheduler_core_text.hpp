@@ -127,6 +127,9 @@ struct ActionText {
     return text;
   }
   std::string operator()(const SendSetUps& a) const { return "set-ups w" + number(a.worker) + " " + quote(a.set_ups); }
+  std::string operator()(const SendUnpin& a) const {
+    return "unpin w" + number(a.worker) + " " + std::to_string(a.keys.size());
+  }
   std::string operator()(const SendSharedProcess& a) const { return "shared c" + number(a.client) + " " + a.worker; }
   std::string operator()(const SendGoneClient& a) const {
     return "gone w" + number(a.worker) + " c" + number(a.client);

@@ -44,6 +44,8 @@ void Core::on(Disconnected&&, Actions& out) {
   cancels_ = 0;
   counters_.dropped_tasks += queue_.size();
   queue_.clear();
+  followers_.clear();
+  results_.clear();
   plans_.clear();
   awaited_ = 0;
   leave_if_done(out);
@@ -75,15 +77,13 @@ void Core::on(TaskArrived&& event, Actions& out) {
     ++counters_.dropped_other;
     return;
   }
+  if (event.key != 0) results_.try_emplace(event.key);
   if (leaving_) return give_back(event.task, out);
   const auto plan = plans_.find(event.plan);
   if (plan == plans_.end() || plan->second.forgotten) {
-    ++counters_.done;
-    out.emplace_back(SendDone{
-        event.task, event.attempt,
-        Failure{FailureKind::kRefused, "", "the scheduler did not send the plan of this task to this worker", ""}});
-    return;
+    return refuse(event, "the scheduler did not send the plan of this task to this worker", out);
   }
+  if (!event.gaps.empty() && (follow(event, out) || !fill_gaps(event, out))) return;
   if (refuse_if_late(event, out)) return;
   if (!free_run_slots_.empty()) {
     const std::uint32_t thread = idle_.back();
@@ -95,6 +95,11 @@ void Core::on(TaskArrived&& event, Actions& out) {
   } else {
     give_back(event.task, out);
   }
+}
+
+void Core::refuse(const Queued& task, std::string why, Actions& out) {
+  ++counters_.done;
+  out.emplace_back(SendDone{task.task, task.attempt, Failure{FailureKind::kRefused, "", std::move(why), ""}});
 }
 
 bool Core::refuse_if_late(const Queued& task, Actions& out) {
@@ -116,6 +121,9 @@ void Core::on(TasksCancelled&& event, Actions& out) {
     plans.push_back(queued.plan);
     return true;
   });
+  for (const TaskId task : event.tasks) {
+    if (const auto follower = followers_.extract(task)) plans.push_back(follower.mapped().task.plan);
+  }
   for (const PlanId plan : plans) unqueue(plan, out);
   counters_.cancelled += before - queue_.size();
   for (std::optional<Running>& running : threads_) {
@@ -134,7 +142,9 @@ void Core::on(ThreadFinished&& event, Actions& out) {
     --waiting_;
   }
   threads_[event.thread].reset();
+  std::vector<TaskId> followers;
   if (is_awaited(done)) {
+    if (done.key != 0 && !done.cancelled) followers = pin(done.key, event.result);
     learn_patience(done.plan, event.run);
     --awaited_;
     ++counters_.done;
@@ -145,6 +155,7 @@ void Core::on(ThreadFinished&& event, Actions& out) {
   }
   idle_.push_back(event.thread);
   if (!done.waits) use_run_slot(out);
+  if (!followers.empty()) release_followers(followers, event.run, out);
   if (has_too_much_queued(std::min(event.run, std::exchange(last_run_, event.run))))
     return_queued(out, Which::kUnpinned);
   leave_if_done(out);
@@ -261,6 +272,7 @@ void Core::execute(std::uint32_t thread, Queued&& task, Actions& out) {
   running.client = task.client;
   running.resources = task.resources;
   running.started = now_;
+  running.key = task.key;
   take_run_slot(running);
   watch(running, task);
   ++awaited_;
@@ -344,7 +356,9 @@ Snapshot Core::snapshot() const {
                   .waiting = waiting_,
                   .queued = queue_.size(),
                   .plans = plans_.size(),
-                  .counters = counters_};
+                  .counters = counters_,
+                  .followers = followers_.size(),
+                  .results = results_.size()};
 }
 
 void Core::check_invariants() const {
@@ -374,6 +388,7 @@ void Core::check_invariants() const {
 
   std::unordered_map<PlanId, std::size_t> queued;
   for (const Queued& task : queue_) ++queued[task.plan];
+  for (const auto& [id, follower] : followers_) ++queued[follower.task.plan];
   for (const auto& [id, count] : queued) PENSTOCK_CHECK(plans_.contains(id));
   for (const auto& [id, plan] : plans_) {
     PENSTOCK_CHECK(plan.queued == queued[id]);

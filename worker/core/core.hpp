@@ -45,6 +45,8 @@ struct Snapshot {
   std::size_t queued = 0;
   std::size_t plans = 0;
   Counters counters;
+  std::size_t followers = 0;
+  std::size_t results = 0;  // that are pinned
 };
 
 class Core {
@@ -62,6 +64,7 @@ class Core {
   bool has_older_neighbour(std::uint32_t thread) const;
 
   std::size_t queued() const { return queue_.size(); }
+  std::size_t followers() const { return followers_.size(); }
   // Returns whether one more thread is needed before another task can wait. Call add_thread() before the ThreadWaits.
   bool needs_thread_to_wait() const { return alive() <= options_.threads + waiting_; }
   bool may_wait() const { return waiting_ < kMaxWaitingTasks; }
@@ -96,9 +99,20 @@ class Core {
     AllocationPtr resources = nullptr;
     TimePoint started{};
     TimePoint abandoned_at = TimePoint::max();
+    std::uint64_t key = 0;  // as in TaskArrived
+  };
+
+  // A task that waits for the results of other tasks on this worker.
+  struct Follower {
+    Queued task;
+    std::size_t missing;
+  };
+  struct PinnedResult {
+    std::optional<absl::Cord> value;
+    std::vector<TaskId> followers;  // they wait for the value; some may be cancelled
   };
   struct Plan {
-    std::size_t queued = 0;  // queued tasks that use the plan
+    std::size_t queued = 0;  // queued tasks and followers that use the plan
     bool forgotten = false;  // removed when the last of these tasks has started
     bool fixed_batches = false;
     Duration last_run = Duration::max();
@@ -120,6 +134,14 @@ class Core {
   void on(LeaveRequested&& event, Actions& out);
   void on(StatusDue&&, Actions& out);
 
+  // ---- followers.cpp
+  void on(ResultsUploaded&& event, Actions& out);
+  void on(ResultsUnpinned&& event, Actions& out);
+  bool follow(Queued& task, Actions& out);
+  bool fill_gaps(Queued& task, Actions& out);
+  std::vector<TaskId> pin(std::uint64_t key, const Result& result);
+  void release_followers(const std::vector<TaskId>& followers, Duration run, Actions& out);
+
   // ---- slow_tasks.cpp
   void on(InputSkipped&& event, Actions& out);
   void on(BatchObserved&& event, Actions& out);
@@ -134,6 +156,7 @@ class Core {
   void count_abandoned();
 
   void on(SchedulerHeard&& event, Actions&) { scheduler_clock_.observe(event.clock, now_); }
+  void refuse(const Queued& task, std::string why, Actions& out);
   bool refuse_if_late(const Queued& task, Actions& out);
 
   std::size_t alive() const { return threads_.size() - ended_.size(); }
@@ -170,6 +193,8 @@ class Core {
   std::uint32_t awaited_ = 0;  // running tasks whose outcome the scheduler needs
   Duration last_run_{};        // of the task that finished last
   std::deque<Queued> queue_;
+  std::unordered_map<TaskId, Follower> followers_;
+  std::unordered_map<std::uint64_t, PinnedResult> results_;
   std::vector<std::optional<Running>> threads_;
   std::vector<std::uint32_t> free_run_slots_;
   std::uint32_t waiting_ = 0;          // threads whose task has no run slot

@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "proto/gaps.hpp"
 #include "worker/core/types.hpp"
 
 namespace penstock::worker {
@@ -41,6 +42,18 @@ struct TaskArrived {
   std::size_t inputs = 0;                   // of a divisible batch: it has at least so many
   AllocationPtr resources = nullptr;
   Account account = {};
+  std::uint64_t key = 0;  // these two are as in the message Run
+  std::vector<proto_gaps::Gap> gaps = {};
+};
+
+// The gaps of later tasks may refer to these results.
+struct ResultsUploaded {
+  std::vector<proto_gaps::KeyedResult> results;
+};
+
+// No task needs the results with these keys any more.
+struct ResultsUnpinned {
+  std::vector<std::uint64_t> keys;
 };
 
 // These tasks need not run. One event covers all cancels of a message, because each event searches the whole queue.
@@ -109,8 +122,9 @@ struct LeaveRequested {
 // returned, because other workers may have time for them.
 struct StatusDue {};
 
-using Event = std::variant<Connected, Disconnected, PlanArrived, PlanForgotten, TaskArrived, TasksCancelled,
-                           ThreadFinished, ThreadWaits, ThreadWantsOn, ThreadGoesOn, TaskOverdue, LeaveRequested,
-                           StatusDue, InputSkipped, SchedulerHeard, BatchObserved, Tick>;
+using Event =
+    std::variant<Connected, Disconnected, PlanArrived, PlanForgotten, TaskArrived, TasksCancelled, ThreadFinished,
+                 ThreadWaits, ThreadWantsOn, ThreadGoesOn, TaskOverdue, LeaveRequested, StatusDue, InputSkipped,
+                 SchedulerHeard, BatchObserved, ResultsUploaded, ResultsUnpinned, Tick>;
 
 }  // namespace penstock::worker

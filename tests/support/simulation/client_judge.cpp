@@ -19,7 +19,8 @@ void ClientJudge::before(const client::Event& event, const client::Core& core, T
   } else if (std::holds_alternative<client::Written>(event)) {
     writing_ = false;
   } else if (const auto* const task = std::get_if<client::TaskSubmitted>(&event)) {
-    must_send_soon_ = is_up_ && task->input.parts.empty() && task->before.failure == nullptr && task->deadline > now;
+    must_send_soon_ = is_up_ && task->dependencies.empty() && task->input.parts.empty() &&
+                      task->before.failure == nullptr && task->deadline > now;
     note_task(*task, core.next_task());
     if (task->deadline != TimePoint::max()) deadlines_[task->receiver.get()] = task->deadline;
   } else if (const auto* const batch = std::get_if<client::BatchArrived>(&event)) {

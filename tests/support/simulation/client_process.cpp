@@ -4,6 +4,7 @@
 #include <exception>
 #include <utility>
 
+#include "proto/batch.hpp"
 #include "proto/peer_clock.hpp"
 
 namespace penstock::simulation {
@@ -29,6 +30,8 @@ scheduler::TaskSubmitted submit_of(const client::Dispatch& dispatch, client::Pla
   submit.deadline = proto_clock::number_of(dispatch.deadline);
   submit.divisible = dispatch.divisible;
   if (dispatch.failed_on != nullptr) submit.failed_on = *dispatch.failed_on;
+  submit.keys = dispatch.keys;
+  submit.generation = dispatch.generation;
   return submit;
 }
 
@@ -87,7 +90,7 @@ ClientProcess::~ClientProcess() {
   life_->alive = false;  // handles may exist for longer
   port_.reset();
   // The real client settles all cells when it closes, which frees their watchers.
-  for (const auto& weak : std::exchange(cells_of_runs_, {})) {
+  for (const auto& weak : std::exchange(watched_cells_, {})) {
     if (const auto cell = weak.lock()) cell->settle(cancelled());
   }
 }
@@ -120,7 +123,7 @@ client::RunPort::Submitted ClientProcess::submit_whole(const client::PlanPtr& pl
     input.shared = std::make_shared<int>();  // so that the worker may store the results
   const auto straggler = std::make_shared<detail::Cell>();
   straggler->id = static_cast<std::uint64_t>(core_.next_task());
-  cells_of_runs_.push_back(straggler);
+  watched_cells_.push_back(straggler);
   return {submit_for_run(plan, input, {position}, straggler), input.bytes, straggler};
 }
 
@@ -133,7 +136,7 @@ detail::CellPtr ClientProcess::submit_for_run(const client::PlanPtr& plan, clien
                                               detail::CellPtr straggler) {
   auto cell = std::make_shared<detail::Cell>();
   cell->id = static_cast<std::uint64_t>(core_.next_task());
-  cells_of_runs_.push_back(cell);
+  watched_cells_.push_back(cell);
   environment_.report.note("submit for a run (client, id)", number_, cell->id);
   handle(client::TaskSubmitted{static_cast<const Plan&>(*plan).id, std::move(input), cell, true, nullptr,
                                std::move(before), TimePoint::max(), std::move(straggler)});
@@ -189,6 +192,7 @@ detail::CellPtr ClientProcess::submit(const PlanPtr& plan, detail::Encoded input
   const PlanPtr used = run_at.only ? make_plan_for(run_at.worker, plan->function, plan->modules, plan->terms) : plan;
   auto cell = std::make_shared<detail::Cell>();
   cell->id = static_cast<std::uint64_t>(core_.next_task());
+  if (want == detail::Want::kAnywhere) watched_cells_.push_back(cell);
   client::TaskSubmitted event{used->id, {absl::Cord(input.bytes)}, cell, want == detail::Want::kHere};
   for (const detail::KeptPart& part : input.kept) {
     event.input.parts.push_back({part.at, static_cast<const Stored&>(*part.value).id});
@@ -196,8 +200,34 @@ detail::CellPtr ClientProcess::submit(const PlanPtr& plan, detail::Encoded input
   if (!run_at.worker.empty()) event.near = std::make_shared<const std::string>(run_at.worker);
   if (run_at.within != Duration{0}) event.deadline = now() + run_at.within;
   environment_.report.note("submit (client, id)", number_, cell->id);
+  std::vector<std::size_t> outside;
+  for (const auto& [at, future] : input.futures) {
+    client::Dependency dependency{at, future->id};
+    if (future->settled()) {
+      dependency.value = value_of(future);
+    } else if (!core_.will_provide(client::TaskId{future->id}, future.get()) || environment_.random.chance(3)) {
+      dependency.value = client::Dependency::FromOutside{};
+      outside.push_back(event.dependencies.size());
+    }
+    event.dependencies.push_back(std::move(dependency));
+    event.before.position = std::max(event.before.position, client::TaskId{future->position.load()});
+  }
+  cell->position = input.futures.empty() ? cell->id : static_cast<std::uint64_t>(event.before.position);
   handle(std::move(event));
+  for (const std::size_t index : outside) {
+    const detail::CellPtr& future = input.futures[index].cell;
+    future->watch([this, task = client::TaskId{cell->id}, index, future] {
+      handle(client::DependencyArrived{task, index, value_of(future)});
+    });
+  }
   return cell;
+}
+
+client::Dependency::Value ClientProcess::value_of(const detail::CellPtr& cell) {
+  const detail::Outcome& outcome = cell->outcome();
+  if (outcome.error) return client::FailedInput{cell};
+  if (outcome.kept.empty()) return absl::Cord(outcome.value);
+  return static_cast<const Stored&>(*outcome.kept[0].value).id;
 }
 
 bool ClientProcess::cancel(const detail::CellPtr& cell) {
@@ -240,6 +270,7 @@ void ClientProcess::received(ToClient&& batch) {
   }
   for (auto& outcome : batch.outcomes) {
     const client::SendId send{outcome.id / 2};
+    const std::uint64_t receipt = outcome.receipt;
     // The core has failed the whole batch, and ignores the outcome of the rest. So that is no attempt of a task.
     is_ignored_ = garbled_divisions_.erase(outcome.id) > 0;
     if (!outcome.kept && environment_.random.chance(environment_.garbled_percent)) {
@@ -251,12 +282,14 @@ void ClientProcess::received(ToClient&& batch) {
     if (!is_batch) {
       const Duration run = outcome.run;
       std::string running = std::move(outcome.running);
-      handle(client::OutcomeArrived{send, result_of(std::move(outcome)), run, std::move(running)});
+      handle(client::OutcomeArrived{send, result_of(std::move(outcome)), run, std::move(running), receipt});
       continue;
     }
-    client::BatchArrived arrived{send, {}, outcome.run, !outcome.running.empty()};
-    for (const std::string& item : unpack(std::string(std::get<absl::Cord>(outcome.result)))) {
-      arrived.results.push_back(result_of({{}, 0, unpack_result(item)}));
+    client::BatchArrived arrived{send, {}, outcome.run, !outcome.running.empty(), receipt};
+    const std::string results(std::get<absl::Cord>(outcome.result));
+    proto_batch::Reader items(results);
+    for (proto_batch::Item item; items.next(item);) {
+      arrived.results.push_back(item.failed ? client::Result(failure_of(item.bytes)) : std::string(item.bytes));
     }
     handle(std::move(arrived));
   }
@@ -328,6 +361,10 @@ void ClientProcess::send(std::vector<client::Action>& actions) {
     } else if (const auto* const cancel = std::get_if<client::SendCancel>(&action)) {
       const std::uint64_t id = id_of(cancel->send, cancel->is_batch);
       cancel->input ? batch.skips.push_back({{}, id, cancel->input}) : batch.cancels.push_back(id);
+    } else if (const auto* const news = std::get_if<client::SendResultNews>(&action)) {
+      batch.pinned = {{}, news->pinned, news->uploaded};
+      batch.released = {{}, news->acknowledged, news->unpinned};
+      environment_.interventions.uploads += news->uploaded.size();
     } else if (const auto* const free = std::get_if<client::SendFree>(&action)) {
       const ValuePlace place = place_of(*free->value);
       environment_.report.note("freed (client, task)", number_, static_cast<std::uint64_t>(place.name.task));
@@ -361,7 +398,16 @@ void ClientProcess::add(FromClient& batch, client::SendTask& action) {
   PlacedValues values;
   for (const auto& [at, value] : action.stored) values.emplace_back(at, place_of(*value));
   batch.submits.push_back(submit_of(action.dispatch, action.form, std::move(action.input)));
-  batch.submits.back().kept = text_of(values);
+  scheduler::TaskSubmitted& submit = batch.submits.back();
+  if (action.gaps.empty()) {
+    submit.kept = text_of(values);
+    return;
+  }
+  ++environment_.interventions.sent_ahead;
+  submit.gaps = std::move(action.gaps);
+  for (const auto& [at, place] : values)
+    submit.stored.push_back(
+        std::make_shared<scheduler::StoredValue>(scheduler::StoredValue{place.worker, 1, place.text()}));
 }
 
 void ClientProcess::carry_out(client::Action& action) {
@@ -372,6 +418,9 @@ void ClientProcess::carry_out(client::Action& action) {
 }
 
 void ClientProcess::settle(client::Settle& end) {
+  if (const auto* const input = std::get_if<client::FailedInput>(&end.outcome)) {
+    return input->receiver->watch([from = input->receiver, to = end.receiver] { to->settle(from->outcome()); });
+  }
   detail::Outcome outcome;
   outcome.run = end.run;
   outcome.is_divided = end.is_divided;

@@ -85,7 +85,7 @@ class ClientProcess final : public Dialler<FromClient, ToClient>, private client
                                  detail::CellPtr straggler = nullptr);
 
   FromClient hello() override;
-  void welcomed() override { handle(client::Connected{}); }
+  void welcomed() override { handle(client::Connected{!environment_.random.chance(environment_.released_percent)}); }
   void received(ToClient&& batch) override;
   client::Result result_of(scheduler::SendOutcome&& outcome);
   client::Result result_of(scheduler::Failure&& failure);
@@ -103,6 +103,7 @@ class ClientProcess final : public Dialler<FromClient, ToClient>, private client
   PlanPtr make_plan_for(const std::string& worker, const Function& function, std::vector<std::string> modules,
                         client::PlanTerms terms);
   void settle(client::Settle& end);
+  static client::Dependency::Value value_of(const detail::CellPtr& cell);
   void read(const client::ReadValue& action);
   void arm();
 
@@ -111,7 +112,7 @@ class ClientProcess final : public Dialler<FromClient, ToClient>, private client
   ClientJudge judge_{environment_};
   std::vector<client::Event> dropped_;  // by destructors
   std::shared_ptr<RunPort> port_{static_cast<RunPort*>(this), [](RunPort*) {}};
-  std::vector<std::weak_ptr<detail::Cell>> cells_of_runs_;
+  std::vector<std::weak_ptr<detail::Cell>> watched_cells_;
   scheduler::Rights rights_;
   PlanPtr store_plan_;
   std::set<std::uint64_t> garbled_divisions_;  // batches whose second outcome is still to come

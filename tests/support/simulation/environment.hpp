@@ -29,7 +29,11 @@ struct Interventions {
   std::uint64_t resumed_sessions = 0;
   std::uint64_t late_returns = 0;  // of workers that were presumed dead
   std::uint64_t hurried_cancels = 0;
-  std::uint64_t slow_batches = 0;  // that travel for longer than a peer may be silent
+  std::uint64_t slow_batches = 0;   // that travel for longer than a peer may be silent
+  std::uint64_t graph_results = 0;  // of futures, that were compared with a serial evaluation
+  std::uint64_t sent_ahead = 0;     // tasks with gaps that a scheduler got
+  std::uint64_t followers = 0;      // tasks that have waited on a worker for their inputs
+  std::uint64_t uploads = 0;        // of results, by clients
 
   void operator+=(const Interventions& other) {
     divided_batches += other.divided_batches;
@@ -43,6 +47,10 @@ struct Interventions {
     late_returns += other.late_returns;
     hurried_cancels += other.hurried_cancels;
     slow_batches += other.slow_batches;
+    graph_results += other.graph_results;
+    sent_ahead += other.sent_ahead;
+    followers += other.followers;
+    uploads += other.uploads;
   }
 };
 
@@ -110,6 +118,8 @@ struct Environment {
   // The retries of these tasks have failed on a broken worker, but not against the rule: see AttemptJudge.
   std::vector<std::string> excused_inputs;
   bool is_calm = false;  // as in Scenario
+  // How often the function of the task with this part of the input has returned.
+  std::unordered_map<std::string, unsigned> successes;
   // How often the task with this error has raised, as its client knows.
   std::unordered_map<std::string, std::size_t> raised;
 

@@ -10,7 +10,7 @@ std::string Function::definition() const {
   std::ostringstream out;
   out << salt << ' ' << mean_run.count() << ' ' << raise_percent << ' ' << kill_percent << ' ' << keep_percent << ' '
       << hang_percent << ' ' << ask_percent << ' ' << static_cast<int>(role) << ' ' << batched << ' ' << keeps_nothing
-      << ' ' << runs << ' ' << is_heavy << ' ' << model;
+      << ' ' << runs << ' ' << is_heavy << ' ' << padding << ' ' << is_noisy << ' ' << model;
   return out.str();
 }
 
@@ -20,7 +20,8 @@ Function Function::parse(const std::string& definition) {
   int role = 0;
   std::istringstream(definition) >> function.salt >> mean >> function.raise_percent >> function.kill_percent >>
       function.keep_percent >> function.hang_percent >> function.ask_percent >> role >> function.batched >>
-      function.keeps_nothing >> function.runs >> function.is_heavy >> function.model;
+      function.keeps_nothing >> function.runs >> function.is_heavy >> function.padding >> function.is_noisy >>
+      function.model;
   function.mean_run = Duration(mean);
   function.role = static_cast<Role>(role);
   return function;
@@ -59,7 +60,7 @@ Function Function::asked() const {
 }
 
 std::string Function::value(const std::string& input, const std::string& answer) const {
-  return std::to_string(hash_of(input + answer, salt));
+  return std::to_string(hash_of(input + answer, salt)) + std::string(padding, '.');
 }
 
 std::string Function::value(const std::string& input) const {

@@ -33,6 +33,8 @@ struct Function {
   bool runs = false;           // with `batched`: a run, in the real format
   bool is_heavy = false;       // two such tasks together exceed the memory of a worker
   std::int64_t gpus = 0;       // in thousandths; only the scheduler knows it
+  std::size_t padding = 0;     // further bytes of each value
+  bool is_noisy = false;       // each run appends '#' and another number to the value
 
   std::string definition() const;
   static Function parse(const std::string& definition);

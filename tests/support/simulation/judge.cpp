@@ -26,6 +26,9 @@ std::string World::unfinished() const {
     for (const auto& stream : client.streams) {
       if (!client.dead && !stream->is_done()) text += stream->progress() + "; ";
     }
+    for (const auto& graph : client.graphs) {
+      if (!client.dead && !graph->is_done()) text += graph->progress() + "; ";
+    }
   }
   if (!scheduler_) return text + "no scheduler";
   const auto snapshot = scheduler_->snapshot();
@@ -51,6 +54,7 @@ void World::judge() {
     report.fail("the scheduler keeps tasks: " + unfinished());
   }
   if (!snapshot.plans.empty()) report.fail("the scheduler keeps plans");
+  if (scheduler_->core().result_bytes() != 0) report.fail("the scheduler keeps results");
   judge_peers(snapshot);
 }
 
@@ -76,6 +80,7 @@ void World::judge_peers(const scheduler::Snapshot& snapshot) {
     if (worker->spec().leave_when_idle > Duration{0}) report.fail("an idle worker has not left");
     if (state.connected) ++connected;
     if (state.connected && state.plans != 0) report.fail("a worker keeps plans");
+    if (state.followers + state.results != 0) report.fail("a worker keeps followers or their inputs");
     if (worker->values() != 0) report.fail("a worker keeps values that nobody needs");
   }
   if (snapshot.workers.size() < 1 || snapshot.workers.size() > connected) {

@@ -51,9 +51,15 @@ std::vector<scheduler::Event> events_of(scheduler::ClientId client, FromClient&&
     plan.client = client;
     events.emplace_back(std::move(plan));
   }
+  batch.pinned.client = client;
+  if (batch.released) events.emplace_back(std::move(batch.pinned));
   for (auto& submit : batch.submits) {
     submit.client = client;
     events.emplace_back(std::move(submit));
+  }
+  if (batch.released) {
+    batch.released->client = client;
+    events.emplace_back(*std::move(batch.released));
   }
   for (const auto id : batch.cancels) events.emplace_back(scheduler::TaskCancelled{client, id});
   for (const auto& skip : batch.skips) events.emplace_back(scheduler::TaskCancelled{client, skip.id, skip.input});

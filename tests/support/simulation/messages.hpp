@@ -27,6 +27,8 @@ struct FromClient {
   std::vector<scheduler::TaskCancelled> skips;
   std::uint64_t clock = 0;
   bool is_reconnecting = false;
+  scheduler::ResultsPinned pinned{};
+  std::optional<scheduler::ResultsReleased> released;
 };
 
 struct ToClient {
@@ -66,6 +68,8 @@ struct ToWorker {
   std::vector<worker::ClientId> gone_clients;
   bool retire = false;
   std::vector<worker::InputSkipped> skips;
+  worker::ResultsUploaded uploaded;
+  worker::ResultsUnpinned unpinned;
   std::uint64_t clock = 0;
 };
 

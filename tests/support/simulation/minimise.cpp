@@ -22,6 +22,7 @@ class Minimiser {
       for (std::size_t client = 0; client < best_.clients.size(); ++client) {
         smaller = drop_streams(client) || smaller;
       }
+      smaller = drop(&Scenario::graphs, 0) || smaller;
       smaller = drop(&Scenario::workers, 1) || smaller;
       smaller = drop_elements() || smaller;
     }
@@ -124,6 +125,10 @@ std::string text_of(const Scenario& scenario) {
           << (stream.function.gpus > 0 ? ", GPUs" : "") << (stream.function.is_heavy ? ", heavy" : "")
           << (stream.cancel_percent > 0 ? ", cancels" : "") << '\n';
     }
+  }
+  for (const GraphSpec& graph : scenario.graphs) {
+    out << "  graph " << graph.number << " of client " << graph.client + 1 << ": " << graph.tasks
+        << " tasks with up to " << graph.most_inputs << " inputs\n";
   }
   if (const LauncherSpec& launcher = scenario.launcher; launcher.max_workers > 0) {
     out << "  launcher: " << launcher.min_workers << ".." << launcher.max_workers << " workers\n";

@@ -1,6 +1,7 @@
 #include "tests/support/simulation/scenario.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 
 namespace penstock::simulation {
@@ -154,6 +155,47 @@ void draw_imperfections(Random& random, Scenario& scenario) {
   }
 }
 
+Function draw_function_of_graph(Random& random, const Scenario& scenario) {
+  static constexpr std::array<Duration, 5> kRuns{microseconds(2), microseconds(5), microseconds(100), milliseconds(2),
+                                                 milliseconds(15)};
+  Function function{random.next(), random.pick(kRuns)};
+  if (random.chance(20)) function.raise_percent = 4;
+  if (scenario.honest && !scenario.calm && random.chance(30)) function.kill_percent = 3;
+  if (random.chance(30)) function.keep_percent = random.chance(50) ? 10 : 100;
+  function.is_noisy = function.keep_percent == 0;
+  if (random.chance(30)) function.padding = proto_gaps::kLeastReferredBytes;
+  if (random.chance(20)) function.priority = static_cast<std::int32_t>(random.below(5)) - 2;
+  if (scenario.workers.front().gpus > 0 && random.chance(20)) function.gpus = 1000;
+  return function;
+}
+
+void draw_graphs(Random& random, Scenario& scenario) {
+  if (random.chance(25)) scenario.terms.max_result_bytes = random.between(0, 60'000);
+  for (std::uint64_t number = random.below(3); number > 0; --number) {
+    GraphSpec spec{number, random.below(scenario.clients.size()), random.between(10, 90)};
+    for (std::uint64_t left = random.between(1, 3); left > 0; --left)
+      spec.functions.push_back(draw_function_of_graph(random, scenario));
+    spec.terms.retries = random.below(3);
+    if (random.chance(30)) spec.terms.batch = 6;
+    if (random.chance(15)) {
+      spec.functions.back().ask_percent = 30;
+      spec.terms.batch = 1;
+    }
+    if (random.chance(20)) spec.functions.back().model = "model" + std::to_string(spec.client + 1);
+    if (random.chance(70)) {
+      spec.most_inputs = random.between(1, 5);
+      spec.reach = random.between(2, 20);
+      spec.root_percent = random.chance(50) ? 10 : 60;
+    }
+    spec.begin = seconds(scenario.calm ? 1 : 0) + random.between(Duration{0}, scenario.fault_time / 2);
+    spec.pause = random.chance(50) ? scenario.fault_time / 5 : 5 * scenario.typical_latency;
+    if (random.chance(20)) spec.cancel_percent = 4;
+    if (random.chance(15)) spec.pinned_percent = 30;
+    if (random.chance(15)) spec.deadline_percent = 10;
+    scenario.graphs.push_back(std::move(spec));
+  }
+}
+
 void draw_network(Random& random, Scenario& scenario) {
   if (random.chance(25)) scenario.bandwidth = random.chance(50) ? 50'000 : 2'000'000;
   if (scenario.calm) return;
@@ -209,6 +251,7 @@ Scenario draw_scenario(Random& random) {
   scenario.faults = draw_faults(random, scenario.honest);
   draw_imperfections(random, scenario);
   draw_network(random, scenario);
+  draw_graphs(random, scenario);
   return scenario;
 }
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/simulation/future_graph.hpp"
 #include "tests/support/simulation/random.hpp"
 #include "tests/support/simulation/stream.hpp"
 #include "tests/support/simulation/worker_process.hpp"
@@ -59,6 +60,7 @@ struct Scenario {
   unsigned released_percent = 0;  // of the clients and workers, which know no resumable sessions
   bool keeps_sessions = false;    // connections break and processes pause, but none dies or stays away for long
   Duration limit{};               // everything must be finished this long after the last fault
+  std::vector<GraphSpec> graphs;
 };
 
 Scenario draw_scenario(Random& random);

@@ -341,21 +341,31 @@ void SchedulerProcess::perform(scheduler::SendForgetPlan& action) {
 void SchedulerProcess::perform(scheduler::SendTask& action) {
   if (auto* peer = peer_of(action.worker)) {
     environment_.report.note("dispatch (worker, task, attempt)", peer->id, number(action.task), action.attempt);
-    append(*peer).runs.push_back({worker::TaskId{number(action.task)},
-                                  action.attempt,
-                                  worker::PlanId{number(action.plan)},
-                                  std::move(action.input),
-                                  absl::Cord(action.kept),
-                                  worker::ClientId{number(action.client)},
-                                  action.pinned,
-                                  proto_clock::number_of(action.deadline),
-                                  action.divisible,
-                                  action.movable,
-                                  action.skipped,
-                                  0,
-                                  action.resources,
-                                  {worker::ClientId{number(action.account)}}});
+    for (const auto& [at, value] : action.stored) action.kept += text_of({{at, ValuePlace::parse(value->location)}});
+    ToWorker& batch = append(*peer);
+    std::ranges::move(action.uploaded, std::back_inserter(batch.uploaded.results));
+    batch.runs.push_back({worker::TaskId{number(action.task)},
+                          action.attempt,
+                          worker::PlanId{number(action.plan)},
+                          std::move(action.input),
+                          absl::Cord(action.kept),
+                          worker::ClientId{number(action.client)},
+                          action.pinned,
+                          proto_clock::number_of(action.deadline),
+                          action.divisible,
+                          action.movable,
+                          action.skipped,
+                          0,
+                          action.resources,
+                          {worker::ClientId{number(action.account)}},
+                          action.key,
+                          action.gaps});
   }
+}
+
+void SchedulerProcess::perform(scheduler::SendUnpin& action) {
+  if (auto* peer = peer_of(action.worker))
+    std::ranges::copy(action.keys, std::back_inserter(append(*peer).unpinned.keys));
 }
 
 void SchedulerProcess::perform(scheduler::SendFree& action) {

@@ -92,6 +92,7 @@ class SchedulerProcess final : public Listener {
   void perform(scheduler::SendForgetPlan& action);
   void perform(scheduler::SendTask& action);
   void perform(scheduler::SendCancel& action);
+  void perform(scheduler::SendUnpin& action);
   void perform(scheduler::SendOutcome& action);
   void perform(scheduler::SendClusterState& action);
   void perform(scheduler::SendHeartbeats& action);

@@ -187,8 +187,9 @@ void Stream::submit(const LinkPtr& link, detail::Want want) {
   }
   link->task = client_.submit(second_plan_, std::move(input), want);
   link->task->watch([this, life = life_, link, accumulates] {
+    if (!life->alive) return;
     const detail::Outcome& outcome = link->task->outcome();
-    if (life->alive && accumulates && !outcome.error) keys_[link->key].state = outcome.value;
+    if (accumulates && !outcome.error) keys_[link->key].state = outcome.value;
     link->result->settle(outcome);
   });
 }

@@ -39,6 +39,7 @@ FromWorker WorkerProcess::hello() {
   joined.leave_when_idle = spec_.leave_when_idle;
   joined.launcher = spec_.launcher;
   joined.lists_abandoned = true;
+  joined.fills_gaps = !environment_.random.chance(environment_.released_percent);
   joined.task_key = "key " + std::to_string(number_);
   offer_gpus(joined);
   FromWorker batch;
@@ -64,7 +65,10 @@ void WorkerProcess::received(ToWorker&& batch) {
     plans_[plan.id] = Function::parse(plan.definition);
     handle(worker::PlanArrived{plan.id});
   }
+  if (!batch.uploaded.results.empty()) handle(std::move(batch.uploaded));
+  const std::size_t followers = core_.followers();
   for (auto& run : batch.runs) handle(std::move(run));
+  environment_.interventions.followers += core_.followers() - followers;
   for (const auto& skip : batch.skips) handle(skip);
   // Marks running tasks that nothing needs any more, because their stored results would never be freed.
   for (std::uint32_t thread = 0; thread < jobs_.size(); ++thread) {
@@ -76,6 +80,7 @@ void WorkerProcess::received(ToWorker&& batch) {
   }
   if (!batch.cancels.empty()) handle(worker::TasksCancelled{std::move(batch.cancels), batch.are_copies});
   for (const auto plan : batch.forgotten) handle(worker::PlanForgotten{plan});
+  if (!batch.unpinned.keys.empty()) handle(std::move(batch.unpinned));
   free(batch.freed);
   for (const auto client : batch.gone_clients) store_.drop(client);
   if (batch.retire) leave();
@@ -402,34 +407,17 @@ void WorkerProcess::finish(std::uint32_t thread) {
 
 worker::Result WorkerProcess::result_of(const Job& job) {
   if (!job.function.batched) return result_of_one(job, job.input);
-  if (job.function.runs) return result_of_run(job);
-  std::vector<std::string> results;
-  std::vector<worker::Failure> failures;
-  for (const std::string& input : inputs_of(job)) {
-    worker::Result result = result_of_one(job, input);
-    if (std::ranges::count(job.skipped, results.size()) > 0) {
-      ++environment_.interventions.skipped;
-      result = worker::Failure{worker::FailureKind::kCancelled, "", "skipped"};
-    }
-    if (auto* const failure = std::get_if<worker::Failure>(&result)) {
-      failure->worker = spec_.name;
-      failure->attempt = job.attempt;
-      failures.push_back(*failure);
-      results.push_back(pack(scheduler::Result(std::move(*failure))));
-    } else {
-      results.push_back(pack(scheduler::Result(absl::Cord(std::get<std::string>(result)))));
-    }
-  }
-  return with_failures(pack(results), std::move(failures), results.size());
-}
-
-worker::Result WorkerProcess::result_of_run(const Job& job) {
   std::string results;
   std::vector<worker::Failure> failures;
   std::size_t calls = 0;
+  std::size_t index = 0;
   for (const std::string& input : inputs_of(job)) {
     calls += input.empty() ? 0 : 1;
     worker::Result result = input.empty() ? worker::Result(input) : result_of_one(job, input);
+    if (!job.function.runs && std::ranges::count(job.skipped, index++) > 0) {
+      ++environment_.interventions.skipped;
+      result = worker::Failure{worker::FailureKind::kCancelled, "", "skipped"};
+    }
     auto* const failure = std::get_if<worker::Failure>(&result);
     if (failure != nullptr) {
       failure->worker = spec_.name;
@@ -473,7 +461,8 @@ worker::Result WorkerProcess::result_of_one(const Job& job, const std::string& i
   if (job.answer_lost) return raised("lost what " + input + " asked for");
   if (function.raises(input)) return raised("cannot take " + input);
   if (function.hangs(input)) return worker::Failure{worker::FailureKind::kTimedOut, "", "cannot take " + input};
-  return kept_or_sent(function.value(input, job.answer));
+  const std::string noise = function.is_noisy ? '#' + std::to_string(++environment_.successes[own_part(input)]) : "";
+  return kept_or_sent(function.value(input, job.answer) + noise);
 }
 
 }  // namespace penstock::simulation

@@ -133,7 +133,6 @@ class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
   void end_after(std::uint32_t thread, Duration run);
   void finish(std::uint32_t thread);
   worker::Result result_of(const Job& job);
-  worker::Result result_of_run(const Job& job);
   worker::Result result_of_one(const Job& job, const std::string& input);
   static std::vector<std::string> inputs_of(const Job& job);
   static bool kills(const Job& job);

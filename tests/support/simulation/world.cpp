@@ -162,6 +162,12 @@ void World::start_client(std::uint64_t number, const std::vector<StreamSpec>& st
     client.streams.push_back(std::make_unique<Stream>(environment_, *client.process, spec));
     elements_ += spec.elements;
   }
+  for (const GraphSpec& spec : scenario_.graphs) {
+    if (spec.client + 1 != number) continue;
+    needs_model = needs_model || !spec.functions.back().model.empty();
+    client.graphs.push_back(std::make_unique<FutureGraph>(environment_, *client.process, spec));
+    elements_ += spec.tasks;
+  }
   if (needs_model) client.process->broadcast(model);
   if (environment_.random.chance(30)) client.process->choose_store_plan();
   client.process->start();
@@ -227,6 +233,7 @@ bool World::run_until(TimePoint time, bool until_done) {
 bool World::all_done() const {
   for (const auto& client : clients_) {
     if (client.dead) continue;
+    if (!std::ranges::all_of(client.graphs, &FutureGraph::is_done)) return false;
     for (const auto& stream : client.streams) {
       if (!stream->is_done()) return false;
     }

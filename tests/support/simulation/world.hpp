@@ -61,6 +61,7 @@ class World {
   struct Client {
     std::unique_ptr<ClientProcess> process;
     std::vector<std::unique_ptr<Stream>> streams;
+    std::vector<std::unique_ptr<FutureGraph>> graphs;
     bool dead = false;
   };
 

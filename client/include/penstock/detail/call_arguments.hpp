@@ -102,7 +102,7 @@ class CallArguments {
   SharedObjects shared_{SharedObjects::kFirstOfArguments};
 };
 
-// Submits the plan when all arguments are available. If some of them failed, the cell settles with the first error.
+// Submits the plan, which runs when all arguments are available. If some of them failed, the cell settles with the first error.
 CellPtr submit_with(const PortPtr& port, const PlanPtr& plan, CallArguments arguments, TimePoint deadline);
 
 }  // namespace penstock::detail

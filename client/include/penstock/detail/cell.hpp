@@ -109,8 +109,10 @@ class Cell {
 
   // The id of the task in the session's ledger. Set before other threads can see the cell.
   std::uint64_t id = 0;
-  // The position of the task in its client's queue, or 0. Read it only after the cell has settled.
+  // The position of the task in its client's queue, or 0.
   std::atomic<std::uint64_t> position{0};
+  // The number of the client within which `id` identifies the result, or 0. Set together with `id`.
+  std::uint32_t client = 0;
   // Whether a later task of a stream has waited for it. Other branches may need it too.
   std::atomic<bool> is_input{false};
   // Whether its future was copied, or is the argument of a task.

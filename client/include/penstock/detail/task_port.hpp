@@ -44,6 +44,12 @@ class Plan {
 };
 using PlanPtr = std::shared_ptr<const Plan>;
 
+// The result of this cell belongs before byte `at` of a task's input.
+struct FuturePart {
+  std::size_t at = 0;
+  CellPtr cell;
+};
+
 // An encoded value. Parts of it may be stored on workers.
 struct Encoded {
   Encoded() = default;
@@ -61,7 +67,7 @@ struct Encoded {
   Few<KeptPart> kept;
   Few<std::shared_ptr<const void>> uses;  // keeps alive what the bytes refer to, such as broadcast values
   TimePoint deadline = TimePoint::max();  // of the task whose input it is
-  std::uint64_t position = 0;             // of that task, as in Cell; 0: the end of the queue
+  std::vector<FuturePart> futures;        // only in an input, and then without `large` and `kept`
 };
 
 // Whether a large result must be in this process when its cell settles.
@@ -97,13 +103,11 @@ class TaskPort {
   virtual CellPtr submit_run(const PlanPtr& plan, const Run& inputs, Want want) = 0;
   // Calls reminder(now) at this time, on a thread that users' functions never block.
   virtual void remind(TimePoint at, absl::AnyInvocable<void(TimePoint)> reminder) = 0;
-  // Fails the cell of a task that is not submitted yet at its deadline, unless the returned handle is destroyed before.
-  virtual std::shared_ptr<void> expire(const CellPtr&, const Plan&, TimePoint) { return nullptr; }
   // Reads the parts of a value that are on workers. The cell settles with the whole value.
   virtual CellPtr bring(Encoded value) = 0;
-  // Announces a task whose arguments are not available yet. It counts as in flight, with this many bytes, until the
+  // Announces a task whose arguments are not available yet. It counts as in flight until the
   // returned handle is destroyed.
-  virtual std::shared_ptr<void> expect_task(std::size_t bytes) = 0;
+  virtual std::shared_ptr<void> expect_task() = 0;
   // Runs a failed task again, as a new task.
   virtual CellPtr submit_again(const FailedTask& task, TimePoint deadline) = 0;
   // Cancels the task of the cell, which settles with TaskCancelled.
