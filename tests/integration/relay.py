@@ -18,6 +18,7 @@ class Relay:
         self.target, self.up, self.down = (host, int(port)), up, down
         self.http_status = 0  # if set, each request gets this answer
         self.answered = 0
+        self.passed = {"up": 0, "down": 0}  # bytes
         self.passes_ends = True  # otherwise the target does not learn that a connection has ended
         self.flows = threading.Event()  # clear it, and no byte passes
         self.flows.set()
@@ -52,13 +53,16 @@ class Relay:
                     each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 ends = [near, far] if self.passes_ends else [near]
                 self.sockets.update(ends)
-                in_thread(self.copy, far, near, lambda: self.down, ends)
-                self.copy(near, far, lambda: self.up, ends)
+                in_thread(self.copy, far, near, "down", ends)
+                self.copy(near, far, "up", ends)
                 self.sockets -= {near, far}
                 if far not in ends:
                     time.sleep(60)
 
-    def copy(self, source, target, rate, ends):
+    def copy(self, source, target, direction, ends):
+        def rate():
+            return getattr(self, direction)
+
         free_at = 0
         with contextlib.suppress(OSError):
             while data := source.recv(max(rate() // 50, 1024) if rate() else 1 << 18):
@@ -66,10 +70,14 @@ class Relay:
                 if rate():
                     free_at = max(free_at, time.monotonic() - 0.02) + len(data) / rate()
                     time.sleep(max(free_at - time.monotonic(), 0))
-                target.sendall(data)
+                self.passed[direction] += len(data)
+                self.forward(target, data)
         for each in ends:
             with contextlib.suppress(OSError):
                 each.shutdown(socket.SHUT_RDWR)
+
+    def forward(self, target, data):
+        target.sendall(data)
 
     def answer(self, peer):
         """Speaks just enough HTTP/2: it confirms settings, and answers each HEADERS frame with a literal :status."""
