@@ -16,6 +16,20 @@ std::vector<CallArguments::Piece> CallArguments::take() {
   return std::move(pieces_);
 }
 
+Encoded CallArguments::take_input() {
+  Encoded input = pieces_.empty() ? Encoded(runs_.join(std::move(bytes_))) : Encoded();
+  input.uses = take_uses();
+  if (pieces_.empty()) return input;
+  input.futures.reserve(pieces_.size());
+  for (Piece& piece : take()) {
+    input.bytes += piece.bytes.view();
+    if (!piece.cell) continue;
+    piece.cell->is_shared.store(true, std::memory_order_relaxed);
+    input.futures.push_back({input.bytes.size(), std::move(piece.cell)});
+  }
+  return input;
+}
+
 std::string CallArguments::constants_of(const CallSpec& call) const {
   std::string constants = call.constants;
   for (const auto& object : objects_) constants += object->arguments();
@@ -30,20 +44,8 @@ PlanPtr CallArguments::plan_of(TaskPort& port, const CallSpec& call, const TaskO
 }
 
 CellPtr submit_with(const PortPtr& port, const PlanPtr& plan, CallArguments arguments, TimePoint deadline) {
-  std::vector<CallArguments::Piece> pieces = arguments.take();
-  const bool is_whole = pieces.size() == 1 && !pieces.front().cell;
-  Encoded input = is_whole ? Encoded(std::move(pieces.front().bytes)) : Encoded();
-  input.uses = arguments.take_uses();
+  Encoded input = arguments.take_input();
   input.deadline = deadline;
-  if (!is_whole) {
-    input.futures.reserve(pieces.size());
-    for (CallArguments::Piece& piece : pieces) {
-      input.bytes += piece.bytes.view();
-      if (!piece.cell) continue;
-      piece.cell->is_shared.store(true, std::memory_order_relaxed);
-      input.futures.push_back({input.bytes.size(), std::move(piece.cell)});
-    }
-  }
   auto cell = port->submit(plan, std::move(input), Want::kAnywhere);
   note_submitted(port, cell);
   return cell;

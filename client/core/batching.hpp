@@ -60,6 +60,7 @@ class Batching {
   // Whether a worker stores the result of a single task.
   bool has_large_results() const { return mean_bytes_ > proto_limits::kMaxInlineBytes; }
 
+  Duration expected_run(Duration unknown) const { return measured_ ? mean_run_ : unknown; }
   // A longer run is divided. Streams aim at half of this, so that noise does not divide their runs.
   std::size_t longest_run() const {
     if (most_ != 0) return std::min(most_, kMost);

@@ -344,9 +344,11 @@ class Core {
     bool has_receipt = false;  // the scheduler keeps the results of the outcome that is being handled
   };
   struct Outgoing {
-    std::deque<TaskId> tasks;  // those to send, and some that were cancelled
-    std::size_t unsent = 0;    // tasks in state Unsent
-    std::size_t shared = 0;    // `unsent` before the current message; determines the size of its batches
+    std::deque<TaskId> tasks;   // those to send, and some that were cancelled
+    std::size_t unsent = 0;     // tasks in state Unsent
+    std::size_t shared = 0;     // `unsent` before the current message; determines the size of its batches
+    Duration unsent_run{};      // as in TaskCounts
+    std::size_t estimated = 0;  // the unsent tasks that `unsent_run` covers
     std::vector<Action> others = {};
     Submissions submissions = {};
     std::optional<TimePoint> flush_at = {};  // something waits for more

@@ -139,7 +139,7 @@ void Core::complete_input(TaskId id, Task& task) {
   task.is_blocked = false;
   --blocked_;
   if (task.plan->tasks++ == 0) ++busy_plans_;
-  if (FunctionCounts* const counts = task.plan->counts) {
+  if (FunctionCounts* const counts = task.is_future ? task.plan->counts : nullptr) {
     --counts->blocked;
     ++counts->ready;
   }

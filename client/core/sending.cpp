@@ -43,7 +43,9 @@ void Core::on(BurstEnded&&, Actions& out) {
 
 // Waits for more tasks if all threads have work.
 void Core::write_if_due(Actions& out, std::size_t new_bytes) {
-  const TaskCounts tasks{ledger_.size() - blocked_, outgoing_.unsent, connection_.threads, bursts_ > 0};
+  const bool is_estimated = outgoing_.unsent > 0 && outgoing_.estimated == outgoing_.unsent;
+  const TaskCounts tasks{ledger_.size() - blocked_, outgoing_.unsent, connection_.threads, bursts_ > 0,
+                         is_estimated ? outgoing_.unsent_run : kCostOfMessage};
   const bool has_items = outgoing_.unsent > 0 || !outgoing_.others.empty();
   const std::size_t ahead = sendable_ahead();
   const TaskCounts blocked{outgoing_.tasks_ahead + ahead, ahead, connection_.threads, bursts_ > 0};
@@ -63,6 +65,8 @@ void Core::write(Actions& out) {
   outgoing_.others.clear();
   if (outgoing_.program) out.emplace_back(SendProgramPiece{});
   outgoing_.shared = outgoing_.unsent;
+  outgoing_.unsent_run = {};
+  outgoing_.estimated = 0;
   for (std::size_t bytes = 0; bytes < proto_limits::kBatchBytes;) {
     if (sendable_ahead() > 0 && (outgoing_.tasks.empty() || *outgoing_.ahead.begin() < outgoing_.tasks.front())) {
       bytes += send_ahead(out) + kOverheadBytes;

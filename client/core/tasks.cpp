@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/core/core.hpp"
+#include "client/core/hold.hpp"
 #include "proto/limits.hpp"
 
 namespace penstock::client {
@@ -94,6 +95,10 @@ TaskId Core::add(Task&& task) {
   if (task.is<Unsent>()) {
     ++outgoing_.unsent;
     if (connection_.is_up) outgoing_.tasks.push_back(id);
+    if (task.is_future && outgoing_.unsent_run < kCostOfMessage) {
+      outgoing_.unsent_run += task.plan->batching.expected_run(kCostOfMessage);
+      ++outgoing_.estimated;
+    }
   }
   if (task.deadline != TimePoint::max()) deadlines_.emplace(task.deadline, id);
   ledger_.add(std::move(task));

@@ -102,6 +102,7 @@ bool Core::State::has_room_for_results(const Client& client, std::size_t bytes) 
 std::uint64_t Core::State::keep_results(Task& task, const TaskFinished& event) {
   const auto* const value = std::get_if<absl::Cord>(&event.result);
   if (!task.edges || task.edges->keys.empty() || value == nullptr) return 0;
+  if (task.deadline <= now) return 0;  // The client fails the task, so its dependants must not run.
   Edges& edges = *task.edges;
   Client& client = *task.lane->client;
   Worker& worker = *task.worker();

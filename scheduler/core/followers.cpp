@@ -46,7 +46,7 @@ bool has_task_that_needs_idle_worker(const Pool& pool) {
 std::uint64_t Core::State::open_output(Task& task, Worker& worker) {
   Edges& edges = *task.edges;
   ResultTable& results = task.lane->client->results;
-  if (edges.is_batch || edges.keys.empty() || !worker.can_pin()) return 0;
+  if (edges.is_batch || edges.keys.empty() || task.deadline != TimePoint::max() || !worker.can_pin()) return 0;
   if (edges.dependencies.empty() && results.find(edges.keys.front()) == nullptr) return 0;
   KnownResult& output = results.acquire(edges.keys.front());
   if (output.is_ready || output.producer != nullptr) {

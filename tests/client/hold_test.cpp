@@ -19,6 +19,11 @@ TEST(Hold, LetsMessagesGrowWithTheNumberOfTasksInFlight) {
   EXPECT_FALSE(may_hold({.unsettled = 100 + 25, .unsent = 25, .threads = 2}, 8));
 }
 
+TEST(Hold, CollectsTasksThatAreShorterThanTheirMessageWhileAllThreadsHaveWork) {
+  EXPECT_TRUE(may_hold({.unsettled = 4 + 50, .unsent = 50, .threads = 2, .unsent_run = kCostOfMessage / 2}, 8));
+  EXPECT_FALSE(may_hold({.unsettled = 3 + 50, .unsent = 50, .threads = 2, .unsent_run = kCostOfMessage / 2}, 8));
+}
+
 TEST(Hold, SendsLargeInputsAtOnce) {
   EXPECT_TRUE(may_hold({.unsettled = 100, .unsent = 0, .threads = 2}, kMostHeldBytes));
   EXPECT_FALSE(may_hold({.unsettled = 100, .unsent = 0, .threads = 2}, kMostHeldBytes + 1));

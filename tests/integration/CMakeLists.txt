@@ -263,6 +263,9 @@ endforeach()
 foreach(case
     carries_values_that_take_longer_than_a_silence_in_each_direction
     carries_a_value_that_takes_longer_than_each_connection_lasts
+    runs_a_graph_to_its_end_without_its_program
+    sends_no_result_back_for_each_task_that_needs_it
+    finishes_a_graph_after_the_loss_of_its_scheduler_and_its_worker
     lets_a_cancellation_overtake_a_large_value
     keeps_the_tasks_and_values_of_a_client_through_cuts_and_a_pause
     keeps_the_tasks_and_values_of_a_worker_through_cuts_and_an_outage

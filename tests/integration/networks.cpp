@@ -65,6 +65,36 @@ bool run_stream(std::size_t size, std::size_t count, bool sends_back) {
   return right == count;
 }
 
+std::string next_generation(const std::vector<std::string>& inputs, const std::string& constant) {
+  std::string value = inputs.front();
+  for (const std::string& input : inputs) {
+    if (input != value) throw penstock::Error("the inputs differ");
+  }
+  value[0] = static_cast<char>(value[0] + constant[0]);
+  return value;
+}
+
+// Each task needs all eight results of the step before it. In the middle, a task is held.
+bool run_graph(const Client& client, std::size_t size, std::size_t steps, bool waits_for_each_step) {
+  const Future<std::string> constant = client.scatter(std::string(size, '\1'));
+  std::vector<Future<std::string>> row{client.submit(pattern, size)};
+  for (std::size_t step = 0; step < steps; ++step) {
+    if (step == steps / 2)
+      row[0] = row[0].then([](const std::string& value) { return hold("task") == 1 ? value : ""; });
+    std::vector<Future<std::string>> next(8);
+    for (auto& future : next) future = client.submit(next_generation, row, constant);
+    row = std::move(next);
+    if (waits_for_each_step) penstock::wait(row);
+  }
+  const auto last = row[0].then([](const std::string& value) {
+    note("last");
+    return static_cast<std::size_t>(value[0]);
+  });
+  client.published();  // Its answer shows that the scheduler has got the tasks.
+  note("submitted");
+  return last.get() == steps;
+}
+
 bool run(const std::string& program, std::size_t size, std::size_t count) {
   const Client client = Client::connect("", {.shared_memory = false, .upload = program == "upload"});
   if (program != "upload") client.wait_for_workers(1);
@@ -79,6 +109,8 @@ bool run(const std::string& program, std::size_t size, std::size_t count) {
        }},
       {"stream", [&] { return run_stream(size, count, false); }},
       {"echo", [&] { return run_stream(size, count, true); }},
+      {"graph", [&] { return run_graph(client, size, count, false); }},
+      {"steps", [&] { return run_graph(client, size, count, true); }},
       {"hold",
        [&] {
          const Future<std::string> stored = client.submit(load, std::size_t{1} << 20U);

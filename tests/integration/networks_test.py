@@ -105,6 +105,52 @@ def carries_a_value_that_takes_longer_than_each_connection_lasts(cluster):
     succeeds(net.start("echo", 10_000, 300))
 
 
+def runs_a_graph_to_its_end_without_its_program(cluster):
+    net = Networked(cluster, "--silence", 3600)
+    net.worker()
+    program = net.holding("graph", 16, 40)
+    net.wait_for_note("submitted")
+    net.of_clients.flows.clear()
+    net.release("task")
+    net.wait_for_note("last")
+    net.of_clients.flows.set()
+    succeeds(program)
+
+
+def sends_no_result_back_for_each_task_that_needs_it(cluster):
+    net = Networked(cluster, "--silence", 3600)
+    net.worker("a")
+    net.worker("b")
+    net.release("task")
+    size, steps = 50_000, 20
+    for mode in "graph", "steps":
+        for relay in net.of_clients, net.of_workers:
+            relay.passed.update(up=0, down=0)
+        succeeds(net.start(mode, size, steps))
+        assert net.of_clients.passed["up"] < 4 * size, net.of_clients.passed
+        assert net.of_workers.passed["down"] < 2 * 8 * steps * size, net.of_workers.passed
+
+
+def finishes_a_graph_after_the_loss_of_its_scheduler_and_its_worker(cluster):
+    net = Networked(cluster)
+    worker = net.worker("w", "--threads", 4)
+    programs = [net.start("graph", size, 70) for size in (16, 5_000, 100_000)]
+
+    def wait_for_runs(count):
+        wait_until(lambda: net.notes().count("begin task") >= count, f"{count} runs of the held tasks")
+
+    wait_for_runs(3)
+    net.scheduler.kill()
+    net.scheduler.wait()
+    net.start_scheduler()
+    wait_for_runs(6)
+    for pid in worker.children():
+        os.kill(pid, signal.SIGKILL)
+    net.release("task")
+    for program in programs:
+        succeeds(program)
+
+
 def lets_a_cancellation_overtake_a_large_value(cluster):
     for slow in "of_clients", "of_workers":
         net = Networked(cluster)

@@ -86,7 +86,7 @@ def shows_futures_in_a_browser(cluster):
     with browser_at(cluster.dashboard) as browser:
         wait_for_text(browser, "main", "No streams or futures")
         program = run(cluster, "futures")
-        for text in "futures<i>", "1,597 done", "3 failed", "500 done", "1 running", "1,099 queued":
+        for text in "futures<i>", "1,597 done", "3 failed", "500 done", "1 running", "1,099 queued", "1 waiting for inputs":
             wait_for_text(browser, ".futures", text)
         assert "No streams" not in browser.evaluate("document.body.innerText")
         door(cluster, "500").touch()

@@ -102,6 +102,10 @@ FAULTS = [
      "has_watermark_ && open_.elements == 0 &&", "has_watermark_ &&"),
     ("the open run has no time limit", "gate.cpp", "  if (is_reminded_) out.push_back(Step::kRemind);\n", ""),
     ("the gate is woken only once", "gate.cpp", "  is_waking_ = false;\n", ""),
+    ("a task waits for a result that the scheduler has not kept", "sending_ahead.cpp",
+     "  } else if (task.edges) {", "  } else if (task.edges && !task.has_key) {"),
+    ("a stored value is freed while a blocked task needs it", "dependencies.cpp", "    ++held.holds;\n", ""),
+    ("a result is pinned without a word to the scheduler", "pinned_results.hpp", " news_.pinned.push_back(key);", " {}"),
     ("a waiting entry needs no slot", "gate.cpp", "(has_room(waiting_.front()) && is_in_pace())", "is_in_pace()"),
 ]
 # Each of these breaks one of the rules in scheduler/README.md. The files are relative to scheduler/core.

@@ -47,6 +47,7 @@ struct WorkerSpec {
   bool starts_processes = false;
   std::string parent = {};
   std::string tenant = {};
+  bool fills_gaps = false;
 };
 
 struct PlanSpec {
@@ -121,6 +122,7 @@ class SchedulerCoreTest : public ::testing::Test {
     event.resource_group = std::move(spec.resource_group);
     event.leave_when_idle = spec.leave_when_idle;
     event.launcher = std::move(spec.launcher);
+    event.fills_gaps = spec.fills_gaps;
     event.is_resumable = spec.is_resumable;
     event.task_key = std::move(spec.task_key);
     event.starts_processes = spec.starts_processes;

@@ -78,7 +78,7 @@ struct ActionText {
   }
   std::string operator()(const SendTask& a) const {
     return "run w" + number(a.worker) + " " + to_text(a.task) + " a" + std::to_string(a.attempt) + " p" +
-           number(a.plan) + " " + quote(std::string(a.input)) + kept(a);
+           number(a.plan) + " " + quote(std::string(a.input)) + kept(a) + (a.gaps.empty() ? "" : " with gaps");
   }
   std::string operator()(const SendCancel& a) const {
     return "cancel w" + number(a.worker) + " " + to_text(a.task) +
@@ -87,7 +87,7 @@ struct ActionText {
   std::string operator()(const SendOutcome& a) const {
     const std::string run = a.run == Duration{0} ? "" : " (" + to_text(a.run) + ")";
     return "outcome c" + number(a.client) + " " + std::to_string(a.id) + " = " + to_text(a.result) + run +
-           (a.kept ? " kept" : "");
+           (a.kept ? " kept" : "") + (a.receipt != 0 ? " receipt " + std::to_string(a.receipt) : "");
   }
   std::string operator()(const SendFree& a) const {
     std::string text = "free w" + number(a.worker);

@@ -33,6 +33,22 @@ PENSTOCK_TASK(twice)
 
 constexpr int kShortForEachSlow = 100;
 
+// The workers of both versions run the tasks of one graph, with small, medium and stored results.
+std::string joined(const std::string& first, const std::string& second) { return first + second; }
+PENSTOCK_TASK(joined)
+
+bool computes_a_graph(const penstock::Client& client) {
+  const auto join = penstock::remote<std::string(std::string, std::string)>("joined");
+  std::vector<std::string> right{"ab", "ba"};
+  std::vector last{client.submit(join, std::string("a"), std::string("b")),
+                   client.submit(join, std::string("b"), std::string("a"))};
+  for (int i = 0; i < 24; ++i) {
+    right[i % 2] = joined(right[0], right[1]);
+    last[i % 2] = client.submit(join, last[0], last[1]);
+  }
+  return last[1].get() == right[1];
+}
+
 }  // namespace
 
 int main(int, char** argv) try {
@@ -64,6 +80,7 @@ int main(int, char** argv) try {
   for (const auto& stream : idle) stream.scatter().gather();
 
   while (!stopped) {
+    if (emitted % 50 == 0 && !computes_a_graph(client)) ++wrong;
     numbers.emit(emitted++);
     for (int i = 0; i < kShortForEachSlow; ++i) short_ones.emit(short_emitted++);
   }

@@ -80,6 +80,7 @@ class CallArguments {
   };
   // Call it while the arguments exist.
   std::vector<Piece> take();
+  Encoded take_input();  // the same, as the input of a task
   Few<std::shared_ptr<const void>> take_uses() { return std::move(uses_); }
 
  private:
