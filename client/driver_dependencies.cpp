@@ -8,6 +8,7 @@
 
 #include "client/driver.hpp"
 #include "penstock/detail/fork.hpp"
+#include "penstock/task_error.hpp"
 #include "proto/gaps.hpp"
 
 namespace penstock::client {
@@ -23,6 +24,16 @@ TaskId position_after(const std::vector<detail::FuturePart>& futures) {
     follows_inputs = follows_inputs || !cell->settled() || !cell->outcome().kept.empty();
   }
   return TaskId{follows_inputs ? position : 0};
+}
+
+bool is_of_cancelled_task(const std::exception_ptr& error) {
+  try {
+    std::rethrow_exception(error);
+  } catch (const TaskCancelled&) {
+    return true;
+  } catch (...) {
+    return false;
+  }
 }
 
 }  // namespace
@@ -71,7 +82,7 @@ detail::CellPtr Driver::submit_dependent(const detail::PlanPtr& plan, detail::En
 Dependency::Value Driver::value_of(const detail::CellPtr& cell) const {
   if (!cell->settled()) return Dependency::FromOutside{};
   const detail::Outcome& outcome = cell->outcome();
-  if (outcome.error) return FailedInput{cell};
+  if (outcome.error) return FailedInput{cell, is_of_cancelled_task(outcome.error)};
   const absl::string_view bytes(outcome.bytes().data(), outcome.bytes().size());
   if (outcome.kept.empty()) {
     return bytes.size() < proto_gaps::kLeastReferredBytes ? absl::Cord(bytes)

@@ -194,6 +194,8 @@ void Driver::cancel(const detail::CellPtr& cell) {
   detail::check_cluster();
   handle(TaskCancelled{TaskId{cell->id}, cell.get()});
   if (cell->settled()) return;
+  // The core has passed the result to the task's dependants already, and another thread is about to settle the cell.
+  if (cell->client == number_ && cell->is_shared.load(std::memory_order_relaxed) && !verifier_) return;
   // A stream's task that waits for its input is not in the core yet.
   cell->settle({"", make_task_error({TaskErrorKind::kCancelled, "", "the task was cancelled", "", "", 0}), {}});
 }

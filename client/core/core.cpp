@@ -26,7 +26,10 @@ void Core::on(Connected&& event, Actions& out) {
   connection_.writing = false;
   if (connection_.session++ > 0) connection_.reconnected = now_;
   outgoing_ = {};
-  for (auto& [id, plan] : plans_) plan.sent = 0;
+  for (auto& [id, plan] : plans_) {
+    plan.sent = 0;
+    plan.tasks_ahead = 0;
+  }
   ledger_.for_each([&](TaskId id, Task& task) {
     if (task.is_blocked) {
       task.state = Blocked{};

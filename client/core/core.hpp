@@ -91,6 +91,7 @@ class Core {
     std::uint8_t sent = 0;     // the forms that the current session knows, as bits
     SetupFailures setup_failures = {};
     FunctionCounts* counts = nullptr;  // null until it has had a future
+    std::size_t tasks_ahead = 0;       // its part of Outgoing::tasks_ahead
   };
 
   // The states of a task.
@@ -260,6 +261,7 @@ class Core {
   void continue_unblocked(Actions& out);
   void unblock(TaskId id, Task& task, Actions& out);
   void complete_input(TaskId id, Task& task);
+  bool share_input(TaskId id, Task& task, Actions& out);
 
   // ---- sending_ahead.cpp
   void offer_ahead(TaskId id, const Task& task);
@@ -309,6 +311,7 @@ class Core {
   // ---- memory.cpp
   void on(ResultDropped&& event, Actions& out);
   bool count_result(const Task& task, const Outcome& outcome, Actions& out);
+  std::shared_ptr<const void> count_input(std::size_t bytes, Actions& out);
   void count_recipe(ValueId id, Value& value, Actions& out);
   void replace_recipe(Value& value, const SharedText& bytes, Actions& out);
   void check_memory(Actions& out);
@@ -357,6 +360,7 @@ class Core {
     std::set<TaskId> ahead = {};             // blocked tasks that can be sent ahead
     std::size_t tasks_ahead = 0;             // blocked tasks that were sent
     std::size_t bytes_ahead = 0;             // of their inputs
+    std::size_t plans_ahead = 0;             // the plans of these tasks
     PinnedResults results = {};
   };
   struct Values {
@@ -373,6 +377,7 @@ class Core {
     std::size_t limit = 0;
     std::size_t recipes = 0;
     std::size_t results = 0;
+    std::shared_ptr<std::size_t> inputs = std::make_shared<std::size_t>(0);  // results that blocked tasks keep
     bool has_warned = false;  // since the sum was last far below the limit
     Plan* store = nullptr;    // as in StorePlanChosen; null if the core makes no copies
     unsigned failed_copies = 0;

@@ -34,6 +34,8 @@ void Core::block(TaskId id, Task& task, TaskSubmitted& event) {
   edges.may_share = event.may_share;
   // On one machine, a round trip costs less than sending large arguments.
   edges.stays = edges.may_share && edges.own_bytes.size() > proto_limits::kMaxInlineBytes;
+  // A task with gaps travels alone, so it cannot be in a batch that the program has asked for.
+  edges.stays = edges.stays || task.plan->terms.batch > 1;
   for (std::size_t i = 0; i < edges.dependencies.size(); ++i) {
     Dependency& dependency = edges.dependencies[i];
     if (std::holds_alternative<Dependency::OfTask>(dependency.value)) {
@@ -90,8 +92,10 @@ void Core::provide(TaskId id, Task& task, std::size_t index, Dependency::Value v
 void Core::pass_to_dependants(Task& task, const Outcome& outcome, Actions& out) {
   if (task.edges->dependants.empty()) return;
   Dependency::Value value;
+  std::shared_ptr<const void> counted;
   if (const auto* const bytes = std::get_if<std::string>(&outcome)) {
     value = proto_gaps::cord_of(*bytes);
+    counted = count_input(bytes->size(), out);
   } else if (const auto* const stored = std::get_if<StoredResult>(&outcome)) {
     value = stored->value;
   } else {
@@ -99,7 +103,10 @@ void Core::pass_to_dependants(Task& task, const Outcome& outcome, Actions& out) 
     isolate(task, out);
   }
   for (const auto& [id, index] : task.edges->dependants) {
-    if (Task* const dependant = ledger_.find(id)) provide(id, *dependant, index, value);
+    Task* const dependant = ledger_.find(id);
+    if (dependant == nullptr) continue;
+    dependant->edges->dependencies[index].counted = counted;
+    provide(id, *dependant, index, value);
   }
 }
 
@@ -123,11 +130,7 @@ void Core::unblock(TaskId id, Task& task, Actions& out) {
   if (task.is<Sent>()) return;
   if (task.plan->setup_failures.refuses(now_)) return settle(id, task, task.plan->setup_failures.last(), {}, out);
   const std::size_t most_sent = edges.stays ? proto_limits::kMaxInlineBytes : kLargeCompleteInput;
-  if (edges.may_share && values_.shares && task.input.parts.empty() && task.input.bytes.size() > most_sent) {
-    task.state = Waiting{};
-    out.emplace_back(ShareInput{id, task.input.bytes});
-    return;
-  }
+  if (task.input.bytes.size() > most_sent && share_input(id, task, out)) return;
   task.state = Unsent{};
   ++outgoing_.unsent;
   if (connection_.is_up) outgoing_.tasks.push_back(id);
@@ -146,7 +149,8 @@ void Core::complete_input(TaskId id, Task& task) {
   Edges& edges = *task.edges;
   proto_gaps::Splicer input(edges.own_bytes);
   bool may_refer = false;
-  for (const Dependency& dependency : edges.dependencies) {
+  for (Dependency& dependency : edges.dependencies) {
+    dependency.counted = nullptr;
     if (const auto* const bytes = std::get_if<absl::Cord>(&dependency.value)) {
       input.insert(dependency.at, *bytes);
       may_refer = may_refer || (dependency.key != 0 && PinnedResults::is_worth_pinning(bytes->size()));
@@ -157,7 +161,17 @@ void Core::complete_input(TaskId id, Task& task) {
   }
   task.input.bytes = input.finish();
   bytes_ += task.input.bytes.size() - edges.own_bytes.size();
-  if (!may_refer) edges.dependencies.clear();
+  // On one machine, a batch of tasks with copies costs less than single tasks that refer to the results.
+  const bool prefers_batch = task.plan->terms.batch > 1 || (edges.may_share && values_.shares);
+  if (!may_refer || prefers_batch) edges.dependencies.clear();
+}
+
+// Moves the complete input of a task into shared memory, at most once. Returns false if that is not possible.
+bool Core::share_input(TaskId id, Task& task, Actions& out) {
+  if (!values_.shares || !task.input.parts.empty() || !std::exchange(task.edges->may_share, false)) return false;
+  task.state = Waiting{};
+  out.emplace_back(ShareInput{id, task.input.bytes});
+  return true;
 }
 
 void Core::on(InputShared&& event, Actions& out) {

@@ -45,6 +45,14 @@ bool Core::count_result(const Task& task, const Outcome& outcome, Actions& out) 
   return true;
 }
 
+// Counts the copy of a result that blocked tasks share, until the returned object is destroyed.
+std::shared_ptr<const void> Core::count_input(std::size_t bytes, Actions& out) {
+  if (bytes < kLeastCountedResult) return nullptr;
+  *memory_.inputs += bytes;
+  check_memory(out);
+  return {nullptr, [all = memory_.inputs, bytes](const void* /*nothing*/) { *all -= bytes; }};
+}
+
 // Counts the recipe of a new stored value. Its `lineage` is the memory that a copy of the value would free: its own
 // recipe, and those of the inputs that nothing else needs. If the value is at most half that size, the core fetches it
 // for replace_recipe(). Call it while the value's task still holds its inputs.
@@ -88,13 +96,14 @@ void Core::replace_recipe(Value& value, const SharedText& bytes, Actions& out) {
 
 // Warns when the memory exceeds the limit. It warns again only after the memory has fallen to half of the limit.
 void Core::check_memory(Actions& out) {
-  const std::size_t bytes = memory_.recipes + memory_.results;
+  const std::size_t results = memory_.results + *memory_.inputs;
+  const std::size_t bytes = memory_.recipes + results;
   if (bytes <= memory_.limit / 2) memory_.has_warned = false;
   if (bytes <= memory_.limit || std::exchange(memory_.has_warned, true)) return;
   out.emplace_back(Log{
       Log::Level::kWarning,
       "the futures of this program keep more than ClientOptions::max_bytes (" + in_mebibytes(memory_.limit) +
-          ") in its memory: " + in_mebibytes(memory_.results) + " of results, and " + in_mebibytes(memory_.recipes) +
+          ") in its memory: " + in_mebibytes(results) + " of results, and " + in_mebibytes(memory_.recipes) +
           " of arguments in case a worker loses a result. Destroy futures when you have read them, submit fewer tasks "
           "at a time, or raise the limit"});
 }

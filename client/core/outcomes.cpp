@@ -235,6 +235,8 @@ bool Core::runs_again(TaskId id, Task& task, Failure& failure, Actions& out) {
       if (task.plan->terms.worker != nullptr) failure.type = proto_limits::kOutage;
       return false;
     case FailureKind::kRefused:
+      // The scheduler has filled the gaps of the task, and no message can carry the result of that.
+      if (failure.type == proto_limits::kTooLarge && task.edges) return share_input(id, task, out);
       // The worker that needs a broadcast value has its limit of tasks. Those that miss the value pause meanwhile.
       if (!gifts_.contains(id) || !failure.worker.empty() || task.failed == kMostFull) return false;
       ++task.failed;

@@ -45,8 +45,11 @@ class PinnedResults {
     // An upload gets a new key, because tasks that are about to be cancelled may still wait for the old one.
     if (!add({key, next_upload_, value.size(), now})) return 0;
     news_.uploaded.push_back({next_upload_, value});
+    uploaded_bytes_ += value.size();
     return next_upload_++;
   }
+  // Returns the size of the uploads in the next news.
+  std::size_t uploaded_bytes() const { return uploaded_bytes_; }
 
   bool has_news(TimePoint now) const {
     return news_.acknowledged != 0 || !news_.uploaded.empty() || has_needless_pin(now);
@@ -61,7 +64,7 @@ class PinnedResults {
       bytes_ -= pins_.front().bytes;
       by_key_.erase(pins_.front().key);
     }
-    unacknowledged_bytes_ = 0;
+    unacknowledged_bytes_ = uploaded_bytes_ = 0;
     return std::exchange(news_, {});
   }
 
@@ -94,6 +97,7 @@ class PinnedResults {
   std::unordered_map<std::uint64_t, std::list<Pin>::iterator> by_key_;
   std::size_t bytes_ = 0;
   std::size_t unacknowledged_bytes_ = 0;
+  std::size_t uploaded_bytes_ = 0;
   std::uint64_t next_upload_ = kFirstUpload;
   SendResultNews news_;
 };

@@ -67,7 +67,7 @@ void Core::write(Actions& out) {
   outgoing_.shared = outgoing_.unsent;
   outgoing_.unsent_run = {};
   outgoing_.estimated = 0;
-  for (std::size_t bytes = 0; bytes < proto_limits::kBatchBytes;) {
+  for (std::size_t bytes = 0; bytes + outgoing_.results.uploaded_bytes() < proto_limits::kBatchBytes;) {
     if (sendable_ahead() > 0 && (outgoing_.tasks.empty() || *outgoing_.ahead.begin() < outgoing_.tasks.front())) {
       bytes += send_ahead(out) + kOverheadBytes;
     } else if (!outgoing_.tasks.empty()) {

@@ -16,6 +16,16 @@ namespace {
 // These limit the blocked tasks that the scheduler has. Later ones follow as the graph advances.
 constexpr std::size_t kMostTasksAhead = 16'384;
 constexpr std::size_t kMostBytesAhead = std::size_t{64} << 20;
+constexpr std::size_t kMostPlansAhead = 256;
+
+// Returns the size of all arguments that are here. The scheduler must store them, even if a gap only refers to them.
+std::size_t known_bytes_of(const absl::Cord& own_bytes, const std::vector<Dependency>& dependencies) {
+  std::size_t bytes = own_bytes.size() + dependencies.size() * sizeof(proto_gaps::Gap);
+  for (const Dependency& dependency : dependencies) {
+    if (const auto* const here = std::get_if<absl::Cord>(&dependency.value)) bytes += here->size();
+  }
+  return bytes;
+}
 
 }  // namespace
 
@@ -26,7 +36,7 @@ void Core::offer_ahead(TaskId id, const Task& task) {
 }
 
 std::size_t Core::sendable_ahead() const {
-  if (outgoing_.bytes_ahead >= kMostBytesAhead) return 0;
+  if (outgoing_.bytes_ahead >= kMostBytesAhead || outgoing_.plans_ahead >= kMostPlansAhead) return 0;
   return std::min(outgoing_.ahead.size(), kMostTasksAhead - outgoing_.tasks_ahead);
 }
 
@@ -38,26 +48,23 @@ std::size_t Core::send_ahead(Actions& out) {
   Dispatch dispatch = dispatch_of(id, task);
   task.state = Sent{dispatch.send};
   outgoing_.submissions.add({id, {}});
-  task.edges->bytes_ahead = send_alone(task, std::move(dispatch), out);
+  task.edges->bytes_ahead = known_bytes_of(task.edges->own_bytes, task.edges->dependencies);
   ++outgoing_.tasks_ahead;
   outgoing_.bytes_ahead += task.edges->bytes_ahead;
-  return task.edges->bytes_ahead;
+  if (task.plan->tasks_ahead++ == 0) ++outgoing_.plans_ahead;
+  return send_alone(task, std::move(dispatch), out);
 }
 
 // Only a task with a complete input has its lost values made again, ends a chain, or is refused for its size.
 bool Core::can_send_gaps(const Task& task) const {
   if (!task.edges || task.edges->dependencies.empty() || !connection_.fills_gaps) return false;
-  std::size_t bytes = task.edges->own_bytes.size();
   for (const Dependency& dependency : task.edges->dependencies) {
-    bytes += sizeof(proto_gaps::Gap);
-    if (const auto* const here = std::get_if<absl::Cord>(&dependency.value)) {
-      bytes += here->size();
-    } else if (const auto* const id = std::get_if<ValueId>(&dependency.value)) {
-      const Value& value = values_.stored.at(*id);
-      if (location_of(*id) == nullptr || proto_limits::ends_chain(value.generation, value.size)) return false;
-    }
+    const auto* const id = std::get_if<ValueId>(&dependency.value);
+    if (id == nullptr) continue;
+    const Value& value = values_.stored.at(*id);
+    if (location_of(*id) == nullptr || proto_limits::ends_chain(value.generation, value.size)) return false;
   }
-  return bytes <= kMostBytesAhead;
+  return known_bytes_of(task.edges->own_bytes, task.edges->dependencies) <= kMostBytesAhead;
 }
 
 // Gives the action an input with a gap for each result that the scheduler has or will have, and for each stored value.
@@ -94,6 +101,7 @@ void Core::end_ahead(TaskId id, Task& task) {
   if (task.is<Sent>()) {
     --outgoing_.tasks_ahead;
     outgoing_.bytes_ahead -= task.edges->bytes_ahead;
+    if (--task.plan->tasks_ahead == 0) --outgoing_.plans_ahead;
   } else {
     outgoing_.ahead.erase(id);
   }

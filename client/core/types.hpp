@@ -107,7 +107,8 @@ struct Dependency {
   std::size_t at = 0;     // It belongs before this byte of the task's other arguments.
   std::uint64_t key = 0;  // Dependencies with the same key have the same value, unless the key is 0.
   Value value = {};
-  unsigned version = 0;  // The core sets this, as in Input::Part.
+  unsigned version = 0;                           // The core sets this, as in Input::Part.
+  std::shared_ptr<const void> counted = nullptr;  // While this exists, the value counts as memory of futures.
 };
 
 // The forms in which the scheduler gets a plan.

@@ -78,14 +78,14 @@ KnownResult& ResultTable::reference_to(std::uint64_t key) {
 }
 
 void ResultTable::fill(KnownResult& result, absl::Cord value) {
-  charge(kEntryBytes + value.size());
+  if (!result.is_uploaded) charge(kEntryBytes + value.size());
   result.value = std::move(value);
   result.is_ready = true;
 }
 
 void ResultTable::release(KnownResult& result) {
   if (--result.references > 0) return;
-  if (result.is_ready) refund(kEntryBytes + result.value.size());
+  if (result.is_ready && !result.is_uploaded) refund(kEntryBytes + result.value.size());
   for (const WorkerId worker : result.holders)
     totals_.needless.push_back({worker, result.key_on_workers, result.value.size()});
   by_key_.erase(std::uint64_t{result.key});
@@ -107,7 +107,10 @@ bool ResultTable::pin(std::uint64_t key) {
 bool ResultTable::upload(std::uint64_t key, absl::Cord value) {
   KnownResult& result = acquire(key);
   const bool is_new = result.references == 1;
-  if (is_new) fill(result, std::move(value));
+  if (is_new) {
+    result.is_uploaded = true;
+    fill(result, std::move(value));
+  }
   const bool is_pinned = is_new && pin(key);
   release(result);
   return is_pinned;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "tests/client/door.hpp"
+#include "tests/support/logged_problems.hpp"
 
 namespace penstock {
 namespace {
@@ -123,6 +124,39 @@ TEST_F(DependentFutures, TakeMoreResultsThanTheSchedulerKeeps) {
   const auto last = count.then([](std::ptrdiff_t right) { return right == 2400; });
   open();
   EXPECT_TRUE(last.get());
+}
+
+TEST_F(DependentFutures, TakeAnInputThatOnlySharedMemoryCanCarry) {
+  const auto block = root.then([](int x) { return std::string(60'000, static_cast<char>(x)); });
+  const auto count = client.submit([](const std::vector<std::string>& all) { return all.size(); },
+                                   std::vector<Future<std::string>>(9000, block));
+  open();
+  EXPECT_EQ(count.get(), 9000U);
+}
+
+TEST_F(DependentFutures, CountTheResultsThatWaitForTheirLastInputAsMemory) {
+  const LoggedProblems log;
+  const Client small = Client::connect(client.address(), {.max_bytes = 1 << 20});
+  const Future<int> first = small.submit(when_open, 1, door.name());
+  std::vector<Future<std::string>> blocks(40);
+  for (auto& each : blocks) each = first.then([](int /*x*/) { return std::string(50'000, 'x'); });
+  const auto count = small.submit([](const std::vector<std::string>& all) { return all.size(); }, blocks);
+  blocks.clear();
+  open();
+  EXPECT_EQ(count.get(), 40U);
+  small.close();
+  EXPECT_THAT(log.text, testing::HasSubstr("keep more than ClientOptions::max_bytes"));
+}
+
+TEST(DependentFuturesWithResources, MayNeedMoreAmountsThanTheSchedulerKnowsAtOnce) {
+  const Door door;
+  const Client client = Client::local({.workers = 1, .threads = 1, .resources = "memory=2000", .dashboard = false});
+  Future<int> last = client.submit(when_open, 1, door.name());
+  for (int i = 1; i <= 1500; ++i)
+    last = client.with({.resources = "memory=" + std::to_string(i)}).submit([](int x) { return x + 1; }, last);
+  client.published();
+  door.open();
+  EXPECT_EQ(last.get(), 1501);
 }
 
 }  // namespace

@@ -86,6 +86,12 @@ TEST_F(Dependencies, AreLeftToTheClientIfAResultExceedsTheLimit) {
   EXPECT_EQ(core_->result_bytes(), 0U);
 }
 
+TEST_F(Dependencies, LoseNoRoomToTheUploadsOfAClient) {
+  have_one_of_each();
+  handle(ResultsPinned{ClientId{1}, {}, {{7, absl::Cord(std::string(60'000, 'x'))}}});
+  EXPECT_EQ(core_->result_bytes(), 0U);
+}
+
 TEST_F(Dependencies, AreRefusedIfAGapLiesOutsideOfTheInput) {
   have_one_of_each();
   handle(TaskSubmitted{.client = ClientId{1}, .id = 1, .plan = 1, .input = {}, .gaps = {{1, 7}}});
