@@ -106,7 +106,9 @@ penstock_public_library(penstock_runtime
   graph/shape.cpp
   graph/slow_path.cpp
   graph/source_throttle.cpp
-  graph/token.cpp
+  graph/tokens/token.cpp
+  graph/tokens/token_run.cpp
+  graph/tokens/token_set.cpp
   graph/topology/cycles.cpp
   graph/topology/edges.cpp
   graph/topology/table_paths.cpp
@@ -171,6 +173,8 @@ penstock_public_library(penstock_runtime
   sources/blocks/block.cpp
   sources/blocks/read_ahead.cpp
   sources/blocks/text_blocks.cpp
+  sources/runs/run_queue.cpp
+  sources/runs/run_source.cpp
   sources/content_digest.cpp
   sources/coroutine_source.cpp
   sources/emit_lines.cpp

@@ -16,6 +16,7 @@
 #include "client/blocks/pipeline.hpp"
 #include "runtime/graph/errors/origins.hpp"
 #include "runtime/graph/rows_in_flight.hpp"
+#include "runtime/graph/tokens/token_run.hpp"
 
 namespace penstock::detail {
 
@@ -23,7 +24,7 @@ namespace penstock::detail {
 //
 // An output takes the way of its elements, and waits in each gate and queue there. So it keeps its position among the
 // marks, and among the elements that the source has read itself. Each step gets its section at most once, on the thread
-// on which its node would get the elements. The functions throw Unavailable if the results cannot be decoded.
+// on which its node would get the elements. Its delivery has the token of the part's first record. The functions throw Unavailable if the results cannot be decoded.
 class BlockOutput final : public RowsInFlight, public std::enable_shared_from_this<BlockOutput> {
  public:
   // Describes the part of the block from which the results come.
@@ -51,12 +52,21 @@ class BlockOutput final : public RowsInFlight, public std::enable_shared_from_th
 
   // ---- for the steps
   const Block& block() const { return block_; }
-  // Reads the SentLine of an element, and returns the element's origin.
-  OriginId read_origin(Decoder& in) const {
+  // Reads the SentLine of an element, and returns the same as line_in_part().
+  SentLine read_line(Decoder& in) const {
     SentLine line = 0;
     if (!in.bytes(&line, sizeof line)) refuse_block_results(in);
-    line -= static_cast<SentLine>(block_.first_line);
-    return block_.origin != kUnknownOrigin && line <= block_.lines ? block_.origin + line : kUnknownOrigin;
+    return line_in_part(line);
+  }
+  // Returns the distance of a line from the first one of the part.
+  SentLine line_in_part(SentLine line) const { return line - static_cast<SentLine>(block_.first_line); }
+  // These two functions take such a distance. `first` is the token of the part's first line.
+  OriginId origin_at(SentLine line) const {
+    if (!is_origin(block_.origin) || block_.origin == kUnknownOrigin) return block_.origin;
+    return line <= block_.lines ? block_.origin + line : with_partition(kUnknownOrigin, partition_in(block_.origin));
+  }
+  Stamp stamp_at(SentLine line, const Token& first) const {
+    return {first ? later_token(first, line) : Token(), kUntimed, origin_at(line)};
   }
   // Reads the sections of one watermark interval, which belong to the steps after the one with this index.
   std::shared_ptr<const BlockOutput> read_interval(std::size_t index, Decoder& in) const;

@@ -6,16 +6,16 @@
 
 namespace penstock::detail {
 
-RemoteElement BlockResults::admitted(std::shared_ptr<SlotOwner> gate, std::size_t slots, std::size_t bytes,
+RemoteElement BlockResults::admitted(std::shared_ptr<SlotOwner> gate, std::size_t slots, std::size_t bytes, Stamp stamp,
                                      EventNanos watermark) {
   gate_ = std::move(gate);
   slots_ = slots;
   bytes_ = bytes;
-  return element(1, watermark, {});
+  return element({std::move(stamp)}, watermark);
 }
 
 RemoteElement BlockResults::queued(const Ticket& output, Deliver deliver) {
-  return std::make_shared<BlockResults>(std::move(deliver))->within(output, 1, {});
+  return std::make_shared<BlockResults>(std::move(deliver))->within(output, {output.stamp()});
 }
 
 RemoteElement BlockResults::queued(const Ticket& output, std::unique_ptr<BlockValues> values, std::size_t bytes,
@@ -23,27 +23,25 @@ RemoteElement BlockResults::queued(const Ticket& output, std::unique_ptr<BlockVa
   output.block_results()->gate_->observe(each, bytes / values->left(), values->left());
   const auto results = std::make_shared<BlockResults>();
   results->values_ = std::move(values);
-  return results->within(output, 1, {});
+  return results->within(output, {output.stamp()});
 }
 
-RemoteElement BlockResults::run_of(const Ticket& output, std::vector<std::string_view> values, Origins origins,
-                                   CellPtr owner, Duration each) {
-  const std::size_t elements = values.size();
-  return std::make_shared<BlockResults>()->within(output, elements,
-                                                  outcome_of(std::move(values), std::move(owner), each), origins);
+RemoteElement BlockResults::run_of(const Ticket& output, std::vector<std::string_view> values,
+                                   std::vector<Stamp> stamps, CellPtr owner, Duration each) {
+  return std::make_shared<BlockResults>()->within(output, std::move(stamps),
+                                                  outcome_of(std::move(values), std::move(owner), each));
 }
 
-RemoteElement BlockResults::within(const Ticket& output, std::size_t elements, Outcome outcome, Origins origins) {
+RemoteElement BlockResults::within(const Ticket& output, std::vector<Stamp> stamps, Outcome outcome) {
   gate_ = output.block_results()->gate_;
   output_ = output;
-  return element(elements, output.origin().watermark, std::move(outcome), origins);
+  return element(std::move(stamps), output.origin().watermark, std::move(outcome));
 }
 
-RemoteElement BlockResults::element(std::size_t elements, EventNanos watermark, Outcome outcome, Origins origins) {
-  // The elements of a block have no tokens or event times. Their stamps only say where in the file they come from.
-  const Ticket::Element each{.stamp = {}, .origin = {.watermark = watermark}};
-  std::vector all(elements, each);
-  for (std::size_t i = 0; i < origins.size(); ++i) all[i].stamp.partition = origins[i];
+RemoteElement BlockResults::element(std::vector<Stamp> stamps, EventNanos watermark, Outcome outcome) {
+  std::vector<Ticket::Element> all;
+  all.reserve(stamps.size());
+  for (Stamp& stamp : stamps) all.push_back({.stamp = std::move(stamp), .origin = {.watermark = watermark}});
   return {Ticket(shared_from_this(), std::move(all)), {}, std::make_shared<Cell>(std::move(outcome)), nullptr};
 }
 

@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <memory>
-#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -24,13 +23,12 @@ class BlockResults final : public SlotOwner, public std::enable_shared_from_this
   // A gate or a queue calls this function when it is the turn of a BlockOutput, instead of passing an element on.
   using Deliver = absl::AnyInvocable<void(const Ticket&, Delivery&)>;
 
-  using Origins = std::span<const OriginId>;
-
   explicit BlockResults(Deliver deliver = nullptr) : deliver_(std::move(deliver)) {}
 
   // Returns the element that stands for the output after a gate. Call it once, when the gate has given the output its
-  // slots.
-  RemoteElement admitted(std::shared_ptr<SlotOwner> gate, std::size_t slots, std::size_t bytes, EventNanos watermark);
+  // slots. The ticket keeps the stamp, which has the token of the output.
+  RemoteElement admitted(std::shared_ptr<SlotOwner> gate, std::size_t slots, std::size_t bytes, Stamp stamp,
+                         EventNanos watermark);
   // Returns an element that stands for the output in a queue. `output` is the ticket that has the output's slots, and
   // the element keeps these slots.
   static RemoteElement queued(const Ticket& output, Deliver deliver);
@@ -39,10 +37,13 @@ class BlockResults final : public SlotOwner, public std::enable_shared_from_this
                               Duration each);
   // Returns an ordinary run of the values that a worker has sent back, which also keeps the slots of `output`. `owner`
   // keeps the values alive, and each value has taken the time `each`.
-  static RemoteElement run_of(const Ticket& output, std::vector<std::string_view> values, Origins origins,
+  static RemoteElement run_of(const Ticket& output, std::vector<std::string_view> values, std::vector<Stamp> stamps,
                               CellPtr owner, Duration each);
 
-  void deliver(const Ticket& ticket, Delivery& delivery) { deliver_(ticket, delivery); }
+  void deliver(const Ticket& ticket, Delivery& delivery) {
+    const WithStamp own(delivery, ticket.stamp());
+    deliver_(ticket, delivery);
+  }
 
   void free_slots(std::size_t /*elements*/, std::size_t /*bytes*/) override {}
   void leave() override;
@@ -52,8 +53,8 @@ class BlockResults final : public SlotOwner, public std::enable_shared_from_this
 
  private:
   // Makes an element that keeps the ticket `output` instead of having slots of its own.
-  RemoteElement within(const Ticket& output, std::size_t elements, Outcome outcome, Origins origins = {});
-  RemoteElement element(std::size_t elements, EventNanos watermark, Outcome outcome, Origins origins = {});
+  RemoteElement within(const Ticket& output, std::vector<Stamp> stamps, Outcome outcome = {});
+  RemoteElement element(std::vector<Stamp> stamps, EventNanos watermark, Outcome outcome = {});
 
   Deliver deliver_;
   std::unique_ptr<BlockValues> values_;

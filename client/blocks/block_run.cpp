@@ -5,10 +5,11 @@
 // So it divides the block into *parts*, each of which is either done or left to the source. For example, if row 51 of
 // 100 is bad, there are three parts: 1-50 are done, 51 is not, and 52-100 are done.
 //
-// A *split* is a range of one file (runtime/sources/blocks/block.hpp). A task has one of two forms:
+// A *split* is a range of one file (runtime/sources/blocks/block.hpp). A task has one of three forms:
 // - With *notes*, which describe the state of the source's parser, it has one split of bytes. read_block() gives them
 //   to a FileParser.
 // - Without notes, it has splits that count records, as in a Parquet file. read_splits() uses a FileReader for each.
+// - A live source sends *runs* of messages instead. read_runs() gives each to a FileParser of its own.
 #include <algorithm>
 #include <chrono>
 #include <ctime>
@@ -92,12 +93,19 @@ class BlockRun {
   void run(const BlockStage::Input& input) {
     const bool reads_objects = std::ranges::any_of(
         input.head.splits, [](const Split& split) { return !split.is_sent && is_object_path(split.path); });
-    const std::chrono::nanoseconds longest = input.head.notes ? kLongestBlock : block_sizes().longest_task;
+    const std::chrono::nanoseconds longest =
+        input.head.notes || !input.head.runs.empty() ? kLongestBlock : block_sizes().longest_task;
     deadline_ = LoopTurn::now() + longest * (reads_objects ? kPatienceForObjects : 1);
     if (reads_objects) stop_ = this_task::stop_token();
     const StopScope scope(stop_);
     try {
-      input.head.notes ? read_block(input, *input.head.notes) : read_splits(input);
+      if (input.head.notes) {
+        read_block(input, *input.head.notes);
+      } else if (!input.head.runs.empty()) {
+        read_runs(input);
+      } else {
+        read_splits(input);
+      }
     } catch (const BlockAggregator::PartLost&) {
       // The open part is incomplete. Keep only the results of the finished parts, and the source reads the rest.
       output_.results.resize(results_before_);
@@ -139,9 +147,7 @@ class BlockRun {
     output_.report.is_unseen = !split.is_sent && !file;
     if (output_.report.is_unseen) return;
     path_ = split.path;
-    parser_ = setup_->parser_for(path_);
-    parser_->begin_block(notes);
-    last_ = parser_->progress();
+    begin_parser(notes);
     for (std::uint64_t left = file ? split.count : input.bytes.size(); left > 0;) {
       const auto most = static_cast<std::size_t>(std::min<std::uint64_t>(left, FollowedFile::kChunkBytes));
       const std::string_view bytes =
@@ -150,6 +156,27 @@ class BlockRun {
       if (bytes.empty() || !take(bytes, left == 0)) break;
     }
     end_part();
+  }
+
+  // Each run is from one partition, which has its own watermark. So no part has records of two runs.
+  void read_runs(const BlockStage::Input& input) {
+    std::string_view bytes = input.bytes;
+    for (const BlockHead::Run& run : input.head.runs) {
+      if (is_at_limit() || run.bytes > bytes.size()) return;
+      begin_parser(run.notes);
+      steps_.begin_run();
+      take(bytes.substr(0, run.bytes), true);
+      bytes.remove_prefix(run.bytes);
+      end_part();
+      output_.report.split_ends.push_back({output_.report.parts.size()});
+    }
+  }
+
+  void begin_parser(const std::string& notes) {
+    parser_ = setup_->parser_for(path_);
+    parser_->begin_block(notes);
+    last_ = parser_->progress();
+    appended_ = used_ = 0;
   }
 
   // Reads the splits in order until a limit is reached. `is_unseen` stays true unless the worker sees one of their

@@ -18,7 +18,7 @@ namespace penstock::detail {
   const std::size_t size = std::min(left, Upcoming::kMost);
   Decoder in(unread_);
   for (std::size_t i = 0; i < size; ++i) {
-    origins_[i] = output_->read_origin(in);
+    lines_[i] = output_->read_line(in);
     if (!in.view(values_[i])) refuse_block_results(in);
   }
   if (size == left && in.left() > 0) refuse_block_results(in);

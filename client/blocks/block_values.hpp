@@ -3,6 +3,7 @@
 // wait in gather() as one element, and gather() reads them from the worker's bytes when their turn has come.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <memory>
@@ -10,6 +11,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/blocks/block_plan.hpp"
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/graph/upcoming.hpp"
 
@@ -24,7 +26,7 @@ class BlockValues {
   struct Taken {
     std::size_t index;
     std::string_view bytes;
-    OriginId origin;
+    SentLine line;  // as in BlockOutput::line_in_part()
   };
 
   BlockValues(std::shared_ptr<const BlockOutput> output, std::string_view section, std::size_t count)
@@ -41,8 +43,11 @@ class BlockValues {
   Taken take() {
     --left_;
     const std::size_t index = taken_++;
-    return {index, values_[index], origins_[index]};
+    return {index, values_[index], lines_[index]};
   }
+  const BlockOutput& output() const { return *output_; }
+  // Returns the line of the first value that was not taken, or that of the one before it.
+  SentLine first_line_left() const { return lines_[std::min(taken_, std::max<std::size_t>(size_, 1) - 1)]; }
 
  private:
   const std::shared_ptr<const BlockOutput> output_;
@@ -52,7 +57,7 @@ class BlockValues {
   std::size_t left_;
   // The current batch has `size_` values, and take() has returned the first `taken_` of them.
   std::array<std::string_view, Upcoming::kMost> values_;
-  std::array<OriginId, Upcoming::kMost> origins_{};
+  std::array<SentLine, Upcoming::kMost> lines_{};
   std::size_t size_ = 0;
   std::size_t taken_ = 0;
 };

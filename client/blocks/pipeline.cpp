@@ -65,17 +65,18 @@ class ValuesStep final : public BlockStep {
     }
     std::vector<std::string_view> values;
     values.reserve(std::min(cursor.slots, cursor.bytes));
-    std::vector<OriginId> origins;
-    origins.reserve(values.capacity());
+    std::vector<Stamp> stamps;
+    stamps.reserve(values.capacity());
     guarded(node, delivery, [&] {
       while (reader->left() > 0) {
         if (reader->needs_batch()) reader->read_batch();
         const BlockValues::Taken value = reader->take();
         values.push_back(value.bytes);
-        origins.push_back(value.origin);
+        stamps.push_back(cursor.output.stamp_at(value.line, delivery.token()));
       }
       const RunScope run(values.size());
-      inlet_.push(BlockResults::run_of(cursor.ticket, std::move(values), origins, block.owner, block.each), delivery);
+      inlet_.push(BlockResults::run_of(cursor.ticket, std::move(values), std::move(stamps), block.owner, block.each),
+                  delivery);
     });
     return false;
   }

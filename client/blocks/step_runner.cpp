@@ -66,6 +66,12 @@ void StepRunner::link(Step& step, const Step* maker, IntervalMaker* intervals, c
   step.entry = passes && !step.branches && &step + 1 < step.end ? (&step + 1)->entry : &step;
 }
 
+void StepRunner::begin_run() {
+  for (const Step& step : steps_) {
+    if (step.intervals) step.intervals->begin_run();
+  }
+}
+
 // ---- functions ----------------------------------------------------------------------------------
 
 bool StepRunner::add(Value& record, std::uint64_t line) {
@@ -229,11 +235,12 @@ void StepRunner::fold_pending() {
     for (const Pending& each : folds)
       behind_from = std::min(behind_from, intervals.locate(each.step->window, first.time));
     const bool is_alone = !folds.empty() && intervals.needs_own_interval(behind_from);
-    if (is_alone) end_interval(*first.step, /*before_record=*/true);
+    if (intervals.take_new_slice() || is_alone) end_interval(*first.step, /*before_record=*/true);
     for (const Pending& each : folds) fold(each, first.time, intervals.place(each.step->window));
     has_folded_ = true;
     bytes_ += first.bytes;
-    if (intervals.add(first.time, behind_from, timed.substr(0, first.bytes)) || is_alone) end_interval(*first.step);
+    if (intervals.add(first.time, behind_from, line_, timed.substr(0, first.bytes)) || is_alone)
+      end_interval(*first.step);
     timed.remove_prefix(first.bytes);
   }
 }

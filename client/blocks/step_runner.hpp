@@ -41,6 +41,8 @@ class StepRunner {
   // MissingSharedValue.
   StepRunner(const BlockPlan& plan, const std::vector<BoundPlan::Step>& stages, Encode encode_record);
 
+  // Says that the next records are consecutive messages of one partition. Call it between two parts.
+  void begin_run();
   // Returns false if a function has thrown. Then the record has left no trace.
   bool add(Value& record, std::uint64_t line);
   // Returns whether the part has so many values or partial results that the caller should end it.

@@ -71,6 +71,14 @@ std::size_t IntervalMaker::add_window(const IntervalRules& rules) {
   return windows_.size() - 1;
 }
 
+void IntervalMaker::begin_run() {
+  newest_ = watermark_ = due_ = kUntimed;
+  for (Window& window : windows_) {
+    window.slice = {};
+    window.latest_slice = kUntimed;
+  }
+}
+
 EventNanos IntervalMaker::take_time(const Value& element, SentLine line, std::string& encoded) const {
   if (has_elements_) {
     encode(line, encoded);
@@ -81,7 +89,7 @@ EventNanos IntervalMaker::take_time(const Value& element, SentLine line, std::st
 
 // A total has neither a grid nor a gap, and keeps its one place for all times.
 EventNanos IntervalMaker::locate(std::size_t window, EventNanos time) {
-  auto& [rules, grid, slice, place, behind_from] = windows_[window];
+  auto& [rules, grid, slice, place, behind_from, latest_slice] = windows_[window];
   // A *slice* is a range of times that belong to the same windows, and each slice usually has its own partial results.
   // But if windows overlap and the order of the elements matters, all slices share lane 0. Then a partial result ends
   // when its key has an element in another slice, so it never skips an element of one of its windows.
@@ -89,6 +97,8 @@ EventNanos IntervalMaker::locate(std::size_t window, EventNanos time) {
     slice = grid->slice_at(time);
     place = {rules.commutes || !grid->overlaps() ? slice.from : 0, slice.from, slice.to};
     behind_from = grid->end(slice.windows.first);
+    has_new_slice_ = has_new_slice_ || slice.from > latest_slice;
+    latest_slice = std::max(latest_slice, slice.from);
   } else if (rules.gap != 0) {
     // For sessions, later elements within the gap may join, but only if neither order nor grouping changes the result.
     place = {0, time, rules.commutes && rules.is_exact ? time_plus(time, rules.gap) : time};
@@ -97,8 +107,8 @@ EventNanos IntervalMaker::locate(std::size_t window, EventNanos time) {
   return behind_from;
 }
 
-bool IntervalMaker::add(EventNanos time, EventNanos behind_from, std::string_view encoded) {
-  ++head_.elements;
+bool IntervalMaker::add(EventNanos time, EventNanos behind_from, SentLine line, std::string_view encoded) {
+  if (head_.elements++ == 0) head_.first_line = line;
   head_.behind_from = std::min(head_.behind_from, behind_from);
   if (time < head_.newest) head_.disorder = std::max(head_.disorder, time_plus(head_.newest, -time));
   head_.oldest = std::min(head_.oldest, time);

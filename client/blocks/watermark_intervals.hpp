@@ -14,6 +14,9 @@
 // *behind*, which means that it is late or revises a window. An element that the worker knows to be behind has an
 // interval of its own.
 //
+// A run of Kafka messages has the watermark of its partition. Other partitions may hold the true watermark back, but it
+// can pass a due time only where that of the run does. So the same intervals serve, if each run begins without a watermark.
+//
 // A total needs no watermark, and with the option any_order no block of a complete file moves one. Then each part of
 // the block (block_run.cpp) is one interval.
 #pragma once
@@ -24,6 +27,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "client/blocks/block_plan.hpp"
@@ -64,6 +68,7 @@ struct IntervalHead {
   std::int64_t disorder = 0;            // An element was so far behind an earlier one of this interval.
   EventNanos behind_from = kEndOfTime;  // This watermark makes an element late, or lets it revise a window.
   std::uint64_t elements = 0;           // So many elements have come to event_time().
+  SentLine first_line = 0;              // The record of its first element has this line.
 };
 
 // Decides on a worker where the watermark intervals of one event_time() end. Its watermark never exceeds the true one.
@@ -75,6 +80,9 @@ class IntervalMaker {
   // Returns the number of the window.
   std::size_t add_window(const IntervalRules& rules);
 
+  // Forgets the times of the earlier records, which may be from another partition.
+  void begin_run();
+
   // Returns the event time. It also appends the element to `encoded`, if intervals have their elements.
   EventNanos take_time(const Value& element, SentLine line, std::string& encoded) const;
   // Finds the partial result of this window that an element with this time belongs to, and stores that for place().
@@ -82,8 +90,11 @@ class IntervalMaker {
   EventNanos locate(std::size_t window, EventNanos time);
   const BlockAggregator::Place& place(std::size_t window) const { return windows_[window].place; }
   bool needs_own_interval(EventNanos behind_from) const { return has_elements_ && behind_from <= watermark_; }
+  // Returns whether the located element is the first one of its run in a later slice. It must then begin an interval,
+  // because its windows keep the token of that interval's first message, and hold the commit back from there.
+  bool take_new_slice() { return std::exchange(has_new_slice_, false); }
   // Call it after the aggregators have got the element. Returns true if the interval must end.
-  bool add(EventNanos time, EventNanos behind_from, std::string_view encoded);
+  bool add(EventNanos time, EventNanos behind_from, SentLine line, std::string_view encoded);
 
   // Appends the head and the elements. Returns false if the interval is empty.
   bool end_interval(std::string& out);
@@ -96,12 +107,14 @@ class IntervalMaker {
     Grid::Slice slice = {};
     BlockAggregator::Place place{0, kUntimed, kEndOfTime};
     EventNanos behind_from = kEndOfTime;
+    EventNanos latest_slice = kEndOfTime;  // The latest slice of the run begins at this time. A file has no runs.
   };
 
   Owned<TimestampAssigner> assigner_;
   std::vector<Window> windows_;
   bool has_elements_ = false;
   bool has_watermarks_ = false;
+  bool has_new_slice_ = false;
 
   IntervalHead head_;
   std::string elements_;

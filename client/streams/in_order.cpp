@@ -4,6 +4,7 @@
 #include <atomic>
 #include <utility>
 
+#include "client/blocks/block_output.hpp"
 #include "client/blocks/block_results.hpp"
 #include "client/log.hpp"
 #include "client/streams/ordered_queue.hpp"
@@ -171,11 +172,19 @@ bool InOrder::deliver_block_values() {
   BlockValues& values = *rest_->values;
   Reservation& number = rest_->run.reservation;
   const std::atomic<bool>& is_in_fork = sequence()->branch_order.is_ranked;
+  const Token& first = rest_->run.ticket.stamp().token;
   const auto emit = [&](Delivery& delivery) {
-    if (values.needs_batch()) rest_->decoded = decode_ahead(values.read_batch());
+    if (values.needs_batch()) {
+      if (first) delivery = Delivery(first);  // The values are not done if they cannot be read.
+      rest_->decoded = decode_ahead(values.read_batch());
+    }
     const BlockValues::Taken value = values.take();
+    if (first) {
+      delivery = Delivery(values.output().stamp_at(value.line, first));
+    } else {
+      delivery.set_origin(values.output().origin_at(value.line));
+    }
     const OutcomeDelivery scope(delivery);
-    delivery.set_origin(value.origin);
     if (value.index < rest_->decoded) return emit_decoded(value.index, delivery);
     emit_values({}, {&value.bytes, 1}, nullptr, delivery);
   };

@@ -162,9 +162,9 @@ void Scatter::count_single() {
 void Scatter::enter(std::shared_ptr<BlockResults> results, std::size_t slots, std::size_t bytes, Delivery& delivery) {
   keep_pace();
   tracker_of(*this)->hold_if_paused(delivery);
-  auto element = [results = std::move(results), gate = std::weak_ptr(gate_), slots, bytes,
-                  watermark = watermark_.load(std::memory_order_relaxed)] {
-    return results->admitted(gate.lock(), slots, bytes, watermark);
+  auto element = [results = std::move(results), gate = std::weak_ptr(gate_), slots, bytes, stamp = delivery.stamp(),
+                  watermark = watermark_.load(std::memory_order_relaxed)]() mutable {
+    return results->admitted(gate.lock(), slots, bytes, std::move(stamp), watermark);
   };
   gate_->enter(ScatterGate::Results{slots, bytes, std::move(element)}, delivery);
 }

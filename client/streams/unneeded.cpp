@@ -6,8 +6,10 @@
 #include <utility>
 #include <vector>
 
+#include "client/blocks/block_values.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/detail/fork.hpp"
+#include "runtime/graph/tokens/token_run.hpp"
 #include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
@@ -42,7 +44,9 @@ void drop_unneeded(const Cancellable& node, const PortPtr& port, Ticket ticket, 
   if (ticket.block_results() == nullptr) note_dropped(dynamic_cast<const NodeBase&>(node), ticket.rows());
   // No other branch will handle these elements, so their source must not count them as done.
   if (node.has_stopped_source()) {
-    for (std::size_t i = 0; i < ticket.size(); ++i) ticket.stamp(i).token.mark_not_done();
+    const BlockValues* const values = ticket.block_values();
+    const SentLine delivered = values != nullptr ? values->first_line_left() : 0;
+    for (std::size_t i = 0; i < ticket.size(); ++i) later_token(ticket.stamp(i).token, delivered).mark_not_done();
   }
   // Once no branch has the ticket, the inputs of the task are unneeded too, so `with_inputs` is true.
   if (cell) ticket.when_unused([port, cell = std::move(cell)] { cancel_unfinished(*port, cell, true); });

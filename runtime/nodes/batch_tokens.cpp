@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "penstock/detail/graph/token_set.hpp"
+
 namespace penstock::detail {
 
 struct BatchTokens::Parts {
-  std::vector<Token> tokens;
+  Token tokens;
   EventNanos time = kUntimed;
   std::vector<Delivery> probes;
 };
@@ -17,7 +19,7 @@ BatchTokens::~BatchTokens() = default;
 
 void BatchTokens::append(const Token& token, EventNanos time) {
   if (!parts_) parts_.reset(new Parts);
-  if (token) parts_->tokens.push_back(token);
+  add_token(parts_->tokens, token);
   parts_->time = std::max(parts_->time, time);
 }
 
@@ -34,7 +36,7 @@ void BatchTokens::saves(SavedState& saved) {
 
 Stamp BatchTokens::take() {
   const auto taken = std::move(parts_);
-  return taken ? Stamp(Token::join(std::move(taken->tokens)), taken->time) : Stamp();
+  return taken ? Stamp(std::move(taken->tokens), taken->time) : Stamp();
 }
 
 EventNanos BatchTokens::limit(EventNanos watermark) const {

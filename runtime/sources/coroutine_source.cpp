@@ -277,6 +277,11 @@ Token CoroutineNode::with_alarm(Token token) const {
   });
 }
 
+std::function<void()> CoroutineNode::take_over_alarm() {
+  watches_tokens_ = false;
+  return [alarm = alarm_] { alarm->wake(); };
+}
+
 asio::awaitable<void> CoroutineNode::wind_down(std::function<std::size_t()> unreleased, Duration longest_wait) {
   const WindingDown keeps_drain_waiting(graph());
   if (advance(SourceEvent::kWindDown) == SourceAction::kGiveUp) set_wanted(false);

@@ -10,30 +10,19 @@
 #include <mutex>
 #include <optional>
 
-#include "penstock/detail/sources/block_taker.hpp"
 #include "runtime/graph/write_burst.hpp"
+#include "runtime/sources/blocks/read_ahead.hpp"
 #include "runtime/sources/folder/folder_input.hpp"
 #include "runtime/sources/inputs/byte_stream.hpp"
 #include "runtime/sources/inputs/declared_input.hpp"
 #include "runtime/sources/inputs/source_pattern.hpp"
+#include "runtime/sources/source_turn.hpp"
 
 namespace penstock::detail {
 namespace {
 
 bool is_byte_stream(const FileSetup& setup) {
   return ByteStream::is_descriptor(setup.path) || (setup.has_records && ByteStream::is_pipe_or_device(setup.path));
-}
-
-// Waits until the task of a worker or a request is ready, and resumes on the loop.
-asio::awaitable<void> until_ready(Awaited& task, const std::shared_ptr<Loop>& loop) {
-  return suspend([&task, loop](const std::shared_ptr<Wait>& wait) {
-    wait->allow_cancellation([] {});
-    task.when_ready(
-        [weak = std::weak_ptr(loop),
-         resume = loop->while_lasts([wait](const std::exception_ptr& /*error*/) { wait->complete(); })]() mutable {
-          if (const auto alive = weak.lock()) alive->post([resume = std::move(resume)]() mutable { resume(nullptr); });
-        });
-  });
 }
 
 // Turns the error into that of the source. For records it is an outage, which no error policy skips.
@@ -43,20 +32,6 @@ std::exception_ptr explained(const FileSetup& setup, const FileError& error) {
 }
 
 }  // namespace
-
-// The time for which the source emits before it lets the loop run other work. Yielding costs a system call, and each
-// file sink needs a few more for its waiting lines. Together they take as long as dozens of short elements.
-class FileSource::Turn {
- public:
-  explicit Turn(const Loop& loop) : loop_(&loop), end_(loop.now() + kLength) {}
-  bool is_over() const { return loop_->has_virtual_time() || loop_->now() >= end_; }
-
- private:
-  static constexpr Duration kLength = std::chrono::microseconds{500};
-
-  const Loop* loop_;
-  TimePoint end_;
-};
 
 // A record that could not be read, with its error.
 struct FileSource::Unread {
@@ -79,7 +54,7 @@ FileSource::FileSource(const NodeContext& context, FileSetup&& setup)
   setup_.poll_interval.positive(std::string(setup_.kind) + "(): poll_interval");
   setup_.loop = {};  // the graph must not keep the loop alive
   declare_input(*this, setup_);
-  setup_.find_executor = [this] { return find_executor(); };
+  setup_.find_executor = [this] { return executor_.find(*this, setup_); };
 }
 
 FileSource::~FileSource() = default;
@@ -137,7 +112,7 @@ asio::awaitable<void> FileSource::emit_input() {
   } catch (...) {
     failure = std::current_exception();
   }
-  if (executor_) executor_->withdraw();
+  executor_.withdraw();
   if (failure) std::rethrow_exception(failure);
 }
 
@@ -147,18 +122,6 @@ void FileSource::note_lag() {
   input_->note_lag();
   if (const auto bytes = shows_progress_ ? input_->progress() : std::nullopt)
     set_progress(bytes->done, bytes->total, ProgressUnit::kBytes);
-}
-
-// Returns the executor with which workers read blocks, or null unless scatter() is the only next node. It also returns
-// null while persist() must see each element, as after a crash, when it counts them to find the one that has caused it.
-std::shared_ptr<BlockExecutor> FileSource::find_executor() {
-  if (!executor_shape_.take_change()) return executor_;
-  const std::vector<NodePtr> next = downstreams_of(*this);
-  const Downstreams& all = as_outlet()->downstreams();
-  auto* const taker = all.count() == 1 && next.size() == 1 ? dynamic_cast<BlockTaker*>(next.front().get()) : nullptr;
-  const bool may_ask =
-      taker != nullptr && setup_.setup_from != nullptr && !all.is_recorded() && !loop()->has_virtual_time();
-  return executor_ = may_ask ? taker->block_executor(*this, setup_) : nullptr;
 }
 
 // The coroutine suspends only if the stream or a worker makes it wait, or its turn is over. A stop loses no element,
@@ -193,7 +156,7 @@ asio::awaitable<void> FileSource::emit_all(Next next) {
 
 // Returns the last result of find(). If that was pushed, the caller must settle the delivery.
 Found FileSource::emit_for_a_turn(Next next, Delivery& delivery) {
-  const Turn turn(*loop());
+  const SourceTurn turn(*loop());
   // File sinks buffer their lines until the turn ends, which saves system calls.
   WriteBurst burst(loop());
   for (;;) {
@@ -257,13 +220,13 @@ Found FileSource::find(Next next, Unread& unread) {
   return {Found::Kind::kElement};
 }
 
-inline bool FileSource::must_settle(const Turn& turn, Delivery& delivery) {
+inline bool FileSource::must_settle(const SourceTurn& turn, Delivery& delivery) {
   return !has_settled(delivery) && (!delivery.immediate_success() || turn.is_over());
 }
 
 // Pushes records of the batch until one must wait or has failed, the turn is over, or the source stops. Returns whether
 // the caller must settle the last delivery.
-bool FileSource::push_batch(const Turn& turn, Delivery& delivery) {
+bool FileSource::push_batch(const SourceTurn& turn, Delivery& delivery) {
   const RecordBatch& records = batch();
   for (;;) {
     if (pushed_ % Upcoming::kMost == 0 && filled_ - pushed_ > 1)

@@ -34,8 +34,8 @@ class Alignment {
   // join. sources_in_step_with() returns that list.
   explicit Alignment(std::vector<std::shared_ptr<Partitions>> sources) : sources_(std::move(sources)) {}
 
-  // Reads the progress of all partitions. `is_waiting` says that a partition of this source has elements, but no turn.
-  void look(TimePoint now, EventNanos wall, bool is_waiting);
+  // Reads the progress of all partitions. Call it when a partition of this source has elements, but no turn.
+  void look(TimePoint now, EventNanos wall);
   // Returns how many elements the partition may emit, as of the last look().
   std::uint64_t turn_of(const PartitionPace& partition) const;
   // Wakes the related sources, whose partitions may be waiting for the progress of this one.

@@ -73,6 +73,15 @@ void PartitionTimes::note(std::uint64_t partition, EventNanos time) {
   if (may_be_slowest) find_slowest();
 }
 
+// Two rounds through `latest` publish the time, wherever the first one begins.
+void PartitionTimes::note_pace(std::uint64_t partition, EventNanos time, std::uint64_t elements) {
+  const auto found = lanes_.find(partition);
+  if (found == lanes_.end()) return;
+  Lane& lane = found->second;
+  for (std::uint64_t left = std::min<std::uint64_t>(elements, 2 * lane.latest.size()); left > 0; --left)
+    lane.measure_pace(time);
+}
+
 std::set<std::uint64_t> PartitionTimes::caught_up() const {
   std::set<std::uint64_t> ids;
   for (const auto& source : sources_) {

@@ -28,6 +28,8 @@ class PartitionTimes {
   // Notes the time of an element. The partition 0 means "unknown", as for a batch of several elements. Such a time
   // counts for all partitions.
   void note(std::uint64_t partition, EventNanos time);
+  // Lets the pace of a partition follow so many elements with this time, which do not count for the watermark.
+  void note_pace(std::uint64_t partition, EventNanos time, std::uint64_t elements);
   // Returns the partitions that their sources have read to the end. Their last elements may still be in flight.
   std::set<std::uint64_t> caught_up() const;
   // A partition becomes idle if it was caught up and has had no element since the last call. Returns whether all are

@@ -228,6 +228,10 @@ void WatermarkMaker::note_disorder(EventNanos oldest, std::int64_t among_them) {
   if (behind > facts_->enough_delay) facts_->enough_delay = behind;
 }
 
+void WatermarkMaker::note_pace(std::uint64_t partition, EventNanos time, std::uint64_t elements) {
+  if (PartitionTimes* const partitions = partitions_) partitions->note_pace(partition, time, elements);
+}
+
 void WatermarkMaker::pass_watermark(EventNanos newest, Delivery& delivery) {
   may_wait_ ? backlog_->offer(newest) : move_watermark(newest, delivery);
 }

@@ -3,7 +3,6 @@
 #include "penstock/broadcast.hpp"
 #include "penstock/queue.hpp"
 #include "penstock/stream.hpp"
-#include "runtime/connectors/kafka/tracked_offsets.hpp"
 
 namespace penstock {
 
@@ -11,9 +10,6 @@ template class AsCompleted<int>;
 template class Broadcast<int>;
 template class Queue<int>;
 template std::size_t wait_first(const std::vector<Future<int>>&);
-void use(kafka::TrackedOffsets& offsets) {
-  offsets.with([](kafka::OffsetTracker&) {});
-}
 std::vector<int> values_of(const Stream<int>& stream) { return stream.sink_to_vector().values(); }
 
 }  // namespace penstock

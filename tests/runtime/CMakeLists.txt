@@ -18,7 +18,7 @@ penstock_test(runtime_test LABEL unit
     graph_end_test.cpp graph_report_test.cpp handle_test.cpp interval_test.cpp lambda_location_test.cpp line_splitter_test.cpp log_test.cpp loop_test.cpp
     loop_end_test.cpp options_test.cpp ownership_test.cpp reconnect_test.cpp retry_test.cpp sending_sink_test.cpp
     signature_test.cpp size_test.cpp source_test.cpp source_phase_test.cpp stream_test.cpp surgery_test.cpp tail_test.cpp task_test.cpp
-    token_test.cpp unheard_source_test.cpp union_with_test.cpp virtual_loop_test.cpp waiting_test.cpp zip_test.cpp
+    token_set_test.cpp token_test.cpp unheard_source_test.cpp union_with_test.cpp virtual_loop_test.cpp waiting_test.cpp zip_test.cpp
     zip_latest_test.cpp error_log_test.cpp outage_test.cpp shared_values_test.cpp source_backlog_test.cpp
     exception_codec_test.cpp registered_classes_test.cpp whole_values_test.cpp
     complete_filenames_test.cpp rotation_test.cpp source_report_test.cpp text_decoder_test.cpp wait_out_test.cpp

@@ -58,8 +58,8 @@ bool joins_by_later_watermarks(NodeBase& windows) {
 }
 
 // Runs the action with a delivery of its own, so that no error hides another one. `all` waits for that delivery.
-void deliver_apart(NodeBase& node, Delivery& all, absl::FunctionRef<void(Delivery&)> action) {
-  Delivery own;
+void deliver_apart(NodeBase& node, Stamp stamp, Delivery& all, absl::FunctionRef<void(Delivery&)> action) {
+  Delivery own(std::move(stamp));
   guarded(node, own, [&] {
     const OutcomeDelivery scope(own);  // This lets a later scatter() make the delivery wait.
     action(own);
@@ -98,10 +98,13 @@ class TimestampStep final : public BlockStep {
       if (node.meter() != nullptr) node.meter()->emitted(head.elements);
       count_work_of_worker(head.elements);
       interval->note_slow_paths();
-      deliver_apart(from, delivery, [&](Delivery& own) {
+      // The partial results stand for many elements, so they have a partition, but no origin.
+      const SentLine first_line = cursor.output.line_in_part(head.first_line);
+      Stamp stamp(later_token(delivery.token(), first_line), kUntimed, delivery.partition());
+      deliver_apart(from, std::move(stamp), delivery, [&](Delivery& own) {
         // A function downstream may have destroyed the node during an earlier interval.
         if (const NodePtr alive = life->pin()) interval->enter_branches(cursor.index, {}, own);
-        clock_.have_passed(head.oldest, head.newest, head.disorder, own);
+        clock_.have_passed(head.oldest, head.newest, head.disorder, head.elements, own);
       });
     }
     return false;
@@ -112,11 +115,8 @@ class TimestampStep final : public BlockStep {
                         Delivery& delivery) const {
     for (Decoder in(elements); in.left() > 0;) {
       bool is_read = false;
-      const OriginId origin = output.read_origin(in);
-      deliver_apart(from, delivery, [&](Delivery& own) {
-        own.set_origin(origin);
-        is_read = clock_.receive_from(in, own);
-      });
+      Stamp stamp = output.stamp_at(output.read_line(in), delivery.token());
+      deliver_apart(from, std::move(stamp), delivery, [&](Delivery& own) { is_read = clock_.receive_from(in, own); });
       if (!is_read) refuse_block_results(in);
     }
   }

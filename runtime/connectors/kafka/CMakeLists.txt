@@ -10,6 +10,7 @@ penstock_connector(kafka
   configuration.cpp
   consumer.cpp
   consumer_findings.cpp
+  consumer_messages.cpp
   consumer_offsets.cpp
   consumer_persisted.cpp
   consumer_setup.cpp
@@ -27,6 +28,10 @@ penstock_connector(kafka
   partitions/membership.cpp
   inspection/message_comparer.cpp
   message.cpp
+  runs/message_parser.cpp
+  runs/message_run.cpp
+  runs/taken_run.cpp
+  offsets/tracked_run.cpp
   oauth.cpp
   offsets/offset_resets.cpp
   offset_tracker.cpp
@@ -41,6 +46,5 @@ penstock_connector(kafka
   tables/table_use.cpp
   teardown.cpp
   to_kafka.cpp
-  tracked_offsets.cpp
   sink/transactions.cpp)
 target_link_libraries(penstock_kafka PRIVATE PkgConfig::rdkafka)

@@ -1,11 +1,9 @@
 #include "runtime/connectors/kafka/consumer.hpp"
 
 #include <algorithm>
-#include <asio/use_awaitable.hpp>
 #include <thread>
 
 #include "penstock/detail/sources/coroutine_source.hpp"
-#include "runtime/connectors/kafka/message.hpp"
 #include "runtime/connectors/kafka/partitions/partition_list.hpp"
 #include "runtime/connectors/kafka/teardown.hpp"
 #include "runtime/connectors/kafka/temporary_errors.hpp"
@@ -24,13 +22,6 @@ constexpr auto kLeaveTimeout = std::chrono::seconds{6};
 // How long the loop waits for a request of the PartitionFinder or the Inspector.
 constexpr auto kFinderTimeout = std::chrono::milliseconds{200};
 
-// Adds the partition, which the messages of librdkafka do not contain.
-std::string error_text_of(const rd_kafka_message_t& failed) {
-  const std::string text = rd_kafka_message_errstr(&failed);
-  if (failed.rkt == nullptr || failed.partition < 0) return text;
-  return std::string(rd_kafka_topic_name(failed.rkt)) + " [" + std::to_string(failed.partition) + "]: " + text;
-}
-
 // If the client did not leave the group, librdkafka waits for outstanding answers, up to session.timeout.ms. The loop
 // must not wait for that.
 void destroy_in_background(rd_kafka_t* client, std::shared_ptr<Brokers> brokers, std::shared_ptr<OffsetResets> resets,
@@ -43,11 +34,11 @@ void destroy_in_background(rd_kafka_t* client, std::shared_ptr<Brokers> brokers,
   }).detach();
 }
 
-// A window in event time holds its messages until later ones close it. So the usual limit would stop many streams forever.
+// A window in event time holds its first message until later ones close it, so any limit could stop the stream forever.
+// The later messages take no memory meanwhile.
 std::size_t most_outstanding(const KafkaSourceOptions& options, bool has_event_time) {
-  constexpr std::size_t kWithEventTime = 10'000'000;
   const std::size_t given = options.max_outstanding;
-  return has_event_time && given == KafkaSourceOptions().max_outstanding ? kWithEventTime : given;
+  return has_event_time && given == KafkaSourceOptions().max_outstanding ? SIZE_MAX : given;
 }
 
 // The setting counts only the values of messages, and a ReadAhead counts all of their memory.
@@ -80,7 +71,11 @@ Consumer::Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext c
       messages_wait_(messages_ready_->descriptor(context_.executor)),
       events_wait_(events_ready_->descriptor(context_.executor)) {
   const bool has_event_time = assigned_.is_wanted();
-  offsets_->begin(most_outstanding(setup_->options, has_event_time), messages_ready_);
+  offsets_.restart(most_outstanding(setup_->options, has_event_time),
+                   [ready = messages_ready_, alarm = context_.node->take_over_alarm()] {
+                     ready->notify();
+                     alarm();
+                   });
   const SharedClient lookups = make_lookup_client(*setup_);
   Conf conf = setup_->configure();
   const bool is_latest = setup_->reset_offset() == RD_KAFKA_OFFSET_END;
@@ -189,203 +184,6 @@ bool Consumer::close_before(TimePoint deadline) {
     if (context_.loop->now() >= deadline + kLeaveTimeout) return false;
   }
   return true;
-}
-
-// ---- messages -----------------------------------------------------------------------------------
-
-std::optional<Consumer::Taken> Consumer::take(bool is_for_batch) {
-  for (;;) {
-    if (failure_) std::rethrow_exception(failure_);
-    if (context_.table.exists()) look_at_table();
-    if (!offsets_->has_room()) {
-      throw_if_undelivered();
-      warn_of_held_messages();
-      return std::nullopt;
-    }
-    if (may_lack_a_partition()) return std::nullopt;
-    std::optional<Fetched> fetched = fetch();
-    is_out_of_messages_ = !fetched;
-    if (!fetched) was_out_of_messages_ = true;
-    context_.lag->set_read_ahead(read_ahead_.size());
-    if (!fetched) return std::nullopt;
-    if (fetched->is_end) {
-      reach_end(fetched->message);
-      continue;
-    }
-    const PartitionKey key = fetched->key();
-    Taken taken{std::move(fetched->message), {}};
-    if (!track(key, taken)) continue;
-    if (!context_.share->is_whole()) tell(context_.share->check_key(taken.message));
-    taken.partition = assigned_.note_message(key, taken.message.offset, is_for_batch);
-    return taken;
-  }
-}
-
-std::optional<Fetched> Consumer::fetch() {
-  constexpr int kMostInARow = 1024;  // then the other work of the loop gets its turn
-  for (int i = 0; i < kMostInARow && !failure_; ++i) {
-    if (auto released = read_ahead_.release(false)) return released;
-    const Message message(rd_kafka_consume_queue(messages_.get(), 0));
-    if (!message) return read_ahead_.release(true);
-    if (auto fetched = accept(*message)) return fetched;
-  }
-  messages_ready_->notify();
-  return std::nullopt;
-}
-
-std::optional<Fetched> Consumer::accept(const rd_kafka_message_t& message) {
-  Fetched fetched;
-  fetched.is_end = message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF && message.rkt != nullptr;
-  if (fetched.is_end) {
-    fetched.message = {.topic = rd_kafka_topic_name(message.rkt),
-                       .partition = message.partition,
-                       .offset = message.offset,
-                       .value = {}};
-  } else if (message.err == RD_KAFKA_RESP_ERR_NO_ERROR) {
-    fetched.message = message_of(message);
-  } else {
-    take_error(message);
-    return std::nullopt;
-  }
-  if (returns_to_beginning(fetched.key(), message.offset, fetched.is_end)) return std::nullopt;
-  return read_ahead_.pass(std::move(fetched));
-}
-
-void Consumer::pause_fetching(const PartitionKey& key, bool is_paused) {
-  const PartitionList list = list_of(std::set{key}, RD_KAFKA_OFFSET_INVALID);
-  is_paused ? rd_kafka_pause_partitions(client_, list.get()) : rd_kafka_resume_partitions(client_, list.get());
-}
-
-void Consumer::warn_of_held_messages() {
-  if (!(context_.holds_whole_input || context_.table.exists()) || std::exchange(has_warned_of_room_, true)) return;
-  tell(
-      "it pauses, because max_outstanding messages are not committed. If they wait in a total or a table, or with "
-      "any_order for "
-      "the rest of "
-      "the backlog, it never continues. Raise max_outstanding, or use persist()");
-}
-
-void Consumer::take_error(const rd_kafka_message_t& failed) {
-  // Without an offset, this error means that the group has no commit.
-  if (failed.err != RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET || failed.offset < 0 || failed.rkt == nullptr)
-    return handle_error(failed.err, error_text_of(failed));
-  fail(std::make_exception_ptr(
-      error("stopping, because " + name_of({rd_kafka_topic_name(failed.rkt), failed.partition}) +
-            " no longer has the offset " + std::to_string(failed.offset) +
-            ", and auto_offset_reset is \"error\". Retention has deleted the message, or the topic was created again. "
-            "To continue with the first message that is left, set that option to \"earliest\"")));
-}
-
-// With "latest", librdkafka also skips the messages that retention has left. Returns true if it has done so.
-bool Consumer::returns_to_beginning(const PartitionKey& key, std::int64_t offset, bool is_end) {
-  if (!resets_->has_jumped_to(key, offset, is_end)) {
-    if (!is_end) returning_.erase(key);
-    return false;
-  }
-  if (!is_end) returning_.insert(key);
-  const PartitionList list = list_of(std::set{key}, RD_KAFKA_OFFSET_BEGINNING);
-  const OwnedError refused(rd_kafka_seek_partitions(client_, list.get(), 0));
-  return true;
-}
-
-void Consumer::reach_end(const KafkaMessage& end) {
-  assigned_.note_end({end.topic, end.partition}, end.offset);
-  is_table_due_ = true;
-  PartitionPosition* const saved = context_.positions ? context_.positions->find(end.topic, end.partition) : nullptr;
-  if (saved != nullptr && end.offset >= 0) saved->reached_end(end.offset);
-}
-
-// Returns false if the partition is not assigned, or if the stream has got the message already.
-bool Consumer::track(const PartitionKey& key, Taken& taken) {
-  const KafkaMessage& message = taken.message;
-  const std::uint64_t checksum = checksum_of(message);
-  if (context_.positions) {
-    taken.saved = context_.positions->find(message.topic, message.partition);
-    if (taken.saved == nullptr) return false;
-    taken.saved->taken(message.offset);
-  } else {
-    const auto position = offsets_->with([&](OffsetTracker& tracker) {
-      const bool is_repeated = tracker.is_repeated(message.topic, message.partition, message.offset, checksum);
-      return is_repeated ? std::nullopt : tracker.add(message.topic, message.partition, message.offset, checksum);
-    });
-    if (!position) return false;
-    taken.position = *position;
-  }
-  fingerprints_.note(key, {message.offset, checksum});
-  return true;
-}
-
-// Nothing after such a message can be committed. So reading on would only make more results that are written twice.
-void Consumer::throw_if_undelivered() const {
-  const auto first = offsets_->undelivered();
-  if (!first) return;
-  const std::string text = "stopping, because the message at offset " + std::to_string(first->offset) + " of " +
-                           first->topic + " [" + std::to_string(first->partition) +
-                           "] could not be delivered. It is not committed: call start() or restart the program to "
-                           "read it again";
-  // Also a notice, because the errors of the elements may have used up the rate limit of the log. It comes
-  // when the source has stopped, so that its receiver can call start().
-  context_.loop->post([setup = setup_, text] { detail::notice(setup->options.reconnect, setup->call, text); });
-  throw Unavailable(std::string(setup_->call) + ": " + text);
-}
-
-asio::awaitable<void> Consumer::ready() {
-  // Nothing tells the source when elements in flight reach their event_time().
-  constexpr Duration kBetweenLooks = std::chrono::milliseconds{20};
-  if (read_ahead_.size() > 0 && context_.loop->now() >= next_turns_) {
-    next_turns_ = context_.loop->now() + kBetweenLooks;
-    context_.loop->call_at(next_turns_, [fd = messages_ready_] { fd->notify(); });
-  }
-  co_await messages_wait_.async_wait(asio::posix::stream_descriptor::wait_read, asio::use_awaitable);
-  messages_ready_->clear();
-}
-
-asio::awaitable<std::vector<Consumer::Taken>> Consumer::take_batch() {
-  assigned_.release_held();
-  is_table_due_ = true;
-  std::vector<Taken> batch;
-  TimePoint deadline{};
-  Loop::Timer alarm;
-  while (batch.size() < setup_->options.max_batch) {
-    if (auto taken = take(true)) {
-      if (batch.empty()) {
-        deadline = context_.loop->now() + setup_->options.poll_interval;
-        alarm = context_.loop->call_at(deadline, [fd = messages_ready_] { fd->notify(); });
-      }
-      batch.push_back(std::move(*taken));
-      continue;
-    }
-    const bool waits_for_itself = !batch.empty() && (!offsets_->has_room() || read_ahead_.size() > 0);
-    if (waits_for_itself || (!batch.empty() && context_.loop->now() >= deadline)) break;
-    co_await ready();
-  }
-  context_.loop->cancel(alarm);
-  co_return batch;
-}
-
-Token Consumer::token(OffsetTracker::Position position) const {
-  offsets_->hold(&position, 1);
-  return Token::with_result([offsets = offsets_, position](bool done) { offsets->release(&position, 1, done); });
-}
-
-Token Consumer::token(std::vector<OffsetTracker::Position> positions) const {
-  offsets_->hold(positions.data(), positions.size());
-  return Token::with_result([offsets = offsets_, positions = std::move(positions)](bool done) {
-    offsets->release(positions.data(), positions.size(), done);
-  });
-}
-
-Token Consumer::token_of_row(PartitionPosition& partition, std::int64_t offset) const {
-  if (context_.positions->is_persisted()) return {};
-  return Token::with_result(
-      [table = context_.table_state, wake = messages_ready_, key = &partition, offset](bool done) {
-        if (done) return;
-        const detail::MutexLock lock(table->mutex);
-        std::int64_t& first = table->first_lost.try_emplace(key, offset).first->second;
-        first = std::min(first, offset);
-        table->lacks_a_row = true;
-        wake->notify();
-      });
 }
 
 // ---- events -------------------------------------------------------------------------------------

@@ -25,6 +25,7 @@
 #include "runtime/connectors/kafka/inspection/fingerprints.hpp"
 #include "runtime/connectors/kafka/inspection/inspector.hpp"
 #include "runtime/connectors/kafka/inspection/lag.hpp"
+#include "runtime/connectors/kafka/offset_tracker.hpp"
 #include "runtime/connectors/kafka/offsets/offset_resets.hpp"
 #include "runtime/connectors/kafka/offsets/positions.hpp"
 #include "runtime/connectors/kafka/partitions/assigned_partitions.hpp"
@@ -32,13 +33,10 @@
 #include "runtime/connectors/kafka/partitions/membership.hpp"
 #include "runtime/connectors/kafka/partitions/partition_finder.hpp"
 #include "runtime/connectors/kafka/partitions/read_ahead.hpp"
+#include "runtime/connectors/kafka/runs/taken_run.hpp"
 #include "runtime/connectors/kafka/shards/share.hpp"
 #include "runtime/connectors/kafka/tables/table_use.hpp"
-#include "runtime/connectors/kafka/tracked_offsets.hpp"
-
-namespace penstock::detail {
-class CoroutineNode;
-}
+#include "runtime/graph/errors/origins.hpp"
 
 namespace penstock::kafka {
 
@@ -57,7 +55,7 @@ struct ConsumerContext {
   std::function<void(std::exception_ptr)> report;
   std::shared_ptr<detail::Partitions> partitions;
   std::shared_ptr<Positions> positions;  // null if the group keeps the offsets
-  std::shared_ptr<TrackedOffsets> offsets;
+  std::shared_ptr<OffsetTracker> offsets;
   std::shared_ptr<Fingerprints> fingerprints;
   std::shared_ptr<Lag> lag;
   std::shared_ptr<Share> share;
@@ -70,33 +68,34 @@ struct ConsumerContext {
 
 // Use it on the loop's thread. It handles rebalances, errors and commits immediately, even while the stream is slow,
 // because messages have a separate queue.
-class Consumer : public std::enable_shared_from_this<Consumer> {
+class Consumer final : public detail::RunInput, public std::enable_shared_from_this<Consumer> {
  public:
-  struct Taken {
-    KafkaMessage message;
-    OffsetTracker::Position position;
-    std::uint64_t partition = 0;         // its id for event_time()
-    PartitionPosition* saved = nullptr;  // instead of `position`, if the context has positions
-  };
-
   // Joins the group. Throws Error if that is not possible.
   static std::shared_ptr<Consumer> join(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext context);
   ~Consumer();
 
-  // Returns the next message, or nothing if there is none or max_outstanding is reached. Throws the fatal error if
-  // there was one, and Unavailable if a message was not delivered.
-  std::optional<Taken> take(bool is_for_batch = false);
-  // Waits until take() may return a message.
-  asio::awaitable<void> ready();
+  // Returns null if there is no message, or if max_outstanding is reached. Throws like throw_if_failed().
+  std::unique_ptr<detail::SourceRun> take_run(std::size_t most, bool is_for_block) override {
+    return take(most, is_for_block);
+  }
+  asio::awaitable<void> ready() override;
   // Waits for one or more messages. Call it again when all of them have been emitted.
-  asio::awaitable<std::vector<Taken>> take_batch();
+  asio::awaitable<std::vector<std::unique_ptr<TakenRun>>> take_batch();
+  std::size_t unreleased() { return offsets_.unreleased(); }
 
-  // Returns a token that marks the messages as done when it is released, unless they failed because of an outage.
-  Token token(OffsetTracker::Position position) const;
-  Token token(std::vector<OffsetTracker::Position> positions) const;
-  // For messages with `saved`. Without persist(), it notices a row that does not reach its table.
+  // ---- for TakenRun ----
+  // Throws the fatal error if there was one, and Unavailable if a message was not delivered.
+  void throw_if_failed() {
+    if (failure_ || offsets_.undelivered() || context_.table_state->lacks_a_row) throw_failure();
+  }
+  // So many of the taken messages were emitted or dropped.
+  void note_gone(std::size_t messages) {
+    taken_messages_ -= messages;
+    update_lag();
+  }
+  void note_emitted_run(const PartitionKey& key, Duration lead);
+  // For messages with a PartitionPosition. Without persist(), it notices a row that does not reach its table.
   Token token_of_row(PartitionPosition& partition, std::int64_t offset) const;
-  std::size_t unreleased() const { return offsets_->unreleased(); }
 
   // Commits the messages that are done and leaves the group. Blocks for up to close_timeout, and 6 s more to leave the
   // group.
@@ -112,15 +111,20 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   void handle_error(rd_kafka_resp_err_t error, const std::string& text);
   void report_error(rd_kafka_resp_err_t failed, const std::string& text) const;
   void fail(std::exception_ptr error);
-  void throw_if_undelivered() const;
+
+  // ---- in consumer_messages.cpp ----
+  std::unique_ptr<TakenRun> take(std::size_t most, bool is_for_block);
+  std::unique_ptr<TakenRun> track(MessageRun messages, bool is_for_block);
+  void note_fingerprints(const MessageRun& messages);
+  void update_lag() const { context_.lag->set_read_ahead(read_ahead_.size() + taken_messages_); }
+  [[noreturn]] void throw_failure();
   void warn_of_held_messages();
-  std::optional<Fetched> fetch();
-  std::optional<Fetched> accept(const rd_kafka_message_t& message);
+  std::optional<Fetched> fetch(std::size_t most, bool is_for_block);
+  bool read_queue();
   void pause_fetching(const PartitionKey& key, bool is_paused);
   void take_error(const rd_kafka_message_t& failed);
   bool returns_to_beginning(const PartitionKey& key, std::int64_t offset, bool is_end);
-  void reach_end(const KafkaMessage& end);
-  bool track(const PartitionKey& key, Taken& taken);
+  void reach_end(const PartitionKey& key, std::int64_t offset);
 
   // ---- in consumer_offsets.cpp ----
   void tick();
@@ -170,7 +174,7 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   AssignedPartitions assigned_{context_.partitions};
   const std::shared_ptr<EventFd> messages_ready_ = std::make_shared<EventFd>();
   const std::shared_ptr<EventFd> events_ready_ = std::make_shared<EventFd>();
-  const std::shared_ptr<TrackedOffsets> offsets_ = context_.offsets;
+  OffsetTracker& offsets_ = *context_.offsets;
   Fingerprints& fingerprints_ = *context_.fingerprints;
   const std::shared_ptr<Brokers> brokers_;
   const std::shared_ptr<OffsetResets> resets_ = std::make_shared<OffsetResets>(events_ready_);
@@ -178,6 +182,8 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   std::unique_ptr<PartitionFinder> finder_;  // null for a member without event time
   std::unique_ptr<Inspector> inspector_;
   ReadAhead read_ahead_;
+  std::size_t taken_messages_ = 0;  // in all TakenRuns
+  std::map<PartitionKey, detail::OriginMaker> origins_;
   TimePoint next_turns_{};
   LongWaits long_waits_;
   bool has_had_partitions_ = false;

@@ -22,34 +22,32 @@ void Consumer::tick() {
 }
 
 // Otherwise the group would keep a lag at the end of a topic with transactions. The position of librdkafka follows the
-// last message that take() has returned, and the markers after it.
+// last message that read_queue() has got, and the markers after it.
 void Consumer::skip_markers() {
-  const auto list = list_of(offsets_->with([](OffsetTracker& tracker) { return tracker.caught_up(); }));
+  const auto list = list_of(offsets_.caught_up());
   if (rd_kafka_position(client_, list.get()) != RD_KAFKA_RESP_ERR_NO_ERROR) return;
   each(list.get(), [this](const rd_kafka_topic_partition_t& part) {
     if (returning_.contains({part.topic, part.partition})) return;  // its position is still at the end
     if (read_ahead_.holds({part.topic, part.partition})) return;
-    offsets_->with([&](OffsetTracker& tracker) { tracker.skip_to({part.topic, part.partition, part.offset}); });
+    offsets_.skip_to({part.topic, part.partition, part.offset});
   });
 }
 
 void Consumer::commit() {
   if (committing_) return;
   skip_markers();
-  const auto commits = offsets_->with([](OffsetTracker& tracker) { return tracker.take_commits(); });
+  const auto commits = offsets_.take_commits();
   if (commits.empty()) return;
   const auto list = list_of(commits);
   committing_ =
       rd_kafka_commit_queue(client_, list.get(), events_.get(), nullptr, nullptr) == RD_KAFKA_RESP_ERR_NO_ERROR;
   if (committing_) return;
-  offsets_->with([&](OffsetTracker& tracker) {
-    for (const auto& each : commits) tracker.not_committed(each);
-  });
+  for (const auto& each : commits) offsets_.not_committed(each);
 }
 
 void Consumer::commit_and_wait(TimePoint deadline) {
   skip_markers();
-  const auto commits = offsets_->with([](OffsetTracker& tracker) { return tracker.take_all_commits(); });
+  const auto commits = offsets_.take_all_commits();
   if (commits.empty() || brokers_->away()) return;
   const auto list = list_of(commits);
   const Queue replies(rd_kafka_queue_new(client_));
@@ -64,9 +62,7 @@ void Consumer::confirm(rd_kafka_event_t* event) {
   each(rd_kafka_event_topic_partition_list(event), [&](const rd_kafka_topic_partition_t& part) {
     const Commit commit{part.topic, part.partition, part.offset};
     const auto bad = all != RD_KAFKA_RESP_ERR_NO_ERROR ? all : part.err;
-    offsets_->with([&](OffsetTracker& tracker) {
-      bad == RD_KAFKA_RESP_ERR_NO_ERROR ? tracker.committed(commit) : tracker.not_committed(commit);
-    });
+    bad == RD_KAFKA_RESP_ERR_NO_ERROR ? offsets_.committed(commit) : offsets_.not_committed(commit);
     if (bad != RD_KAFKA_RESP_ERR_NO_ERROR) failed = bad;
   });
   if (failed == RD_KAFKA_RESP_ERR_NO_ERROR) return;
@@ -112,7 +108,7 @@ void Consumer::prepare_to_read(const char* topic, std::int32_t partition) {
 
 void Consumer::assign(const rd_kafka_topic_partition_list_t* partitions) {
   each(partitions, [this](const rd_kafka_topic_partition_t& part) {
-    offsets_->with([&](OffsetTracker& tracker) { tracker.assign(part.topic, part.partition); });
+    offsets_.assign({part.topic, part.partition});
     fingerprints_.may_jump({part.topic, part.partition});
     prepare_to_read(part.topic, part.partition);
   });
@@ -128,8 +124,8 @@ void Consumer::revoke(const rd_kafka_topic_partition_list_t* partitions) {
     commit_and_wait(context_.loop->now() + setup_->options.close_timeout);
   }
   each(partitions, [this](const rd_kafka_topic_partition_t& part) {
-    offsets_->with([&](OffsetTracker& tracker) { tracker.suspend(part.topic, part.partition); });
     const PartitionKey key{part.topic, part.partition};
+    offsets_.suspend(key);
     assigned_.revoke(key);
     read_ahead_.revoke(key);
     reading_.erase(key);

@@ -14,16 +14,10 @@ namespace penstock::kafka {
 
 // Tells look_up() that the table is loaded once the source has read its *backlog*, the messages that existed at the
 // start. It also notes in `current_at` when the table was last up to date, so that a later run can tell whether it may
-// have missed deletions (table_use.hpp). It runs between two messages, so the messages that count as read have been
+// have missed deletions (table_use.hpp). It runs between two elements, so the messages that count as read have been
 // emitted.
 void Consumer::look_at_table() {
-  // A message has failed before it reached the table, so look_up() would give wrong results from now on.
-  if (context_.table_state->lacks_a_row) {
-    throw Unavailable(std::string(setup_->call) +
-                      ": stopping, because a message could not be delivered to the table of '" +
-                      context_.table.look_up + "'. Call start() or restart the program to read it again");
-  }
-  // The flag is set when the answer may have changed, for example at the end of a partition or of a batch.
+  // The flag is set when the answer may have changed, for example at the end of a partition or of a run.
   if (!std::exchange(is_table_due_, false)) return;
   if (is_loading_table_) {
     if (!context_.partitions->have_read_backlog()) return;

@@ -1,17 +1,17 @@
 #include "penstock/connectors/from_kafka.hpp"
 
-#include <algorithm>
 #include <asio/post.hpp>
 #include <asio/this_coro.hpp>
 #include <asio/use_awaitable.hpp>
 #include <map>
 #include <system_error>
 
+#include "penstock/detail/graph/token_set.hpp"
 #include "penstock/detail/time/nanos.hpp"
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/connectors/kafka/consumer.hpp"
 #include "runtime/connectors/kafka/oauth.hpp"
-#include "runtime/graph/errors/origins.hpp"
+#include "runtime/connectors/kafka/runs/message_parser.hpp"
 #include "runtime/graph/topology/topology.hpp"
 #include "runtime/state/state_spec.hpp"
 
@@ -26,7 +26,7 @@ struct Memory {
   std::shared_ptr<Positions> positions;
   std::shared_ptr<Share> share;
   std::shared_ptr<detail::HealthProbe> health_probe;
-  std::shared_ptr<TrackedOffsets> offsets = std::make_shared<TrackedOffsets>();
+  std::shared_ptr<OffsetTracker> offsets = std::make_shared<OffsetTracker>();
   std::shared_ptr<Fingerprints> fingerprints = std::make_shared<Fingerprints>();
   std::shared_ptr<TableState> table = std::make_shared<TableState>();
 
@@ -70,129 +70,93 @@ TableUse begin_table(detail::CoroutineNode& source, const ConsumerSetup& setup, 
   return use;
 }
 
-template <class T>
-std::shared_ptr<Consumer> join(const Emitter<T>& out, SetupPtr setup, const Memory& memory, const TableUse& table) {
-  auto positions = out.node().snapshotter() != nullptr || table.reads_all ? memory.positions : nullptr;
-  const bool holds_whole_input = detail::output_of(out.node(), detail::kOnlyStreams).needs_whole_input;
-  if (holds_whole_input) out.node().partitions()->want();  // a total holds its messages as a window does
+std::shared_ptr<Consumer> join(detail::CoroutineNode& node, SetupPtr setup, const Memory& memory,
+                               const TableUse& table) {
+  auto positions = node.snapshotter() != nullptr || table.reads_all ? memory.positions : nullptr;
+  const bool holds_whole_input = detail::output_of(node, detail::kOnlyStreams).needs_whole_input;
+  if (holds_whole_input) node.partitions()->want();  // a total holds its messages as a window does
   // Without event time, start() reads all messages after the last commit again.
-  const auto offsets = out.node().partitions()->is_wanted() ? memory.offsets : std::make_shared<TrackedOffsets>();
-  const auto report = [out](std::exception_ptr error) { out.report(std::move(error)); };
+  const auto offsets = node.partitions()->is_wanted() ? memory.offsets : std::make_shared<OffsetTracker>();
+  const auto report = [&node](std::exception_ptr error) { node.report(std::move(error)); };
   const auto lag = std::make_shared<Lag>(setup->reset_offset());
-  out.node().set_lag([lag](detail::NodeReport& to) { lag->add_to(to); });
-  return Consumer::join(std::move(setup), {out.loop(), out.executor(), report, out.node().partitions(),
-                                           std::move(positions), offsets, memory.fingerprints, lag, memory.share,
-                                           holds_whole_input, &out.node(), memory.health_probe, table, memory.table});
+  node.set_lag([lag](detail::NodeReport& to) { lag->add_to(to); });
+  return Consumer::join(std::move(setup),
+                        {node.context().domain->shared_loop(), node.loop()->executor(), report, node.partitions(),
+                         std::move(positions), offsets, memory.fingerprints, lag, memory.share, holds_whole_input,
+                         &node, memory.health_probe, table, memory.table});
 }
 
-// Call it before each emit(). If emit() threw before it sent the element, the token would mark an unprocessed message
-// as done.
-asio::awaitable<void> go_on_unless_stopped() {
+// Call it before the messages of an element count as emitted, because emit() may throw before it sends the element.
+asio::awaitable<void> go_on_unless_stopped(const detail::NodeBase& source) {
   const auto state = co_await asio::this_coro::cancellation_state;
-  if (state.cancelled() != asio::cancellation_type::none) {
+  if (state.cancelled() != asio::cancellation_type::none || source.life()->closed()) {
     throw std::system_error(asio::error::operation_aborted);
   }
 }
 
-// Call it immediately before emit(). A snapshot may be taken while emit() waits, and must include the message then.
-void count_as_emitted(const detail::NodeBase& source, PartitionPosition& position, const KafkaMessage& message) {
-  if (source.life()->closed()) throw std::system_error(asio::error::operation_aborted);  // as emit() would
-  position.emitted(message.offset);
-}
+using Batch = std::vector<KafkaMessage>;
 
-asio::awaitable<void> emit_all(Emitter<KafkaMessage> out, Consumer& consumer) {
-  std::map<std::string, std::map<std::int32_t, detail::OriginMaker>> origins;
+asio::awaitable<void> emit_batches(Emitter<Batch> out, Consumer& consumer) {
   for (;;) {
-    co_await go_on_unless_stopped();
-    if (auto taken = consumer.take()) {
+    const std::vector<std::unique_ptr<TakenRun>> taken = co_await consumer.take_batch();
+    // An element has only one partition for event_time(). Without that node, all ids are 0.
+    std::map<std::uint64_t, std::vector<TakenRun*>> by_partition;
+    for (const auto& run : taken) by_partition[run->partition()].push_back(run.get());
+    for (const auto& [partition, runs] : by_partition) {
+      co_await go_on_unless_stopped(out.node());
+      std::vector<TakenRun*> left = runs;
+      std::erase_if(left, [](const TakenRun* run) { return run->is_revoked(); });
+      if (left.empty()) continue;
+      Batch batch;
       Token token;
-      if (taken->saved != nullptr) {
-        count_as_emitted(out.node(), *taken->saved, taken->message);
-        token = consumer.token_of_row(*taken->saved, taken->message.offset);
-      } else {
-        token = consumer.token(taken->position);
-      }
-      const KafkaMessage& message = taken->message;
-      const detail::OriginId origin = origins[message.topic][message.partition].make(
-          message.topic, detail::OriginMaker::Unit::kOffset, static_cast<std::uint64_t>(message.offset), 1,
-          message.partition);
-      out.node().set_partition(detail::with_partition(origin, taken->partition));
-      co_await out.emit(std::move(taken->message), std::move(token));
-    } else {
-      co_await consumer.ready();
-    }
-  }
-}
-
-struct MessageBatch {
-  std::vector<KafkaMessage> messages;
-  std::vector<OffsetTracker::Position> positions;
-  std::vector<PartitionPosition*> saved;  // instead of `positions`: see Consumer::Taken
-};
-
-// An element has only one partition for event_time(). Without that node, all ids are 0.
-std::map<std::uint64_t, MessageBatch> by_partition(std::vector<Consumer::Taken> taken) {
-  std::map<std::uint64_t, MessageBatch> batches;
-  for (auto& each : taken) {
-    MessageBatch& batch = batches[each.partition];
-    batch.messages.push_back(std::move(each.message));
-    each.saved != nullptr ? batch.saved.push_back(each.saved) : batch.positions.push_back(each.position);
-  }
-  return batches;
-}
-
-asio::awaitable<void> emit_all(Emitter<std::vector<KafkaMessage>> out, Consumer& consumer) {
-  for (;;) {
-    std::vector<Consumer::Taken> taken = co_await consumer.take_batch();
-    auto batches = by_partition(std::move(taken));
-    for (auto& batch : batches) {
-      co_await go_on_unless_stopped();
-      Token token = batch.second.saved.empty()
-                        ? consumer.token(std::move(batch.second.positions))
-                        : consumer.token_of_row(*batch.second.saved.front(), batch.second.messages.front().offset);
-      for (std::size_t i = 0; i < batch.second.saved.size(); ++i)
-        count_as_emitted(out.node(), *batch.second.saved[i], batch.second.messages[i]);
-      out.node().set_partition(batch.first);
-      co_await out.emit(std::move(batch.second.messages), std::move(token));
+      for (TakenRun* const run : left) detail::add_token(token, run->take_all(batch));
+      out.node().set_partition(partition);
+      co_await out.emit(std::move(batch), std::move(token));
     }
     // emit() lets the loop run only after dozens of elements. So many batches would delay the timer of the commits.
     co_await asio::post(out.executor(), asio::use_awaitable);
   }
 }
 
+using EmitAll = std::function<asio::awaitable<void>(Consumer&)>;
+
 // Emits until the source stops or fails. Then stays in the group until the elements in flight can be committed.
-template <class T>
-asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup, Memory memory, TableUse table) {
-  const auto consumer = join(out, setup, memory, table);
+asio::awaitable<void> consume(detail::CoroutineNode& node, EmitAll emit_all, SetupPtr setup, Memory memory,
+                              TableUse table) {
+  const auto consumer = join(node, setup, memory, table);
   std::exception_ptr end;
   try {
-    co_await emit_all(out, *consumer);
+    co_await emit_all(*consumer);
   } catch (...) {
     end = std::current_exception();
   }
   co_await asio::this_coro::reset_cancellation_state(asio::disable_cancellation());
-  auto last_elements = out.node().wind_down([&] { return consumer->unreleased(); }, setup->options.close_timeout);
+  auto last_elements = node.wind_down([&] { return consumer->unreleased(); }, setup->options.close_timeout);
   co_await std::move(last_elements);
   consumer->leave();
   std::rethrow_exception(end);
 }
 
-template <class T>
-Source<T> source_of(const char* kind, SetupPtr setup) {
-  const LoopRef loop = setup->options.loop;
-  const Memory memory{
+// The parts that both kinds of source share.
+struct SourceParts {
+  explicit SourceParts(SetupPtr of) : setup(std::move(of)) {}
+
+  detail::CoroutineNode::Options options() const {
+    return {.loop = setup->options.loop,
+            .winds_down = true,
+            .partitions = std::make_shared<detail::Partitions>(),
+            .saves = [memory = memory](SavedState& saved) { memory.saves(saved); }};
+  }
+  asio::awaitable<void> run(detail::CoroutineNode& node, EmitAll emit_all) const {
+    return consume(node, std::move(emit_all), setup_in(node.graph(), *setup), memory,
+                   begin_table(node, *setup, memory));
+  }
+
+  SetupPtr setup;
+  Memory memory{
       std::make_shared<Positions>(setup), std::make_shared<Share>(setup->options.shard),
       make_health_probe(setup->call, setup->options.brokers, setup->options.config, setup->options.oauth_token)};
-  return detail::make_coroutine_source<T>(kind,
-                                          [setup = std::move(setup), memory](Emitter<T> out) {
-                                            return consume(out, setup_in(out.node().graph(), *setup), memory,
-                                                           begin_table(out.node(), *setup, memory));
-                                          },
-                                          {.loop = loop,
-                                           .winds_down = true,
-                                           .partitions = std::make_shared<detail::Partitions>(),
-                                           .saves = [memory](SavedState& saved) { memory.saves(saved); }});
-}
+};
 
 SetupPtr checked(const char* call, std::vector<std::string> topics, KafkaSourceOptions options) {
   auto setup = std::make_shared<ConsumerSetup>(ConsumerSetup{call, std::move(topics), std::move(options)});
@@ -204,8 +168,11 @@ SetupPtr checked(const char* call, std::vector<std::string> topics, KafkaSourceO
 }  // namespace kafka
 
 Source<KafkaMessage> from_kafka(std::vector<std::string> topics, KafkaSourceOptions options) {
-  auto setup = kafka::checked("from_kafka()", std::move(topics), std::move(options));
-  return kafka::source_of<KafkaMessage>("from_kafka", std::move(setup));
+  const kafka::SourceParts parts(kafka::checked("from_kafka()", std::move(topics), std::move(options)));
+  const auto body = [parts](detail::RunSource& node) {
+    return parts.run(node, [&node](kafka::Consumer& consumer) { return node.emit_runs(consumer); });
+  };
+  return detail::make_run_source<KafkaMessage>("from_kafka", body, parts.options(), &kafka::setup_for_messages);
 }
 
 Source<std::vector<KafkaMessage>> from_kafka_batched(std::vector<std::string> topics, KafkaSourceOptions options) {
@@ -213,7 +180,11 @@ Source<std::vector<KafkaMessage>> from_kafka_batched(std::vector<std::string> to
   if (setup->options.max_batch > setup->options.max_outstanding) {
     throw Error("from_kafka_batched(): .max_batch must not be larger than .max_outstanding");
   }
-  return kafka::source_of<std::vector<KafkaMessage>>("from_kafka_batched", std::move(setup));
+  const kafka::SourceParts parts(std::move(setup));
+  const auto body = [parts](Emitter<kafka::Batch> out) {
+    return parts.run(out.node(), [out](kafka::Consumer& consumer) { return kafka::emit_batches(out, consumer); });
+  };
+  return detail::make_coroutine_source<kafka::Batch>("from_kafka_batched", body, parts.options());
 }
 
 }  // namespace penstock

@@ -1,15 +1,20 @@
-// Copies a message of librdkafka into a KafkaMessage.
+// Reads a message of librdkafka.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
 
-#include "penstock/connectors/kafka_message.hpp"
+#include <string>
+
+#include "runtime/connectors/kafka/runs/message_run.hpp"
 
 namespace penstock::kafka {
 
-KafkaMessage message_of(const rd_kafka_message_t& message);
+// The result points into the message, and has no headers.
+MessageView view_of(const rd_kafka_message_t& message);
+// Replaces `packed` with the headers, for MessageView::headers.
+void pack_headers(const rd_kafka_message_t& message, std::string& packed);
 
-// The same with the timestamp that version 0.2.0 gives it, which wraps around. The checksums in its state files depend on that.
-KafkaMessage message_with_wrapped_time(const rd_kafka_message_t& message);
+// Like view_of(), with the timestamp that version 0.2.0 gives it, which wraps around. The checksums in its state files depend on that.
+MessageView view_with_wrapped_time(const rd_kafka_message_t& message);
 
 }  // namespace penstock::kafka

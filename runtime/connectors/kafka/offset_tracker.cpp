@@ -1,167 +1,201 @@
 #include "runtime/connectors/kafka/offset_tracker.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace penstock::kafka {
 
-void OffsetTracker::assign(const std::string& topic, std::int32_t partition) {
-  if (Partition* in = find(topic, partition); in != nullptr && in->phase == Phase::kSuspended) {
+OffsetTracker::OffsetTracker() : releases_(std::make_shared<TokenReleases>()) {}
+
+void OffsetTracker::restart(std::size_t limit, std::function<void()> wake) {
+  limit_ = limit;
+  releases_->wake_with(std::move(wake));
+  for (auto next = partitions_.begin(); next != partitions_.end();) {
+    const PartitionKey key = next->first;
+    suspend(key);
+    next = partitions_.upper_bound(key);
+  }
+  undelivered_.reset();
+}
+
+void OffsetTracker::assign(const PartitionKey& key) {
+  take_failures();
+  if (Partition* in = find(key); in != nullptr && in->phase == Phase::kSuspended) {
     in->phase = Phase::kResumed;
     in->taken = kNone;
-    outstanding_ += in->elements.size();
+    outstanding_ += in->outstanding();
     --suspended_;
     return;
   }
-  revoke(topic, partition);
-  const auto assignment = ++last_assignment_;
-  assignments_[{topic, partition}] = assignment;
-  partitions_.emplace(assignment, Partition{topic, partition});
+  revoke(key);
+  partitions_.try_emplace(key);
 }
 
-void OffsetTracker::revoke(const std::string& topic, std::int32_t partition) {
-  const auto found = assignments_.find({topic, partition});
-  if (found == assignments_.end()) return;
-  const auto gone = partitions_.find(found->second);
-  gone->second.phase == Phase::kSuspended ? --suspended_ : outstanding_ -= gone->second.elements.size();
-  partitions_.erase(gone);
-  assignments_.erase(found);
+void OffsetTracker::revoke(const PartitionKey& key) {
+  Partition* in = find(key);
+  if (in == nullptr) return;
+  drop_unemitted(*in);
+  outstanding_ -= in->outstanding();
+  if (in->phase == Phase::kSuspended) --suspended_;
+  partitions_.erase(key);
 }
 
-void OffsetTracker::suspend(const std::string& topic, std::int32_t partition) {
-  Partition* in = find(topic, partition);
+void OffsetTracker::suspend(const PartitionKey& key) {
+  take_failures();
+  Partition* in = find(key);
   if (in == nullptr || in->phase == Phase::kSuspended) return;
-  const bool is_committed = in->elements.empty() && in->ready <= std::max(in->committed, in->resumed_at);
-  if (is_committed || in->has_failed || suspended_ == kMostSuspended) return revoke(topic, partition);
+  drop_unemitted(*in);
+  update(*in);
+  const bool is_committed = in->runs.empty() && in->ready.end <= std::max(in->committed, in->resumed_at);
+  if (is_committed || in->has_failed || suspended_ == kMostSuspended) return revoke(key);
+  outstanding_ -= in->outstanding();
   in->phase = Phase::kSuspended;
-  outstanding_ -= in->elements.size();
   ++suspended_;
 }
 
-void OffsetTracker::restart(std::size_t limit) {
-  limit_ = limit;
-  const auto all = assignments_;
-  for (const auto& [key, assignment] : all) {
-    Partition& in = partitions_.at(assignment);
-    while (!in.elements.empty() && in.first + in.elements.size() > in.emitted) {
-      in.elements.pop_back();
-      if (in.phase != Phase::kSuspended) --outstanding_;
-    }
-    suspend(key.first, key.second);
+void OffsetTracker::drop_unemitted(Partition& in) {
+  outstanding_ -= in.outstanding();
+  for (auto run = in.runs.rbegin(); run != in.runs.rend() && !(*run)->is_emitted(); ++run) {
+    (*run)->revoke();
+    in.added = (*run)->whole();
   }
+  outstanding_ += in.outstanding();
 }
 
-bool OffsetTracker::is_repeated(const std::string& topic, std::int32_t partition, std::int64_t offset,
-                                std::uint64_t checksum) {
-  Partition* in = find(topic, partition);
+std::size_t OffsetTracker::room_for(std::size_t wanted) {
+  const auto room = [&] { return std::min(wanted, limit_ - std::min(outstanding_, limit_)); };
+  if (room() < std::min<std::size_t>(wanted, MessageRun::kLongest)) update_all();
+  if (room() > 0) return room();
+  releases_->await_next();
+  update_all();
+  return room();
+}
+
+std::size_t OffsetTracker::unreleased() {
+  releases_->await_next();
+  update_all();
+  std::size_t tokens = 0;
+  for (const auto& [key, in] : partitions_) {
+    for (const auto& run : in.runs) tokens += run->held_tokens();
+  }
+  return tokens;
+}
+
+void OffsetTracker::take_failures() {
+  if (!releases_->has_failures()) return;
+  const TokenReleases::Failures failures = releases_->take_failures();
+  std::vector<PartitionKey> suspended;
+  for (auto& [key, in] : partitions_) {
+    const auto failure = failures.find(in.sequence);
+    if (failure == failures.end()) continue;
+    in.has_failed = true;
+    if (in.phase == Phase::kSuspended) suspended.push_back(key);
+    for (auto run = in.runs.begin(); run != in.runs.end() && !undelivered_ && in.phase != Phase::kSuspended; ++run) {
+      if (const std::int64_t offset = (*run)->offset_of(failure->second); offset >= 0)
+        undelivered_ = Commit{key.first, key.second, offset};
+    }
+  }
+  for (const PartitionKey& key : suspended) revoke(key);
+}
+
+bool OffsetTracker::is_repeated(const PartitionKey& key, std::int64_t offset, std::uint64_t checksum) {
+  Partition* in = find(key);
   if (in == nullptr || in->phase == Phase::kReading || in->phase == Phase::kSuspended) return false;
   if (in->phase == Phase::kResumed) {
     // The offsets of the group were reset, or the topic was created again.
     if (offset < std::max(in->committed, in->start) || (offset == in->start && checksum != in->start_checksum)) {
-      assign(topic, partition);
+      assign(key);
       return false;
     }
     in->resumed_at = offset;
   }
-  in->phase = offset < in->end() ? Phase::kRepeating : Phase::kReading;
+  in->phase = offset < in->added.end ? Phase::kRepeating : Phase::kReading;
   return in->phase == Phase::kRepeating;
 }
 
-std::optional<OffsetTracker::Position> OffsetTracker::add(const std::string& topic, std::int32_t partition,
-                                                          std::int64_t offset, std::uint64_t checksum) {
-  const auto found = assignments_.find({topic, partition});
-  if (found == assignments_.end()) return std::nullopt;
-  Partition& in = partitions_.at(found->second);
-  if (in.phase == Phase::kSuspended) return std::nullopt;
-  if (in.start == kNone || offset < in.end()) {
-    in.start = offset;
-    in.start_checksum = checksum;
-    in.resumed_at = kNone;
+std::shared_ptr<TrackedRun> OffsetTracker::add(const MessageRun& messages, std::uint64_t checksum) {
+  Partition* in = find(messages.partition());
+  if (in == nullptr || in->phase == Phase::kSuspended) return nullptr;
+  update(*in);
+  if (const std::int64_t offset = messages.front().offset; in->start == kNone || offset < in->added.end) {
+    in->start = offset;
+    in->start_checksum = checksum;
+    in->resumed_at = kNone;
   }
-  in.elements.push_back({offset, false});
-  ++outstanding_;
-  return Position{found->second, in.first + in.elements.size() - 1};
+  auto run =
+      std::make_shared<TrackedRun>(messages, releases_, detail::TokenRank{in->sequence, in->next_token}, in->added);
+  in->next_token += run->positions();
+  in->added = run->whole();
+  outstanding_ += messages.size();
+  return in->runs.emplace_back(std::move(run));
 }
 
-void OffsetTracker::emitted(const Position& position) {
-  const auto found = partitions_.find(position.assignment);
-  if (found != partitions_.end()) found->second.emitted = position.number + 1;
-}
-
-void OffsetTracker::failed(const Position& position) {
-  const auto found = partitions_.find(position.assignment);
-  if (found == partitions_.end()) return;
-  Partition& in = found->second;
-  in.has_failed = true;
-  if (in.phase == Phase::kSuspended) revoke(std::string(in.topic), in.partition);
-}
-
-void OffsetTracker::done(const Position& position) {
-  const auto found = partitions_.find(position.assignment);
-  if (found == partitions_.end()) return;
-  Partition& in = found->second;
-  if (position.number < in.first) return;  // was done before
-  in.elements[position.number - in.first].done = true;
-  while (!in.elements.empty() && in.elements.front().done) {
-    in.ready = in.elements.front().offset + 1;
-    in.elements.pop_front();
-    ++in.first;
-    if (in.phase != Phase::kSuspended) --outstanding_;
+// A window may hold the first run for a day. So the finished runs after it are dropped too, whenever their number has doubled.
+void OffsetTracker::update(Partition& in) {
+  constexpr std::size_t kFewRuns = 16;
+  while (!in.runs.empty() && in.runs.front()->is_finished()) in.runs.pop_front();
+  in.runs_after_sweep = std::min(in.runs_after_sweep, in.runs.size());
+  if (in.runs.size() >= 2 * in.runs_after_sweep + kFewRuns) {
+    std::erase_if(in.runs, [](const auto& run) { return run->is_finished(); });
+    in.runs_after_sweep = in.runs.size();
   }
+  outstanding_ -= in.outstanding();
+  in.ready = in.runs.empty() ? in.added : in.runs.front()->finished();
+  outstanding_ += in.outstanding();
 }
 
-std::optional<Commit> OffsetTracker::offset_of(const Position& position) const {
-  const auto found = partitions_.find(position.assignment);
-  if (found == partitions_.end() || position.number < found->second.first) return std::nullopt;
-  const Partition& in = found->second;
-  if (in.phase == Phase::kSuspended) return std::nullopt;
-  return Commit{in.topic, in.partition, in.elements[position.number - in.first].offset};
+void OffsetTracker::update_all() {
+  for (auto& [key, in] : partitions_) update(in);
 }
 
-std::vector<Commit> OffsetTracker::caught_up() const {
+std::vector<Commit> OffsetTracker::caught_up() {
+  update_all();
   std::vector<Commit> all;
-  for (const auto& [assignment, in] : partitions_) {
+  for (const auto& [key, in] : partitions_) {
     if (in.phase == Phase::kSuspended || in.phase == Phase::kResumed) continue;
-    if (in.elements.empty() && in.ready != kNone) all.push_back({in.topic, in.partition, in.ready});
+    if (in.runs.empty() && in.ready.end != kNone) all.push_back({key.first, key.second, in.ready.end});
   }
   return all;
 }
 
 void OffsetTracker::skip_to(const Commit& next) {
-  Partition* in = find(next.topic, next.partition);
-  if (in != nullptr && in->elements.empty() && in->ready != kNone && next.offset > in->ready) in->ready = next.offset;
+  Partition* in = find({next.topic, next.partition});
+  if (in != nullptr && in->runs.empty() && in->added.end != kNone) in->added.end = std::max(in->added.end, next.offset);
 }
 
 std::vector<Commit> OffsetTracker::take_commits() {
+  update_all();
   std::vector<Commit> commits;
-  for (auto& [assignment, in] : partitions_) {
-    if (in.phase == Phase::kSuspended || in.phase == Phase::kResumed || in.ready <= in.resumed_at) continue;
-    if (in.ready == kNone || in.ready == in.committed || in.ready == in.taken) continue;
-    in.taken = in.ready;
-    commits.push_back({in.topic, in.partition, in.ready});
+  for (auto& [key, in] : partitions_) {
+    const std::int64_t ready = in.ready.end;
+    if (in.phase == Phase::kSuspended || in.phase == Phase::kResumed || ready <= in.resumed_at) continue;
+    if (ready == kNone || ready == in.committed || ready == in.taken) continue;
+    in.taken = ready;
+    commits.push_back({key.first, key.second, ready});
   }
   return commits;
 }
 
 std::vector<Commit> OffsetTracker::take_all_commits() {
-  for (auto& [assignment, in] : partitions_) in.taken = kNone;
+  for (auto& [key, in] : partitions_) in.taken = kNone;
   return take_commits();
 }
 
 void OffsetTracker::committed(const Commit& commit) {
-  Partition* in = find(commit.topic, commit.partition);
+  Partition* in = find({commit.topic, commit.partition});
   if (in == nullptr) return;
   in->committed = commit.offset;
   if (in->taken == commit.offset) in->taken = kNone;
 }
 
 void OffsetTracker::not_committed(const Commit& commit) {
-  Partition* in = find(commit.topic, commit.partition);
+  Partition* in = find({commit.topic, commit.partition});
   if (in != nullptr && in->taken == commit.offset) in->taken = kNone;
 }
 
-OffsetTracker::Partition* OffsetTracker::find(const std::string& topic, std::int32_t partition) {
-  const auto found = assignments_.find({topic, partition});
-  return found == assignments_.end() ? nullptr : &partitions_.at(found->second);
+OffsetTracker::Partition* OffsetTracker::find(const PartitionKey& key) {
+  const auto found = partitions_.find(key);
+  return found == partitions_.end() ? nullptr : &found->second;
 }
 
 }  // namespace penstock::kafka

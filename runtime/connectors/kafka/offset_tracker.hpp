@@ -1,15 +1,18 @@
-// Decides which offsets of a consumer's partitions can be committed. It uses no clock, no thread and no network.
+// Decides which offsets of a consumer's partitions can be committed. It uses no clock and no network.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
-#include <unordered_map>
-#include <utility>
 #include <vector>
+
+#include "runtime/connectors/kafka/offsets/token_releases.hpp"
+#include "runtime/connectors/kafka/offsets/tracked_run.hpp"
 
 namespace penstock::kafka {
 
@@ -22,46 +25,47 @@ struct Commit {
   friend bool operator==(const Commit&, const Commit&) = default;
 };
 
-// Elements are added in the order of reading. Their offsets have gaps if a topic was compacted. They become done in any
-// order. In each partition, the elements before the first one that is not done can be committed.
+// Runs of messages are added in the order of reading. Their offsets have gaps if a topic was compacted. A message is done
+// when its token is released, which happens in any order and on any thread. In each partition, the messages before the first
+// one that is not done can be committed. The tracker keeps only the runs with such a message.
 //
-// If a partition is assigned again after revoke(), it starts empty: elements from the earlier assignment are ignored.
-// After suspend(), it continues with its elements. The stream has these already, so they must not be emitted again.
+// If a partition is assigned again after revoke(), it starts empty: messages from the earlier assignment are ignored.
+// After suspend(), it continues with those that were emitted. The stream has these already, so they must not be emitted again.
+//
+// Use it on the loop's thread. Its tokens may outlive it.
 class OffsetTracker {
  public:
-  // Identifies an element. Has no effect after its partition was revoked.
-  struct Position {
-    std::uint64_t assignment;
-    std::uint64_t number;
-  };
+  OffsetTracker();
 
-  // limit: how many elements may be added that cannot be committed yet.
-  explicit OffsetTracker(std::size_t limit) : limit_(limit) {}
+  // Each run of the source calls it first. Suspends all partitions. `limit` is the most messages that cannot be committed
+  // yet. `wake` runs on any thread when a token is released that was not done, or that the source waits for.
+  void restart(std::size_t limit, std::function<void()> wake);
 
-  void assign(const std::string& topic, std::int32_t partition);
-  void revoke(const std::string& topic, std::int32_t partition);
-  // Until the next assign(), the partition is not committed and does not count towards the limit.
-  void suspend(const std::string& topic, std::int32_t partition);
-  // For the next run of the source. Suspends all partitions, and drops the elements that were never emitted.
-  void restart(std::size_t limit);
+  void assign(const PartitionKey& key);
+  void revoke(const PartitionKey& key);
+  // Until the next assign(), the partition is not committed and does not count towards the limit. Drops the messages that
+  // were not emitted.
+  void suspend(const PartitionKey& key);
 
-  bool has_room() const { return outstanding_ < limit_; }
-  std::size_t outstanding() const { return outstanding_; }
+  // Returns for how many of the wanted messages there is room. After 0, the source waits for a token.
+  std::size_t room_for(std::size_t wanted);
+  // Returns the number of tokens that are still held. The source then waits for one of them.
+  std::size_t unreleased();
+  // Returns the first message whose token was released without being done. It will never be committed, and the next
+  // assignment of its partition starts empty and reads it again.
+  const std::optional<Commit>& undelivered() {
+    if (releases_->has_failures()) take_failures();
+    return undelivered_;
+  }
 
-  // Call it for each message before add(). Returns true if the message was added before its partition was suspended.
-  bool is_repeated(const std::string& topic, std::int32_t partition, std::int64_t offset, std::uint64_t checksum);
-  // Returns nothing if the partition is not assigned.
-  std::optional<Position> add(const std::string& topic, std::int32_t partition, std::int64_t offset,
-                              std::uint64_t checksum = 0);
-  void emitted(const Position& position);
-  // The element will never be done. So the next assignment of its partition starts empty, and reads it again.
-  void failed(const Position& position);
-  void done(const Position& position);
-  // Returns the topic, partition and offset of an element that is not done, or nothing if its partition is not assigned.
-  std::optional<Commit> offset_of(const Position& position) const;
+  // Call it for the first message of a run before add(). Returns true if the message was emitted before its partition was
+  // suspended.
+  bool is_repeated(const PartitionKey& key, std::int64_t offset, std::uint64_t checksum);
+  // `checksum` is that of the first message. Returns null if the partition is not assigned.
+  std::shared_ptr<TrackedRun> add(const MessageRun& messages, std::uint64_t checksum);
 
   // Returns the next offset of each partition whose elements are all done, if it has had any.
-  std::vector<Commit> caught_up() const;
+  std::vector<Commit> caught_up();
   // Tells that such a partition has no further element before this offset. The end of a transaction and aborted
   // messages have offsets, but are no elements.
   void skip_to(const Commit& next);
@@ -85,36 +89,36 @@ class OffsetTracker {
     kResumed,    // assigned again; its first message will tell where the group is
     kRepeating,  // the consumer reads messages that were added before
   };
-  struct Element {
-    std::int64_t offset;
-    bool done;
-  };
   struct Partition {
-    std::string topic;
-    std::int32_t partition;
-    std::uint64_t first = 0;  // the number of the first of `elements`
-    std::deque<Element> elements = {};
-    std::int64_t ready = kNone;
+    std::uint64_t sequence = detail::new_token_sequence();
+    std::uint64_t next_token = 0;
+    std::deque<std::shared_ptr<TrackedRun>> runs = {};
+    std::size_t runs_after_sweep = 0;
+    TrackedRun::Progress added{kNone, 0};
+    TrackedRun::Progress ready{kNone, 0};  // as of the last update()
     std::int64_t taken = kNone;
     std::int64_t committed = kNone;
     std::int64_t resumed_at = kNone;  // other members may have committed up to here
-    std::uint64_t emitted = 0;        // the number of the first element that was not emitted
     std::int64_t start = kNone;       // the offset of the first message, and its checksum
     std::uint64_t start_checksum = 0;
     Phase phase = Phase::kReading;
     bool has_failed = false;
 
-    std::int64_t end() const { return elements.empty() ? ready : elements.back().offset + 1; }
+    std::size_t outstanding() const { return phase == Phase::kSuspended ? 0 : added.messages - ready.messages; }
   };
 
-  Partition* find(const std::string& topic, std::int32_t partition);
+  Partition* find(const PartitionKey& key);
+  void update(Partition& in);
+  void update_all();
+  void drop_unemitted(Partition& in);
+  void take_failures();
 
-  std::size_t limit_;
-  std::size_t outstanding_ = 0;
+  const std::shared_ptr<TokenReleases> releases_;
+  std::size_t limit_ = 0;
+  std::size_t outstanding_ = 0;  // may be too high until update_all()
   std::size_t suspended_ = 0;
-  std::uint64_t last_assignment_ = 0;
-  std::map<std::pair<std::string, std::int32_t>, std::uint64_t> assignments_;
-  std::unordered_map<std::uint64_t, Partition> partitions_;
+  std::map<PartitionKey, Partition> partitions_;
+  std::optional<Commit> undelivered_;
 };
 
 }  // namespace penstock::kafka

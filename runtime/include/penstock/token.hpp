@@ -8,7 +8,8 @@
 // an element that failed because of an outage (error.hpp) is not. Neither is one that a sink was still sending when it
 // was destroyed, or that waited in a zip() when another input ended. `from_kafka` commits offsets this way.
 //
-// Windows and joins hold the tokens of all their elements. Each item of flatten() holds the token of its range.
+// Windows and joins hold the tokens of all their elements. Of Kafka messages, a window in event time or a total needs only
+// the earliest token of each partition. Each item of flatten() holds the token of its range.
 //
 // Errors: the callback must not throw.
 //
@@ -28,7 +29,7 @@
 
 namespace penstock {
 namespace detail {
-class ViewedInput;
+struct TokenState;
 }
 
 // Notifies you when nothing references an element any more.
@@ -66,13 +67,11 @@ class Token {
   void mark_not_done() const;
 
  private:
-  friend class detail::ViewedInput;
-  struct State;
+  friend detail::TokenState;
   void acquire() const;
   void release();
-  static State* let_go(Token& token, State* gone);
 
-  State* state_ = nullptr;
+  detail::TokenState* state_ = nullptr;
 };
 
 }  // namespace penstock

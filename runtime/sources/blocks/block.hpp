@@ -3,6 +3,8 @@
 // scatter(). This file has the request for a block (BlockHead), the worker's answer (BlockReport), and the interfaces
 // through which the source runs such tasks in the client library (BlockExecutor, BlockTask).
 //
+// A block of a live source such as Kafka consists of runs of messages (sources/runs/run_source.hpp).
+//
 // A block passes these stations:
 // - The task gets the parser, and the steps of the nodes after scatter() (client/blocks/pipeline.hpp).
 // - The source cuts at a likely end of a record, and sends the state of its parser along. For a plain file it sends
@@ -71,6 +73,13 @@ struct BlockHead {
   // head has one split, which counts bytes. Without them, the splits count records.
   std::optional<std::string> notes;
   std::string folder;  // This is the working folder of the source.
+
+  // A live source sends runs instead of splits (sources/runs/run_source.hpp). The task has their bytes.
+  struct Run {
+    std::string notes;
+    std::uint64_t bytes = 0;
+  };
+  std::vector<Run> runs = {};
 };
 
 // Tells the source which parts of a block a worker has done, and what that has cost.
@@ -106,7 +115,7 @@ struct BlockReport {
     std::uint64_t end_of_parts = 0;
     bool ends_file = false;  // Nothing follows the parts of the split in its file.
   };
-  std::vector<SplitEnd> split_ends;  // Each split of records that the worker has reached has one entry.
+  std::vector<SplitEnd> split_ends;  // Each run or split of records that the worker has reached has one entry.
 };
 
 // The task of one block, as its source sees it. The destructor cancels the task.
@@ -119,7 +128,7 @@ class BlockTask : public Awaited {
   // just destroyed a sink.
   virtual bool claim(std::size_t part) = 0;
   // Passes the results of the claimed part on, after the elements that the source has emitted. `origin` is that of its
-  // first line.
+  // first line, and so is the token of the delivery.
   virtual void push(std::size_t part, OriginId origin, Delivery& delivery) = 0;
 };
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "runtime/files/object_store.hpp"
+#include "runtime/graph/topology/topology.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -18,6 +19,31 @@ constexpr double kMostBytesAhead = 256 << 20;
 BlockSizes& block_sizes() {
   static BlockSizes sizes;
   return sizes;
+}
+
+std::shared_ptr<BlockExecutor> ExecutorFinder::find(NodeBase& source, const FileSetup& setup) {
+  if (!shape_.take_change()) return executor_;
+  const std::vector<NodePtr> next = downstreams_of(source);
+  const Downstreams& all = source.as_outlet()->downstreams();
+  auto* const taker = all.count() == 1 && next.size() == 1 ? dynamic_cast<BlockTaker*>(next.front().get()) : nullptr;
+  const bool may_ask =
+      taker != nullptr && setup.setup_from != nullptr && !all.is_recorded() && !source.loop()->has_virtual_time();
+  return executor_ = may_ask ? taker->block_executor(source, setup) : nullptr;
+}
+
+void ExecutorFinder::withdraw() const {
+  if (executor_) executor_->withdraw();
+}
+
+asio::awaitable<void> until_ready(Awaited& task, const std::shared_ptr<Loop>& loop) {
+  return suspend([&task, loop](const std::shared_ptr<Wait>& wait) {
+    wait->allow_cancellation([] {});
+    task.when_ready(
+        [weak = std::weak_ptr(loop),
+         resume = loop->while_lasts([wait](const std::exception_ptr& /*error*/) { wait->complete(); })]() mutable {
+          if (const auto alive = weak.lock()) alive->post([resume = std::move(resume)]() mutable { resume(nullptr); });
+        });
+  });
 }
 
 const BlockReport& ReadAhead::Task::report() const {

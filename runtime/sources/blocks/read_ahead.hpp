@@ -1,5 +1,5 @@
 // A source before scatter() keeps the workers busy with tasks for blocks that it has not reached yet, and later emits
-// their results in the order of the file. ReadAhead keeps track of these tasks for TextBlocks and FileQueue. As in
+// their results in the order of the file. ReadAhead keeps track of these tasks for TextBlocks, FileQueue and RunQueue. As in
 // block.hpp, a *split* is a range of a file that a task reads. The result of a task is a series of *parts*, each of
 // which the worker has either done or left to the source.
 #pragma once
@@ -38,6 +38,9 @@ struct Found {
   BackgroundCall* call = nullptr;  // kWait has this instead of a task if bytes of an object are missing.
 };
 
+// Waits until the task of a worker or a request is ready, and resumes on the loop.
+asio::awaitable<void> until_ready(Awaited& task, const std::shared_ptr<Loop>& loop);
+
 // The sizes that steer blocks in this process. Tests change them while no source runs.
 struct BlockSizes {
   // These are the smallest and the usual largest size of a block, in bytes.
@@ -53,7 +56,7 @@ BlockSizes& block_sizes();
 inline constexpr int kPatienceForObjects = 60;
 
 // Limits the number and the bytes of the tasks of one source, and hands out their parts in order. Its owner chooses the
-// splits: TextBlocks cuts bytes, and FileQueue takes whole files and row groups. It is not thread-safe.
+// splits: TextBlocks cuts bytes, FileQueue takes whole files and row groups, and RunQueue runs of messages. It is not thread-safe.
 class ReadAhead {
  public:
   // One task with the position in its parts. The destructor cancels the task, and makes room for another one.
@@ -98,6 +101,8 @@ class ReadAhead {
   std::optional<Found> poll(Task& task, absl::FunctionRef<void()> review);
 
   bool is_idle() const { return tasks_.empty(); }
+  // Returns the number of tasks, as of the last free_executor().
+  std::size_t tasks() const { return tasks_.size(); }
   // Returns false if tasks must bring their bytes along.
   bool workers_see_files() const;
 

@@ -22,6 +22,7 @@
 #include "runtime/sources/blocks/read_ahead.hpp"
 #include "tests/client/becomes_true.hpp"
 #include "tests/client/random_graphs/builder.hpp"
+#include "tests/client/random_graphs/run_feed.hpp"
 #include "tests/runtime/temp_folder.hpp"
 #include "tests/support/progress.hpp"
 
@@ -51,10 +52,14 @@ Lines lines_of(const std::filesystem::path& path) {
 // Marks the tokens of some results, which shows the elements from which these were made.
 class TokenMarker : public detail::Operator<TokenMarker, Item, detail::Nothing> {
  public:
-  explicit TokenMarker(const detail::NodeContext& context) : Operator(context, detail::Stateless{"token_marker"}) {}
-  static void receive(const Item& item, detail::Delivery& delivery) {
-    if (item.value % 19 == 0) delivery.token().mark_not_done();
+  TokenMarker(const detail::NodeContext& context, Number from_millis)
+      : Operator(context, detail::Stateless{"token_marker"}), from_millis_(from_millis) {}
+  void receive(const Item& item, detail::Delivery& delivery) const {
+    if (item.value % 19 == 0 && item.millis >= from_millis_) delivery.token().mark_not_done();
   }
+
+ private:
+  const Number from_millis_;
 };
 
 struct Outcome {
@@ -62,6 +67,7 @@ struct Outcome {
   Lines errors;
   std::size_t errors_before_any_end = 0;  // later ones may belong to work that an early end cancels
   std::string tokens;                     // for each element: done, not done, or still held
+  std::size_t committed = 0;              // the elements of runs before the first one that is not done
 };
 
 // The nodes and the ways of execution that the graphs have used on workers.
@@ -117,7 +123,8 @@ class GraphRun {
       const Stream<Item> results = builder.gathered(end);
       results.pipe(to_csv(output_of(end))).named("out " + std::to_string(end));
       ends.push_back(results);
-      if (shape_.feed == Feed::kEmit) results.attach<TokenMarker>();
+      if (shape_.feed == Feed::kEmit) results.attach<TokenMarker>(Number{0});
+      if (shape_.feed == Feed::kRuns && end % 2 == 0) results.attach<TokenMarker>(Number{1000});
     }
     if (const DistributedStream<Item>* const first = builder.scattered_if_any(0);
         first != nullptr && shape_.feed == Feed::kEmit)
@@ -138,8 +145,8 @@ class GraphRun {
   void note_blocks(const Stream<Item>& part) {
     for (const detail::NodeReport& node : detail::report(*part.pin()->graph()).nodes) {
       if (node.figures.in_blocks == 0) continue;
-      if (node.role == "source") coverage_.note("blocks");
-      if (node.role == "window") coverage_.note("partial aggregates");
+      if (node.role == "source") coverage_.note(runs_ ? "blocks of runs" : "blocks");
+      if (node.role == "window") coverage_.note(runs_ ? "partial aggregates of runs" : "partial aggregates");
       if (node.role == "sink") coverage_.note("encoded sinks");
     }
   }
@@ -158,6 +165,7 @@ class GraphRun {
     std::optional<Source<Item>> file;
     std::vector<Stream<Item>> sources;
     if (shape_.feed == Feed::kFile) sources.push_back(file.emplace(from_csv<Item>(write_input(), {.loop = loop})));
+    if (shape_.feed == Feed::kRuns) sources.push_back(file.emplace(make_runs().source(loop)));
     const std::size_t first = sources.size();
     while (sources.size() < shape_.sources) sources.push_back(loop ? Stream<Item>(loop) : Stream<Item>());
     const std::vector<Stream<Item>> ends = build(sources);
@@ -180,6 +188,13 @@ class GraphRun {
     ends.front().drain();
     if (client_ != nullptr) note_blocks(ends.front());
     if (!file) outcome_.tokens.assign(tokens->begin(), tokens->end());
+    if (runs_) outcome_.committed = runs_->committed();
+  }
+
+  RunFeed& make_runs() {
+    std::vector<Item> items(shape_.elements);
+    for (std::size_t i = 0; i < items.size(); ++i) items[i] = item_at(i);
+    return runs_.emplace(std::move(items), static_cast<unsigned>(shape_.steps.front().n));
   }
 
   // The lines are long, because the source parses its first 64 KiB itself.
@@ -228,6 +243,7 @@ class GraphRun {
   Coverage& coverage_;
   const TempFolder folder_;
   const std::regex failure_pattern_{"failure [0-9]+"};
+  std::optional<RunFeed> runs_;
   detail::Shared<detail::Graph> graph_;
   Outcome outcome_;
 };
@@ -239,13 +255,15 @@ std::string first_difference(const Lines& actual, const Lines& expected) {
          "' instead of '" + (other != expected.end() ? *other : "the end") + "'";
 }
 
+bool may_end_early(const Shape& shape) {
+  return shape.has_any(std::array{"slice", "take_until", "zip", "zip_latest", "combine_latest", "look_up"});
+}
+
 // The errors that a watermark or a timer causes may change places with those of other nodes.
 void compare_errors(const Shape& shape, Lines actual, const Outcome& local) {
   Lines all = local.errors;
   Lines needed(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(local.errors_before_any_end));
-  const bool may_end_early =
-      shape.has_any(std::array{"slice", "take_until", "zip", "zip_latest", "combine_latest", "look_up"});
-  if (!may_end_early) needed = all;
+  if (!may_end_early(shape)) needed = all;
   if (!shape.has_any(kClockNodes) && !shape.has_any(kEventTimeNodes)) {
     const Lines first(actual.begin(),
                       actual.begin() + static_cast<std::ptrdiff_t>(std::min(actual.size(), needed.size())));
@@ -264,6 +282,11 @@ void compare(const Shape& shape, const Client& client, Coverage& coverage) {
     EXPECT_EQ(first_difference(actual.results.at(stream), lines), "") << "in s" << stream;
   compare_errors(shape, actual.errors, local);
   if (!shape.has_any(kClockNodes)) EXPECT_EQ(actual.tokens, local.tokens);
+  // A partial result has the token of the first element of its interval, so it may hold the commit back further.
+  if (may_end_early(shape)) return;
+  EXPECT_LE(actual.committed, local.committed);
+  if (local.committed == shape.elements || !shape.has_any(kEventTimeNodes))
+    EXPECT_EQ(actual.committed, local.committed);
 }
 
 // Returns the public members of DistributedStream that add a node, so that a future one cannot stay out of this test.
@@ -290,7 +313,7 @@ TEST(RandomGraphs, GiveTheSameResultsErrorsAndTokensWithAndWithoutScatter) {
   const unsigned count = from_environment("PENSTOCK_GRAPHS", 200);
   for (unsigned seed = first; seed < first + count && !HasFailure(); ++seed) {
     report_seed(seed);
-    const Shape shape = ShapeDrawer(seed).draw();
+    Shape shape = ShapeDrawer(seed).draw();
     const std::string title = "seed " + std::to_string(seed) + ": " + text_of(shape);
     SCOPED_TRACE(title);
     // A deadlock must print its graph too.
@@ -301,6 +324,11 @@ TEST(RandomGraphs, GiveTheSameResultsErrorsAndTokensWithAndWithoutScatter) {
       std::abort();
     });
     EXPECT_NO_THROW(compare(shape, client, coverage));
+    if (shape.feed == Feed::kFile) {
+      SCOPED_TRACE("with runs instead of a file");
+      shape.feed = Feed::kRuns;
+      EXPECT_NO_THROW(compare(shape, client, coverage));
+    }
     done.set_value();
   }
   if (HasFailure() || count < 200) return;
@@ -308,7 +336,7 @@ TEST(RandomGraphs, GiveTheSameResultsErrorsAndTokensWithAndWithoutScatter) {
   ASSERT_TRUE(nodes.contains("map") && nodes.contains("sliding_window") && nodes.contains("rate_limit"));
   for (const std::string& node : nodes) EXPECT_TRUE(coverage.nodes.contains(node)) << node << "() was never drawn";
   for (const char* way : {"single tasks", "runs", "batches", "blocks", "partial aggregates", "keyed calls",
-                          "encoded sinks", "lost workers"})
+                          "encoded sinks", "lost workers", "blocks of runs", "partial aggregates of runs"})
     EXPECT_TRUE(coverage.ways.contains(way)) << "no graph has used " << way;
 }
 

@@ -41,6 +41,7 @@ enum class Feed : std::uint8_t {
   kEmit,     // one thread emits into all sources
   kFile,     // the same, but then the first source reads a file
   kCrashes,  // one source with persist() feeds all of them, and the graph is destroyed several times
+  kRuns,  // like kFile, but the first source gets runs of several partitions; each graph for a file is run this way too
 };
 
 struct Shape {
@@ -143,8 +144,8 @@ class ShapeDrawer {
 
 inline std::string text_of(const Shape& shape) {
   std::ostringstream text;
-  text << std::array{"emit()", "a file", "crashes"}[static_cast<std::size_t>(shape.feed)] << ", " << shape.sources
-       << " sources, " << shape.elements << " elements, max_in_flight " << shape.max_in_flight
+  text << std::array{"emit()", "a file", "crashes", "runs"}[static_cast<std::size_t>(shape.feed)] << ", "
+       << shape.sources << " sources, " << shape.elements << " elements, max_in_flight " << shape.max_in_flight
        << (shape.has_loop ? ", a loop" : "") << (shape.has_dead_letters ? ", dead letters" : "")
        << (shape.loses_worker ? ", a lost worker" : "") << '\n';
   for (std::size_t i = 0; i < shape.steps.size(); ++i) {

@@ -25,7 +25,7 @@ struct Aligned : ::testing::Test {
     return pace;
   }
   std::uint64_t turn_after(Duration time, const detail::PartitionPace& partition) {
-    alignment.look(now += time, 1'000'000, true);
+    alignment.look(now += time, 1'000'000);
     return alignment.turn_of(partition);
   }
 
@@ -60,6 +60,7 @@ TEST_F(Aligned, APartitionWhoseTimesAreInTheFutureDoesNotStarve) {
 // The clock stands still, so no turn is forced. The time of a message is its offset.
 TEST_F(Aligned, RandomFetchesAndRebalancesKeepTheOrderAndTheLimits) {
   constexpr std::int64_t kMessages = 3000;
+  constexpr std::size_t kBytesOfMessage = 32;
   struct Model {
     std::shared_ptr<detail::PartitionPace> pace;
     std::int64_t fetched = 0;
@@ -70,15 +71,16 @@ TEST_F(Aligned, RandomFetchesAndRebalancesKeepTheOrderAndTheLimits) {
   for (unsigned seed = 0; seed < 10; ++seed) {
     std::mt19937 random(seed);
     std::map<PartitionKey, Model> all;
-    ReadAhead ahead({list}, sizeof(Fetched) * 16 * 100, *LoopRef(loop).get(),
+    ReadAhead ahead({list}, kBytesOfMessage * 16 * 100, *LoopRef(loop).get(),
                     [&](const PartitionKey& key, bool is_paused) {
                       EXPECT_NE(std::exchange(all[key].is_paused, is_paused), is_paused);
                     });
     for (int number = 0; number < 3; ++number) ahead.assign({"t", number}, all[{"t", number}].pace = add(0));
-    const auto emit = [&](const std::optional<Fetched>& fetched) {
+    const auto emit_run = [&] {
+      std::optional<Fetched> fetched = ahead.release(1 + random() % 400, false);
       if (!fetched) return false;
-      Model& own = all[fetched->key()];
-      EXPECT_EQ(fetched->message.offset, own.emitted++) << seed;
+      Model& own = all[fetched->messages.partition()];
+      while (fetched->messages.size() > 0) EXPECT_EQ(fetched->messages.pop().offset, own.emitted++) << seed;
       own.pace->time = own.emitted;
       own.pace->has_backlog = own.emitted < kMessages;
       for (const auto& [key, other] : all)
@@ -94,10 +96,11 @@ TEST_F(Aligned, RandomFetchesAndRebalancesKeepTheOrderAndTheLimits) {
         ahead.assign(key, own.pace);
       }
       for (auto left = random() % 1000; left > 0 && !own.is_paused && own.fetched < kMessages; --left) {
-        if (!emit(ahead.release(false))) emit(ahead.pass({{key.first, key.second, own.fetched++, {}, {}, ""}}));
+        ahead.add(key, {.offset = own.fetched++});
+        if (random() % 50 == 0) emit_run();
       }
       EXPECT_LE(ahead.size(), 300U) << seed;
-      while (emit(ahead.release(true))) {
+      while (emit_run()) {
       }
     }
     ASSERT_FALSE(list->has_backlog()) << seed;

@@ -5,8 +5,8 @@
 #include <chrono>
 #include <memory>
 #include <set>
+#include <string>
 
-#include "penstock/connectors/kafka_message.hpp"
 #include "runtime/connectors/kafka/inspection/fingerprints.hpp"
 #include "runtime/connectors/kafka/partitions/assigned_partitions.hpp"
 #include "runtime/connectors/kafka/partitions/membership.hpp"
@@ -26,6 +26,11 @@ struct CaughtUp : testing::Test {
   CaughtUp() {
     partitions.assign(kFirst);
     partitions.assignment_done();
+  }
+  std::uint64_t emit(std::int64_t offset) {
+    const std::uint64_t id = partitions.hold_run(kFirst, offset);
+    partitions.release_run(kFirst);
+    return id;
   }
   bool is_caught_up() const { return list->all().begin()->second.is_caught_up; }
 
@@ -49,44 +54,51 @@ TEST_F(CaughtUp, OnlyWhileTheLeaderConfirmsTheEnd) {
 TEST_F(CaughtUp, OtherPartitionsWaitForTheLastOffsetOnlyInTheFirstBacklog) {
   const auto& has_backlog = partitions.pace_of(kFirst)->has_backlog;
   partitions.confirm({{kFirst, 5}});
-  partitions.note_message(kFirst, 3, false);
+  emit(3);
   EXPECT_TRUE(has_backlog);
   partitions.note_end(kFirst, 5);
   EXPECT_FALSE(has_backlog);
   partitions.confirm({{kFirst, 9}});
-  partitions.note_message(kFirst, 6, false);
+  emit(6);
   EXPECT_TRUE(has_backlog);
-  partitions.note_message(kFirst, 7, false);
+  emit(7);
   EXPECT_FALSE(has_backlog);
 }
 
 TEST_F(CaughtUp, NeverButTheBacklogEndsAtTheFirstConfirmedOffset) {
   partitions.confirm({{kFirst, 5}});
-  partitions.note_message(kFirst, 3, false);
+  emit(3);
   partitions.confirm({{kFirst, 9}});
   EXPECT_FALSE(list->have_read_backlog());
-  partitions.note_message(kFirst, 4, false);
+  emit(4);
   EXPECT_TRUE(list->have_read_backlog());
   EXPECT_FALSE(is_caught_up());
 }
 
 TEST_F(CaughtUp, NotWhileABatchHoldsItsMessages) {
-  partitions.note_message(kFirst, 0, true);
+  partitions.hold_run(kFirst, 0);
   partitions.note_end(kFirst, 1);
   partitions.confirm({{kFirst, 1}});
   EXPECT_FALSE(is_caught_up());
-  partitions.release_held();
+  partitions.release_run(kFirst);
   EXPECT_TRUE(is_caught_up());
 }
 
+TEST_F(CaughtUp, TheBacklogDoesNotEndWithMessagesThatARebalanceHasDropped) {
+  partitions.confirm({{kFirst, 5}});
+  partitions.hold_run(kFirst, 4);
+  partitions.revoke(kFirst);
+  EXPECT_FALSE(list->have_read_backlog());
+}
+
 TEST_F(CaughtUp, NotAfterARebalanceButThePartitionKeepsItsId) {
-  const auto id = partitions.note_message(kFirst, 0, false);
+  const auto id = emit(0);
   partitions.note_end(kFirst, 1);
   partitions.confirm({{kFirst, 1}});
   partitions.revoke(kFirst);
   partitions.assign(kFirst);
   EXPECT_FALSE(is_caught_up());
-  EXPECT_EQ(partitions.note_message(kFirst, 0, false), id);
+  EXPECT_EQ(emit(0), id);
 }
 
 struct GroupMembers : testing::Test {
@@ -177,9 +189,9 @@ TEST_F(MessageFingerprints, AreComparedInTurnAndOnlyAfterAMessage) {
 }
 
 TEST_F(MessageFingerprints, HaveTheChecksumThatStateFilesHave) {
-  const KafkaMessage message{.timestamp = std::chrono::system_clock::time_point(std::chrono::seconds{1}),
-                             .key = "key",
-                             .value = std::string(300, 'v')};
+  const std::string value(300, 'v');
+  const MessageView message{
+      .timestamp = std::chrono::system_clock::time_point(std::chrono::seconds{1}), .key = "key", .value = value};
   EXPECT_EQ(checksum_of(message), 12839773705115419112U);
 }
 

@@ -212,7 +212,13 @@ std::vector<KafkaMessage> MockKafka::read(const std::string& topic, int partitio
   while (messages.size() < n && std::chrono::steady_clock::now() < deadline) {
     rd_kafka_message_t* message = rd_kafka_consumer_poll(consumer, 50);
     if (message == nullptr) continue;
-    if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR) messages.push_back(kafka::message_of(*message));
+    if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
+      std::string headers;
+      kafka::pack_headers(*message, headers);
+      kafka::MessageView view = kafka::view_of(*message);
+      view.headers = headers;
+      kafka::copy_message({topic, partition}, view, messages.emplace_back());
+    }
     rd_kafka_message_destroy(message);
   }
   kafka::destroy_consumer(consumer);

@@ -98,7 +98,9 @@ class TimestampOffload : public Offload {
   // Returns whether elements up to this time are within max_ahead and max_jump.
   virtual bool accepts(EventNanos newest) = 0;
   // Notes the times of elements whose partial results have passed. `disorder` is how far one was behind an earlier one.
-  virtual void have_passed(EventNanos oldest, EventNanos newest, std::int64_t disorder, Delivery& delivery) = 0;
+  // The delivery has their partition.
+  virtual void have_passed(EventNanos oldest, EventNanos newest, std::int64_t disorder, std::uint64_t elements,
+                           Delivery& delivery) = 0;
   // Takes one element as usual. Returns false if it cannot be decoded.
   virtual bool receive_from(Decoder& in, Delivery& delivery) = 0;
 

@@ -129,8 +129,10 @@ class TimestampAssignerNode final : public EventTimeNode<T, F>, public Timestamp
       return false;
     }
   }
-  void have_passed(EventNanos oldest, EventNanos newest, std::int64_t disorder, Delivery& delivery) override {
+  void have_passed(EventNanos oldest, EventNanos newest, std::int64_t disorder, std::uint64_t elements,
+                   Delivery& delivery) override {
     this->note_disorder(oldest, disorder);
+    this->note_pace(delivery.partition(), oldest, elements - 1);
     this->passed(newest, delivery);
   }
 

@@ -8,7 +8,6 @@
 #include <string_view>
 #include <utility>
 
-#include "penstock/connectors/kafka_message.hpp"
 #include "runtime/connectors/kafka/shards/share.hpp"
 #include "runtime/state/restore_access.hpp"
 #include "runtime/state/state_spec.hpp"
@@ -34,11 +33,11 @@ void mix_text(std::uint64_t& sum, std::string_view text) {
 
 }  // namespace
 
-std::uint64_t checksum_of(const KafkaMessage& message) {
+std::uint64_t checksum_of(const MessageView& message) {
   std::uint64_t sum = 1;
   mix_number(sum, static_cast<std::uint64_t>(message.timestamp.time_since_epoch() / std::chrono::milliseconds{1}));
-  mix_text(sum, message.key ? std::string_view(*message.key) : std::string_view());
-  mix_text(sum, message.value);
+  mix_text(sum, message.key.value_or(""));
+  mix_text(sum, message.value.value_or(""));
   return sum;
 }
 

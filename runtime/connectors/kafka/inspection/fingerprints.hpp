@@ -16,16 +16,13 @@
 
 #include "penstock/saved_state.hpp"
 #include "runtime/connectors/kafka/partitions/partition_key.hpp"
-
-namespace penstock {
-struct KafkaMessage;
-}
+#include "runtime/connectors/kafka/runs/message_run.hpp"
 
 namespace penstock::kafka {
 
 // Returns a checksum of the timestamp, the sizes, and the first 256 bytes of the key and of the value. State files
 // store it, so it must not change.
-std::uint64_t checksum_of(const KafkaMessage& message);
+std::uint64_t checksum_of(const MessageView& message);
 
 struct Fingerprint {
   std::int64_t offset = 0;

@@ -60,9 +60,9 @@ std::optional<Comparison::Result> MessageComparer::judge(Open& open, const rd_ka
   const bool is_end = answer.err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
   if (!is_message && !is_end && answer.err != RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET) return kFailed;
   if ((is_message || is_end) && answer.offset > wanted.offset) return kNoDifference;  // compacted
-  if (is_message && checksum_of(message_of(answer)) == wanted.checksum) return kNoDifference;
+  if (is_message && checksum_of(view_of(answer)) == wanted.checksum) return kNoDifference;
   // The checksum may be from a state file of version 0.2.0, which converted extreme timestamps differently.
-  if (is_message && checksum_of(message_with_wrapped_time(answer)) == wanted.checksum) return kNoDifference;
+  if (is_message && checksum_of(view_with_wrapped_time(answer)) == wanted.checksum) return kNoDifference;
 
   // The message differs or is missing. The bounds of the partition tell why it is missing.
   const auto beginning = bound_of(partition, RD_KAFKA_OFFSET_BEGINNING);

@@ -21,7 +21,7 @@
 namespace penstock::kafka {
 
 // Tracks how far one partition has been emitted. Messages are taken from librdkafka and emitted in the same order. A
-// batch holds them in between, and next() does not pass a held message. Use it on the loop's thread.
+// run or a batch holds them in between, and next() does not pass a held message. Use it on the loop's thread.
 class PartitionPosition {
  public:
   explicit PartitionPosition(std::int64_t next) : next_(next) {}
@@ -29,13 +29,13 @@ class PartitionPosition {
   // All messages before this offset have been emitted, and no others.
   std::int64_t next() const { return next_; }
 
-  // Call taken() when a message comes from librdkafka, and emitted() when it enters the graph.
-  void taken(std::int64_t offset) {
-    ++held_;
-    read_ = offset + 1;
+  // Call taken() when messages come from librdkafka, and emitted() when they enter the graph. `last` is the offset of the last one.
+  void taken(std::size_t messages, std::int64_t last) {
+    held_ += messages;
+    read_ = last + 1;
   }
   // After the last held message, the position moves to `read_`, which reached_end() may have moved further.
-  void emitted(std::int64_t offset) { next_ = --held_ == 0 ? read_ : offset + 1; }
+  void emitted(std::size_t messages, std::int64_t last) { next_ = (held_ -= messages) == 0 ? read_ : last + 1; }
   // Moves to the end of the partition, which may be beyond the last message because of transaction markers or deleted
   // messages.
   void reached_end(std::int64_t offset) { (held_ == 0 ? next_ : read_) = offset; }

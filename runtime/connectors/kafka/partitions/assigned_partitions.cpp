@@ -37,7 +37,14 @@ void AssignedPartitions::assign(const PartitionKey& key) {
 }
 
 // Forgetting the end that was reached makes the partition count as not caught up.
-void AssignedPartitions::revoke(const PartitionKey& key) { note_end(key, kUnknown); }
+void AssignedPartitions::revoke(const PartitionKey& key) {
+  // The held messages are dropped, so they must not count as read.
+  if (Assigned* const partition = find(key); partition != nullptr && std::exchange(partition->held_runs, 0) > 0) {
+    partition->next = kUnknown;
+    partition->pace->lead = 0;
+  }
+  note_end(key, kUnknown);
+}
 
 void AssignedPartitions::remove_unless(const std::function<bool(const PartitionKey&)>& stays) {
   std::erase_if(all_, [&](const auto& entry) {
@@ -47,21 +54,23 @@ void AssignedPartitions::remove_unless(const std::function<bool(const PartitionK
   });
 }
 
-std::uint64_t AssignedPartitions::note_message(const PartitionKey& key, std::int64_t offset, bool is_held) {
+std::uint64_t AssignedPartitions::hold_run(const PartitionKey& key, std::int64_t offset, Duration lead) {
   Assigned* const partition = find(key);
   if (partition == nullptr) return 0;
   partition->reached = kUnknown;
   partition->next = offset + 1;
-  partition->is_held = is_held;
+  ++partition->held_runs;
+  partition->pace->lead += lead.count();
   publish(*partition);
   return partition->id;
 }
 
-void AssignedPartitions::release_held() {
-  for (auto& [key, partition] : all_) {
-    partition.is_held = false;
-    publish(partition);
-  }
+void AssignedPartitions::release_run(const PartitionKey& key, Duration lead) {
+  Assigned* const partition = find(key);
+  if (partition == nullptr) return;
+  --partition->held_runs;
+  partition->pace->lead -= lead.count();
+  publish(*partition);
 }
 
 void AssignedPartitions::note_end(const PartitionKey& key, std::int64_t offset) {
@@ -102,7 +111,7 @@ std::optional<AssignedPartitions::Holdup> AssignedPartitions::holdup_in(const Pa
   const auto next = static_cast<std::uint64_t>(partition.next);
   if (partition.confirmed == kUnknown) return Holdup{name_of(key), kLeader, next};
   // The consumer sees an end before the one that the leader reports. An open transaction hides the rest from it.
-  if (partition.reached != kUnknown && !partition.is_held) return Holdup{name_of(key), kTransaction, next};
+  if (partition.reached != kUnknown && partition.held_runs == 0) return Holdup{name_of(key), kTransaction, next};
   return std::nullopt;
 }
 
@@ -129,11 +138,11 @@ AssignedPartitions::Assigned* AssignedPartitions::find(const PartitionKey& key) 
 // Derives from the offsets of a partition whether it is caught up and has a backlog, and tells the list.
 void AssignedPartitions::publish(Assigned& partition) {
   const bool is_caught_up =
-      !partition.is_held && partition.confirmed != kUnknown && partition.reached >= partition.confirmed;
+      partition.held_runs == 0 && partition.confirmed != kUnknown && partition.reached >= partition.confirmed;
   if (std::exchange(partition.is_caught_up, is_caught_up) != is_caught_up)
     list_->set_caught_up(partition.id, is_caught_up);
   // The backlog is the messages before the first end that the leader has confirmed.
-  const bool has_read_backlog = !partition.is_held && partition.first_end != kUnknown &&
+  const bool has_read_backlog = partition.held_runs == 0 && partition.first_end != kUnknown &&
                                 (is_caught_up || std::max(partition.next, partition.reached) >= partition.first_end);
   if (has_read_backlog && !std::exchange(partition.has_read_backlog, true)) list_->end_backlog(partition.id);
   // pace->has_backlog says that the partition has messages to fetch, so partitions that are ahead of it should wait.

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "penstock/detail/graph/partitions.hpp"
+#include "penstock/loop.hpp"
 #include "runtime/connectors/kafka/partitions/partition_key.hpp"
 
 namespace penstock::kafka {
@@ -42,10 +43,11 @@ class AssignedPartitions {
   void revoke(const PartitionKey& key);
   void remove_unless(const std::function<bool(const PartitionKey&)>& stays);
 
-  // Notes a message, and returns the id of its partition, or 0 if that is not assigned. `is_held` says that the message
-  // waits in a batch until release_held().
-  std::uint64_t note_message(const PartitionKey& key, std::int64_t offset, bool is_held);
-  void release_held();
+  // Notes a run that ends with this offset, and returns the id of its partition, or 0 if that is not assigned. Call
+  // release_run() when its last message is emitted, unless the partition was revoked meanwhile. In between, the run adds
+  // `lead` to PartitionPace::lead.
+  std::uint64_t hold_run(const PartitionKey& key, std::int64_t offset, Duration lead = {});
+  void release_run(const PartitionKey& key, Duration lead = {});
   // Notes that the consumer has reached the end of the partition at this offset.
   void note_end(const PartitionKey& key, std::int64_t offset);
   // Takes the ends that the leaders report now. A partition that is missing from `ends` is not caught up.
@@ -85,7 +87,7 @@ class AssignedPartitions {
     std::int64_t last_end = kUnknown;   // the latest end that was confirmed or reached
     std::shared_ptr<detail::PartitionPace> pace;
     bool has_read_backlog = false;
-    bool is_held = false;
+    std::size_t held_runs = 0;
     bool is_caught_up = false;
   };
 

@@ -11,14 +11,8 @@
 namespace penstock::kafka {
 namespace {
 
-std::size_t memory_of(const Fetched& fetched) {
-  const KafkaMessage& message = fetched.message;
-  std::size_t bytes =
-      sizeof fetched + message.topic.size() + message.value.size() + (message.key ? message.key->size() : 0);
-  for (const KafkaHeader& header : message.headers)
-    bytes += sizeof header + header.name.size() + (header.value ? header.value->size() : 0);
-  return bytes;
-}
+// Even if there are few partitions, each gets at most this fraction of the memory. All together may use as much for longer runs.
+constexpr std::size_t kFewestShares = 16;
 
 }  // namespace
 
@@ -31,83 +25,113 @@ ReadAhead::ReadAhead(std::vector<std::shared_ptr<detail::Partitions>> sources, s
       pause_(std::move(pause)) {}
 
 void ReadAhead::assign(const PartitionKey& partition, std::shared_ptr<detail::PartitionPace> pace) {
-  if (is_used_ && pace) lanes_[partition].pace = std::move(pace);
-  until_look_ = 0;
+  Lane& lane = lanes_.try_emplace(partition, Lane{partition}).first->second;
+  if (is_used_) lane.pace = std::move(pace);
+  share_bytes();
 }
 
 void ReadAhead::revoke(const PartitionKey& partition) {
+  Lane* const lane = find(partition);
+  if (lane == nullptr) return;
+  if (lane->is_paused) pause_(partition, false);  // a pause of librdkafka would outlast the rebalance
+  for (const Fetched& each : lane->held) size_ -= each.messages.size();
+  std::erase(ready_, lane);
+  last_found_ = nullptr;
+  bytes_ -= lane->bytes;
+  lanes_.erase(partition);
+  share_bytes();
+}
+
+ReadAhead::Lane* ReadAhead::find(const PartitionKey& partition) {
+  if (last_found_ != nullptr && last_found_->partition == partition) return last_found_;
   const auto found = lanes_.find(partition);
-  if (found == lanes_.end()) return;
-  Lane& lane = found->second;
-  if (lane.is_paused) pause_(partition, false);  // a pause of librdkafka would outlast the rebalance
-  size_ -= lane.held.size();
-  std::erase(ready_, &lane);
-  lanes_.erase(found);
+  return last_found_ = found != lanes_.end() ? &found->second : nullptr;
 }
 
-std::optional<Fetched> ReadAhead::pass(Fetched fetched) {
-  const auto found = is_used_ ? lanes_.find(fetched.key()) : lanes_.end();
-  if (found == lanes_.end()) return fetched;
-  Lane& lane = found->second;
-  // A message may pass only if it overtakes none. The end of a partition needs no turn.
-  if (lane.held.empty() && (lane.turn > 0 || fetched.is_end)) {
-    count_emitted(lane, fetched);
-    return fetched;
-  }
-  lane.bytes += memory_of(fetched);
-  // The partition is paused only at a message, and not at its end. librdkafka resumes after the last message that it
-  // has returned, so it must have returned one.
-  if (lane.bytes > share_of_bytes() && !fetched.is_end && !std::exchange(lane.is_paused, true))
-    pause_(found->first, true);
-  lane.held.push_back(std::move(fetched));
+void ReadAhead::add(const PartitionKey& partition, const MessageView& message) {
+  Lane* const lane = find(partition);
+  if (lane == nullptr) return;
+  MessageRun* const last = lane->held.empty() || lane->held.back().is_end() ? nullptr : &lane->held.back().messages;
+  MessageRun& run = last != nullptr && last->can_take(message.offset) ? *last : begin_run(*lane);
+  const std::size_t before = run.memory();
+  if (run.size() == 0) run.reserve(lane->bytes_of_last_run);
+  run.append(message);
+  lane->bytes_of_last_run = run.bytes().size();
+  count_bytes(*lane, before, run.memory());
   ++size_;
-  return std::nullopt;
+  offer(*lane);
+  // The partition is paused only at a message, and not at its end. librdkafka resumes after the last message that it
+  // has returned, so it must have returned one. A lane without turns never waits for another one.
+  if (lane->pace && lane->bytes > share_ && !std::exchange(lane->is_paused, true)) pause_(partition, true);
 }
 
-std::optional<Fetched> ReadAhead::release(bool looks_again) {
-  if (!is_used_) return std::nullopt;
-  if (looks_again || until_look_-- == 0) give_turns();
+void ReadAhead::add_end(const PartitionKey& partition, std::int64_t offset) {
+  Lane* const lane = find(partition);
+  if (lane == nullptr) return;
+  begin_run(*lane, offset);
+  offer(*lane);
+}
+
+MessageRun& ReadAhead::begin_run(Lane& lane, std::int64_t end) {
+  MessageRun& run = lane.held.emplace_back(Fetched{MessageRun(lane.partition), end}).messages;
+  count_bytes(lane, 0, run.memory());
+  return run;
+}
+
+void ReadAhead::count_bytes(Lane& lane, std::size_t before, std::size_t after) {
+  lane.bytes += after - before;
+  bytes_ += after - before;
+  is_last_lane_filling_up_ = lane.pace && lane.bytes > share_ / 2;
+}
+
+void ReadAhead::offer(Lane& lane) {
+  if (lane.is_ready || !lane.may_go()) return;
+  lane.is_ready = true;
+  ready_.push_back(&lane);
+}
+
+std::optional<Fetched> ReadAhead::release(std::size_t most, bool may_exceed_turn) {
+  // The partitions of other sources may be waiting for the progress that this source has made.
+  if (std::exchange(has_emitted_, false)) alignment_.wake_sources();
+  // No partition gets a second turn before the others have used theirs.
+  if (ready_.empty() && size_ > 0) give_turns();
   if (ready_.empty()) return std::nullopt;
-  Lane& lane = *ready_.back();
-  Fetched fetched = std::move(lane.held.front());
-  lane.held.pop_front();
-  --size_;
-  lane.bytes -= memory_of(fetched);
+  Lane& lane = *ready_.front();
+  if (lane.pace && !may_exceed_turn) most = std::min<std::uint64_t>(most, lane.turn);
+  std::optional<Fetched> fetched;
+  if (Fetched& first = lane.held.front(); first.messages.size() > most) {
+    fetched = {first.messages.split(most)};
+  } else {
+    count_bytes(lane, first.messages.memory(), 0);
+    fetched = std::move(first);
+    lane.held.pop_front();
+  }
+  size_ -= fetched->messages.size();
+  lane.turn -= std::min<std::uint64_t>(lane.turn, fetched->messages.size());
+  has_emitted_ = true;
   // Fetching resumes only when half of the share is free, so that the partition is not paused again at once.
-  if (lane.bytes <= share_of_bytes() / 2 && std::exchange(lane.is_paused, false)) pause_(fetched.key(), false);
-  count_emitted(lane, fetched);
-  if (lane.held.empty() || lane.turn == 0) ready_.pop_back();
+  if (lane.bytes <= share_ / 2 && std::exchange(lane.is_paused, false)) pause_(lane.partition, false);
+  lane.is_ready = lane.may_go();
+  if (!lane.is_ready) ready_.pop_front();
   return fetched;
 }
+
+bool ReadAhead::has_room() const { return bytes_ < most_bytes_ / kFewestShares && !is_last_lane_filling_up_; }
 
 bool ReadAhead::holds(const PartitionKey& partition) const {
   const auto found = lanes_.find(partition);
   return found != lanes_.end() && !found->second.held.empty();
 }
 
+// Only lanes with a pace can have messages that may not go.
 void ReadAhead::give_turns() {
-  until_look_ = detail::Alignment::kTurn;
-  // The partitions of other sources may be waiting for the progress that this source has made.
-  if (std::exchange(has_emitted_, false)) alignment_.wake_sources();
-  if (!ready_.empty()) return;  // no partition gets a second turn before the others have used theirs
-  alignment_.look(loop_.now(), detail::nanos_of(loop_.wall_time()), size_ > 0);
+  alignment_.look(loop_.now(), detail::nanos_of(loop_.wall_time()));
   for (auto& [partition, lane] : lanes_) {
-    if (lane.turn == 0) lane.turn = alignment_.turn_of(*lane.pace);
-    if (lane.turn > 0 && !lane.held.empty()) ready_.push_back(&lane);
+    if (lane.pace && lane.turn == 0) lane.turn = alignment_.turn_of(*lane.pace);
+    offer(lane);
   }
 }
 
-// Counts a message against the lane's turn. After the end of a turn or of the partition, the next release() gives out
-// turns again.
-void ReadAhead::count_emitted(Lane& lane, const Fetched& fetched) {
-  has_emitted_ = true;
-  if (fetched.is_end || --lane.turn == 0) until_look_ = 0;
-}
-
-std::size_t ReadAhead::share_of_bytes() const {
-  // Even if there are few partitions, each gets at most this fraction of the memory.
-  constexpr std::size_t kFewestShares = 16;
-  return most_bytes_ / std::max(lanes_.size(), kFewestShares);
-}
+void ReadAhead::share_bytes() { share_ = most_bytes_ / std::max(lanes_.size(), kFewestShares); }
 
 }  // namespace penstock::kafka

@@ -1,8 +1,9 @@
-// Makes a from_kafka() source emit its partitions at the same pace in event time. If one partition ran hours ahead of
-// another, the watermark would wait for the slow one, and windows and joins would store all those hours.
+// Collects the messages that a from_kafka() source has fetched into runs, and makes it emit its partitions at the same pace
+// in event time. If one partition ran hours ahead of another, the watermark would wait for the slow one, and windows and
+// joins would store all those hours.
 //
-// So the Consumer passes each message through this class, which holds back those of the partitions that are ahead.
-// detail::Alignment decides when a partition gets a *turn*, which is a number of messages that it may emit.
+// So this class holds back the messages of the partitions that are ahead. detail::Alignment decides when a partition gets a
+// *turn*, which is a number of messages that it may emit.
 #pragma once
 
 #include <cstddef>
@@ -14,18 +15,18 @@
 #include <optional>
 #include <vector>
 
-#include "penstock/connectors/kafka_message.hpp"
 #include "runtime/connectors/kafka/partitions/partition_key.hpp"
+#include "runtime/connectors/kafka/runs/message_run.hpp"
 #include "runtime/time/alignment.hpp"
 
 namespace penstock::kafka {
 
-// Holds a message, or the end of a partition at the offset of `message`.
+// Holds a run of messages. If that is empty, the partition has ended at the offset `end`.
 struct Fetched {
-  KafkaMessage message;
-  bool is_end = false;
+  bool is_end() const { return messages.size() == 0; }
 
-  PartitionKey key() const { return {message.topic, message.partition}; }
+  MessageRun messages;
+  std::int64_t end = 0;
 };
 
 // Queues the messages of each partition in their order until that partition has a turn. librdkafka has one queue for
@@ -45,30 +46,41 @@ class ReadAhead {
   // Forgets the partition, and drops its held messages.
   void revoke(const PartitionKey& partition);
 
-  // Returns the message if it may be emitted now. Otherwise it queues the message for release(), and returns nothing.
-  std::optional<Fetched> pass(Fetched fetched);
-  // Returns a message that need not wait any longer. Set `looks_again` if the other partitions may have moved
-  // meanwhile, so that the turns are given out again.
-  std::optional<Fetched> release(bool looks_again);
+  // These two functions ignore a partition that is not assigned.
+  void add(const PartitionKey& partition, const MessageView& message);
+  void add_end(const PartitionKey& partition, std::int64_t offset);
+  // Returns up to `most` messages that need not wait any longer, or the end of a partition. With `may_exceed_turn`, a
+  // partition that has a turn gives a whole run.
+  std::optional<Fetched> release(std::size_t most, bool may_exceed_turn);
 
+  // Returns whether it is worth adding further messages before these are released, to make their runs longer.
+  bool has_room() const;
   bool holds(const PartitionKey& partition) const;
+  // Returns the number of messages.
   std::size_t size() const { return size_; }
 
  private:
   // A lane is the queue of one partition.
   struct Lane {
-    std::shared_ptr<detail::PartitionPace> pace;
-    std::deque<Fetched> held;
+    bool may_go() const { return !held.empty() && (!pace || turn > 0 || held.front().is_end()); }
+
+    PartitionKey partition;
+    std::shared_ptr<detail::PartitionPace> pace = nullptr;  // Without it, the lane needs no turns.
+    std::deque<Fetched> held = {};
     std::size_t bytes = 0;
+    std::size_t bytes_of_last_run = 0;
     std::uint64_t turn = 0;  // the messages that it may still emit
     bool is_paused = false;
+    bool is_ready = false;  // It is in `ready_`.
   };
 
+  Lane* find(const PartitionKey& partition);
+  MessageRun& begin_run(Lane& lane, std::int64_t end = 0);
+  void count_bytes(Lane& lane, std::size_t before, std::size_t after);
+  void offer(Lane& lane);
   // Asks the Alignment which partitions may emit now.
   void give_turns();
-  void count_emitted(Lane& lane, const Fetched& fetched);
-  // Returns how many bytes one lane may hold before its partition is paused.
-  std::size_t share_of_bytes() const;
+  void share_bytes();
 
   const bool is_used_;
   detail::Alignment alignment_;
@@ -76,10 +88,13 @@ class ReadAhead {
   Loop& loop_;
   const PauseFetching pause_;
   std::map<PartitionKey, Lane> lanes_;
-  std::vector<Lane*> ready_;  // the lanes with messages and a turn
+  Lane* last_found_ = nullptr;
+  std::deque<Lane*> ready_;  // the lanes that may go
   std::size_t size_ = 0;
-  std::uint64_t until_look_ = 0;  // calls of release() until the next give_turns()
-  bool has_emitted_ = false;      // since the last give_turns()
+  std::size_t bytes_ = 0;
+  std::size_t share_ = 0;  // One lane may hold so many bytes before its partition is paused.
+  bool is_last_lane_filling_up_ = false;
+  bool has_emitted_ = false;  // since the other sources were last woken
 };
 
 }  // namespace penstock::kafka

@@ -13,9 +13,8 @@
 namespace penstock::kafka {
 namespace {
 
-std::string place_of_message(const KafkaMessage& message) {
-  return "the message at offset " + std::to_string(message.offset) + " of " +
-         name_of({message.topic, message.partition});
+std::string place_of_message(const PartitionKey& partition, const MessageView& message) {
+  return "the message at offset " + std::to_string(message.offset) + " of " + name_of(partition);
 }
 
 // Returns whether a key has the same shard in topics with these two numbers of partitions. Producers choose the
@@ -63,23 +62,24 @@ void Share::saves(SavedState& saved) {
   saved.numbers(start_);
 }
 
-std::string Share::check_key(const KafkaMessage& message) {
+std::string Share::check_key(const PartitionKey& partition, const MessageView& message) {
   // The partition of a key does not matter if this source reads all partitions, or if an exchange() sorts the keys.
   if (is_whole() || is_exchanged_ || has_seen_moved_key_) return "";
   if (!message.key) {
     if (std::exchange(has_seen_no_key_, true)) return "";
-    return place_of_message(message) +
+    return place_of_message(partition, message) +
            " has no key, so related messages may be in other shards. If the stream has a state for each key, let the "
            "producer set that key, or add exchange(key)";
   }
-  const std::size_t hash = std::hash<std::string>()(*message.key) + 31 * std::hash<std::string>()(message.topic);
+  const std::size_t hash = std::hash<std::string_view>()(*message.key) + 31 * std::hash<std::string>()(partition.first);
   seen_.resize(kRememberedKeys);
   SeenKey& seen = seen_[hash % kRememberedKeys];
   // The smallest hash keeps the slot. With very many keys, the newest would be evicted before it occurs again.
-  if (hash < seen.hash) seen = {hash, message.partition};
-  if (hash != seen.hash || seen.partition == message.partition) return "";
+  if (hash < seen.hash) seen = {hash, partition.second};
+  if (hash != seen.hash || seen.partition == partition.second) return "";
   has_seen_moved_key_ = true;
-  return "the key of " + place_of_message(message) + " was also in partition " + std::to_string(seen.partition) +
+  return "the key of " + place_of_message(partition, message) + " was also in partition " +
+         std::to_string(seen.partition) +
          ", so keys do not follow the partitions. Several shards may each compute a part of a key's result. Let all "
          "producers use the same partitioner, or add exchange(key)";
 }

@@ -12,10 +12,10 @@
 #include <string>
 #include <vector>
 
-#include "penstock/connectors/kafka_message.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/saved_state.hpp"
 #include "penstock/shard.hpp"
+#include "runtime/connectors/kafka/runs/message_run.hpp"
 
 namespace penstock::kafka {
 
@@ -46,7 +46,7 @@ class Share {
   std::int64_t start() const { return start_; }
 
   // Warns of a message without a key, or of a key that was seen in another partition.
-  std::string check_key(const KafkaMessage& message);
+  std::string check_key(const PartitionKey& partition, const MessageView& message);
   // Warns if this number of partitions leaves the shard idle, or can put equal keys into different shards.
   std::string check_size(const std::string& topic, std::int32_t partitions);
 

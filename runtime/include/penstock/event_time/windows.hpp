@@ -20,7 +20,8 @@
 //
 // A window contains the times from `start` to before `end`. It is emitted when the watermark reaches its end, or at the end
 // of the stream. Results are ordered by end, and then by key. Their event time is 1 ns before the end. Empty windows are not
-// emitted. A window holds the tokens (token.hpp) of its elements until it is dropped.
+// emitted. A window holds the tokens (token.hpp) of its elements until it is dropped. For from_kafka(), it needs only the
+// first one of each partition.
 //
 // A later window or dataset (rolled.hpp) logs a warning if its bounds cut through these windows, for example because it has
 // another zone.

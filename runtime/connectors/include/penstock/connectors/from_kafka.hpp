@@ -20,16 +20,21 @@
 // A message that failed because of an outage (Unavailable in error.hpp) is never committed. The source then stops with
 // that error, and the next start() or the next run continues with this message.
 //
-// Back-pressure: the source takes the next message when the previous one has been delivered. It stays a member of its
+// Back-pressure: the source emits the next message when the previous one has been delivered. It stays a member of its
 // group however slow the stream is. Only a function that blocks the loop for longer than max.poll.interval.ms ends the
 // membership; use map_async() or scatter() for such functions. librdkafka reads ahead up to queued.min.messages
 // (100,000 for each partition) and queued.max.messages.kbytes (65,536 for all partitions).
 //
+// Workers: if scatter() directly follows from_kafka(), the messages that are waiting travel to the workers together, like
+// the blocks of a file. The workers run quick functions and aggregate, and the results stay the same. No message waits for
+// further ones while a worker is idle.
+//
 // The source also pauses when max_outstanding messages cannot be committed yet. If a node collects more elements than
 // that before it emits, such as a window of 100,000, the stream never continues. Raise max_outstanding in this case.
 //
-// If an event_time() (event_time.hpp) follows the source, each partition has its own watermark. The default of max_outstanding is
-// then 10 million, because windows hold their messages. And each vector of from_kafka_batched() is from one partition.
+// If an event_time() (event_time.hpp) follows the source, each partition has its own watermark. By default, max_outstanding
+// then has no limit, because a window keeps only its first offset of each partition. And each vector of from_kafka_batched() is
+// from one partition.
 // A partition becomes idle only while its leader confirms that it has no further message. The source looks for added
 // partitions twice a second. Their messages can be late if max_delay is less than a second, and so can those of a new
 // topic that matches a pattern. Windows cannot move to another member of the group, so the source warns if there is one.
@@ -79,7 +84,8 @@
 // - options.config: further settings of librdkafka, such as {{"security.protocol", "ssl"}}.
 // - options.oauth_token: a function that returns the token, if sasl.mechanism is OAUTHBEARER. See kafka_token.hpp.
 // - options.commit_interval: the time between commits. Default: 1 s.
-// - options.max_outstanding: the number of messages that have been read but cannot be committed yet. Default: 65,536.
+// - options.max_outstanding: the number of messages that have been read but cannot be committed yet. Default: 65,536,
+//   and unlimited with event time.
 // - options.close_timeout: how long stop() waits for the last commit. Default: 5 s.
 // - options.reconnect: the pauses between attempts to connect (reconnect.hpp). Default: 100 ms up to 10 s.
 // - options.poll_interval, options.max_batch: see from_kafka_batched().
@@ -133,7 +139,7 @@ struct KafkaSourceOptions {
   // The time between commits. Default: 1 s.
   Interval commit_interval = std::chrono::seconds{1};
   // The number of messages that have been read but cannot be committed yet. The source pauses at the limit. Default:
-  // 65,536.
+  // 65,536, and unlimited with event time.
   Size max_outstanding = 65'536;
   // How long stop() waits for the last commit. Default: 5 s.
   Interval close_timeout = std::chrono::seconds{5};

@@ -20,6 +20,8 @@ namespace penstock::detail {
 struct PartitionPace {
   // The source sets this while further elements of the partition are sure to come.
   std::atomic<bool> has_backlog{false};
+  // The source sets this to the nanoseconds that it expects its elements on workers to add to `time`.
+  std::atomic<std::int64_t> lead{0};
   // event_time() sets the next two members. `elements` counts the partition's elements that it has got. `time` is the
   // median of the times of the last few, so a single wrong time does not move it.
   std::atomic<std::uint64_t> elements{0};

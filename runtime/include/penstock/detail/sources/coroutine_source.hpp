@@ -85,6 +85,9 @@ class CoroutineNode : public NodeBase, public SourceControl {
   // no element was released for `longest_wait`. start() and destroy() end the wait too. drain() and close() return only
   // after the coroutine has ended.
   asio::awaitable<void> wind_down(std::function<std::size_t()> unreleased, Duration longest_wait);
+  // For such a coroutine that notices the release of its tokens itself. It must then call the result, on any thread. From
+  // now on, emit() passes its tokens on as they are.
+  std::function<void()> take_over_alarm();
 
   // ---- called by the Emitter ----
   bool has_delivered() const { return !delivering_; }
@@ -130,7 +133,9 @@ class CoroutineNode : public NodeBase, public SourceControl {
   void end_emit();
   bool is_cancelled() const { return phase() == SourcePhase::kCancelled || phase() == SourcePhase::kWindingDown; }
   // Returns a token that stands for this one, and tells wind_down() of its release.
-  Token watched(Token token) const { return alarm_ && token ? with_alarm(std::move(token)) : std::move(token); }
+  Token watched(Token token) const {
+    return alarm_ && token && watches_tokens_ ? with_alarm(std::move(token)) : std::move(token);
+  }
   [[noreturn]] static void throw_aborted();
 
   // Makes the coroutine end: calls on_stop, or cancels it.
@@ -195,6 +200,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
   std::exception_ptr failure_;   // of the last emit()
   Delivery closing_;             // of a close() that waits for wind_down()
   bool end_delivered_ = false;
+  bool watches_tokens_ = true;
   unsigned in_a_row_ = 0;
   std::optional<asio::cancellation_signal> cancel_;  // cancels the current run
 };

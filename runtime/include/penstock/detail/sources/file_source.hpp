@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "penstock/detail/graph/bad_record.hpp"
-#include "penstock/detail/graph/shape_cache.hpp"
+#include "penstock/detail/sources/block_taker.hpp"
 #include "penstock/detail/sources/coroutine_source.hpp"
 #include "penstock/detail/sources/record_batch.hpp"
 #include "penstock/file_name_member.hpp"
@@ -21,11 +21,11 @@
 
 namespace penstock::detail {
 
-class BlockExecutor;
 class FileInput;
 class FileParser;
 class FileReader;
 class FollowedFile;
+class SourceTurn;
 struct Found;
 
 // The options of one source of files, and the functions that adapt it to its format. Each function such as from_csv()
@@ -105,8 +105,6 @@ class FileSource : public CoroutineNode {
   void interrupt_reading();
 
  private:
-  // A turn is the short time for which the source emits before it lets the loop run other work.
-  class Turn;
   struct Unread;
 
   OutletBase& outlet() override = 0;
@@ -118,11 +116,10 @@ class FileSource : public CoroutineNode {
   asio::awaitable<void> emit_input();
   Found emit_for_a_turn(Next next, Delivery& delivery);
   Found find(Next next, Unread& unread);
-  bool push_batch(const Turn& turn, Delivery& delivery);
-  bool must_settle(const Turn& turn, Delivery& delivery);
+  bool push_batch(const SourceTurn& turn, Delivery& delivery);
+  bool must_settle(const SourceTurn& turn, Delivery& delivery);
   void advance_input();
   void note_lag();
-  std::shared_ptr<BlockExecutor> find_executor();
 
   FileSetup setup_;
   std::once_flag chosen_;
@@ -135,8 +132,7 @@ class FileSource : public CoroutineNode {
   // At this time, note_lag() next reports how much input is unread.
   TimePoint next_lag_;
   bool shows_progress_ = false;
-  ShapeWatch executor_shape_;  // says when executor_ is stale
-  std::shared_ptr<BlockExecutor> executor_;
+  ExecutorFinder executor_;
 };
 
 // Returns whether the node is a source that reads files to their end, without waiting for more.

@@ -65,6 +65,8 @@ class WatermarkMaker : public NodeBase {
   // `oldest` is the smallest time of some elements that have not moved the watermark yet. `among_them` is the largest
   // distance in ns by which one of them was behind an earlier one.
   void note_disorder(EventNanos oldest, std::int64_t among_them);
+  // Tells the source that so many elements of the partition have passed without a call of passed(), none before this time.
+  void note_pace(std::uint64_t partition, EventNanos time, std::uint64_t elements);
   // Call it at the end of the stream. It stops the timer of idle_after.
   void ended();
 

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/graph/token_set.hpp"
 #include "penstock/detail/graph/viewed_input.hpp"
 #include "penstock/detail/tables/key_order.hpp"
 #include "penstock/detail/time/folds.hpp"
@@ -46,7 +47,7 @@ struct Partial {
 
 // Folds elements into a window, makes its result, saves it, and handles watermarks and late elements. T is the element,
 // Key the key function, and F the Fold (folds.hpp) that computes the aggregate. A window keeps the tokens of its
-// elements until it is dropped.
+// elements in a set (token_set.hpp) until it is dropped.
 //
 // Derived stores the windows. It has receive(), merge(partial, delivery) and close_until(watermark, delivery). For
 // prefetching, its likely_table() returns the table in which the node will probably look for the next key, or null.
@@ -231,15 +232,15 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   }
   void add_to(Content& content, const Input& input, const Token& token) const {
     if (!defer(content, [&] { return fold_.first(input); })) fold_.add(content.state, input);
-    if (needs(token)) content.token = Token::join(std::move(content.token), token);
+    if (needs(token)) add_token(content.token, token, MayRefer<State>);
   }
   void add_to(Content& content, const Folded& folded, const Token& token) const {
     if (!defer(content, [&] { return folded.state; })) fold_.merge(content.state, folded.state);
-    if (needs(token)) content.token = Token::join(std::move(content.token), token);
+    if (needs(token)) add_token(content.token, token, MayRefer<State>);
   }
   void merge_into(Content& content, const Content& newer) const {
     fold_.merge(state_of(content), state_of(newer));
-    if (newer.token) content.token = Token::join(std::move(content.token), newer.token);
+    if (newer.token) add_token(content.token, newer.token, MayRefer<State>);
   }
 
   // Does the same for two sessions. The longer lists stay as they are and get the items of the shorter ones, so that a

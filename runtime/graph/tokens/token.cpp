@@ -3,32 +3,45 @@
 #include <algorithm>
 
 #include "penstock/detail/graph/viewed_input.hpp"
-#include "runtime/graph/abandoned_tokens.hpp"
+#include "runtime/graph/tokens/abandoned_tokens.hpp"
+#include "runtime/graph/tokens/token_state.hpp"
 
 namespace penstock {
 namespace {
+
+using detail::FullToken;
+using detail::TokenState;
+
 constinit thread_local int abandoning_scopes = 0;
+
+// If this was the last owner, adds the state to the list `gone`.
+FullToken* let_go(Token& token, FullToken* gone) {
+  TokenState* state = TokenState::take(token);
+  if (state->holders.fetch_sub(1) != 1) return gone;
+  if (state->is_ordered()) {
+    note_release(*state);
+    return gone;
+  }
+  auto* full = static_cast<FullToken*>(state);
+  full->next_gone = gone;
+  return full;
 }
+
+}  // namespace
 
 detail::AbandonedTokens::AbandonedTokens() { ++abandoning_scopes; }
 detail::AbandonedTokens::~AbandonedTokens() { --abandoning_scopes; }
 
-struct Token::State {
-  std::atomic<std::size_t> holders{1};
-  std::atomic<bool> done{true};  // read by the last holder
-  bool only_owns = false;        // see ViewedInput
-  absl::AnyInvocable<void()> released;
-  absl::AnyInvocable<void(bool)> released_with_result = nullptr;
-  std::vector<Token> parts;    // the tokens that were joined; none of them is empty
-  State* next_gone = nullptr;  // a list of states to be released
-};
-
-Token::Token(absl::AnyInvocable<void()> released) : state_(new State{.released = std::move(released), .parts = {}}) {}
+Token::Token(absl::AnyInvocable<void()> released) {
+  auto* state = new FullToken;
+  state->released = std::move(released);
+  state_ = state;
+}
 
 Token Token::with_result(absl::AnyInvocable<void(bool)> released) {
-  Token token;
-  token.state_ = new State{.released = {}, .released_with_result = std::move(released), .parts = {}};
-  return token;
+  auto* state = new FullToken;
+  state->released_with_result = std::move(released);
+  return TokenState::adopt(state);
 }
 
 void Token::mark_not_done() const {
@@ -39,10 +52,10 @@ Token Token::join(std::vector<Token> tokens) {
   std::erase_if(tokens, [](const Token& token) { return !token; });
   if (tokens.empty()) return {};
   if (tokens.size() == 1) return std::move(tokens.front());
-  Token joined;
-  const bool only_owns = std::ranges::all_of(tokens, &detail::ViewedInput::only_owns);
-  joined.state_ = new State{.only_owns = only_owns, .released = {}, .parts = std::move(tokens)};
-  return joined;
+  auto* state = new FullToken;
+  if (std::ranges::all_of(tokens, &detail::ViewedInput::only_owns)) state->kind = TokenState::Kind::kOnlyOwns;
+  state->parts = std::move(tokens);
+  return TokenState::adopt(state);
 }
 
 Token Token::join(Token a, Token b) {
@@ -57,11 +70,13 @@ Token Token::join(Token a, Token b) {
 
 Token detail::ViewedInput::owner(absl::AnyInvocable<void()> holder) {
   Token token(std::move(holder));
-  token.state_->only_owns = true;
+  TokenState::of(token)->kind = TokenState::Kind::kOnlyOwns;
   return token;
 }
 
-bool detail::ViewedInput::only_owns(const Token& token) { return token && token.state_->only_owns; }
+bool detail::ViewedInput::only_owns(const Token& token) {
+  return token && TokenState::of(token)->kind == TokenState::Kind::kOnlyOwns;
+}
 
 Token detail::ViewedInput::owners_in(const Token& token) {
   std::vector<Token> owners;
@@ -70,8 +85,8 @@ Token detail::ViewedInput::owners_in(const Token& token) {
     left.pop_back();
     if (only_owns(next)) {
       owners.push_back(next);
-    } else {
-      for (const Token& part : next.state_->parts) left.push_back(&part);
+    } else if (const TokenState* state = TokenState::of(next); !state->is_ordered()) {
+      for (const Token& part : static_cast<const FullToken*>(state)->parts) left.push_back(&part);
     }
   }
   return Token::join(std::move(owners));
@@ -82,9 +97,9 @@ void Token::acquire() const { state_->holders.fetch_add(1, std::memory_order_rel
 // Iterative, because a long window creates deeply nested joins.
 void Token::release() {
   if (abandoning_scopes > 0) mark_not_done();
-  State* gone = let_go(*this, nullptr);
+  FullToken* gone = let_go(*this, nullptr);
   while (gone != nullptr) {
-    State* state = std::exchange(gone, gone->next_gone);
+    FullToken* state = std::exchange(gone, gone->next_gone);
     const bool done = state->done.load(std::memory_order_relaxed);
     if (state->released) state->released();
     if (state->released_with_result) state->released_with_result(done);
@@ -94,14 +109,6 @@ void Token::release() {
     }
     delete state;
   }
-}
-
-// If this was the last owner, adds the state to the list `gone`.
-Token::State* Token::let_go(Token& token, State* gone) {
-  State* state = std::exchange(token.state_, nullptr);
-  if (state->holders.fetch_sub(1, std::memory_order_acq_rel) != 1) return gone;
-  state->next_gone = gone;
-  return state;
 }
 
 }  // namespace penstock
