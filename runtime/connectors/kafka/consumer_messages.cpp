@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <asio/use_awaitable.hpp>
 #include <utility>
+#include <vector>
 
 #include "runtime/connectors/kafka/consumer.hpp"
 #include "runtime/connectors/kafka/message.hpp"
@@ -73,9 +74,13 @@ bool Consumer::read_queue() {
   PartitionKey key;
   const rd_kafka_topic_t* topic = nullptr;
   std::string headers;
+  // librdkafka's thread allocates the next messages meanwhile. Freeing them in groups competes less for its lock in malloc().
+  constexpr std::size_t kFreedTogether = 256;
+  std::vector<Message> copied;
   for (std::size_t count = 0, bytes = 0; count < kMostMessages && bytes < kMostBytes && !failure_; ++count) {
-    const Message message(rd_kafka_consume_queue(messages_.get(), 0));
-    if (!message) return count > 0;
+    if (copied.size() == kFreedTogether) copied.clear();
+    const rd_kafka_message_t* const message = copied.emplace_back(rd_kafka_consume_queue(messages_.get(), 0)).get();
+    if (message == nullptr) return count > 0;
     const bool is_end = message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF && message->rkt != nullptr;
     if (!is_end && message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
       take_error(*message);

@@ -13,6 +13,8 @@ namespace {
 
 // Even if there are few partitions, each gets at most this fraction of the memory. All together may use as much for longer runs.
 constexpr std::size_t kFewestShares = 16;
+// A run reserves this fraction more than the last one took, so that it rarely has to be copied.
+constexpr std::size_t kSpareFraction = 16;
 
 }  // namespace
 
@@ -54,7 +56,7 @@ void ReadAhead::add(const PartitionKey& partition, const MessageView& message) {
   MessageRun* const last = lane->held.empty() || lane->held.back().is_end() ? nullptr : &lane->held.back().messages;
   MessageRun& run = last != nullptr && last->can_take(message.offset) ? *last : begin_run(*lane);
   const std::size_t before = run.memory();
-  if (run.size() == 0) run.reserve(lane->bytes_of_last_run);
+  if (run.size() == 0) run.reserve(lane->bytes_of_last_run + lane->bytes_of_last_run / kSpareFraction);
   run.append(message);
   lane->bytes_of_last_run = run.bytes().size();
   count_bytes(*lane, before, run.memory());
