@@ -133,7 +133,6 @@ void Streams::report(ClientId client, const std::string& name, std::vector<Graph
     }
     StreamInFlight& in_flight = watched.shown.in_flight;
     const std::uint64_t unfinished = in_flight.used - std::min(in_flight.used, in_flight.held + in_flight.ready);
-    in_flight.threads = threads;
     in_flight.idle_threads = context.idle_threads;
     in_flight.running = std::min(unfinished, in_flight.running);
     in_flight.waiting = unfinished - in_flight.running;
@@ -333,6 +332,7 @@ void Streams::renew(Watched& watched, GraphReport&& report, OfClient& client, Ti
       shown.saving && shown.saving->copies ? within_limits(*std::exchange(shown.saving->copies, {})) : nullptr;
   shown.nodes.clear();
   shown.in_flight = {};
+  shown.in_flight.threads = threads;
   shown.oldest = {};
   shown.failed = 0;
 

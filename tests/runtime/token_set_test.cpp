@@ -15,7 +15,7 @@
 namespace penstock::detail {
 namespace {
 
-struct TokenSets : testing::Test {
+struct TokenSets : ::testing::Test {
   static constexpr std::size_t kLength = 600;
   struct NoWatcher final : TokenWatcher {
     void released(TokenRank /*rank*/, bool /*is_done*/) override {}

@@ -35,7 +35,7 @@ void destroy_in_background(rd_kafka_t* client, std::shared_ptr<Brokers> brokers,
 }
 
 // A window in event time holds its first message until later ones close it, so any limit could stop the stream forever.
-// The later messages take no memory meanwhile.
+// The source keeps nothing for the later messages, and nodes that store them have limits of their own.
 std::size_t most_outstanding(const KafkaSourceOptions& options, bool has_event_time) {
   const std::size_t given = options.max_outstanding;
   return has_event_time && given == KafkaSourceOptions().max_outstanding ? SIZE_MAX : given;

@@ -78,10 +78,13 @@ class Consumer final : public detail::RunInput, public std::enable_shared_from_t
   std::unique_ptr<detail::SourceRun> take_run(std::size_t most, bool is_for_block) override {
     return take(most, is_for_block);
   }
+  bool allows_blocks() const override;
   asio::awaitable<void> ready() override;
   // Waits for one or more messages. Call it again when all of them have been emitted.
   asio::awaitable<std::vector<std::unique_ptr<TakenRun>>> take_batch();
-  std::size_t unreleased() { return offsets_.unreleased(); }
+  // Returns 0 if no token is held, and otherwise a number that changes with each release. The number of tokens would not
+  // do that, because the elements of a block get theirs one after the other.
+  std::size_t unreleased() { return offsets_.unreleased() == 0 ? 0 : 1 + offsets_.awaited_releases(); }
 
   // ---- for TakenRun ----
   // Throws the fatal error if there was one, and Unavailable if a message was not delivered.

@@ -53,6 +53,9 @@ std::unique_ptr<TakenRun> Consumer::take(std::size_t most, bool is_for_block) {
   }
 }
 
+// The blocks of one partition could use up max_outstanding, while their windows wait for the messages of another one.
+bool Consumer::allows_blocks() const { return context_.positions || !assigned_.is_wanted() || !offsets_.has_limit(); }
+
 std::optional<Fetched> Consumer::fetch(std::size_t most, bool is_for_block) {
   constexpr int kMostReads = 2;  // Then the other work of the loop gets its turn.
   constexpr int kMostReadsForBlock = 32;

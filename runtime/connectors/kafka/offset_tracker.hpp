@@ -51,6 +51,9 @@ class OffsetTracker {
   std::size_t room_for(std::size_t wanted);
   // Returns the number of tokens that are still held. The source then waits for one of them.
   std::size_t unreleased();
+  // Returns how often such a wait has ended.
+  std::size_t awaited_releases() const { return releases_->wakes(); }
+  bool has_limit() const { return limit_ != SIZE_MAX; }
   // Returns the first message whose token was released without being done. It will never be committed, and the next
   // assignment of its partition starts empty and reads it again.
   const std::optional<Commit>& undelivered() {

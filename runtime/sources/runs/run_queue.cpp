@@ -54,7 +54,7 @@ Stamp RunQueue::pass_over(const Found& results) {
 
 // Submits blocks while the workers have room. Without blocks, the queue has one run at a time.
 void RunQueue::fill() {
-  std::shared_ptr<BlockExecutor> executor = pause_ == 0 ? ahead_.free_executor() : nullptr;
+  std::shared_ptr<BlockExecutor> executor = pause_ == 0 && input_.allows_blocks() ? ahead_.free_executor() : nullptr;
   if (!executor && entries_.empty()) {
     if (const SourceRun* const run = add_run(SIZE_MAX, false)) pause_ -= std::min(pause_, run->size());
   }

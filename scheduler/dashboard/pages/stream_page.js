@@ -315,7 +315,8 @@ export class StreamPage {
     this.window.classList.toggle("none", !window);
     this.over_limit.hidden = !(window?.used > window?.limit);
     if (!window) {
-      set_text(this.window_title, "This stream uses no workers.");
+      const has_workers = stream.graph?.nodes.some((one) => one.place === "workers");
+      set_text(this.window_title, has_workers ? "Nothing is in flight." : "This stream uses no workers.");
       return;
     }
     set_text(this.window_title, "In flight: " + in_flight_text(window));

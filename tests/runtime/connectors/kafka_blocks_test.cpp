@@ -1,6 +1,8 @@
 // Workers process runs of messages as blocks, with the results, errors and commits of a local stream. The value of a message
 // is its time in seconds.
 #include <algorithm>
+#include <asio/steady_timer.hpp>
+#include <asio/use_awaitable.hpp>
 #include <atomic>
 #include <penstock/event_time.hpp>
 #include <penstock/penstock.hpp>
@@ -82,6 +84,36 @@ TEST_F(KafkaBlocks, WaitForTheSlowestPartitionAndCommitUpToTheOpenWindow) {
   EXPECT_TRUE(eventually([&] { return committed(0) == 5000 && committed(1) == 5000 && committed(2) == 5000; }));
   stop(source);
   EXPECT_EQ(seen.values(), windows_until(5000, 3));
+}
+
+TEST_F(KafkaBlocks, LeaveRoomForEachPartitionWithinMaxOutstanding) {
+  fill(2, 20'500);
+  auto given = options();
+  given.max_outstanding = 8000;
+  const auto source = from_kafka({"t"}, given);
+  windows_of(source.scatter(client).map(seconds_of)).gather().map(text_of).sink(note());
+  source.start();
+  EXPECT_TRUE(eventually([&] { return committed(0) == 20'000 && committed(1) == 20'000; }));
+  stop(source);
+  EXPECT_EQ(seen.values(), windows_until(20'000, 2));
+}
+
+TEST_F(KafkaBlocks, KeepAStoppedSourceWaitingWhileASlowSinkAdvances) {
+  fill(1, 3000);
+  auto given = options();
+  given.close_timeout = 2s;
+  const auto source = from_kafka({"t"}, given);
+  source.scatter(client).map(seconds_of).gather().sink([&](int seconds) -> asio::awaitable<void> {
+    if (seconds == 2700) source.stop();
+    asio::steady_timer pause(co_await asio::this_coro::executor, 10ms);
+    if (seconds >= 2700) co_await pause.async_wait(asio::use_awaitable);
+    seen.add(std::to_string(seconds));
+  });
+  source.start();
+  // The source may have stopped before the last messages.
+  EXPECT_TRUE(eventually([&] { return committed() > 2700 && committed() == static_cast<std::int64_t>(seen.size()); }));
+  source.drain();
+  EXPECT_GT(in_blocks(source), 0U);
 }
 
 TEST_F(KafkaBlocks, LeaveABadMessageToFailAloneWithItsOriginAndBytes) {

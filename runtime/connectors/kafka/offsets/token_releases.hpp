@@ -27,6 +27,7 @@ class TokenReleases final : public detail::TokenWatcher {
   // Call it before you look at the tokens, so that no release is missed.
   void await_next() { is_awaited_ = true; }
 
+  std::size_t wakes() const { return wakes_; }
   bool has_failures() const { return has_failures_; }
   Failures take_failures() {
     const detail::MutexLock lock(mutex_);
@@ -42,12 +43,14 @@ class TokenReleases final : public detail::TokenWatcher {
       lowest = std::min(lowest, rank.number);
       has_failures_ = true;
     }
+    ++wakes_;
     wake_();
   }
 
  private:
   std::atomic<bool> is_awaited_{false};
   std::atomic<bool> has_failures_{false};
+  std::atomic<std::size_t> wakes_{0};
   detail::Mutex mutex_;
   Failures failures_ PENSTOCK_GUARDED_BY(mutex_);
   std::function<void()> wake_ PENSTOCK_GUARDED_BY(mutex_);
