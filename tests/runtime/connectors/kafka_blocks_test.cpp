@@ -56,7 +56,7 @@ struct KafkaBlocks : KafkaCase {
     kafka.create("t", partitions);
     for (int partition = 0; partition < partitions; ++partition) kafka.fill("t", partition, messages);
   }
-  static std::uint64_t in_blocks(const NodeHandle& source) {
+  static std::uint64_t in_blocks(const Stream<KafkaMessage>& source) {
     const auto nodes = detail::report(*source.pin()->graph()).nodes;
     return std::ranges::find(nodes, "source", &detail::NodeReport::role)->figures.in_blocks;
   }

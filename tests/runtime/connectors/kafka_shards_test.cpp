@@ -180,7 +180,7 @@ TEST(KafkaShare, WarnsOnceOfKeysInTwoPartitionsAlsoAmongVeryManyKeys) {
   const auto warnings = [&share](const char* topic, std::int32_t partition) {
     int count = 0;
     for (int key = 0; key < 50'000; ++key)
-      count += share.check_key({topic, partition, 0, {}, std::to_string(key), ""}).empty() ? 0 : 1;
+      count += share.check_key({topic, partition}, {.key = std::to_string(key)}).empty() ? 0 : 1;
     return count;
   };
   EXPECT_EQ(warnings("t", 0) + warnings("t", 0) + warnings("other", 2), 0);

@@ -292,7 +292,7 @@ TEST(OffsetTracker, AgreesWithASimpleModelInAnyOrder) {
     for (int step = 0; step < 500; ++step) {
       const auto partition = static_cast<int>(random() % 3);
       auto& entries = model[partition];
-      const auto unemitted = std::ranges::find(entries, std::nullopt, &Entry::holder);
+      const auto unemitted = std::ranges::find_if(entries, [](const Entry& entry) { return !entry.holder; });
       const auto choice = random() % 100;
       if (choice < 15) {
         std::vector<std::int64_t> offsets(1 + random() % 8);
