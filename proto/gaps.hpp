@@ -75,7 +75,7 @@ std::vector<KeyedResult> uploads_of(const News& news) {
   return results;
 }
 
-// Copies an input from its beginning to its end, and inserts values on the way. The input must outlive the splicer.
+// Copies an input from its beginning to its end, and inserts values into the copy. The input must outlive the splicer.
 class Splicer {
  public:
   explicit Splicer(const absl::Cord& input) : input_(input) {}

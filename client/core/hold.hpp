@@ -13,7 +13,7 @@ inline constexpr std::size_t kMostHeldBytes = std::size_t{64} << 10;
 // In a burst, this many tasks share a message.
 inline constexpr std::size_t kBurstTasks = 1024;
 
-// A message costs about this much CPU time on its way to a worker and back.
+// The round trip of a message to a worker costs about this much CPU time.
 inline constexpr std::chrono::nanoseconds kCostOfMessage = std::chrono::microseconds(100);
 
 struct TaskCounts {

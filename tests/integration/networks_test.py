@@ -34,9 +34,9 @@ class Networked:
     def start_scheduler(self):
         self.scheduler = self.cluster.scheduler(*self.options, port=self.port)
 
-    def worker(self, name="w", *options, address=None):
+    def worker(self, name="w", *options, address=None, threads=2):
         worker = self.cluster.start(name, [self.cluster.worker_bin, "--scheduler", address or self.of_workers.address, "--name", name,
-                                           "--threads", 2, *options, "--app", self.program])
+                                           "--threads", threads, *options, "--app", self.program])
         worker.wait_for_log("connected to the scheduler")
         return worker
 
@@ -106,7 +106,7 @@ def carries_a_value_that_takes_longer_than_each_connection_lasts(cluster):
 
 
 def runs_a_graph_to_its_end_without_its_program(cluster):
-    net = Networked(cluster, "--silence", 3600)
+    net = Networked(cluster, "--silence", 3600, default_timing=True)
     net.worker()
     program = net.holding("graph", 16, 40)
     net.wait_for_note("submitted")
@@ -118,7 +118,7 @@ def runs_a_graph_to_its_end_without_its_program(cluster):
 
 
 def sends_no_result_back_for_each_task_that_needs_it(cluster):
-    net = Networked(cluster, "--silence", 3600)
+    net = Networked(cluster, "--silence", 3600, default_timing=True)
     net.worker("a")
     net.worker("b")
     net.release("task")
@@ -133,7 +133,7 @@ def sends_no_result_back_for_each_task_that_needs_it(cluster):
 
 def finishes_a_graph_after_the_loss_of_its_scheduler_and_its_worker(cluster):
     net = Networked(cluster)
-    worker = net.worker("w", "--threads", 4)
+    worker = net.worker(threads=4)
     programs = [net.start("graph", size, 70) for size in (16, 5_000, 100_000)]
 
     def wait_for_runs(count):

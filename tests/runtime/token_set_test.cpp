@@ -62,7 +62,8 @@ TEST_F(TokenSets, HoldAllOtherTokensAndReleaseThemInOrder) {
   for (char name = 'a'; name <= 'z'; ++name) rows.emplace_back([&released, name] { released += name; });
   for (std::size_t i = 0; i < kLength; ++i) add_token(all, Token::join(first.token(i), rows[i % rows.size()]));
   rows.clear();
-  EXPECT_EQ(first.held(), 1U);
+  EXPECT_EQ(first.held(), 2U);  // The first joined token serves as the set, and keeps its own parts.
+  EXPECT_EQ(first.first_unfinished(0, kLength), 0U);
   EXPECT_EQ(released, "");
   all = {};
   EXPECT_EQ(released, "abcdefghijklmnopqrstuvwxyz");

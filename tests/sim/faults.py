@@ -62,7 +62,7 @@ FAULTS = [
      "    if (value.state.let_go()) free(value.state.where(), value.state.session());\n",
      "    value.state.let_go();\n"),
     ("a new session is expected to know the plans of the last one", "core.cpp",
-     "  for (auto& [id, plan] : plans_) plan.sent = 0;\n", ""),
+     "    plan.sent = 0;\n", ""),
     ("outcomes of the last session count in the new one", "core.cpp",
      "  outgoing_ = {};\n", "  outgoing_.tasks.clear();\n  outgoing_.others.clear();\n"),
     ("a worker that lost a broadcast value does not get it again", "broadcasts.cpp",

@@ -93,7 +93,9 @@ int main(int argc, char** argv) try {
     const double begin = seconds_of(CLOCK_MONOTONIC);
     const double cpu = seconds_of(CLOCK_PROCESS_CPUTIME_ID);
     const std::uint64_t sum = run(client, graph, bytes, microseconds);
-    std::cout << sum << ' ' << seconds_of(CLOCK_MONOTONIC) - begin << ' ' << seconds_of(CLOCK_PROCESS_CPUTIME_ID) - cpu << '\n' << std::flush;
+    std::cout << sum << ' ' << seconds_of(CLOCK_MONOTONIC) - begin << ' ' << seconds_of(CLOCK_PROCESS_CPUTIME_ID) - cpu
+              << '\n'
+              << std::flush;
   }
 } catch (const std::exception& error) {
   std::cerr << error.what() << '\n';

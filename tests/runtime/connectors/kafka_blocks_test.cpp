@@ -86,16 +86,17 @@ TEST_F(KafkaBlocks, WaitForTheSlowestPartitionAndCommitUpToTheOpenWindow) {
   EXPECT_EQ(seen.values(), windows_until(5000, 3));
 }
 
-TEST_F(KafkaBlocks, LeaveRoomForEachPartitionWithinMaxOutstanding) {
-  fill(2, 20'500);
+TEST_F(KafkaBlocks, AreNotUsedForWindowsWithinMaxOutstanding) {
+  fill(2, 5500);
   auto given = options();
-  given.max_outstanding = 8000;
+  given.max_outstanding = 20'000;
   const auto source = from_kafka({"t"}, given);
   windows_of(source.scatter(client).map(seconds_of)).gather().map(text_of).sink(note());
   source.start();
-  EXPECT_TRUE(eventually([&] { return committed(0) == 20'000 && committed(1) == 20'000; }));
+  EXPECT_TRUE(eventually([&] { return committed(0) == 5000 && committed(1) == 5000; }));
+  EXPECT_EQ(in_blocks(source), 0U);
   stop(source);
-  EXPECT_EQ(seen.values(), windows_until(20'000, 2));
+  EXPECT_EQ(seen.values(), windows_until(5000, 2));
 }
 
 TEST_F(KafkaBlocks, KeepAStoppedSourceWaitingWhileASlowSinkAdvances) {
