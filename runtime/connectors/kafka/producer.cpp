@@ -47,14 +47,9 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
     disconnect();
   }
 
-  void send(const KafkaPayload& payload, Prepare prepare) override {
-    if (spare_.empty()) spare_.emplace_back();
-    Record& record = spare_.front();
-    record.entry = spare_.begin();
-    prepare(record.delivery);
-    record.payload = payload;
-    record.number = ++last_number_;
-    backlog_.splice(backlog_.end(), spare_, record.entry);
+  void send(const KafkaPayload& payload, std::unique_ptr<KafkaDelivery> delivery) override {
+    Record& record = backlog_.emplace_back(Record{payload, std::move(delivery), ++last_number_});
+    record.entry = std::prev(backlog_.end());
     if (backlog_.size() == 1) produce_all();
     watch();
   }
@@ -68,7 +63,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   struct Record {
     KafkaPayload payload;
     std::unique_ptr<KafkaDelivery> delivery;
-    std::uint64_t number = 0;                // ascending
+    std::uint64_t number;                    // ascending
     std::list<Record>::iterator entry = {};  // stays valid when the record moves to another list
   };
   using Records = std::list<Record>;
@@ -310,8 +305,9 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
       stalled_ = 0;
       if (!outcome) tell("the brokers store elements for the topic " + setup_->topic + " again");
     }
-    spare_.splice(spare_.begin(), list, record.entry);
-    record.delivery->over(std::move(outcome));
+    const auto delivery = std::move(record.delivery);
+    list.erase(record.entry);
+    delivery->over(std::move(outcome));
   }
 
   std::exception_ptr failure(const KafkaPayload& payload, rd_kafka_resp_err_t error) {
@@ -348,7 +344,6 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   std::map<std::int32_t, LastBatch> last_batches_;  // of client_, by partition
   // The records in flight that have only an implicit acknowledgement, by partition. It is empty outside of serve().
   std::map<std::int32_t, std::vector<Record*>> unconfirmed_;
-  Records spare_;  // finished ones, whose memory serves the next records
   Records in_flight_;
   Records backlog_;  // not yet in librdkafka's queue, in order; at most max_in_flight
 };

@@ -137,20 +137,14 @@ class KafkaSinkNode : public SendingSink<KafkaSinkNode<T>, T> {
 
   void send(const T& value, Sent sent) {
     if (!producer_) return;  // destroying `sent` reports the failure
-    producer_->send(payload_of(value), [&sent](std::unique_ptr<KafkaDelivery>& delivery) {
-      if (!delivery) delivery = std::make_unique<Delivered>();
-      static_cast<Delivered&>(*delivery).sent.emplace(std::move(sent));
-    });
+    producer_->send(payload_of(value), std::make_unique<Delivered>(std::move(sent)));
   }
 
  private:
   struct Delivered : KafkaDelivery {
-    void over(std::exception_ptr error) override {
-      Sent last = std::move(*sent);  // the call may send the next record with this object
-      sent.reset();
-      last(std::move(error));
-    }
-    std::optional<Sent> sent;
+    explicit Delivered(Sent s) : sent(std::move(s)) {}
+    void over(std::exception_ptr error) override { sent(std::move(error)); }
+    Sent sent;
   };
 
   const std::shared_ptr<const KafkaSinkSetup> setup_;

@@ -10,7 +10,6 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "penstock/connectors/kafka_message.hpp"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/loop.hpp"
@@ -23,7 +22,7 @@ struct KafkaSinkSetup;
 class KafkaDelivery {
  public:
   virtual ~KafkaDelivery() = default;
-  virtual void over(std::exception_ptr error) = 0;  // called once for each record; null means delivered
+  virtual void over(std::exception_ptr error) = 0;  // called once; null means delivered
 };
 
 // A record. The strings must stay valid until the delivery has ended.
@@ -53,9 +52,7 @@ class KafkaProducer {
                                                Shared<Graph> graph);
   virtual ~KafkaProducer() = default;
 
-  // prepare() must give the record its delivery. It gets null, or the delivery of an earlier record to use again.
-  using Prepare = absl::FunctionRef<void(std::unique_ptr<KafkaDelivery>& delivery)>;
-  virtual void send(const KafkaPayload& payload, Prepare prepare) = 0;
+  virtual void send(const KafkaPayload& payload, std::unique_ptr<KafkaDelivery> delivery) = 0;
   // The stream has ended. From now on, records fail instead of waiting if the brokers refuse the login.
   virtual void end() = 0;
 };
