@@ -12,6 +12,7 @@ int main() {
   const Client owner = make_client(RD_KAFKA_PRODUCER, {});
   rd_kafka_mock_cluster_t* const cluster = rd_kafka_mock_cluster_new(owner.get(), 1);
   rd_kafka_mock_topic_create(cluster, kTopic, kPartitions, 1);
+  rd_kafka_mock_topic_create(cluster, kResults, 1, 1);
   const std::string address = rd_kafka_mock_cluster_bootstraps(cluster);
   {
     Writer writer(kTopic, {{"bootstrap.servers", address}, {"linger.ms", "100"}, {"batch.num.messages", "2000"}});

@@ -1,4 +1,4 @@
-// kafka_jobs BROKERS NAME JOB alone|persist|scatter: runs one job, and prints its figure. NAME is the group and the output topic.
+// kafka_jobs BROKERS NAME JOB alone|persist|scatter: runs one job, and prints its figure. NAME is the group and the state topic.
 // It uses only calls that released versions have, so that they can be compared.
 //
 //   minutes       writes the total of each site and minute, and prints the CPU nanoseconds for each message
@@ -54,7 +54,8 @@ std::int64_t sent_at(const KafkaMessage& message) { return std::stoll(message.va
 struct Bench {
   // Applies the functions of `nodes` in this process, or on workers.
   template <class Nodes>
-  auto apply(const penstock::Stream<KafkaMessage>& messages, Nodes nodes) const {
+  auto apply(const penstock::Stream<KafkaMessage>& messages, Nodes nodes) const
+      -> decltype(nodes(messages.scatter()).gather()) {
     if (mode != "scatter") return nodes(messages);
     const auto client = penstock::Client::local({.workers = 2, .dashboard = false});
     client.wait_for_workers(2);
@@ -81,7 +82,7 @@ struct Bench {
       return std::move(output.record);
     };
     outputs.map(count)
-        .pipe(penstock::to_kafka(name, {.brokers = brokers, .exactly_once = mode == "persist"}))
+        .pipe(penstock::to_kafka(kResults, {.brokers = brokers, .exactly_once = mode == "persist"}))
         .named("out");
     if (mode == "persist") source.persist(name + ".db", {.every = 1s});
     const double begin = cpu_seconds();
@@ -112,12 +113,12 @@ struct Bench {
 
   double latency() const {
     constexpr std::size_t kSamples = 3000;
-    Writer writer(name, {{"bootstrap.servers", brokers}, {"linger.ms", "0"}, {"socket.nagle.disable", "true"}});
+    Writer writer(kResults, {{"bootstrap.servers", brokers}, {"linger.ms", "0"}, {"socket.nagle.disable", "true"}});
     std::vector<Clock::duration> latencies;
     std::atomic<bool> has_enough = false;
     // The mock answers a waiting fetch only when its time is up.
     const auto source = penstock::from_kafka(
-        {name},
+        {kResults},
         {.brokers = brokers, .group = name, .auto_offset_reset = "latest", .config = {{"fetch.wait.max.ms", "1"}}});
     apply(source, [](const auto& messages) { return messages.map(sent_at); }).sink([&](std::int64_t sent) {
       latencies.push_back(Clock::now().time_since_epoch() - Clock::duration(sent));

@@ -1,4 +1,4 @@
-// kafka_loop BROKERS NAME minutes|each: the first two jobs of jobs.cpp as a plain loop with librdkafka and simdjson. It commits
+// kafka_loop BROKERS GROUP minutes|each: the first two jobs of jobs.cpp as a plain loop with librdkafka and simdjson. It commits
 // the offsets that it has read, so a crash would lose its open windows.
 #include <simdjson.h>
 
@@ -56,7 +56,7 @@ int main(int argc, char** argv) {
   const double begin = cpu_seconds();
   const Client in = make_client(
       RD_KAFKA_CONSUMER, {{"bootstrap.servers", words[0]}, {"group.id", words[1]}, {"auto.offset.reset", "earliest"}});
-  Writer out(words[1], {{"bootstrap.servers", words[0]}, {"enable.idempotence", "true"}});
+  Writer out(kResults, {{"bootstrap.servers", words[0]}, {"enable.idempotence", "true"}});
   subscribe(in.get());
   simdjson::dom::parser parser;
   Minutes minutes;

@@ -18,8 +18,9 @@ namespace readings {
 inline constexpr int kPartitions = 16;
 inline constexpr std::int64_t kCount = 400'000;
 inline constexpr const char* kTopic = "readings";
+inline constexpr const char* kResults = "results";
 // The readings are 2 ms apart. After them, each partition has one of a later day, which closes all windows.
-inline constexpr std::int64_t kFirstMs = 1'800'000'000'000;
+inline constexpr std::int64_t kFirstMs = 1'700'000'000'000;
 inline constexpr std::int64_t kLaterDayMs = kFirstMs + 200'000'000;
 inline constexpr std::int64_t kMinuteMs = 60'000;
 
