@@ -8,9 +8,9 @@
 
 namespace penstock::detail {
 
-RunSource::RunSource(NodeContext context, const char* kind, Body body, const Options& options,
+RunSource::RunSource(const NodeContext& context, const char* kind, Body body, const Options& options,
                      decltype(FileSetup::setup_from) setup_from)
-    : CoroutineNode(std::move(context), kind, options),
+    : CoroutineNode(context, kind, options),
       body_(std::move(body)),
       setup_{.kind = kind,
              .path = {},

@@ -61,7 +61,7 @@ class RunSource : public CoroutineNode {
   using Body = absl::AnyInvocable<asio::awaitable<void>(RunSource&)>;
 
   // `setup_from` gives workers the parser for the bytes of runs, and needs no arguments.
-  RunSource(NodeContext context, const char* kind, Body body, const Options& options,
+  RunSource(const NodeContext& context, const char* kind, Body body, const Options& options,
             decltype(FileSetup::setup_from) setup_from);
 
   // Emits until the source is stopped or fails, so it always ends with an exception.

@@ -1,4 +1,4 @@
-// kafka_jobs BROKERS NAME JOB alone|persist|scatter: runs one job, and prints its figure. NAME is the group and the state topic.
+// kafka_jobs BROKERS NAME JOB alone|persist|scatter: runs one job, and prints its figure. NAME is the group and the state file.
 // It uses only calls that released versions have, so that they can be compared.
 //
 //   minutes       writes the total of each site and minute, and prints the CPU nanoseconds for each message

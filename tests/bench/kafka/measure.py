@@ -30,7 +30,7 @@ def measure(folder, rounds):
         for job, mode in RUNS * rounds:
             program, *last = ["kafka_loop"] if mode == "loop" else ["kafka_jobs", mode]
             command = [folder / program, address, uuid.uuid4().hex, job, *last]
-            figures[job, mode].append(float(subprocess.check_output(command, cwd=states, timeout=120)))
+            figures[job, mode].append(float(subprocess.check_output(command, cwd=states, timeout=60)))
     return {run: statistics.median(each) for run, each in figures.items()}
 
 

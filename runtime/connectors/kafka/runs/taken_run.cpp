@@ -44,8 +44,9 @@ detail::Stamp TakenRun::count_as_emitted(std::size_t messages, std::int64_t firs
   consumer_.note_gone(messages);
   if (messages_.size() == 0) consumer_.note_emitted_run(messages_.partition(), lookups_.lead);
   const detail::OriginId origin = lookups_.origin + static_cast<std::uint64_t>(first - first_offset_);
-  return {lookups_.tracked ? lookups_.tracked->emit(first, last) : consumer_.token_of_row(*lookups_.saved, first),
-          detail::kUntimed, detail::with_partition(origin, lookups_.partition)};
+  return {
+      lookups_.saved != nullptr ? consumer_.token_of_row(*lookups_.saved, first) : lookups_.tracked->emit(first, last),
+      detail::kUntimed, detail::with_partition(origin, lookups_.partition)};
 }
 
 }  // namespace penstock::kafka
