@@ -56,6 +56,18 @@ TEST_F(TokenSets, LeaveTheirCopiesUnchanged) {
   EXPECT_EQ(first.first_unfinished(0, kLength), 5U);
 }
 
+TEST_F(TokenSets, PassAFailureOnlyToTheTokensBeforeIt) {
+  std::string results;
+  const auto token = [&results] {
+    return Token::with_result([&results](bool is_done) { results += is_done ? '+' : '-'; });
+  };
+  add_token(all, Token::join(token(), token()));
+  all.mark_not_done();
+  add_token(all, token());
+  all = {};
+  EXPECT_EQ(results, "--+");
+}
+
 TEST_F(TokenSets, HoldAllOtherTokensAndReleaseThemInOrder) {
   std::string released;
   std::vector<Token> rows;

@@ -58,10 +58,11 @@ void insert(FullToken& set, const Token& token, bool keeps_inputs, int depth = 0
 }
 
 // Replaces the token by a set, unless it can be changed in place. A joined token has no callback, so it can serve as one.
+// But if it was marked as not done, it would pass that on to the later tokens.
 FullToken& set_in(Token& all, bool keeps_inputs) {
   if (TokenState* const state = TokenState::of(all); !state->is_ordered()) {
     auto& full = static_cast<FullToken&>(*state);
-    if (!full.parts.empty() && full.holders.load(std::memory_order_acquire) == 1) return full;
+    if (!full.parts.empty() && full.holders.load(std::memory_order_acquire) == 1 && full.done) return full;
   }
   auto* const set = new FullToken;
   set->kind = TokenState::Kind::kOnlyOwns;
