@@ -60,6 +60,13 @@ class Bringing : public std::enable_shared_from_this<Bringing> {
 
 detail::CellPtr bring_here(detail::Encoded value) { return std::make_shared<Bringing>(std::move(value))->start(); }
 
+detail::CellPtr wait_for_whole(detail::Encoded value) {
+  if (value.large) value = detail::Encoded(detail::Payload(value.large).take());
+  detail::CellPtr cell = bring_here(std::move(value));
+  cell->wait();
+  return cell;
+}
+
 detail::Outcome closed_outcome() {
   return {"", make_task_error({TaskErrorKind::kCancelled, "", "the client is closed", "", "", 0}), {}};
 }

@@ -8,6 +8,9 @@ namespace penstock::client {
 // Returns a cell that settles with the whole value. Each part is read by the client that it belongs to.
 detail::CellPtr bring_here(detail::Encoded value);
 
+// Does the same, and waits until the cell has settled.
+detail::CellPtr wait_for_whole(detail::Encoded value);
+
 // Returns the outcome of a task or a read whose client is closed.
 detail::Outcome closed_outcome();
 

@@ -26,8 +26,7 @@ std::string whole_input_of(detail::CallArguments& arguments) {
     if (piece.cell == nullptr) continue;
     piece.cell->wait();
     if (piece.cell->outcome().error) std::rethrow_exception(piece.cell->outcome().error);
-    const detail::CellPtr value = client::bring_here(detail::Encoded(piece.cell->outcome()));
-    value->wait();
+    const detail::CellPtr value = client::wait_for_whole(detail::Encoded(piece.cell->outcome()));
     if (value->outcome().error) std::rethrow_exception(value->outcome().error);
     input += value->outcome().bytes();
   }

@@ -2,12 +2,12 @@
 #pragma once
 
 #include <chrono>
-#include <optional>
 #include <span>
 #include <string>
 #include <utility>
 
 #include "penstock/detail/tasks/stage.hpp"
+#include "penstock/detail/warning_limit.hpp"
 
 namespace penstock::client {
 
@@ -27,9 +27,8 @@ class WaitLog {
 
   // Tasks wait for this reason. Returns whether to log it.
   bool waits(const std::string& reason, Clock::time_point now) {
-    if (logged_at_ && reason == reason_ && now - *logged_at_ < kQuiet) return false;
-    reason_ = reason;
-    logged_at_ = now;
+    if (std::exchange(reason_, reason) != reason) limit_.reset();
+    if (!limit_.allows(now)) return false;
     return told_ = true;
   }
   // No task waits for this any more. Returns whether to log it.
@@ -37,7 +36,7 @@ class WaitLog {
 
  private:
   std::string reason_;  // the last one that was logged
-  std::optional<Clock::time_point> logged_at_;
+  detail::WarningLimit limit_{kQuiet};
   bool told_ = false;  // the last message said that tasks wait
 };
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/warning_limit.hpp"
 #include "proto/format.hpp"
 
 namespace penstock::proto_service {
@@ -25,7 +26,7 @@ class Warnings {
   // `now` must never decrease.
   void warn(std::string_view what, Clock::time_point now) {
     const detail::MutexLock lock(mutex_);
-    if (now < next_) {
+    if (!limit_.allows(now)) {
       ++unlogged_;
       return;
     }
@@ -35,14 +36,13 @@ class Warnings {
       log_.warn("{}: {} ({} more warnings since the previous one)", who_, what, unlogged_);
     }
     unlogged_ = 0;
-    next_ = now + std::chrono::seconds(1);
   }
 
  private:
   spdlog::logger& log_;
   const std::string who_;
   detail::Mutex mutex_;
-  Clock::time_point next_ PENSTOCK_GUARDED_BY(mutex_);
+  detail::WarningLimit limit_{std::chrono::seconds(1)};
   std::uint64_t unlogged_ PENSTOCK_GUARDED_BY(mutex_) = 0;
 };
 

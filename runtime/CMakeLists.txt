@@ -72,6 +72,7 @@ penstock_public_library(penstock_runtime
   files/followed_file.cpp
   files/object_store.cpp
   files/open_object.cpp
+  files/parallel_calls.cpp
   files/readable.cpp
   files/truncation.cpp
   graph/backlog.cpp
@@ -166,6 +167,7 @@ penstock_public_library(penstock_runtime
   outbox/commit_phase.cpp
   outbox/marker.cpp
   outbox/outbox.cpp
+  outbox/outbox_commits.cpp
   outbox/outbox_room.cpp
   outbox/commit_order.cpp
   outbox/sender.cpp
@@ -183,16 +185,20 @@ penstock_public_library(penstock_runtime
   sources/folder/absent_files.cpp
   sources/folder/changed_folder.cpp
   sources/folder/disk_discovery.cpp
+  sources/folder/disk_positions.cpp
+  sources/folder/disk_queue.cpp
   sources/folder/file_discovery.cpp
   sources/folder/bad_records.cpp
   sources/folder/file_positions.cpp
   sources/folder/file_queue.cpp
   sources/folder/file_reader.cpp
   sources/folder/folder_input.cpp
+  sources/folder/folder_storage.cpp
   sources/folder/merged_files.cpp
   sources/folder/object_discovery.cpp
   sources/folder/object_listing.cpp
   sources/folder/object_positions.cpp
+  sources/folder/object_queue.cpp
   sources/folder/rewritten_objects.cpp
   sources/folder/settling_files.cpp
   sources/folder/skipped_files.cpp

@@ -133,8 +133,7 @@ void BlockOutput::warn_of_new_branches(std::size_t index) const {
     log(LogLevel::kWarning, "stream",
         shown_name(*branch) +
             " misses elements that were in flight when it was connected, because workers had already processed them "
-            "for the earlier nodes. "
-            "Call stop() and drain() on the source before you change the graph");
+            "for the earlier nodes. Call stop() and drain() on the source before you change the graph");
   }
 }
 

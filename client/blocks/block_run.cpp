@@ -143,13 +143,13 @@ class BlockRun {
   // file. `is_unseen` tells the source that this worker does not see the file.
   void read_block(const BlockStage::Input& input, const std::string& notes) {
     const Split& split = input.head.splits.at(0);
-    const std::shared_ptr<FollowedFile> file = split.is_sent ? nullptr : open_range(split, input.head.folder);
+    const std::shared_ptr<InputFile> file = split.is_sent ? nullptr : open_range(split, input.head.folder);
     output_.report.is_unseen = !split.is_sent && !file;
     if (output_.report.is_unseen) return;
     path_ = split.path;
     begin_parser(notes);
     for (std::uint64_t left = file ? split.count : input.bytes.size(); left > 0;) {
-      const auto most = static_cast<std::size_t>(std::min<std::uint64_t>(left, FollowedFile::kChunkBytes));
+      const auto most = static_cast<std::size_t>(std::min<std::uint64_t>(left, InputFile::kChunkBytes));
       const std::string_view bytes =
           file ? read_chunk(*file, most) : input.bytes.substr(input.bytes.size() - left, most);
       left -= bytes.size();
@@ -186,7 +186,7 @@ class BlockRun {
     SplitFiles files(*setup_, input.head, input.bytes);
     for (const Split& split : input.head.splits) {
       if (is_at_limit() || !output_.report.storage_error.empty()) return;
-      std::shared_ptr<FollowedFile> file = files.next();
+      std::shared_ptr<InputFile> file = files.next();
       const bool is_open = file && open(split, file);
       if (is_open) {
         file = reader_->file;
@@ -200,18 +200,18 @@ class BlockRun {
   }
 
   // Returns no bytes if an object cannot be read. The source then reads the rest of the block, and reports the error.
-  std::string_view read_chunk(FollowedFile& file, std::size_t most) {
+  std::string_view read_chunk(InputFile& file, std::size_t most) {
     try {
       return file.read(most);
     } catch (const FileError&) {
-      if (file.object() == nullptr) throw;
+      if (!file.problem()) throw;
       output_.report.storage_error = storage_error_of(file);
       return {};
     }
   }
 
   // Makes reader_ stand at the first record of the split. Returns false if that fails.
-  bool open(const Split& split, const std::shared_ptr<FollowedFile>& file) {
+  bool open(const Split& split, const std::shared_ptr<InputFile>& file) {
     output_.report.is_unseen = false;
     path_ = split.path;
     last_.lines = line_ = split.first + 1;

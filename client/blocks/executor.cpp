@@ -96,8 +96,13 @@ class ClusterExecutor final : public BlockExecutor, public std::enable_shared_fr
   }
   // Cancels an invitation that still waits. If the invitation has ended, it logs its error, if any.
   void withdraw() override {
-    if (const CellPtr cell = std::exchange(invitation_, nullptr))
-      cell->settled() ? log_refusal(*cell) : cancel_all(port_, {cell});
+    if (const CellPtr cell = std::exchange(invitation_, nullptr)) {
+      if (cell->settled()) {
+        log_refusal(*cell);
+      } else {
+        cancel_all(port_, {cell});
+      }
+    }
   }
   std::size_t threads() const override { return std::max(port_->threads(), 1U); }
   bool workers_read_objects() const override { return std::chrono::steady_clock::now() >= workers_read_objects_from_; }

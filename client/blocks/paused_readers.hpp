@@ -23,7 +23,7 @@ class PausedReaders {
     Split rest;                              // The reader continues with these records.
     std::shared_ptr<const FileSetup> setup;  // The setup must outlive `rows`.
     std::unique_ptr<FileReader> rows;
-    std::shared_ptr<FollowedFile> file = {};  // `rows` reads this file.
+    std::shared_ptr<InputFile> file = {};  // `rows` reads this file.
   };
 
   // Returns the nearest reader before the split. If there is none, it evicts the oldest one and returns null.

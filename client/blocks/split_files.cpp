@@ -6,17 +6,17 @@
 
 #include <utility>
 
-#include "runtime/files/open_object.hpp"
+#include "runtime/files/followed_file.hpp"
 #include "runtime/sources/folder/file_reader.hpp"
 
 namespace penstock::detail {
 
-std::shared_ptr<FollowedFile> SplitFiles::next() {
+std::shared_ptr<InputFile> SplitFiles::next() {
   const Split& split = head_.splits.at(next_);
   if (is_object_path(split.path)) fetch_objects();
   ++next_;
   if (objects_.empty()) return split.is_sent ? take_sent(split) : split.open(head_.folder);
-  std::shared_ptr<FollowedFile> object = std::move(objects_.front());
+  std::shared_ptr<InputFile> object = std::move(objects_.front());
   objects_.pop_front();
   return object;
 }
@@ -29,7 +29,7 @@ std::uint64_t SplitFiles::end_of_records() const {
 }
 
 // Makes a file in memory of the next sent bytes. Returns null if that fails.
-std::shared_ptr<FollowedFile> SplitFiles::take_sent(const Split& split) {
+std::shared_ptr<InputFile> SplitFiles::take_sent(const Split& split) {
   const std::string_view content = sent_.substr(0, split.version.size);
   sent_.remove_prefix(content.size());
   const FollowedFile memory(split.path, ::memfd_create("penstock-split", MFD_CLOEXEC));
@@ -42,26 +42,24 @@ void SplitFiles::fetch_objects() {
   std::uint64_t left = ObjectStream::kMostAhead / 2;
   for (std::size_t i = 0; i <= kMostObjectsAhead && next_ + i < head_.splits.size() && left > 0; ++i) {
     const Split& split = head_.splits[next_ + i];
-    if (i == objects_.size()) objects_.push_back(split.open());
+    if (i == objects_.size())
+      objects_.push_back(std::make_shared<OpenObject>(split.path, split.version, ObjectReader::kTask));
     if (split.first > 0) continue;  // a paused reader probably has the footer
     const std::uint64_t fetched = fetch_start(setup_, *objects_[i], i == 0 ? ObjectStream::kMostAhead : left);
     if (i > 0) left -= fetched;
   }
 }
 
-std::shared_ptr<FollowedFile> open_range(const Split& split, const std::string& folder) {
-  std::shared_ptr<FollowedFile> file = split.open(folder);
+std::shared_ptr<InputFile> open_range(const Split& split, const std::string& folder) {
+  std::shared_ptr<InputFile> file = split.open(folder);
   if (!file) return nullptr;
   file->go_to(split.first);
-  if (OpenObject* const object = file->object()) {
-    object->stream().set_end(split.first + split.count);
-    object->stream().expect(split.first, split.count);
-  }
+  file->expect_only(split.count);
   return file;
 }
 
-std::string storage_error_of(const FollowedFile& file) {
-  const auto problem = file.object() != nullptr ? file.object()->problem() : std::nullopt;
+std::string storage_error_of(const InputFile& file) {
+  const auto problem = file.problem();
   return problem && !problem->has_changed ? problem->message : "";
 }
 

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "penstock/detail/sources/file_source.hpp"
+#include "runtime/files/open_object.hpp"
 #include "runtime/sources/blocks/block.hpp"
 
 namespace penstock::detail {
@@ -23,25 +24,25 @@ class SplitFiles {
       : setup_(setup), head_(head), sent_(sent) {}
 
   // Returns the file of the next split, or null if this worker does not see it.
-  std::shared_ptr<FollowedFile> next();
+  std::shared_ptr<InputFile> next();
   // Returns the record of that file before which the task stops reading it.
   std::uint64_t end_of_records() const;
 
  private:
-  std::shared_ptr<FollowedFile> take_sent(const Split& split);
+  std::shared_ptr<InputFile> take_sent(const Split& split);
   void fetch_objects();
 
   const FileSetup& setup_;
   const BlockHead& head_;
   std::string_view sent_;
   std::size_t next_ = 0;
-  std::deque<std::shared_ptr<FollowedFile>> objects_;  // These belong to the splits from next_ on.
+  std::deque<std::shared_ptr<OpenObject>> objects_;  // These belong to the splits from next_ on.
 };
 
 // Opens the file of a split of bytes at its first byte. Returns null if this worker does not see it.
-std::shared_ptr<FollowedFile> open_range(const Split& split, const std::string& folder);
+std::shared_ptr<InputFile> open_range(const Split& split, const std::string& folder);
 
 // Returns the text for BlockReport::storage_error after this file was read.
-std::string storage_error_of(const FollowedFile& file);
+std::string storage_error_of(const InputFile& file);
 
 }  // namespace penstock::detail

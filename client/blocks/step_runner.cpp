@@ -202,7 +202,11 @@ void StepRunner::append(Step& step, const Value& value) {
 
 void StepRunner::encode_input(const Step& step, const Value& value, std::string& out) const {
   if (step.maker == nullptr) return encode_record_(value, out);
-  step.maker->function ? step.maker->function->encode(value, out) : step.maker->stage->entry->encode(value, out);
+  if (step.maker->function) {
+    step.maker->function->encode(value, out);
+  } else {
+    step.maker->stage->entry->encode(value, out);
+  }
 }
 
 void StepRunner::take_back() {

@@ -376,8 +376,8 @@ class Core {
   struct Memory {
     std::size_t limit = 0;
     std::size_t recipes = 0;
-    std::size_t results = 0;
-    std::shared_ptr<std::size_t> inputs = std::make_shared<std::size_t>(0);  // results that blocked tasks keep
+    // These are the results that the program or blocked tasks keep. The inputs of such tasks subtract themselves.
+    std::shared_ptr<std::size_t> results = std::make_shared<std::size_t>(0);
     bool has_warned = false;  // since the sum was last far below the limit
     Plan* store = nullptr;    // as in StorePlanChosen; null if the core makes no copies
     unsigned failed_copies = 0;

@@ -29,7 +29,7 @@ std::string in_mebibytes(std::size_t bytes) {
 void Core::on(StorePlanChosen&& event, Actions& /*out*/) { memory_.store = &plans_.at(event.plan); }
 
 void Core::on(ResultDropped&& event, Actions& out) {
-  memory_.results -= event.bytes;
+  *memory_.results -= event.bytes;
   check_memory(out);
 }
 
@@ -40,7 +40,7 @@ bool Core::count_result(const Task& task, const Outcome& outcome, Actions& out) 
   if (value == nullptr || value->size() < kLeastCountedResult || task.wanted_here) return false;
   // A plan with a node belongs to a stream. A task without a plan only reads a stored value.
   if (task.plan == nullptr || task.plan->terms.node != 0) return false;
-  memory_.results += value->size();
+  *memory_.results += value->size();
   check_memory(out);
   return true;
 }
@@ -48,9 +48,9 @@ bool Core::count_result(const Task& task, const Outcome& outcome, Actions& out) 
 // Counts the copy of a result that blocked tasks share, until the returned object is destroyed.
 std::shared_ptr<const void> Core::count_input(std::size_t bytes, Actions& out) {
   if (bytes < kLeastCountedResult) return nullptr;
-  *memory_.inputs += bytes;
+  *memory_.results += bytes;
   check_memory(out);
-  return {nullptr, [all = memory_.inputs, bytes](const void* /*nothing*/) { *all -= bytes; }};
+  return {nullptr, [all = memory_.results, bytes](const void* /*nothing*/) { *all -= bytes; }};
 }
 
 // Counts the recipe of a new stored value. Its `lineage` is the memory that a copy of the value would free: its own
@@ -96,7 +96,7 @@ void Core::replace_recipe(Value& value, const SharedText& bytes, Actions& out) {
 
 // Warns when the memory exceeds the limit. It warns again only after the memory has fallen to half of the limit.
 void Core::check_memory(Actions& out) {
-  const std::size_t results = memory_.results + *memory_.inputs;
+  const std::size_t results = *memory_.results;
   const std::size_t bytes = memory_.recipes + results;
   if (bytes <= memory_.limit / 2) memory_.has_warned = false;
   if (bytes <= memory_.limit || std::exchange(memory_.has_warned, true)) return;

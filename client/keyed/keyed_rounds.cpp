@@ -107,8 +107,7 @@ class KeyedRounds::Queue {
   void add_step(RoundElement element, const absl::FunctionRef<KeyNumber(std::string&)>* encode) {
     const std::size_t first_byte = next_.elements.size();
     const ElementHead head{element.stamp.time, element.until};
-    // `true` is Step::has_element.
-    StepBatch::Step& step = add({std::move(element), true});
+    StepBatch::Step& step = add({.element = std::move(element), .has_element = true});
     if (encode == nullptr) return;
     try {
       append_bytes(head, next_.elements);
@@ -121,9 +120,8 @@ class KeyedRounds::Queue {
       step.element.error = std::current_exception();
     }
     step.bytes = next_.elements.size() - first_byte;
-    // A late element may set timers that are due at once. So a step without an element follows, which fires them. It
-    // has an empty stamp, and `head.until` is its RoundElement::until.
-    if (timers_ != nullptr && head.time < head.until) add({{{}, head.until}});
+    // A late element may set timers that are due at once. So a step without an element follows, which fires them.
+    if (timers_ != nullptr && head.time < head.until) add({.element = {.stamp = {}, .until = head.until}});
   }
 
  private:
@@ -177,9 +175,8 @@ class KeyedRounds::Queue {
     // that fire after the last element of all keys. A worker sees only some keys, so in a shared batch it would also
     // set that flag for timers that precede the element of another key.
     if (time == kEndOfTime && !next_.steps.empty()) return false;
-    // The braces are Step{RoundElement{Stamp{token, time}, until}}. The token is empty, `time` is the watermark to pass
-    // on, and the timers up to `until` fire. kUntimed means that no watermark is passed on, or that no timer fires.
-    add({{{{}, input.kind == Input::Kind::kFlush ? kUntimed : time}, advances ? time : kUntimed}});
+    const EventNanos watermark = input.kind == Input::Kind::kFlush ? kUntimed : time;
+    add({.element = {.stamp = Stamp(Token(), watermark), .until = advances ? time : kUntimed}});
     return true;
   }
 

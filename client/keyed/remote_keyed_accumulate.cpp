@@ -468,7 +468,11 @@ void RemoteKeyedAccumulateNode::look() {
   is_looking_ = false;
   for (KeyedRun& run : runs_) {
     if (!run.holds_results()) continue;
-    std::exchange(run.has_held_results, true) ? run.divide() : look_later();
+    if (std::exchange(run.has_held_results, true)) {
+      run.divide();
+    } else {
+      look_later();
+    }
   }
 }
 

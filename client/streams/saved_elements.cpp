@@ -54,8 +54,11 @@ void SavedElements::save(const RemoteElement& element, SavedState& saved) const 
               // this callback may run on the thread of the connection, which must not block.
               loop->post([last = std::move(ticket)] {});
               const std::exception_ptr error = in_persisted_graph(here->outcome().error);
-              is_outage(error) ? later.fail("an element has no value: " + Failure{error, ""}.message())
-                               : later.set(saved_text_of(here->outcome()));
+              if (is_outage(error)) {
+                later.fail("an element has no value: " + Failure{error, ""}.message());
+              } else {
+                later.set(saved_text_of(here->outcome()));
+              }
             });
 }
 

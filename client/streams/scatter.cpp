@@ -143,7 +143,11 @@ void Scatter::enter(Mark mark, Delivery& delivery) {
   const bool ends_run = tracker_of(*this)->orders_watermarks();
   if (ends_run) tracker_of(*this)->hold_if_paused(delivery);
   watermark_.store(ends_run ? kUntimed : mark.time, std::memory_order_relaxed);
-  ends_run ? gate_->enter(mark, delivery) : gate_->enter_watermark(mark.time);
+  if (ends_run) {
+    gate_->enter(mark, delivery);
+  } else {
+    gate_->enter_watermark(mark.time);
+  }
 }
 
 std::shared_ptr<BlockExecutor> Scatter::block_executor(NodeBase& source, const FileSetup& setup) {

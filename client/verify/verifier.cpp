@@ -52,14 +52,6 @@ std::optional<std::string> exception_of(const std::exception_ptr& error) {
   }
 }
 
-// Returns a settled cell with all bytes of the value, or with an error.
-detail::CellPtr whole_value(detail::Encoded value) {
-  if (value.large) value = detail::Encoded(detail::Payload(value.large).take());
-  detail::CellPtr cell = bring_here(std::move(value));
-  cell->wait();
-  return cell;
-}
-
 }  // namespace
 
 bool Sampling::chooses(Duration run, TimePoint now) {
@@ -181,14 +173,14 @@ void Verifier::run() {
 void Verifier::check(const Check& task) {
   const auto plan = detail::BoundPlan::bind(task.plan->stages());
   if (!plan.ok()) return;  // This program does not have the code of a named task.
-  const detail::CellPtr whole_input = whole_value(task.input);
+  const detail::CellPtr whole_input = wait_for_whole(task.input);
   if (whole_input->outcome().error) return;
   const std::string_view input = whole_input->outcome().bytes();
   if (task.outcome.error) {
     if (!task.is_run) check_one(task, *plan, input, {{}, exception_of(task.outcome.error)});
     return;
   }
-  const detail::CellPtr whole_result = whole_value(detail::Encoded(task.outcome));
+  const detail::CellPtr whole_result = wait_for_whole(detail::Encoded(task.outcome));
   if (whole_result->outcome().error) return;
   if (!task.is_run) {
     check_one(task, *plan, input, {whole_result->outcome().bytes(), std::nullopt});

@@ -69,8 +69,7 @@ bool AccessWatch::finish_renewal(TimePoint now) {
   if (chain.ok()) {
     scheduler_chain_ = *chain;
     shown_ = renewal->access();
-  } else if (now >= next_renewal_warning_) {
-    next_renewal_warning_ = now + std::chrono::hours(1);
+  } else if (renewal_warnings_.allows(now)) {
     log_.warn("cannot renew the certificates of the connection to the scheduler at {}: {}. Trying again", address_,
               std::string(chain.status().message()));
   }
@@ -90,10 +89,8 @@ void AccessWatch::report(TimePoint now, const absl::Status& file, const proto_ac
     warning = absl::StrCat(holder.in_words(), " expires at ", end, ". Run `penstock access renew`, and ",
                            credentials_.is_renewable() ? "replace " + credentials_.path() : "restart this worker");
   }
-  const bool is_new = std::exchange(warning_, warning) != warning;
-  if (warning.empty() || (!is_new && now < next_warning_)) return;
-  next_warning_ = now + std::chrono::hours(1);
-  log_.warn("{}", warning);
+  if (std::exchange(warning_, warning) != warning) warnings_.reset();
+  if (!warning.empty() && warnings_.allows(now)) log_.warn("{}", warning);
 }
 
 }  // namespace penstock::proto_link

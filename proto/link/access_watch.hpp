@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 
+#include "penstock/detail/warning_limit.hpp"
 #include "proto/access/credentials.hpp"
 #include "proto/link/renewal.hpp"
 
@@ -45,8 +46,8 @@ class AccessWatch {
   const std::string address_;
   spdlog::logger& log_;
   TimePoint next_look_ = TimePoint::max();
-  TimePoint next_warning_{};
-  TimePoint next_renewal_warning_{};
+  detail::WarningLimit warnings_{std::chrono::hours(1)};
+  detail::WarningLimit renewal_warnings_{std::chrono::hours(1)};
   std::string warning_;  // the last warning
   // This is the serial number of the own certificate at the last look().
   std::string serial_;

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/warning_limit.hpp"
 #include "proto/access/certificate.hpp"
 #include "proto/features.hpp"
 #include "proto/limits.hpp"
@@ -165,10 +166,8 @@ class Link final : private Connection::Owner {
     if (!was_up_ || !options_.credentials.is_renewable()) {
       return {Ending::kRefused, std::string(proto_channel::kCannotJoin) + options_.address + ": " + why, random};
     }
-    const auto now = Connection::Clock::now();
-    if (now >= next_distrust_warning_) {
+    if (distrust_warnings_.allows(Connection::Clock::now())) {
       options_.log->warn("{}{}: {}. Trying again", proto_channel::kCannotJoin, options_.address, why);
-      next_distrust_warning_ = now + std::chrono::minutes(1);
     }
     return {Ending::kLost, why, random};
   }
@@ -176,11 +175,10 @@ class Link final : private Connection::Owner {
   // The owner reports the first failure. This tells why the later attempts fail, such as the answer of a proxy.
   void report_outage(const Ended& end) {
     const auto now = Connection::Clock::now();
-    if (is_up_) next_outage_warning_ = now + kLongOutage;
-    if (end.how != Ending::kLost || now < next_outage_warning_) return;
+    if (is_up_) outage_warnings_.delay_until(now + kLongOutage);
+    if (end.how != Ending::kLost || !outage_warnings_.allows(now)) return;
     options_.log->warn("still cannot reach the scheduler at {}: {}", options_.address,
                        has_timed_out_ ? "it does not answer" : end.why);
-    next_outage_warning_ = now + std::chrono::minutes(1);
   }
 
   void handle(const Event& event) {
@@ -302,7 +300,7 @@ class Link final : private Connection::Owner {
       is_up_ = true;
     }
     was_up_ = true;
-    next_distrust_warning_ = {};
+    distrust_warnings_.reset();
     refusals_.accepted(proto_features::has(welcome, proto_features::kOwnAnswers));
     const Welcomed terms{heartbeat_, time_of(welcome.silence_ms()),
                          session_->is_resumable() ? time_of(welcome.session_timeout_ms()) : Duration{0}};
@@ -355,13 +353,12 @@ class Link final : private Connection::Owner {
 
   const LinkOptions options_;
   Owner& owner_;
-  Dialler dialler_;                                   // of the thread
-  AccessWatch watch_;                                 // of the thread
-  std::shared_ptr<Connection> connection_;            // of the thread
-  TimePoint next_outage_warning_ = TimePoint::max();  // of the thread
-  bool has_timed_out_ = false;                        // of the thread; it has closed the connection itself
-  bool over_ = false;                                 // of the thread
-  std::atomic<bool> is_up_{false};                    // the connection was welcomed; changes with the lock
+  Dialler dialler_;                         // of the thread
+  AccessWatch watch_;                       // of the thread
+  std::shared_ptr<Connection> connection_;  // of the thread
+  bool has_timed_out_ = false;              // of the thread; it has closed the connection itself
+  bool over_ = false;                       // of the thread
+  std::atomic<bool> is_up_{false};          // the connection was welcomed; changes with the lock
   // A welcome sets these with the lock, and the thread resets the session while there is no connection.
   std::shared_ptr<Session> session_;
   std::weak_ptr<Connection> welcomed_;
@@ -371,7 +368,8 @@ class Link final : private Connection::Owner {
   Refusals refusals_;
   bool is_garbled_ = false;  // a batch was unreadable, so the session cannot go on
   bool was_up_ = false;
-  TimePoint next_distrust_warning_{};
+  detail::WarningLimit distrust_warnings_{std::chrono::minutes(1)};
+  detail::WarningLimit outage_warnings_{std::chrono::minutes(1), TimePoint::max()};
   std::minstd_rand random_{std::random_device{}()};
   std::atomic<TimePoint::rep> sleeps_until_{0};
   std::atomic<std::thread::id> thread_id_{};  // for stop(), because a join on another thread changes thread_

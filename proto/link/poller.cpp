@@ -260,7 +260,13 @@ void Poller::has_read(std::size_t bytes) { PollingThread::current->has_read(byte
 Poller::~Poller() {
   queue_->Shutdown();
   // A handler may release the last reference on one of these threads, which cannot join itself.
-  for (std::thread& thread : threads_) thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
+  for (std::thread& thread : threads_) {
+    if (thread.get_id() == std::this_thread::get_id()) {
+      thread.detach();
+    } else {
+      thread.join();
+    }
+  }
 }
 
 }  // namespace penstock::proto_link

@@ -140,7 +140,11 @@ class RequestCall : public Call {
   void answer(const Response& response) {
     bool owned = false;
     const grpc::Status status = grpc::SerializationTraits<Response>::Serialize(response, &written_, &owned);
-    status.ok() ? finish_with(written_) : finish(status);
+    if (status.ok()) {
+      finish_with(written_);
+    } else {
+      finish(status);
+    }
   }
 
  private:

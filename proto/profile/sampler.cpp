@@ -86,7 +86,7 @@ void fill_mailbox(int, siginfo_t* info, void* context) {
   const auto index = static_cast<std::size_t>(info->si_value.sival_int);
   if (info->si_code != SI_TIMER || index >= mailboxes.size()) return;
   Mailbox& box = mailboxes[index];
-  if (box.thread != syscall(SYS_gettid)) return;
+  if (box.thread != detail::kernel_thread_id()) return;
   // `si_overrun` counts the periods that have passed while this signal was pending.
   const std::uint64_t added = 1 + static_cast<std::uint64_t>(info->si_overrun);
   const std::uint64_t samples = box.samples += added;

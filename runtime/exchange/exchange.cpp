@@ -131,7 +131,11 @@ void Exchange::saves(SavedState& saved) {
   snapshot.when_over([this, sent = outgoing_.sent(), is_first = snapshot.is_first()](SnapshotResult result) {
     if (result == SnapshotResult::kDurable) outgoing_.note_committed(sent);
     // The first snapshot of the run starts the timer.
-    is_first ? tick() : poll();
+    if (is_first) {
+      tick();
+    } else {
+      poll();
+    }
   });
 }
 
@@ -277,7 +281,6 @@ std::optional<Exchange::Wait> Exchange::find_wait() const {
 
 // Updates the figures for report(), and warns if a shard that this one waits for has sent nothing for a long time.
 void Exchange::watch_wait() {
-  constexpr std::chrono::minutes kBetweenWarnings{5};
   const std::optional<Wait> wait = find_wait();
   waiting_bytes_ = incoming_.waiting();
   unread_bytes_ = outgoing_.unread();
@@ -287,11 +290,10 @@ void Exchange::watch_wait() {
   const std::uint64_t progress = wait ? peers_.sent[wait->shard] : 0;
   // The time until a warning starts again if the reason has changed, or the awaited shard has sent more mail.
   if (wait != wait_ || progress != progress_of_wait_)
-    next_warning_ = now + patience.until_log.load() + 2 * snapshots().period();
+    wait_warnings_.delay_until(now + patience.until_log.load() + 2 * snapshots().period());
   wait_ = wait;
   progress_of_wait_ = progress;
-  if (!wait || now < next_warning_) return;
-  next_warning_ = now + kBetweenWarnings;
+  if (!wait || !wait_warnings_.allows(now)) return;
   log(LogLevel::kWarning, "persist",
       "'" + node_.name() + "' waits for shard " + std::to_string(wait->shard) + ", " + wait->what +
           ". Check that a copy runs that shard" +

@@ -30,6 +30,7 @@
 #include "penstock/detail/exchange/exchange_node.hpp"
 #include "penstock/detail/graph/snapshotter.hpp"
 #include "penstock/detail/graph/source_throttle.hpp"
+#include "penstock/detail/warning_limit.hpp"
 #include "runtime/exchange/idle_watermark.hpp"
 #include "runtime/exchange/incoming_mail.hpp"
 #include "runtime/exchange/outgoing_mail.hpp"
@@ -197,7 +198,7 @@ class Exchange {
   // The last result of find_wait(), and how far the awaited shard had sent its mail then.
   std::optional<Wait> wait_;
   std::uint64_t progress_of_wait_ = 0;
-  TimePoint next_warning_;
+  WarningLimit wait_warnings_{std::chrono::minutes{5}};
   // The next three members are the figures for report(). awaited_shard_ is -1 if the exchange waits for no shard.
   std::atomic<std::uint64_t> waiting_bytes_{0};
   std::atomic<std::uint64_t> unread_bytes_{0};

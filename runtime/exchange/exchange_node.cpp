@@ -80,7 +80,11 @@ void ExchangeNode::hold(Delivery& delivery) { exchange_->hold(delivery); }
 
 void ExchangeNode::input_ends(Delivery& delivery) {
   // With one shard, or if persist() has failed, there are no other shards to wait for.
-  is_active() && snapshotter() != nullptr ? exchange_->input_ends(delivery) : pass_down(kEndMark, delivery);
+  if (is_active() && snapshotter() != nullptr) {
+    exchange_->input_ends(delivery);
+  } else {
+    pass_down(kEndMark, delivery);
+  }
 }
 
 // An active node keeps the watermark for its letters, and passes none on. The end of the input does not count as a

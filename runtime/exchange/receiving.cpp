@@ -59,7 +59,11 @@ void Exchange::poll() {
           "'" + node_.name() + "' waits for the end of an outage: " + text_of_cause(error));
     if (is_in_outage_) return;
     try {
-      error ? fail(error) : take(*answer);
+      if (error) {
+        fail(error);
+      } else {
+        take(*answer);
+      }
     } catch (...) {
       fail(std::current_exception());
     }

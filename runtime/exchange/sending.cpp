@@ -80,7 +80,13 @@ void Exchange::limit_input() {
   const bool is_full = outgoing_.is_full() && !has_input_ended_ && !has_ended_ && !is_stopping();
   if (std::exchange(is_full_, is_full) == is_full) return;
   node_.holds_emits_ = is_full && takes_emits_;
-  for (const auto& throttle : own_throttles_) is_full ? throttle->pause() : throttle->resume();
+  for (const auto& throttle : own_throttles_) {
+    if (is_full) {
+      throttle->pause();
+    } else {
+      throttle->resume();
+    }
+  }
   for (Exchange* const feeder : feeders_) {
     feeder->full_successors_ += is_full ? 1 : -1;
     feeder->step_soon();

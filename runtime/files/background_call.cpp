@@ -5,7 +5,7 @@
 #include <system_error>
 #include <utility>
 
-#include "runtime/files/followed_file.hpp"
+#include "runtime/files/input_file.hpp"
 
 namespace penstock::detail {
 namespace {

@@ -24,13 +24,13 @@ constexpr std::size_t kMostPartsOfPattern = 60;
 bool has_wildcards(const std::string& path) { return path.find_first_of("*?[") != std::string::npos; }
 
 FilePattern::FilePattern(const std::string& path, bool is_one_file, Content content, const std::string& subject)
-    : content_(content), is_one_file_(is_one_file), is_of_objects_(is_object_path(path)), folder_(path) {
+    : content_(content), is_one_file_(is_one_file), folder_(path) {
   if (is_one_file_) {
     split_off_name();
     finish(subject);
     return;
   }
-  if (is_of_objects_) split_key(path);
+  if (is_of_objects()) split_key(path);
   std::error_code ignored;
   // A folder that exists is taken literally, even if its name has a character such as [.
   while (has_wildcards(folder_) && !std::filesystem::is_directory(folder_, ignored)) split_off_name();
@@ -138,7 +138,7 @@ FilePattern::States FilePattern::step(States states, const std::string& name, En
     const std::string& part = parts_[i];
     if ((states >> i & 1U) == 0) continue;
     // The constructor cannot know whether a folder of objects is called "in[1]", so such a part also matches itself.
-    const bool is_literal = is_of_objects_ && part == name;
+    const bool is_literal = is_of_objects() && part == name;
     if (!is_literal && ::fnmatch(part.c_str(), name.c_str(), may_skip ? FNM_PERIOD : 0) != 0) continue;
     if (may_skip && skips(name, entry != Entry::kFile, part)) continue;
     // An ordinary part is used up by the name, so the next part follows. ** stays, and may match further folders.
@@ -165,8 +165,8 @@ FilePattern::States FilePattern::states_of(const std::string& name, bool looks_f
 
 // The file itself, or a folder that a wildcard stands for, may be a symbolic link.
 bool FilePattern::finds(const std::filesystem::path& file) const {
-  if (is_of_objects_ != is_object_path(file.native())) return false;
-  if (is_of_objects_)
+  if (is_of_objects() != is_object_path(file.native())) return false;
+  if (is_of_objects())
     return file.native() == possible_object_ || (file.native().starts_with(root_) && matches(name_of(file)));
   const std::filesystem::path root = real_path(folder_);
   std::error_code ignored;

@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "runtime/files/object_store.hpp"
+
 namespace penstock::detail {
 
 // Whether the path has one of the special characters of a pattern.
@@ -35,7 +37,7 @@ class FilePattern {
   // Whether the path names a folder, and has no wildcards.
   bool is_folder() const { return is_folder_; }
   bool is_of_names() const { return content_ == Content::kAnything; }
-  bool is_of_objects() const { return is_of_objects_; }
+  bool is_of_objects() const { return is_object_path(folder_.native()); }
   // Only the storage knows whether a path such as "s3://shop/sales" names one object. The pattern takes it for a folder
   // until narrow_to_object() is called. possible_object() returns such a path, or else an empty text.
   const std::string& possible_object() const { return possible_object_; }
@@ -78,7 +80,6 @@ class FilePattern {
   Content content_ = Content::kAnything;
   bool is_one_file_ = false;
   bool is_folder_ = false;
-  bool is_of_objects_ = false;
   std::string possible_object_;
   std::filesystem::path folder_;
   std::string root_;  // folder_ as a prefix of names: empty, or with a final slash

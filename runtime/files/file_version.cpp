@@ -16,18 +16,19 @@ std::optional<FileStamp> version_at(const std::string& path) {
   return stamp;
 }
 
-std::uint64_t sample_of_ends(const FollowedFile& file, std::uint64_t size) {
-  if (file.object() != nullptr) return checksum_of_etag(file.status());
-  Checksum sum;
-  sum.add(file.bytes_at(0, std::min(size, kSampledAtEachEnd)));
-  if (size > kSampledAtEachEnd) sum.add(file.bytes_at(size - kSampledAtEachEnd, kSampledAtEachEnd));
-  return sum.value();
+std::uint64_t sample_of_ends(const InputFile& file, std::uint64_t size) {
+  return file.fingerprint([&] {
+    Checksum sum;
+    sum.add(file.bytes_at(0, std::min(size, kSampledAtEachEnd)));
+    if (size > kSampledAtEachEnd) sum.add(file.bytes_at(size - kSampledAtEachEnd, kSampledAtEachEnd));
+    return sum.value();
+  });
 }
 
-std::uint64_t sample_before_reading(FollowedFile& file) {
+std::uint64_t sample_before_reading(InputFile& file) {
   const std::uint64_t size = file.status().size;
-  return size <= kSampledAtEachEnd && file.object() == nullptr ? Checksum().add(file.peek(size)).value()
-                                                               : sample_of_ends(file, size);
+  if (size > kSampledAtEachEnd) return sample_of_ends(file, size);
+  return file.fingerprint([&] { return Checksum().add(file.peek(size)).value(); });
 }
 
 // Linux refuses a read lease (F_SETLEASE) on a file that is open for writing, so this function takes one and releases

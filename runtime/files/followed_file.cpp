@@ -8,9 +8,28 @@
 #include <system_error>
 
 #include "penstock/error.hpp"
-#include "runtime/files/open_object.hpp"
 
 namespace penstock::detail {
+namespace {
+
+// Reads each piece when it is needed.
+class LocalRange final : public FileRangeReader {
+ public:
+  LocalRange(const FollowedFile& file, std::uint64_t end) : file_(file), end_(end) {}
+
+  std::string_view read(std::uint64_t position, std::size_t most) override {
+    const std::size_t size = std::min<std::uint64_t>(most, end_ - position);
+    bytes_ = file_.bytes_at(position, size);
+    return bytes_.size() == size ? bytes_ : std::string_view();
+  }
+
+ private:
+  const FollowedFile& file_;
+  const std::uint64_t end_;
+  std::string bytes_;
+};
+
+}  // namespace
 
 void throw_file_error(const char* what, const std::string& path, int reason) {
   throw FileError("cannot " + std::string(what) + " '" + path + "': " +
@@ -38,30 +57,17 @@ std::shared_ptr<FollowedFile> FollowedFile::open(const std::string& path, bool m
   return file;
 }
 
-FollowedFile::FollowedFile(std::string path, int file) : path_(std::move(path)), file_(file) {}
+FollowedFile::FollowedFile(std::string path, int file) : InputFile(std::move(path), {}), file_(file) {}
 
-FollowedFile::FollowedFile(std::string path, const FileStamp& version, ObjectReader reader)
-    : path_(std::move(path)),
-      file_(-1),
-      object_(std::make_unique<OpenObject>(path_, version, reader)),
-      status_(version) {}
-
-FollowedFile::~FollowedFile() {
-  if (!object_) ::close(file_);
-}
+FollowedFile::~FollowedFile() { ::close(file_); }
 
 FileStamp FollowedFile::status_now() const {
-  if (object_) return status_;
   const auto status = FileStamp::of_open(file_);
   if (!status) throw_file_error("look at", path_, errno);
   return *status;
 }
 
 void FollowedFile::go_to(std::uint64_t position) {
-  if (object_) {
-    position_ = position;
-    return last_bytes_.clear();
-  }
   if (::lseek(file_, static_cast<off_t>(position), SEEK_SET) < 0) throw_file_error("seek in", path_, errno);
   position_ = position;
   peeked_ = 0;
@@ -70,7 +76,7 @@ void FollowedFile::go_to(std::uint64_t position) {
   last_bytes_.resize(sample);  // if the file is shorter, check() fails
 }
 
-std::string_view FollowedFile::read(std::size_t most) {
+std::string_view FollowedFile::take(std::size_t most) {
   const auto bytes = fetch(most);
   advance(bytes);
   return bytes;
@@ -142,7 +148,6 @@ bool FollowedFile::continue_from(const Samples& samples) {
 }
 
 std::string_view FollowedFile::fetch(std::size_t most) {
-  if (object_) return object_->stream().read(position_, std::min(most, kChunkBytes));
   if (peeked_ > most) go_to(position_);
   if (peeked_ > 0) return {chunk_.data(), std::exchange(peeked_, 0)};
   chunk_.resize(std::max(chunk_.size(), std::min(most, kChunkBytes)));
@@ -179,10 +184,6 @@ std::uint64_t FollowedFile::end_of_hole() const {
 }
 
 std::string FollowedFile::bytes_at(std::uint64_t position, std::size_t size) const {
-  if (object_) {
-    const std::uint64_t end = std::min(position + size, status_.size);
-    return position < end ? std::string(ObjectRange(*object_, position, end).bytes_from(position)) : "";
-  }
   std::string bytes(size, '\0');
   for (;;) {
     const auto got = ::pread(file_, bytes.data(), size, static_cast<off_t>(position));
@@ -192,6 +193,10 @@ std::string FollowedFile::bytes_at(std::uint64_t position, std::size_t size) con
     }
     if (errno != EINTR) throw_file_error("read", path_, errno);
   }
+}
+
+std::unique_ptr<FileRangeReader> FollowedFile::open_range(std::uint64_t end) const {
+  return std::make_unique<LocalRange>(*this, end);
 }
 
 }  // namespace penstock::detail

@@ -5,30 +5,12 @@
 #include <chrono>
 #include <utility>
 
+#include "penstock/detail/warning_limit.hpp"
 #include "penstock/log.hpp"
 #include "runtime/files/checksum.hpp"
-#include "runtime/files/followed_file.hpp"
+#include "runtime/files/parallel_calls.hpp"
 
 namespace penstock::detail {
-namespace {
-
-// Many requests meet the same outage, so the process logs it only once a minute.
-void warn_of_storage_outage(const Unavailable& error) {
-  using Clock = std::chrono::steady_clock;
-  static std::atomic<Clock::time_point> next{Clock::time_point::min()};
-  const Clock::time_point now = Clock::now();
-  Clock::time_point due = next;
-  if (now >= due && next.compare_exchange_strong(due, now + std::chrono::minutes{1}))
-    log(LogLevel::kWarning, "stream", std::string("a source waits for the end of an outage: ") + error.what());
-}
-
-void pause_between_requests(const std::stop_token& stop) {
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  std::condition_variable_any().wait_for(lock, stop, std::chrono::seconds{1}, [] { return false; });
-}
-
-}  // namespace
 
 FileStamp stamp_of_object(const ObjectInfo& object) {
   // The time wraps around if it is absurd, because it only needs to be comparable.
@@ -39,19 +21,22 @@ FileStamp stamp_of_object(const ObjectInfo& object) {
 }
 
 void request_for(ObjectReader reader, const std::stop_token& stop, absl::FunctionRef<void()> request) {
-  for (;; pause_between_requests(stop)) {
+  // Many requests meet the same outage.
+  static constinit WarningLimit warnings(std::chrono::minutes{1});
+  for (;; pause_for(std::chrono::seconds{1}, stop)) {
     try {
       return request();
     } catch (const Unavailable& error) {
       if (reader != ObjectReader::kWatchingSource || stop.stop_requested()) throw FileError(error.what());
-      warn_of_storage_outage(error);
+      if (warnings.allows(std::chrono::steady_clock::now()))
+        log(LogLevel::kWarning, "stream", std::string("a source waits for the end of an outage: ") + error.what());
     } catch (const Error& error) {
       throw FileError(error.what());
     }
   }
 }
 
-ObjectRange::ObjectRange(OpenObject& object, std::uint64_t begin, std::uint64_t end)
+ObjectRange::ObjectRange(const OpenObject& object, std::uint64_t begin, std::uint64_t end)
     : begin_(begin), end_(end), bytes_(new char[end - begin]), call_([this, &object](const std::stop_token& stop) {
         object.fetch(begin_, std::span(bytes_.get(), end_ - begin_), stop);
       }) {}
@@ -87,11 +72,38 @@ void ObjectStream::fetch_from(std::uint64_t position) {
 }
 
 OpenObject::OpenObject(std::string path, const FileStamp& version, ObjectReader reader)
-    : path_(std::move(path)), etag_(version.etag), size_(version.size), reader_(reader) {}
+    : InputFile(std::move(path), version), reader_(reader) {}
+
+void OpenObject::expect_only(std::uint64_t bytes) {
+  stream_.set_end(position_ + bytes);
+  stream_.expect(position_, bytes);
+}
+
+std::string_view OpenObject::peek(std::size_t most) { return stream_.read(position_, std::min(most, kChunkBytes)); }
+
+std::string_view OpenObject::take(std::size_t most) {
+  const std::string_view bytes = peek(most);
+  if (position_ == 0) first_bytes_ = bytes;
+  position_ += bytes.size();
+  return bytes;
+}
+
+std::string OpenObject::bytes_at(std::uint64_t position, std::size_t size) const {
+  const std::uint64_t end = std::min(position + size, status_.size);
+  return position < end ? std::string(ObjectRange(*this, position, end).bytes_from(position)) : "";
+}
+
+std::string OpenObject::bytes_at_hand(std::uint64_t position, std::size_t size) const {
+  return position < first_bytes_.size() ? first_bytes_.substr(position, size) : "";
+}
+
+std::unique_ptr<FileRangeReader> OpenObject::open_range(std::uint64_t end) const {
+  return std::make_unique<ObjectStream>(*this, end);
+}
 
 ObjectRange& OpenObject::tail() {
   constexpr std::uint64_t kTailBytes = std::uint64_t{64} << 10;  // Arrow reads this much to find the footer.
-  return tail_ ? *tail_ : tail_.emplace(*this, size_ - std::min(size_, kTailBytes), size_);
+  return tail_ ? *tail_ : tail_.emplace(*this, size() - std::min(size(), kTailBytes), size());
 }
 
 std::optional<OpenObject::Problem> OpenObject::problem() const {
@@ -99,11 +111,11 @@ std::optional<OpenObject::Problem> OpenObject::problem() const {
   return problem_;
 }
 
-void OpenObject::fetch(std::uint64_t offset, std::span<char> buffer, const std::stop_token& stop) {
+void OpenObject::fetch(std::uint64_t offset, std::span<char> buffer, const std::stop_token& stop) const {
   Problem problem;
   try {
     request_for(reader_, stop, [&] {
-      if (object_store().read({.path = path_, .size = size_, .etag = etag_}, offset, buffer, stop)) return;
+      if (object_store().read({.path = path_, .size = size(), .etag = status_.etag}, offset, buffer, stop)) return;
       if (const auto now = object_store().head(path_, stop)) problem.successor = stamp_of_object(*now);
       problem.has_changed = true;
       throw Error("the object '" + path_ +

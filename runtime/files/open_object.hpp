@@ -1,8 +1,5 @@
 // Reads one version of an object (object_store.hpp) in ranges, several at a time. Each request names the ETag, so the
-// bytes of two versions are never mixed. A FollowedFile owns an OpenObject instead of a descriptor.
-//
-// A request takes too long for a loop. So a reader on a loop first asks pending(), and waits for that call. The
-// functions that return bytes block until these have arrived, and throw FileError.
+// bytes of two versions are never mixed.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +11,7 @@
 #include <string_view>
 
 #include "runtime/files/background_call.hpp"
-#include "runtime/files/file_identity.hpp"
+#include "runtime/files/input_file.hpp"
 #include "runtime/files/object_store.hpp"
 
 namespace penstock::detail {
@@ -37,7 +34,7 @@ class ObjectRange {
   // One request gets at most this many bytes, because a server is faster with several connections.
   static constexpr std::uint64_t kUsualBytes = std::uint64_t{2} << 20;
 
-  ObjectRange(OpenObject& object, std::uint64_t begin, std::uint64_t end);
+  ObjectRange(const OpenObject& object, std::uint64_t begin, std::uint64_t end);
 
   std::uint64_t begin() const { return begin_; }
   std::uint64_t end() const { return end_; }
@@ -54,26 +51,23 @@ class ObjectRange {
 
 // Reads an object forwards, and fetches ahead of its position. It fetches the further ahead the more was read, so a
 // source that needs only a header or one bad row wastes few bytes. It is not thread-safe.
-class ObjectStream {
+class ObjectStream final : public FileRangeReader {
  public:
   static constexpr std::uint64_t kLeastAhead = std::uint64_t{64} << 10;
   static constexpr std::uint64_t kMostAhead = std::uint64_t{16} << 20;
 
   // The object must outlive the stream, which fetches nothing beyond `end`.
-  ObjectStream(OpenObject& object, std::uint64_t end) : object_(object), end_(end) {}
+  ObjectStream(const OpenObject& object, std::uint64_t end) : object_(object), end_(end) {}
 
   void set_end(std::uint64_t end) { end_ = end; }
-  // Says that so many bytes from the position on will be read, and begins to fetch them.
-  void expect(std::uint64_t position, std::uint64_t bytes);
-  // Returns the call for which read() would wait, or null.
-  BackgroundCall* pending(std::uint64_t position);
-  // Returns at least one byte, unless the stream ends. The view is valid until the next call.
-  std::string_view read(std::uint64_t position, std::size_t most);
+  void expect(std::uint64_t position, std::uint64_t bytes) override;
+  BackgroundCall* pending(std::uint64_t position) override;
+  std::string_view read(std::uint64_t position, std::size_t most) override;
 
  private:
   void fetch_from(std::uint64_t position);
 
-  OpenObject& object_;
+  const OpenObject& object_;
   std::uint64_t end_;
   std::uint64_t ahead_ = kLeastAhead;
   std::deque<ObjectRange> ranges_;
@@ -81,36 +75,42 @@ class ObjectStream {
 
 // One version of an object, with the bytes that were fetched ahead for its reader. Opening it makes no request. Only
 // problem() is thread-safe.
-class OpenObject {
+class OpenObject final : public InputFile {
  public:
-  // The reason why a range could not be read.
-  struct Problem {
-    std::string message;
-    bool has_changed = false;
-    std::optional<FileStamp> successor = {};  // This version has replaced the object. A deleted object has none.
-  };
-
   OpenObject(std::string path, const FileStamp& version, ObjectReader reader);
 
-  std::uint64_t size() const { return size_; }
+  std::uint64_t fingerprint(absl::FunctionRef<std::uint64_t()> /*of_bytes*/) const override {
+    return checksum_of_etag(status_);
+  }
+  std::optional<Problem> problem() const override;
+
+  void go_to(std::uint64_t position) override { position_ = position; }
+  void expect_only(std::uint64_t bytes) override;
+  BackgroundCall* pending() override { return stream_.pending(position_); }
+  std::string_view peek(std::size_t most) override;
+  std::string bytes_at(std::uint64_t position, std::size_t size) const override;
+  std::string bytes_at_hand(std::uint64_t position, std::size_t size) const override;
+  std::unique_ptr<FileRangeReader> open_range(std::uint64_t end) const override;
+  std::size_t most_ranges_ahead() const override { return kMostRangesAhead; }
+
+  std::uint64_t size() const { return status_.size; }
   bool is_read_on_loop() const { return reader_ != ObjectReader::kTask; }
   ObjectStream& stream() { return stream_; }
   // Returns the last bytes, where Parquet has its footer. The object must not be empty.
   ObjectRange& tail();
-  // Returns the first problem. Libraries and parsers reword errors, so callers find the cause here.
-  std::optional<Problem> problem() const;
 
  private:
-  friend ObjectRange;
-  void fetch(std::uint64_t offset, std::span<char> buffer, const std::stop_token& stop);
+  static constexpr std::size_t kMostRangesAhead = 32;
 
-  const std::string path_;
-  const std::string etag_;
-  const std::uint64_t size_;
+  friend ObjectRange;
+  std::string_view take(std::size_t most) override;
+  void fetch(std::uint64_t offset, std::span<char> buffer, const std::stop_token& stop) const;
+
   const ObjectReader reader_;
   mutable Mutex mutex_;
-  std::optional<Problem> problem_ PENSTOCK_GUARDED_BY(mutex_);
-  ObjectStream stream_{*this, size_};
+  mutable std::optional<Problem> problem_ PENSTOCK_GUARDED_BY(mutex_);
+  std::string first_bytes_;  // read() has returned them, so they need no second request.
+  ObjectStream stream_{*this, size()};
   std::optional<ObjectRange> tail_;
 };
 

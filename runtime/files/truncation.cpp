@@ -95,7 +95,11 @@ void Truncation::close_draft(const DiskFile& file, InputEnd end, const std::stri
   worst_end_ = std::max(worst_end_, end);
   if (--writers_ > 0 || draft_.empty()) return;
   // This was the last sink. One incomplete input is enough to keep the old content.
-  worst_end_ == InputEnd::kComplete ? publish_draft(file) : warn_of_incomplete_output(sink, worst_end_, draft_);
+  if (worst_end_ == InputEnd::kComplete) {
+    publish_draft(file);
+  } else {
+    warn_of_incomplete_output(sink, worst_end_, draft_);
+  }
 }
 
 // Renames the draft to the file's name, which is atomic. Returns false if that would lose the file's links, its owner

@@ -36,6 +36,7 @@ penstock_public_library(penstock_formats
   csv/columns.cpp
   csv/doubts.cpp
   csv/from_csv.cpp
+  csv/parser_layout.cpp
   csv/file_evidence.cpp
   csv/header.cpp
   csv/plain_columns.cpp
@@ -55,14 +56,16 @@ penstock_public_library(penstock_formats
   rolled/dataset.cpp
   rolled/dataset_state.cpp
   rolled/disk.cpp
+  rolled/disk_publisher.cpp
   rolled/lines.cpp
+  rolled/object_publisher.cpp
   rolled/open_parts.cpp
   rolled/output.cpp
   rolled/path_pattern.cpp
   rolled/publisher.cpp
+  rolled/round.cpp
   rolled/row_runs.cpp
-  rolled/spool.cpp
-  rolled/uploads.cpp)
+  rolled/spool.cpp)
 target_include_directories(penstock_formats PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_formats

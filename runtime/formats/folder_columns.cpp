@@ -81,7 +81,11 @@ void FolderValue::fill(void* record) const {
     }
   };
   if (optional_ == nullptr) return set(nullptr, member);
-  is_null_ ? optional_->clear(member) : optional_->add(member, set);
+  if (is_null_) {
+    optional_->clear(member);
+  } else {
+    optional_->add(member, set);
+  }
 }
 
 FolderColumns::FolderColumns(const std::string& source, const std::string& file, std::span<const MemberShape> members,

@@ -171,7 +171,11 @@ bool take_unit(std::string& text, std::string_view unit) {
   std::string_view number = std::string_view(text).substr(first, end - first);
   const auto take = [&number](std::string_view part, bool is_before) {
     if (!(is_before ? number.starts_with(part) : number.ends_with(part))) return false;
-    is_before ? number.remove_prefix(part.size()) : number.remove_suffix(part.size());
+    if (is_before) {
+      number.remove_prefix(part.size());
+    } else {
+      number.remove_suffix(part.size());
+    }
     return true;
   };
   const bool is_before = take(unit, true);
@@ -265,8 +269,11 @@ Refusal store_integer(WideInteger value, const Shape& shape, void* to) {
   const WideInteger all = WideInteger{1} << (8 * shape.size);
   const WideInteger least = shape.kind == Shape::Kind::kUnsigned ? 0 : -all / 2;
   if (value < least || value >= least + all) return kOutOfRange;
-  shape.size == sizeof(std::int64_t) ? std::memcpy(to, &value, sizeof(std::int64_t))
-                                     : std::memcpy(to, &value, shape.size);
+  if (shape.size == sizeof(std::int64_t)) {
+    std::memcpy(to, &value, sizeof(std::int64_t));
+  } else {
+    std::memcpy(to, &value, shape.size);
+  }
   return nullptr;
 }
 
@@ -278,7 +285,11 @@ Refusal store_real(double value, const Shape& shape, void* to) {
   }
   const auto narrow = static_cast<float>(value);
   if (shape.size == sizeof narrow && std::isinf(narrow) && !std::isinf(value)) return kOutOfRange;
-  shape.size == sizeof narrow ? std::memcpy(to, &narrow, sizeof narrow) : std::memcpy(to, &value, sizeof value);
+  if (shape.size == sizeof narrow) {
+    std::memcpy(to, &narrow, sizeof narrow);
+  } else {
+    std::memcpy(to, &value, sizeof value);
+  }
   return nullptr;
 }
 

@@ -25,8 +25,7 @@ constexpr char kNoTime[] = "is not a valid date or time. For another spelling, s
 constexpr char kOtherFormat[] = "does not match the option time_format";
 constexpr char kOtherZone[] =
     "has the name of a zone, which alone is ambiguous. Set the option time_zone to the zone that uses this name, such "
-    "as "
-    "America/New_York for EST";
+    "as America/New_York for EST";
 constexpr char kOtherUnit[] =
     "gives a year after 9999 or before 1. Set the option time_unit to its unit, such as 1ms or 1us";
 constexpr char kNumberAsTime[] =
@@ -390,7 +389,13 @@ char* print_time(const Shape& shape, const void* from, const absl::TimeZone* zon
   const auto append_date = [&](std::int64_t year, int month, int day) {
     append(year < 0 ? "-" : "", std::abs(year), 4);
     // An invalid std::chrono::year_month_day may have larger numbers.
-    for (const int part : {month, day}) part < 100 ? append_two('-', part) : append("-", part, 2);
+    for (const int part : {month, day}) {
+      if (part < 100) {
+        append_two('-', part);
+      } else {
+        append("-", part, 2);
+      }
+    }
     return to;
   };
   if (shape.kind == Shape::Kind::kDate) {

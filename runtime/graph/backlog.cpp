@@ -79,7 +79,11 @@ void Backlog::keep(NodeBase& node, Mark mark, Delivery& delivery) {
 }
 
 void Backlog::pass_or_overtake(NodeBase& node, Mark mark, Delivery& delivery) {
-  mark.is_barrier() ? node.pass_down(mark, delivery) : pass(node, mark, delivery);
+  if (mark.is_barrier()) {
+    node.pass_down(mark, delivery);
+  } else {
+    pass(node, mark, delivery);
+  }
 }
 
 Backlog::Watermarks Backlog::watermarks_among(std::size_t stored) const {

@@ -35,8 +35,11 @@ void enter_measured(Upstreams& inlet, const ElementOnEdge& element, Delivery& de
 inline void enter_element(const NodeBase& from, Upstreams& inlet, const ElementOnEdge& element, Delivery& delivery) {
   if (element.use.is_recorded && !inlet.node().snapshotter()->element_enters(inlet, from, element.value, delivery))
     return;
-  element.use.is_measured ? enter_measured(inlet, element, delivery)
-                          : element.calls.push(inlet, element.value, element.may_move, delivery);
+  if (element.use.is_measured) {
+    enter_measured(inlet, element, delivery);
+  } else {
+    element.calls.push(inlet, element.value, element.may_move, delivery);
+  }
 }
 
 // Passes the mark into the inlet. An end on an edge of dead letters does not enter, because a dead-letter stream does

@@ -97,8 +97,8 @@ void NodeMeter::ran(std::uint64_t ns, MeterTurn turn) {
 }
 
 void NodeMeter::add_runs(std::uint64_t ns, std::uint32_t runs) {
-  add(busy_ns_, ns * runs);
-  add(run_times_[std::min<std::size_t>(static_cast<std::size_t>(std::bit_width(ns)), kBuckets - 1)], runs);
+  add_alone(busy_ns_, ns * runs);
+  add_alone(run_times_[std::min<std::size_t>(static_cast<std::size_t>(std::bit_width(ns)), kBuckets - 1)], runs);
 }
 
 void NodeMeter::failed(const std::exception_ptr& error, std::string origin) {
@@ -108,7 +108,7 @@ void NodeMeter::failed(const std::exception_ptr& error, std::string origin) {
   } catch (...) {
     what = describe_exception();
   }
-  add(failed_, 1);
+  add_alone(failed_, 1);
   // In a forked child, a thread of the parent may have the lock forever.
   if (!mutex_.try_lock()) return;
   const MutexLock lock(mutex_, std::adopt_lock);

@@ -23,7 +23,7 @@ std::uint64_t varied_stride(std::uint64_t longest, std::uint64_t seed) {
 }  // namespace
 
 MeterTurn OutletMeter::count_any() {
-  other_.store(other_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
+  add_alone(other_, 1);
   const std::uint64_t now = elements();
   const std::uint64_t before_turn = before_next_turn_.load(std::memory_order_relaxed);
   if (now <= before_turn) return {};

@@ -40,7 +40,11 @@ void probe_from(std::size_t next, NodeBase& origin, Probe probe) {
       if (const auto alive = loop.lock()) alive->post(std::move(go_on));
     });
   }
-  origin.loop()->on_loop_thread() ? probe.then() : move_to(*origin.loop());
+  if (origin.loop()->on_loop_thread()) {
+    probe.then();
+  } else {
+    move_to(*origin.loop());
+  }
 }
 
 }  // namespace

@@ -125,10 +125,8 @@ void Upstreams::while_deserted(void (*action)(Upstreams& inlet, Delivery& delive
   const auto if_deserted = [this, action](Delivery& delivery) {
     if (deserted()) action(*this, delivery);
   };
-  run_on_behalf_of_nobody(node(), [this, if_deserted](Delivery& delivery) {
-    Sequencer* const sequencer = sequencer_of(node());
-    sequencer != nullptr ? sequencer->after_waiting(if_deserted, delivery) : if_deserted(delivery);
-  });
+  run_on_behalf_of_nobody(
+      node(), [this, if_deserted](Delivery& delivery) { after_waiting_elements(node(), if_deserted, delivery); });
 }
 
 }  // namespace penstock::detail

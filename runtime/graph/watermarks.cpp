@@ -103,8 +103,11 @@ void InputTimes::tell(NodeBase& node, Delivery& delivery) const {
   if (smallest == kUntimed || !any_counts) return;
   const Mark passed = Mark::watermark(node.on_watermark(smallest, delivery));
   if (passed.time == kUntimed) return;
-  outlet_ != nullptr ? outlet_->downstreams().pass(passed, delivery, *outlet_)
-                     : node.pass_to_dead_letter(passed, delivery);
+  if (outlet_ != nullptr) {
+    outlet_->downstreams().pass(passed, delivery, *outlet_);
+  } else {
+    node.pass_to_dead_letter(passed, delivery);
+  }
 }
 
 void InputTimes::pass_detached(NodeBase& node, absl::FunctionRef<void(Delivery&)> pass) {
@@ -182,8 +185,7 @@ void Upstreams::take_probe(Mark probe, Delivery& delivery) {
   if (!node().can_be_destroyed()) return mark_now(probe, delivery);
   if (node().loop() == nullptr) return;
   const auto pass = [this, probe](Delivery& same) { pass_after_retries(probe, same); };
-  Sequencer* const sequencer = sequencer_of(node());
-  sequencer != nullptr ? sequencer->after_waiting(pass, delivery) : pass(delivery);
+  after_waiting_elements(node(), pass, delivery);
 }
 
 // Keeps a stream from holding the watermark back, by passing the largest possible watermark in its name.

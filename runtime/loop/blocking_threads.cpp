@@ -60,7 +60,13 @@ struct BlockingThreads::Pool : std::enable_shared_from_this<Pool> {
     std::vector<std::thread> threads = std::exchange(running, {});
     changed.notify_all();
     lock.unlock();
-    for (std::thread& thread : threads) thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
+    for (std::thread& thread : threads) {
+      if (thread.get_id() == std::this_thread::get_id()) {
+        thread.detach();
+      } else {
+        thread.join();
+      }
+    }
   }
 
   const std::size_t most_threads;
@@ -99,7 +105,11 @@ void BlockingThreads::post(const std::shared_ptr<Loop>& loop, Loop::Callback wor
   };
   try {
     // A loop with virtual time runs the job itself, so that its runs are repeatable.
-    loop->has_virtual_time() ? loop->post(std::move(job)) : pool_->add(job);
+    if (loop->has_virtual_time()) {
+      loop->post(std::move(job));
+    } else {
+      pool_->add(job);
+    }
   } catch (const std::system_error& error) {
     tell(std::make_exception_ptr(Unavailable(std::string("cannot start a thread: ") + error.what())));
   }

@@ -139,7 +139,11 @@ class EncodedJson {
     write_json_string(bytes_.substr(0, size), out);
     is_cut_ = size > bytes_.size();
     // A text that is cut loses its closing quote, because the caller appends an ellipsis.
-    is_cut_ ? out.pop_back() : bytes_.remove_prefix(size);
+    if (is_cut_) {
+      out.pop_back();
+    } else {
+      bytes_.remove_prefix(size);
+    }
     return !is_cut_;
   }
   bool write_time(std::string& out) {

@@ -51,7 +51,11 @@ struct StateAccess::Lock {
   void take(bool may_deadlock) {
     if (owner.load(std::memory_order_relaxed) != this_thread()) {
       const auto acquire = [may_deadlock](std::mutex& mutex) {
-        may_deadlock ? poll_for_states([&mutex] { return mutex.try_lock(); }) : mutex.lock();
+        if (may_deadlock) {
+          poll_for_states([&mutex] { return mutex.try_lock(); });
+        } else {
+          mutex.lock();
+        }
       };
       acquire(next);
       const std::lock_guard is_next(next, std::adopt_lock);

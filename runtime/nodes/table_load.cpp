@@ -147,8 +147,7 @@ void TableLoad::follow_sources() {
     };
     // The last rows may still wait behind earlier elements that are on workers.
     Delivery nobody;
-    Sequencer* const sequencer = sequencer_of(join_);
-    sequencer != nullptr ? sequencer->after_waiting(arrive, nobody) : arrive(nobody);
+    after_waiting_elements(join_, arrive, nobody);
     report_when_over(join_, std::move(nobody));
   };
   probe_ = Probing::kSending;

@@ -35,7 +35,11 @@ void CommitDriver::step() {
   if (const Verdict verdict = phase_.decide(output, moment()); verdict == Verdict::kTakeSnapshot) {
     SnapshotCoordinator& graph = node_.snapshotter()->coordinator();
     // After the snapshot at the end of the input, only begin_further_snapshot() begins another one.
-    phase_.has_seen_last() ? graph.begin_further_snapshot() : graph.begin_snapshot();
+    if (phase_.has_seen_last()) {
+      graph.begin_further_snapshot();
+    } else {
+      graph.begin_snapshot();
+    }
   } else if (verdict != Verdict::kGoOn) {
     return sink_.give_up(verdict);
   }
@@ -63,8 +67,11 @@ void CommitDriver::start_timer() {
 
 void CommitDriver::note_save(const SnapshotAccess& snapshot) {
   snapshot.when_over([this, save = phase_.on_save(snapshot.is_last(), now())](SnapshotResult result) {
-    result == SnapshotResult::kDurable ? phase_.on_durable(save)
-                                       : phase_.on_dropped(save, result == SnapshotResult::kRefused, now());
+    if (result == SnapshotResult::kDurable) {
+      phase_.on_durable(save);
+    } else {
+      phase_.on_dropped(save, result == SnapshotResult::kRefused, now());
+    }
     sink_.on_snapshot_over();
     step();
   });

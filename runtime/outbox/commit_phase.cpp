@@ -13,7 +13,6 @@ constexpr unsigned kMostDropped = 8;
 // The time between two snapshots while output is awaited and the sink is still preparing more.
 constexpr std::chrono::seconds kBetweenLastSnapshots{1};
 // During an outage, the user is told at most this often.
-constexpr std::chrono::minutes kBetweenNotices{1};
 
 }  // namespace
 
@@ -74,16 +73,14 @@ bool CommitPhase::is_forbidden(const Moment& at) const {
 bool CommitPhase::on_outage(bool has_output, const Moment& at) {
   if (has_failed()) return false;
   state_ = at.is_interrupted && has_output ? State::kFailingAtSignal : State::kOutage;
-  if (at.is_interrupted || at.now < next_notice_) return false;
-  next_notice_ = at.now + kBetweenNotices;
-  return true;
+  return !at.is_interrupted && outage_notices_.allows(at.now);
 }
 
 bool CommitPhase::on_success() {
   if (has_failed()) return false;
   state_ = State::kWorking;
-  // The user is told of the recovery only after a notice of the outage, which has set `next_notice_`.
-  return std::exchange(next_notice_, Time::min()) != Time::min();
+  // The user is told of the recovery only after a notice of the outage.
+  return outage_notices_.reset();
 }
 
 void CommitPhase::on_failure() {

@@ -23,6 +23,8 @@
 #include <cstdint>
 #include <optional>
 
+#include "penstock/detail/warning_limit.hpp"
+
 namespace penstock::detail {
 
 // Describes the output that a sink has not committed.
@@ -132,9 +134,9 @@ class CommitPhase {
   bool has_seen_last_ = false;
   bool is_refused_ = false;  // the last snapshot that was tried has failed, and so will all further ones
   Time last_save_;
-  Time next_snapshot_ = Time::min();   // the earliest time to ask for a snapshot
-  Time paused_until_ = Time::min();    // the earliest time to call the destination
-  Time next_notice_ = Time::min();     // the earliest time to tell the user of an outage again
+  Time next_snapshot_ = Time::min();  // the earliest time to ask for a snapshot
+  Time paused_until_ = Time::min();   // the earliest time to call the destination
+  WarningLimit outage_notices_{std::chrono::minutes{1}};
   std::optional<Time> patient_since_;  // during a call: its start, or the last decision before the signal
   std::optional<Time> exit_deadline_;
 };

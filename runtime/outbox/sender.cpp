@@ -88,10 +88,8 @@ void Sender::commit(std::shared_ptr<const OutboxRows> rows, const std::shared_pt
 void Sender::note_failed_rows(const Shipment::Refusals& refused, bool are_all) {
   // The warning needs this many refused rows without a successful commit in between.
   constexpr std::size_t kSuspiciousRows = 100;
-  constexpr std::chrono::minutes kBetweenWarnings{1};
   failed_since_commit_ += refused.size();
-  if (!are_all || failed_since_commit_ < kSuspiciousRows || node_.loop()->now() < next_warning_) return;
-  next_warning_ = node_.loop()->now() + kBetweenWarnings;
+  if (!are_all || failed_since_commit_ < kSuspiciousRows || !refusal_warnings_.allows(node_.loop()->now())) return;
   log(LogLevel::kWarning, to_->kind(),
       "the destination of '" + node_.name() + "' has refused all of the last " + std::to_string(failed_since_commit_) +
           " rows, so it may be at fault itself. The last error is: " + text_of_cause(refused.rbegin()->second));

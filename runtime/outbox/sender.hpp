@@ -10,6 +10,7 @@
 #include <string>
 
 #include "penstock/detail/outbox/outbox.hpp"
+#include "penstock/detail/warning_limit.hpp"
 #include "runtime/outbox/commit_driver.hpp"
 #include "runtime/state/state_context.hpp"
 
@@ -56,7 +57,7 @@ class Sender {
   const std::shared_ptr<Destination> to_;
   bool has_recovered_ = false;
   std::size_t failed_since_commit_ = 0;
-  TimePoint next_warning_ = TimePoint::min();
+  WarningLimit refusal_warnings_{std::chrono::minutes{1}};
 };
 
 }  // namespace penstock::detail

@@ -14,6 +14,8 @@
 #include <system_error>
 #include <utility>
 
+#include "runtime/files/followed_file.hpp"
+
 namespace penstock::detail {
 namespace {
 
@@ -25,14 +27,15 @@ void collect_leaves(const std::shared_ptr<arrow::ArrayData>& array, arrow::Array
 
 }  // namespace
 
-BatchCursor::BatchCursor(int descriptor) {
-  const int copy = ::fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
-  if (copy < 0) throw std::system_error(errno, std::generic_category());
-  PARQUET_ASSIGN_OR_THROW(file_, arrow::io::ReadableFile::Open(copy, arrow::system_memory_pool()));
-  read_footer();
-}
-
-BatchCursor::BatchCursor(OpenObject& object) : object_(std::make_shared<ObjectColumns>(object)), file_(object_) {
+BatchCursor::BatchCursor(InputFile& file) {
+  if (auto* const object = dynamic_cast<OpenObject*>(&file)) {
+    file_ = object_ = std::make_shared<ObjectColumns>(*object);
+  } else {
+    // Arrow closes its descriptor.
+    const int copy = ::fcntl(static_cast<FollowedFile&>(file).handle(), F_DUPFD_CLOEXEC, 0);
+    if (copy < 0) throw std::system_error(errno, std::generic_category());
+    PARQUET_ASSIGN_OR_THROW(file_, arrow::io::ReadableFile::Open(copy, arrow::system_memory_pool()));
+  }
   read_footer();
 }
 

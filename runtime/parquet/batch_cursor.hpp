@@ -17,10 +17,8 @@ namespace penstock::detail {
 // thread-safe.
 class BatchCursor {
  public:
-  // Reads the footer. It copies the descriptor.
-  explicit BatchCursor(int descriptor);
-  // Reads the footer of an object, which must outlive the cursor.
-  explicit BatchCursor(OpenObject& object);
+  // Reads the footer. The file must outlive the cursor.
+  explicit BatchCursor(InputFile& file);
 
   const parquet::arrow::SchemaManifest& schema() const { return reader_->file().manifest(); }
   // The number of rows in each row group.
@@ -39,8 +37,10 @@ class BatchCursor {
   };
   // Returns a batch that begins with this row, which must exist. `leaves` must be the same in all calls.
   Batch batch_with(std::uint64_t row, const std::vector<int>& leaves);
-  // Whether batch_with() may have to wait for bytes of an object.
-  bool may_wait(std::uint64_t row) const { return object_ && (needs_other_group(row) || !object_->has_group()); }
+  // Whether batch_with() may have to wait for the network, although the file is read on a loop.
+  bool may_block_loop(std::uint64_t row) const {
+    return object_ && object_->is_read_on_loop() && (needs_other_group(row) || !object_->has_group());
+  }
   // Says that the rows before this one will be read.
   void expect_until(std::uint64_t row) { expected_end_ = row; }
 

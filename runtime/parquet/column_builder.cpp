@@ -71,9 +71,13 @@ inline void move_spooled(std::string_view& bytes, std::size_t size, arrow::Buffe
   const char* const from = take_spooled(bytes, size);
   const auto length = static_cast<std::int64_t>(size);
   if (values.length() + length > values.capacity()) grow_column(values, length);
-  size == 8   ? values.UnsafeAppend(from, 8)
-  : size == 4 ? values.UnsafeAppend(from, 4)
-              : values.UnsafeAppend(from, length);
+  if (size == 8) {
+    values.UnsafeAppend(from, 8);
+  } else if (size == 4) {
+    values.UnsafeAppend(from, 4);
+  } else {
+    values.UnsafeAppend(from, length);
+  }
 }
 
 // Packs one byte for each value into one bit, which is how Arrow stores booleans and marks nulls.
@@ -113,7 +117,11 @@ ColumnBuilder::ColumnBuilder(const RowLayout& layout, const ToParquetOptions& op
   std::uint32_t count = 0;
   std::memcpy(&count, take_spooled(bytes, sizeof count), sizeof count);
   // Without parts, the value is a text or binary, and `count` counts bytes. Otherwise it counts the items of a list.
-  parts_.empty() ? move_spooled(bytes, count, values_) : take_items(bytes, count);
+  if (parts_.empty()) {
+    move_spooled(bytes, count, values_);
+  } else {
+    take_items(bytes, count);
+  }
   add_offset();
 }
 

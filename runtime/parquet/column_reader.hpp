@@ -45,9 +45,11 @@ class ColumnReader {
 
   // Reads one row into the member at `to`. Throws Misfit.
   void read(std::int64_t row, void* to) {
-    present_ == nullptr || arrow::bit_util::GetBit(present_, static_cast<std::uint64_t>(first_ + row))
-        ? read_value(first_ + row, to)
-        : read_null(to);
+    if (present_ == nullptr || arrow::bit_util::GetBit(present_, static_cast<std::uint64_t>(first_ + row))) {
+      read_value(first_ + row, to);
+    } else {
+      read_null(to);
+    }
   }
 
   // Reads consecutive rows, starting at `row`. `members` is the same member in each record of a batch. Returns the

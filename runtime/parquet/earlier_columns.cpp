@@ -43,7 +43,8 @@ std::string glob_of_fields(std::string_view pattern) {
 
 arrow::FieldVector columns_if_readable(const std::string& path) {
   try {
-    const BatchCursor file(FollowedFile::open(path, false)->handle());
+    const std::shared_ptr<FollowedFile> opened = FollowedFile::open(path, false);
+    const BatchCursor file(*opened);
     arrow::FieldVector columns;
     for (const auto& column : file.schema().schema_fields) columns.push_back(column.field);
     return columns;

@@ -54,15 +54,14 @@ std::string text_of_scalar(const arrow::Result<std::shared_ptr<arrow::Scalar>>& 
 // does not fit fails only its row. All errors of Arrow become UnreadableFile. Not thread-safe.
 class ParquetRows final : public FileReader {
  public:
-  ParquetRows(std::shared_ptr<FollowedFile> file, ParquetReading& reading)
+  ParquetRows(std::shared_ptr<InputFile> file, ParquetReading& reading)
       : file_(std::move(file)), opened_(file_->status_now()) {
     if (opened_.size == 0) {
       warn_of_input(subject() + "the file is empty, so it has no rows");
       return;
     }
     explaining([&] {
-      cursor_ = file_->object() != nullptr ? std::make_unique<BatchCursor>(*file_->object())
-                                           : std::make_unique<BatchCursor>(file_->handle());
+      cursor_ = std::make_unique<BatchCursor>(*file_);
       rows_ = cursor_->rows();
       if (rows_ > 0) plan_ = ReadPlan::of(*cursor_, file_->path(), name(), reading);
     });
@@ -118,10 +117,14 @@ class ParquetRows final : public FileReader {
   // returns the call to wait for.
   BackgroundCall* load() {
     batch_ = {};
-    if (!loading_ && cursor_->may_wait(row_) && file_->object()->is_read_on_loop())
+    if (!loading_ && cursor_->may_block_loop(row_))
       loading_ = std::make_unique<BackgroundCall>([this](const std::stop_token& /*stop*/) { decode(); });
     if (loading_ && !loading_->is_ready()) return loading_.get();
-    loading_ ? std::exchange(loading_, nullptr)->get() : decode();
+    if (loading_) {
+      std::exchange(loading_, nullptr)->get();
+    } else {
+      decode();
+    }
     batch_ = std::exchange(decoded_, {});
     return nullptr;
   }
@@ -162,8 +165,7 @@ class ParquetRows final : public FileReader {
     } catch (const std::system_error& error) {
       why = std::string("cannot read the file: ") + error.what();
     } catch (const std::exception& error) {
-      if (const auto problem = file_->object() != nullptr ? file_->object()->problem() : std::nullopt)
-        throw UnreadableFile(subject() + problem->message);
+      if (const auto problem = file_->problem()) throw UnreadableFile(subject() + problem->message);
       why = cause_of(error) + ". Arrow reports: " + printable(error.what());
     }
     if (const FileStamp now = file_->status_now(); now.size != opened_.size || now.modified != opened_.modified)
@@ -171,7 +173,7 @@ class ParquetRows final : public FileReader {
     if (!why.empty()) throw UnreadableFile(subject() + why);
   }
 
-  const std::shared_ptr<FollowedFile> file_;
+  const std::shared_ptr<InputFile> file_;
   // This was the status of the file when the reader was made.
   const FileStamp opened_;
   std::unique_ptr<BatchCursor> cursor_;  // null for an empty file
@@ -230,7 +232,7 @@ FileSetup parquet_setup(const std::string& path, ShapeOf shape, const FromParque
         Spelling(setup.subject(), options, true, column.options);
     member->name = column.name;
   }
-  setup.make_reader = [reading](const std::shared_ptr<FollowedFile>& file) {
+  setup.make_reader = [reading](const std::shared_ptr<InputFile>& file) {
     return std::make_unique<ParquetRows>(file, *reading);
   };
   FromParquetOptions sent = options;

@@ -26,6 +26,8 @@ class ObjectColumns final : public arrow::io::RandomAccessFile {
   // The object must outlive this file, and must not be empty.
   explicit ObjectColumns(OpenObject& object) : object_(object) {}
 
+  bool is_read_on_loop() const { return object_.is_read_on_loop(); }
+
   // Makes `first` the present group, and begins to fetch these columns of it. It may also fetch those of the next
   // groups, before `end`.
   void fetch(const parquet::FileMetaData& footer, int first, int end, const std::vector<int>& leaves);

@@ -112,7 +112,13 @@ class RowBytes {
     } else {
       char* const to = collected_.data() + std::exchange(used_, used_ + size);
       // With a constant size, the compiler can inline the copy.
-      size == 8 ? std::memcpy(to, bytes, 8) : size == 4 ? std::memcpy(to, bytes, 4) : std::memcpy(to, bytes, size);
+      if (size == 8) {
+        std::memcpy(to, bytes, 8);
+      } else if (size == 4) {
+        std::memcpy(to, bytes, 4);
+      } else {
+        std::memcpy(to, bytes, size);
+      }
     }
   }
 
@@ -135,7 +141,11 @@ class RowBytes {
       case Type::kStruct:
         for (const RowLayout& part : layout.parts) {
           const char* const member = static_cast<const char*>(value) + part.offset;
-          part.type == Type::kNumber&& part.optional == nullptr ? put(member, part.width) : add(part, member);
+          if (part.type == Type::kNumber && part.optional == nullptr) {
+            put(member, part.width);
+          } else {
+            add(part, member);
+          }
         }
     }
   }

@@ -209,7 +209,11 @@ void NodeSnapshotterImpl::start_barriers(std::int64_t last) {
     enter(barrier.time);
     run_on_behalf_of_nobody(*plan_.node, [this, barrier](Delivery& delivery) {
       // A source sends the barrier downstream. Any other node gets it at its first inlet.
-      plan_.inlets.empty() ? plan_.node->pass_down(barrier, delivery) : plan_.inlets.front()->arrive(barrier, delivery);
+      if (plan_.inlets.empty()) {
+        plan_.node->pass_down(barrier, delivery);
+      } else {
+        plan_.inlets.front()->arrive(barrier, delivery);
+      }
     });
   }
 }

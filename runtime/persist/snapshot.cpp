@@ -98,7 +98,11 @@ void Snapshot::record(NodePlan& plan, std::size_t index, const RecordedHead& hea
                  .snapshot = shared_from_this()};
   try {
     encode(head, out.bytes);
-    head.is_watermark ? encode(edge, out.bytes) : SavedState(call).value(head.inlet, element);
+    if (head.is_watermark) {
+      encode(edge, out.bytes);
+    } else {
+      SavedState(call).value(head.inlet, element);
+    }
   } catch (...) {
     fail(cannot_save(plan, std::current_exception()));
   }

@@ -10,7 +10,6 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/waiter.hpp"
-#include "penstock/detail/sources/file_source.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "penstock/persist_options.hpp"
@@ -30,11 +29,6 @@ namespace {
 constexpr unsigned kTicksUntilStuck = 10;
 // If its snapshots are skipped, save() gives up after this many.
 constexpr int kMostAttempts = 20;
-
-bool may_be_read_by_workers(NodeBase& source) {
-  const std::vector<NodePtr> next = downstreams_of(source);
-  return reads_finite_files(source) && next.size() == 1 && next.front()->facts().is_scatter;
-}
 
 // The wait of one save(). The snapshot or a timer ends it, whichever comes first.
 struct SaveWait {
@@ -62,7 +56,11 @@ bool flushes_with_its_end(NodeBase& node) {
 
 // Calls `action` where the node's elements pass. Without a loop, that is the calling thread.
 void on_thread_of(NodeBase& node, Loop::Callback action) {
-  node.loop() != nullptr ? node.loop()->post(node.while_alive(std::move(action))) : action();
+  if (node.loop() != nullptr) {
+    node.loop()->post(node.while_alive(std::move(action)));
+  } else {
+    action();
+  }
 }
 
 }  // namespace
@@ -175,7 +173,7 @@ void SnapshotCoordinatorImpl::explain_crashes(const CrashLoopDetector& crash_det
     const NodePlan& plan = plans_[root];
     if (!has_position(plan)) continue;
     // Workers cannot read the files of a source whose elements are counted. One kill is no reason to give that up.
-    const bool counts = crash_detector.crashes() > 1 || !may_be_read_by_workers(*plan.node);
+    const bool counts = crash_detector.crashes() > 1 || !plan.state.spec.offers_blocks;
     if (std::uint64_t* const counter = crash_detector.counter(source); counter != nullptr && counts)
       snapshotter(root).count_elements(*counter);
     const std::uint64_t emitted = crash_detector.emitted_before(source++);
@@ -189,8 +187,7 @@ void SnapshotCoordinatorImpl::explain_crashes(const CrashLoopDetector& crash_det
       "the last " + std::to_string(crash_detector.crashes()) +
           " runs have crashed or were killed at the same snapshot. The last one got as far as " + elements +
           ". If that element, or an earlier one in a queue, crashes a function, correct the function or filter() the "
-          "element "
-          "out. "
+          "element out. "
           "Or move the function after scatter(), where a crash fails only its element");
 }
 
@@ -210,8 +207,11 @@ void SnapshotCoordinatorImpl::replay_and_begin(Replay replay) {
       const InlineEmit scope;
       for (RestoredNode& node : nodes) node.resume(plans_[node.index]);
     };
-    loop == nullptr || loop->on_loop_thread() ? static_cast<void>(here.emplace_back(std::move(run)))
-                                              : on_thread_of(any, std::move(run));
+    if (loop == nullptr || loop->on_loop_thread()) {
+      here.emplace_back(std::move(run));
+    } else {
+      on_thread_of(any, std::move(run));
+    }
   }
   for (Loop::Callback& run : here) run();
 }
@@ -236,7 +236,11 @@ std::shared_ptr<Snapshot> SnapshotCoordinatorImpl::take(Reason reason) {
     Loop::Callback start = [this, roots = std::move(roots), barrier = snapshot->barrier] {
       for (const std::size_t root : roots) snapshotter(root).start_barriers(barrier);
     };
-    loop != nullptr && loop->on_loop_thread() ? start() : on_thread_of(any, std::move(start));
+    if (loop != nullptr && loop->on_loop_thread()) {
+      start();
+    } else {
+      on_thread_of(any, std::move(start));
+    }
   }
   return snapshot;
 }

@@ -53,7 +53,13 @@ void Writer::stop() {
     is_stopping_ = true;
     changed_.notify_all();
   }
-  if (has_thread_) thread_.get_id() == std::this_thread::get_id() ? thread_.detach() : thread_.join();
+  if (has_thread_) {
+    if (thread_.get_id() == std::this_thread::get_id()) {
+      thread_.detach();
+    } else {
+      thread_.join();
+    }
+  }
   write_amendments();
   // This is declared before the locks, so that the snapshots and their callbacks are destroyed without them.
   std::deque<std::shared_ptr<Snapshot>> incomplete;

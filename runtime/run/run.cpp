@@ -43,8 +43,11 @@ class RunBell : public GraphWatcher {
     while (!is_over()) {
       for (Loop* const loop : loops_in_calls) loop->run_until(is_over);
       UniqueLock lock(mutex_);
-      loops_in_calls.empty() ? rung_.wait(lock.native(), is_over)
-                             : static_cast<void>(rung_.wait_for(lock.native(), kTurn, is_over));
+      if (loops_in_calls.empty()) {
+        rung_.wait(lock.native(), is_over);
+      } else {
+        rung_.wait_for(lock.native(), kTurn, is_over);
+      }
     }
   }
 

@@ -2,14 +2,14 @@
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <atomic>
-#include <condition_variable>
-#include <random>
 #include <utility>
 
 #include "penstock/detail/utf8.hpp"
+#include "penstock/detail/warning_limit.hpp"
 #include "penstock/log.hpp"
+#include "penstock/reconnect.hpp"
+#include "runtime/files/parallel_calls.hpp"
 #include "runtime/s3/credential_cache.hpp"
 #include "runtime/s3/settings.hpp"
 
@@ -40,8 +40,8 @@ class Service {
 
   void retry(const Call& call, const ObjectName& name, const std::stop_token& stop, Acceptor accept) {
     std::chrono::steady_clock::time_point deadline;
-    std::chrono::milliseconds backoff = kFirstBackoff;
-    for (int attempts = 1;; ++attempts, backoff = std::min(2 * backoff, kLongestBackoff)) {
+    Backoff backoff({.first_pause = kFirstBackoff, .longest_pause = kLongestBackoff});
+    for (int attempts = 1;; ++attempts) {
       check_stop(stop);
       try {
         return attempt(call, name, stop, accept);
@@ -54,20 +54,14 @@ class Service {
         if (settings_.max_attempts() == 0 ? now >= deadline : attempts == settings_.max_attempts()) {
           throw Unavailable(error.what() + (attempts == 1 ? "" : " (" + std::to_string(attempts) + " attempts)"));
         }
-        if (now >= deadline - timeouts.retries + kQuietRetryTime) warn_of_retries(error, now);
+        if (now >= deadline - timeouts.retries + kQuietRetryTime && retry_warnings_.allows(now))
+          log(LogLevel::kWarning, "s3", printable(std::string("a request is being retried: ") + error.what()));
       }
-      pause_for(backoff * (50 + std::random_device()() % 51) / 100, stop);
+      pause_for(backoff.next(), stop);
     }
   }
 
  private:
-  // Many requests meet the same outage, so the process logs it only once a minute.
-  void warn_of_retries(const Unavailable& error, std::chrono::steady_clock::time_point now) {
-    auto due = next_warning_.load();
-    if (now >= due && next_warning_.compare_exchange_strong(due, now + std::chrono::minutes{1}))
-      log(LogLevel::kWarning, "s3", printable(std::string("a request is being retried: ") + error.what()));
-  }
-
   // The renewals are counted here, because a caller that waits for the end of an outage would repeat them without end.
   void attempt(const Call& call, const ObjectName& name, const std::stop_token& stop, Acceptor accept) {
     auto credentials = credentials_.get(stop);
@@ -142,7 +136,7 @@ class Service {
   const Settings settings_;
   Http http_{settings_.ca_bundle()};
   CredentialCache credentials_{settings_, http_};
-  std::atomic<std::chrono::steady_clock::time_point> next_warning_{};
+  WarningLimit retry_warnings_{std::chrono::minutes{1}};  // Many requests meet the same outage.
   Mutex mutex_;
   std::map<std::string, std::string> regions_ PENSTOCK_GUARDED_BY(mutex_);
 };
@@ -170,11 +164,5 @@ void perform(const Call& call, const std::stop_token& stop, Acceptor accept) {
 }
 
 bool is_server_of_aws() { return Service::of_process().settings().is_aws(); }
-
-void pause_for(std::chrono::milliseconds time, const std::stop_token& stop) {
-  Mutex mutex;
-  UniqueLock lock(mutex);
-  std::condition_variable_any().wait_for(lock.native(), stop, time, [] { return false; });
-}
 
 }  // namespace penstock::detail::s3

@@ -1,7 +1,6 @@
 // Makes a call of S3's API: it addresses and signs the request, retries it, and turns failures into exceptions.
 #pragma once
 
-#include <chrono>
 #include <stop_token>
 #include <string>
 
@@ -26,8 +25,5 @@ void perform(const Call& call, const std::stop_token& stop, Acceptor accept);
 
 // Returns whether the requests go to AWS, because no other endpoint is set.
 bool is_server_of_aws();
-
-// Returns after this time, or as soon as a stop is requested.
-void pause_for(std::chrono::milliseconds time, const std::stop_token& stop);
 
 }  // namespace penstock::detail::s3

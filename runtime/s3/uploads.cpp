@@ -1,13 +1,11 @@
 // Begins, fills, completes and aborts multipart uploads.
 #include <algorithm>
-#include <atomic>
-#include <exception>
 #include <sstream>
-#include <system_error>
-#include <thread>
 #include <utility>
 
 #include "penstock/log.hpp"
+#include "runtime/files/background_call.hpp"
+#include "runtime/files/parallel_calls.hpp"
 #include "runtime/s3/service.hpp"
 #include "runtime/s3/store.hpp"
 
@@ -70,48 +68,19 @@ void send_parts(ObjectUpload& upload, const DiskFile& content, const std::stop_t
   const std::uint64_t size = content.size();
   const std::uint64_t part_size = part_size_for(size);
   upload.etags.resize(std::max<std::uint64_t>(1, (size + part_size - 1) / part_size));
-
-  std::stop_source end;
-  const std::stop_callback forward(stop, [&] { end.request_stop(); });
-  std::atomic<std::size_t> next = 0;
-  std::atomic<bool> has_failed = false;
-  std::exception_ptr first_failure;
-  const auto work = [&] {
-    try {
-      for (std::size_t index = next++; index < upload.etags.size(); index = next++) {
-        const std::uint64_t offset = index * part_size;
-        upload.etags[index] =
-            send_part(upload, index, {&content, offset, std::min(part_size, size - offset)}, end.get_token());
-      }
-    } catch (...) {
-      if (!has_failed.exchange(true)) first_failure = std::current_exception();
-      end.request_stop();
-    }
-  };
-  std::vector<std::jthread> threads;
-  try {
-    while (threads.size() + 1 < std::min(kPartsAtOnce, upload.etags.size())) threads.emplace_back(work);
-  } catch (const std::system_error&) {
-    // The upload also works with fewer threads.
-  }
-  work();
-  threads.clear();
-  if (first_failure) std::rethrow_exception(first_failure);
+  for_each_in_parallel(upload.etags.size(), kPartsAtOnce, stop, [&](std::size_t index, const std::stop_token& end) {
+    const std::uint64_t offset = index * part_size;
+    upload.etags[index] = send_part(upload, index, {&content, offset, std::min(part_size, size - offset)}, end);
+  });
 }
 
-// Tries for a short time to remove what a failure has left behind, even after a stop request.
-void clean_up(const std::stop_token& stop, absl::FunctionRef<void(const std::stop_token&)> remove) try {
-  std::stop_source timeout;
-  const std::jthread timer([&](const std::stop_token& done) {
-    for (std::chrono::milliseconds rest = timeouts.abort; rest.count() > 0; rest -= kAbortTimeAfterStop) {
-      pause_for(kAbortTimeAfterStop, done);
-      if (stop.stop_requested()) break;
-    }
-    timeout.request_stop();
-  });
-  remove(timeout.get_token());
-} catch (const std::exception&) {
-  // The caller reports the first failure, and a lifecycle rule of the bucket can remove the parts.
+// Tries for a short time to remove what a failure has left behind, even after a stop request. It ignores errors: the
+// caller reports the first failure, and a lifecycle rule of the bucket can remove the parts.
+void clean_up(const std::stop_token& stop, absl::FunctionRef<void(const std::stop_token&)> remove) {
+  BackgroundCall call(remove);
+  for (std::chrono::milliseconds rest = timeouts.abort; rest.count() > 0; rest -= kAbortTimeAfterStop) {
+    if (call.wait_for(kAbortTimeAfterStop) || stop.stop_requested()) return;
+  }
 }
 
 void abandon(Store& store, const ObjectUpload& upload, const std::stop_token& stop) {

@@ -13,15 +13,20 @@ bool feeds_totals(NodeBase& source, bool as_table) {
   return output_of(source, {.dead_letters = true, .tables = !as_table}).needs_whole_input;
 }
 
-std::uint64_t ContentDigest::of(const FollowedFile& file, std::uint64_t size) {
+std::uint64_t ContentDigest::of(const InputFile& file, std::uint64_t size) {
+  if (size == 0) return 0;
+  // The lowest bit is set, because 0 means that there is no digest.
+  const std::uint64_t sum = file.fingerprint([&] { return size <= most_bytes_ ? of_bytes(file, size) | 1U : 0; });
+  return sum != 0 ? sum | 1U : 0;
+}
+
+std::uint64_t ContentDigest::of_bytes(const InputFile& file, std::uint64_t size) {
   // Each of the four lanes takes 8 bytes of a group.
   constexpr std::uint64_t kGroup = 32;
-  if (size > 0 && file.object() != nullptr) return checksum_of_etag(file.status()) | 1U;
-  if (size == 0 || size > kMostBytes) return 0;
-  if (size < added_) *this = {};
+  if (size < added_) *this = ContentDigest(most_bytes_);
   while (size - added_ >= kGroup) {
     const std::string bytes =
-        file.bytes_at(added_, std::min<std::uint64_t>(FollowedFile::kChunkBytes, (size - added_) / kGroup * kGroup));
+        file.bytes_at(added_, std::min<std::uint64_t>(InputFile::kChunkBytes, (size - added_) / kGroup * kGroup));
     if (bytes.size() < kGroup) break;  // the file has become shorter
     auto [a, b, c, d] = lanes_;
     const char* const end = bytes.data() + bytes.size() / kGroup * kGroup;
@@ -36,8 +41,7 @@ std::uint64_t ContentDigest::of(const FollowedFile& file, std::uint64_t size) {
   }
   Checksum all;
   for (const Checksum& lane : lanes_) all.add(lane.all_bits());
-  // The lowest bit is set, because 0 means that there is no digest.
-  return all.add(file.bytes_at(added_, size % kGroup)).all_bits() | 1U;
+  return all.add(file.bytes_at(added_, size % kGroup)).all_bits();
 }
 
 }  // namespace penstock::detail

@@ -8,7 +8,7 @@
 #include <cstdint>
 
 #include "runtime/files/checksum.hpp"
-#include "runtime/files/followed_file.hpp"
+#include "runtime/files/input_file.hpp"
 
 namespace penstock::detail {
 
@@ -25,11 +25,17 @@ class ContentDigest {
   // A larger file would take too long to read twice.
   static constexpr std::uint64_t kMostBytes = std::uint64_t{64} << 20;
 
-  // Returns the digest of the first `size` bytes, or 0 if these are none or too many. A further call with a larger size
+  ContentDigest() = default;
+  explicit ContentDigest(std::uint64_t most_bytes) : most_bytes_(most_bytes) {}
+
+  // Returns the digest of the first `size` bytes, or 0 if these are none or it would have to read too many. A further call with a larger size
   // reads only the rest. Throws FileError.
-  std::uint64_t of(const FollowedFile& file, std::uint64_t size);
+  std::uint64_t of(const InputFile& file, std::uint64_t size);
 
  private:
+  std::uint64_t of_bytes(const InputFile& file, std::uint64_t size);
+
+  std::uint64_t most_bytes_ = kMostBytes;
   std::array<Checksum, 4> lanes_;  // four sums, which the processor computes at the same time
   std::uint64_t added_ = 0;        // the number of bytes in the lanes
 };

@@ -282,15 +282,16 @@ std::function<void()> CoroutineNode::take_over_alarm() {
   return [alarm = alarm_] { alarm->wake(); };
 }
 
-asio::awaitable<void> CoroutineNode::wind_down(std::function<std::size_t()> unreleased, Duration longest_wait) {
+asio::awaitable<void> CoroutineNode::wind_down(Count unreleased, Duration longest_wait, Count releases) {
   const WindingDown keeps_drain_waiting(graph());
   if (advance(SourceEvent::kWindDown) == SourceAction::kGiveUp) set_wanted(false);
   alarm_->attach(*graph(), context().domain->shared_loop());
   std::optional<TimePoint> deadline;  // none while a drain() or close() waits
   for (std::size_t before = 0;;) {
     alarm_->arm();
-    const std::size_t now = unreleased();
-    if (now == 0 || wanted_ || life()->destroyed()) break;
+    const std::size_t held = unreleased();
+    const std::size_t now = releases ? releases() : held;
+    if (held == 0 || wanted_ || life()->destroyed()) break;
     stopping_ = {};  // otherwise the graph would always be busy
     const auto [busy, drain_waits] = graph()->activity();
     if (!busy && (drain_waits || end_delivered_)) break;

@@ -17,6 +17,7 @@
 #include "runtime/sources/inputs/declared_input.hpp"
 #include "runtime/sources/inputs/source_pattern.hpp"
 #include "runtime/sources/source_turn.hpp"
+#include "runtime/state/state_spec.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -96,6 +97,8 @@ PresentInput FileSource::present_input() {
 void FileSource::saves(SavedState& saved) {
   advance_input();
   input().saves(saved);
+  if (StateSpec* const spec = spec_of(saved))
+    spec->offers_blocks = is_finite() && block_taker_after(*this, setup_) != nullptr;
 }
 
 asio::awaitable<void> FileSource::run_body() {
@@ -172,8 +175,11 @@ Found FileSource::emit_for_a_turn(Next next, Delivery& delivery) {
       // No batch is left, so find() has returned either a record that failed, or the results of a worker.
       delivery.set_origin(unread.error ? origin_ : 0);
       guarded(*this, delivery, [&] {
-        unread.error ? give_up(unread.error, std::move(unread.record), delivery)
-                     : found.task->push(found.part, origin_, delivery);
+        if (unread.error) {
+          give_up(unread.error, std::move(unread.record), delivery);
+        } else {
+          found.task->push(found.part, origin_, delivery);
+        }
       });
       if (must_settle(turn, delivery)) return found;
     }

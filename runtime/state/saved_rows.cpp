@@ -367,8 +367,11 @@ void SavedState::rows(detail::SavedRows& rows, std::size_t size, absl::FunctionR
     const std::uint64_t end = group + (rows.has_all_ids_ ? detail::kRowsInGroup : detail::kFirstIdOfParts);
     const bool has_order = rows.has_order_ || equal == detail::EqualKeys::kContinue;
     // After the number of shards has changed, the rows come from the former shards.
-    call_.reshard_input != nullptr ? rows.changes_->inherit(group, end, call_, read, equal)
-                                   : rows.changes_->load(group, end, has_order, call_, read, equal);
+    if (call_.reshard_input != nullptr) {
+      rows.changes_->inherit(group, end, call_, read, equal);
+    } else {
+      rows.changes_->load(group, end, has_order, call_, read, equal);
+    }
     call_.in = state;
   } else {
     detail::StateBytes* const state = std::exchange(call_.out, &call_.changes->values);

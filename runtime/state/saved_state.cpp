@@ -271,7 +271,13 @@ void SavedState::time(TimePoint& time) {
 void SavedState::due_time(TimePoint& time, bool has_timeout) {
   // flag() returns whether the saved state has a time. If the program has removed the timeout since, that time is
   // skipped.
-  if (flag(has_timeout)) has_timeout ? this->time(time) : static_cast<void>(number(0));
+  if (flag(has_timeout)) {
+    if (has_timeout) {
+      this->time(time);
+    } else {
+      number(0);
+    }
+  }
 }
 
 void SavedState::backlog(detail::Backlog& backlog, std::size_t stored) {

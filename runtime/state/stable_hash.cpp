@@ -14,7 +14,11 @@ void StableHasher::add_real(double number) {
   if (std::isnan(number)) return add_word(0);
   if (number != std::trunc(number) || number < -0x1p63 || number >= 0x1p64)
     return add_word(std::bit_cast<std::uint64_t>(number));
-  number < 0 ? add(static_cast<std::int64_t>(number)) : add(static_cast<std::uint64_t>(number));
+  if (number < 0) {
+    add(static_cast<std::int64_t>(number));
+  } else {
+    add(static_cast<std::uint64_t>(number));
+  }
 }
 
 }  // namespace penstock::detail

@@ -47,6 +47,8 @@ struct StateSpec {
   std::vector<std::string> local_files;
   // The elements are the paths of files that the source moves or removes after a snapshot.
   bool disposes_of_files = false;
+  // The source reads finite files, and offers them to workers as blocks.
+  bool offers_blocks = false;
 
   // A connector lets a standby find out whether it reaches the server.
   std::shared_ptr<HealthProbe> health_probe;

@@ -49,7 +49,11 @@ void require_sound_pages(bool is_sound, const char* what) {
     if (head.slot >= kPageSlots || head.size > content.size() - sizeof head) throw DamagedPages("a page is incomplete");
     const LoadedRow row{page * kPageSlots + head.slot, head.turn, content.substr(sizeof head, head.size)};
     if (rows.size() < head.slot) rows.resize(head.slot);
-    rows.size() == head.slot ? rows.push_back(row) : static_cast<void>(rows[head.slot] = row);
+    if (rows.size() == head.slot) {
+      rows.push_back(row);
+    } else {
+      rows[head.slot] = row;
+    }
   }
   std::erase_if(rows, [](const LoadedRow& row) { return row.turn == 0; });
   return rows;
@@ -131,7 +135,11 @@ void StoredRows::visit_in_turn(std::uint64_t from, std::uint64_t to, VisitPage o
       prefetch_line(page.rows[page.next].value.data() + page.rows[page.next].value.size());
       prefetch_line(&page.rows[page.next + 1]);
     }
-    page.next == page.rows.size() ? heap.pop_back() : static_cast<void>(std::ranges::push_heap(heap, is_later));
+    if (page.next == page.rows.size()) {
+      heap.pop_back();
+    } else {
+      std::ranges::push_heap(heap, is_later);
+    }
   }
 }
 

@@ -77,7 +77,13 @@ void BacklogWait::ask_sources(const std::shared_ptr<Round>& round) {
     round->is_read = input.is_read() && round->is_read;
     round->recurs = round->recurs || input.recurs;
   };
-  probe.then = [this, round] { round->is_read ? follow_elements(round) : ask_later(round); };
+  probe.then = [this, round] {
+    if (round->is_read) {
+      follow_elements(round);
+    } else {
+      ask_later(round);
+    }
+  };
   send_probe(node_, std::move(probe));
 }
 

@@ -113,7 +113,11 @@ void LateElements::show(const void* element, const std::type_info& type, const D
 NodePtr LateElements::note(EventNanos time, EventNanos watermark) {
   NodePtr node = listener();
   // An element that no node reads is dropped, which may log a warning or throw.
-  node ? static_cast<void>(passed_on_.fetch_add(1, std::memory_order_relaxed)) : drop(1, time, watermark);
+  if (node) {
+    passed_on_.fetch_add(1, std::memory_order_relaxed);
+  } else {
+    drop(1, time, watermark);
+  }
   return node;
 }
 

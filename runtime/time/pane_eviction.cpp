@@ -198,4 +198,13 @@ void PaneEviction::evict(Grid::Numbers needed, std::size_t open, FailedWindows& 
   postpone(open);
 }
 
+const char* PaneEviction::advice() const {
+  if (node_.snapshotter() == nullptr) {
+    return ". With persist(), old windows can leave the memory, except with early_every, or if they overlap "
+           "and have a rounded aggregate such as variance()";
+  }
+  return ". The windows of all keys for one time must fit. With early_every, no window can leave the memory. "
+         "For further cases, see \"Evicted windows\" in the manual's limits";
+}
+
 }  // namespace penstock::detail

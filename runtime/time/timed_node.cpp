@@ -67,22 +67,15 @@ void refuse_untimed(const NodeBase& node) {
               "make custom nodes store delivery.stamp() with their elements");
 }
 
-void refuse_more(const NodeBase& node, const char* what, const char* option, std::size_t limit) {
+void refuse_more(const NodeBase& node, const char* what, const char* option, std::size_t limit,
+                 const char* advice_for_backlog) {
   const std::string start = "'" + node.name() + "' already has " + std::to_string(limit) + " " + what;
   // awaits_backlog() is true while any_order keeps all windows open. The remedy is different then.
   if (!awaits_backlog(node))
     throw NodeIsFull(start + ". Raise " + option + ", or check whether an input holds the watermark back");
-  const bool can_evict = node.kind() == std::string_view("tumbling") || node.kind() == std::string_view("hopping");
-  const char* const eviction =
-      !can_evict ? ""
-      : node.snapshotter() == nullptr
-          ? ". With persist(), old windows can leave the memory, except with early_every, or if they overlap "
-            "and have a rounded aggregate such as variance()"
-          : ". The windows of all keys for one time must fit. With early_every, no window can leave the memory. "
-            "For further cases, see \"Evicted windows\" in the manual's limits";
   throw NodeIsFull(start +
                    ", because any_order of event_time() holds the watermark back until the input was read. Raise " +
-                   option + ", or remove any_order if the input is sorted by time" + eviction);
+                   option + ", or remove any_order if the input is sorted by time" + advice_for_backlog);
 }
 
 void TimeFigures::report(NodeReport& report, std::initializer_list<const LateElements*> inputs) const {

@@ -99,7 +99,11 @@ void WatermarkMaker::saves(SavedState& saved) {
   // `inherited_` gets the largest newest time of the former shards. peek() reads it without consuming it.
   if (EventNanos newest = kUntimed; is_merging(saved) && !own_partitions_ && restore_of(saved).peek().read(newest))
     inherited_ = std::max(inherited_, newest);
-  is_merging(saved) ? saved.watermark(newest_) : saved.numbers(newest_);
+  if (is_merging(saved)) {
+    saved.watermark(newest_);
+  } else {
+    saved.numbers(newest_);
+  }
   saved.watermark(before_end_);
   saved.numbers(is_live_);
   if (saved.is_loading()) drop_saved_future(saved);
@@ -233,7 +237,11 @@ void WatermarkMaker::note_pace(std::uint64_t partition, EventNanos time, std::ui
 }
 
 void WatermarkMaker::pass_watermark(EventNanos newest, Delivery& delivery) {
-  may_wait_ ? backlog_->offer(newest) : move_watermark(newest, delivery);
+  if (may_wait_) {
+    backlog_->offer(newest);
+  } else {
+    move_watermark(newest, delivery);
+  }
 }
 
 void WatermarkMaker::move_watermark(EventNanos newest, Delivery& delivery) {

@@ -194,8 +194,9 @@ void AccessFolderWatcher::check_expiry() {
 // Logs a warning, unless the same text was logged within the last hour.
 void AccessFolderWatcher::warn_hourly(const std::string& text) {
   const Clock::time_point now = Clock::now();
-  std::erase_if(warned_, [&](const auto& each) { return now - each.second >= std::chrono::hours(1); });
-  if (warned_.size() < kMaxWarningsPerHour && warned_.emplace(text, now).second) log().warn("{}", text);
+  std::erase_if(warned_, [&](const auto& each) { return each.second.next() <= now; });
+  if (warned_.size() == kMaxWarningsPerHour) return;
+  if (warned_.try_emplace(text, std::chrono::hours(1)).first->second.allows(now)) log().warn("{}", text);
 }
 
 proto_access::Revoked AccessFolderWatcher::revoked() const {

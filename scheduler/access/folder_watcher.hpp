@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/warning_limit.hpp"
 #include "proto/access/credentials.hpp"
 #include "scheduler/access/folder.hpp"
 #include "scheduler/monitor/snapshot.hpp"
@@ -76,7 +77,7 @@ class AccessFolderWatcher {
   // It is set while scheduler.json cannot be used, so that this file is read each second.
   bool awaits_own_file_ = false;
   // It has the warnings of the last hour, with their times.
-  std::map<std::string, Clock::time_point> warned_;
+  std::map<std::string, detail::WarningLimit> warned_;
 
   mutable detail::Mutex mutex_;
   std::condition_variable stopped_;

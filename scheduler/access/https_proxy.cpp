@@ -56,7 +56,11 @@ class Relay : public std::enable_shared_from_this<Relay> {
     extend();
     socket().async_receive(asio::buffer(up_, 1), tcp::socket::message_peek, then([this](std::size_t) {
                              uses_tls_ = up_.front() == kTlsHandshake;
-                             uses_tls_ ? shake_hands() : read_plain_request();
+                             if (uses_tls_) {
+                               shake_hands();
+                             } else {
+                               read_plain_request();
+                             }
                            }));
   }
 
@@ -77,13 +81,21 @@ class Relay : public std::enable_shared_from_this<Relay> {
   // Returns a handler that calls `next`, or closes both connections after an error.
   std::function<void(std::error_code, std::size_t)> then(std::function<void(std::size_t)> next) {
     return [self = shared_from_this(), next = std::move(next)](std::error_code error, std::size_t size) {
-      error || !self->socket().is_open() ? self->close() : next(size);
+      if (error || !self->socket().is_open()) {
+        self->close();
+      } else {
+        next(size);
+      }
     };
   }
 
   void shake_hands() {
     outer_.async_handshake(asio::ssl::stream_base::server, [self = shared_from_this()](std::error_code error) {
-      error ? self->drop("the TLS handshake failed: " + error.message()) : self->connect(0);
+      if (error) {
+        self->drop("the TLS handshake failed: " + error.message());
+      } else {
+        self->connect(0);
+      }
     });
   }
 
@@ -118,8 +130,11 @@ class Relay : public std::enable_shared_from_this<Relay> {
   void forward_request(std::size_t size) {
     asio::async_write(inner_, asio::buffer(up_, size), then([this](std::size_t) {
                         const auto next = then([this](std::size_t more) { forward_request(uses_tls_ ? more : 0); });
-                        uses_tls_ ? outer_.async_read_some(asio::buffer(up_), next)
-                                  : socket().async_read_some(asio::buffer(up_), next);
+                        if (uses_tls_) {
+                          outer_.async_read_some(asio::buffer(up_), next);
+                        } else {
+                          socket().async_read_some(asio::buffer(up_), next);
+                        }
                       }));
   }
 
@@ -128,8 +143,11 @@ class Relay : public std::enable_shared_from_this<Relay> {
     inner_.async_read_some(asio::buffer(down_), then([this](std::size_t size) {
                              extend();
                              const auto next = then([this](std::size_t) { forward_answer(); });
-                             uses_tls_ ? asio::async_write(outer_, asio::buffer(down_, size), next)
-                                       : asio::async_write(socket(), asio::buffer(down_, size), next);
+                             if (uses_tls_) {
+                               asio::async_write(outer_, asio::buffer(down_, size), next);
+                             } else {
+                               asio::async_write(socket(), asio::buffer(down_, size), next);
+                             }
                            }));
   }
 
@@ -138,7 +156,11 @@ class Relay : public std::enable_shared_from_this<Relay> {
     timer_.expires_after(options_.timeout);
     timer_.async_wait([self = shared_from_this()](std::error_code cancelled) {
       if (cancelled) return;
-      self->is_relaying_ ? self->close() : self->drop("it did not finish the TLS handshake in time");
+      if (self->is_relaying_) {
+        self->close();
+      } else {
+        self->drop("it did not finish the TLS handshake in time");
+      }
     });
   }
 

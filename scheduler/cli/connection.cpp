@@ -93,8 +93,11 @@ bool Connection::start_tls(const std::string& authority) {
 void Connection::write(const std::string& bytes) {
   State& state = *state_;
   state.run([&](auto done) {
-    state.tls ? asio::async_write(*state.tls, asio::buffer(bytes), done)
-              : asio::async_write(state.socket, asio::buffer(bytes), done);
+    if (state.tls) {
+      asio::async_write(*state.tls, asio::buffer(bytes), done);
+    } else {
+      asio::async_write(state.socket, asio::buffer(bytes), done);
+    }
   });
 }
 
@@ -106,8 +109,11 @@ std::string Connection::read() {
       size = bytes;
       done(error);
     };
-    state.tls ? state.tls->async_read_some(asio::buffer(state.bytes), counted)
-              : state.socket.async_read_some(asio::buffer(state.bytes), counted);
+    if (state.tls) {
+      state.tls->async_read_some(asio::buffer(state.bytes), counted);
+    } else {
+      state.socket.async_read_some(asio::buffer(state.bytes), counted);
+    }
   });
   return {state.bytes.data(), size};
 }

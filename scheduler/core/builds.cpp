@@ -14,7 +14,6 @@ namespace penstock::scheduler {
 namespace {
 
 // A client gets each kind of warning at most this often.
-constexpr std::chrono::minutes kBetweenLibraryWarnings{1};
 
 }  // namespace
 
@@ -78,12 +77,11 @@ void Core::State::compare_pools(Lane& lane) {
     log(Log::Level::kInfo, "tasks of client " + in_quotes(client.name) + " avoid " + counted(pool.workers, "worker") +
                                " with " + other_libraries_text(pool.kit, needed.kit));
   });
-  if (client.warned_of_mixture && now - *client.warned_of_mixture < kBetweenLibraryWarnings) return;
   // Then compare the pools that do run the tasks with each other.
   Versions seen;
   for (const Pool* pool : needed.pools) {
-    if (const Version* const library = conflict(seen, pool->own_libraries)) {
-      client.warned_of_mixture = now;
+    if (const Version* const library = conflict(seen, pool->own_libraries);
+        library != nullptr && client.mixture_warnings.allows(now)) {
       return emit(SendWarning{client.id, "tasks run on workers that have different versions of " +
                                              in_quotes(library->first) +
                                              ". Their results may differ. Stop the old workers"});
@@ -95,10 +93,9 @@ void Core::State::compare_pools(Lane& lane) {
 // Warns the client that its task runs with other libraries than its own. `had` is the kit of the worker.
 void Core::State::warn_of_libraries(const Task& task, const Worker& worker, const Kit& had) {
   Client& client = *task.lane->client;
-  if (client.warned_of_libraries && now - *client.warned_of_libraries < kBetweenLibraryWarnings) return;
+  if (now < client.library_warnings.next()) return;
   const std::string differences = other_libraries_text(had, task.plan->kit);
-  if (differences.empty()) return;
-  client.warned_of_libraries = now;
+  if (differences.empty() || !client.library_warnings.allows(now)) return;
   const std::string text = "run on worker " + in_quotes(worker.name) + ", which has " + differences +
                            ". Their results may differ. Start workers with the same libraries, or set "
                            "ClientOptions::exact_build to wait for them";

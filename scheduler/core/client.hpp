@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "penstock/detail/warning_limit.hpp"
 #include "proto/peer_clock.hpp"
 #include "scheduler/core/absence.hpp"
 #include "scheduler/core/event.hpp"
@@ -33,13 +34,13 @@ struct Client {
   ClientId id{};
   std::string name;
   Rights rights;
-  std::optional<TimePoint> refusal_logged;
-  std::optional<TimePoint> warned_of_libraries;
-  std::optional<TimePoint> warned_of_mixture;
-  std::optional<TimePoint> warned_of_full_store;
-  std::optional<TimePoint> warned_of_interruptions;
-  std::optional<TimePoint> warned_of_lifetimes;
-  std::optional<TimePoint> warned_of_trials;
+  detail::WarningLimit logged_refusals{std::chrono::seconds(1)};
+  detail::WarningLimit library_warnings{std::chrono::minutes(1)};
+  detail::WarningLimit mixture_warnings{std::chrono::minutes(1)};
+  detail::WarningLimit store_warnings{std::chrono::minutes(1)};
+  detail::WarningLimit interruption_warnings{std::chrono::minutes(10)};
+  detail::WarningLimit lifetime_warnings{std::chrono::minutes(10)};
+  detail::WarningLimit trial_warnings{std::chrono::minutes(10)};
   TimePoint joined;
   TimePoint heard;
   bool is_resumable = false;  // as in ClientJoined

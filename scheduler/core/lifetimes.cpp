@@ -16,7 +16,6 @@ namespace {
 constexpr std::uint8_t kSuspiciousInterruptions = 3;
 // The program is warned when tasks have waited this long for a worker with enough time.
 constexpr Duration kLongWaitForTime = std::chrono::seconds(10);
-constexpr Duration kBetweenLifetimeWarnings = std::chrono::minutes(10);
 
 // Returns how long the first task of the lane will probably run, or 0 if nothing is known.
 Duration expected_run(const Lane& lane) {
@@ -59,7 +58,7 @@ Placement Core::State::note_interruption(Task& task) {
     placement.least_run = std::max<Duration>(placement.least_run, std::chrono::ceil<std::chrono::seconds>(own_run));
   task.interruptions = std::min<std::uint8_t>(task.interruptions + 1, UINT8_MAX - 1);
   if (task.interruptions >= kSuspiciousInterruptions) {
-    warn_rarely(*task.lane, &Client::warned_of_interruptions,
+    warn_rarely(*task.lane, &Client::interruption_warnings,
                 interrupted_task_text(*task.plan->label, task.interruptions, run, worker.name));
   }
   return placement;
@@ -67,14 +66,17 @@ Placement Core::State::note_interruption(Task& task) {
 
 // Puts a task back into its queue without using an attempt. `is_cut_short` says that its run is lost.
 void Core::State::interrupt(Task& task, bool is_cut_short) {
-  is_cut_short ? requeue(task, note_interruption(task)) : requeue(task);
+  if (is_cut_short) {
+    requeue(task, note_interruption(task));
+  } else {
+    requeue(task);
+  }
 }
 
-void Core::State::warn_rarely(const Lane& lane, std::optional<TimePoint> Client::*last, const std::string& text) {
+void Core::State::warn_rarely(const Lane& lane, detail::WarningLimit Client::*limit, const std::string& text) {
   Client* const account = clients.find(lane.account.client);
   Client& client = account != nullptr ? *account : *lane.client;
-  if (client.*last && now - *(client.*last) < kBetweenLifetimeWarnings) return;
-  client.*last = now;
+  if (!(client.*limit).allows(now)) return;
   log(Log::Level::kWarning, text);
   emit(SendWarning{client.id, text});
 }
@@ -104,7 +106,7 @@ void Core::State::review_lifetimes() {
     const Plan* const plan = lane.waiting.front()->plan;
     // A short wait is normal while workers are being replaced.
     if (!can_finish(lane, now - lane.served >= kLongWaitForTime ? times.most_time_left : times.longest)) {
-      warn_rarely(lane, &Client::warned_of_lifetimes,
+      warn_rarely(lane, &Client::lifetime_warnings,
                   longer_than_lifetimes_text(*plan->label, expected_run(lane), times.most_time_left));
     }
     if (lane.placement.long_plan != PlanId{} || can_finish(lane, times.least_time_left)) return;

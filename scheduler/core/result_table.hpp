@@ -34,8 +34,8 @@ struct KnownResult {
   std::size_t references = 0;
   bool is_ready = false;
   bool is_pinned = false;
-  bool is_uploaded =
-      false;  // Its client limits such values, like the inputs of tasks. So they take no room from results.
+  // Its client limits such values, like the inputs of tasks. So they take no room from results.
+  bool is_uploaded = false;
   absl::Cord value = {};
   StoredValuePtr stored = nullptr;  // This stands for `value` if it is set.
   DependencyList waiting = {};

@@ -34,8 +34,7 @@ std::string Core::State::refusal_unless_admin(Client& client, std::string_view a
 
 // Returns `text`, and logs it at most once a second for each client.
 std::string Core::State::logged_refusal(Client& client, std::string text) {
-  if (!client.refusal_logged || now - *client.refusal_logged >= std::chrono::seconds(1)) {
-    client.refusal_logged = now;
+  if (client.logged_refusals.allows(now)) {
     log(Log::Level::kWarning, "a request of client " + in_quotes(client.name) + " is refused: " + text);
   }
   return text;

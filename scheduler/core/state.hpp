@@ -327,7 +327,7 @@ struct Core::State {
   bool is_too_old_for(const Requirement& requirement, const Worker& worker) const;
   Placement note_interruption(Task& task);
   void interrupt(Task& task, bool is_cut_short);
-  void warn_rarely(const Lane& lane, std::optional<TimePoint> Client::*last, const std::string& text);
+  void warn_rarely(const Lane& lane, detail::WarningLimit Client::*limit, const std::string& text);
   void review_lifetimes();
 
   // ---- standings.cpp

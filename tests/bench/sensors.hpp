@@ -119,7 +119,11 @@ inline void with_a_loop(const std::string& path, const Write& write) {
     fast_float::from_chars(after_sensor + 1, end, reading);
     minutes.add(time, std::string(after_time + 1, after_sensor), reading);
   };
-  path.ends_with(".jsonl") ? for_each_line(path, from_json) : for_each_line(path, from_cells);
+  if (path.ends_with(".jsonl")) {
+    for_each_line(path, from_json);
+  } else {
+    for_each_line(path, from_cells);
+  }
   minutes.finish();
 }
 

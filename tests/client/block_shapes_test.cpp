@@ -145,7 +145,11 @@ class BlockShapes : public BlockCase {
     {
       const auto sales = read_sales(path, is_csv);
       TreeJob job(folder / "out", table);
-      has_workers ? job.add(sales.scatter(client), tree) : job.add<Stream<Sale>>(sales, tree);
+      if (has_workers) {
+        job.add(sales.scatter(client), tree);
+      } else {
+        job.add<Stream<Sale>>(sales, tree);
+      }
       errors.watch(sales);
       made_here = keyed_here = 0;
       if (job.has_table) job.shops.start();
@@ -311,7 +315,11 @@ class RemovedFileSink : public BlockCase {
     const auto old = ids.sink_to_textfile(folder / "old");
     failures.sink([&](const Failure& /*failure*/) {
       if (is_replaced) ids.sink_to_textfile(folder / "new");
-      destroys ? old.destroy() : ids.disconnect(old);
+      if (destroys) {
+        old.destroy();
+      } else {
+        ids.disconnect(old);
+      }
     });
     sales.start();
     sales.drain();

@@ -39,8 +39,11 @@ class Blocks : public BlockCase {
  protected:
   void copy(const Source<Sale>& sales, bool has_workers, Copied& to) const {
     const auto add = [&to](const std::string& row) { to.rows.push_back(row); };
-    has_workers ? sales.scatter(client).filter(is_wanted).map(text_of).gather().sink(add)
-                : sales.filter(is_wanted).map(text_of).sink(add);
+    if (has_workers) {
+      sales.scatter(client).filter(is_wanted).map(text_of).gather().sink(add);
+    } else {
+      sales.filter(is_wanted).map(text_of).sink(add);
+    }
     to.errors.watch(sales);
     made_here = 0;
     sales.start();

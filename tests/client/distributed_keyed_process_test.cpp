@@ -233,7 +233,11 @@ TEST_F(KeyedOnWorkers, ATimerSeesTheStateThatALaterOneRemoves) {
     for (const int later : {1, 2}) context.wake_at(seconds_of(x + later));
   };
   const auto on_timer = [](int& sum, Timers& context) {
-    second_in(context) % 2 == 1 ? context.emit(std::to_string(sum)) : context.forget();
+    if (second_in(context) % 2 == 1) {
+      context.emit(std::to_string(sum));
+    } else {
+      context.forget();
+    }
   };
   EXPECT_EQ(with_timers({10, 20, 30}, on_element, on_timer), (Lines{"10", "20", "30"}));
 }

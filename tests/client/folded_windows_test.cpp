@@ -108,7 +108,11 @@ void build(const Sales& sales, const Job& job, const Write& write) {
 class FoldedWindows : public BlockCase {
  protected:
   void add_job(const Stream<Sale>& sales, bool has_workers, const Job& job, const Write& write) const {
-    has_workers ? build(sales.scatter(client), job, write) : build(sales, job, write);
+    if (has_workers) {
+      build(sales.scatter(client), job, write);
+    } else {
+      build(sales, job, write);
+    }
   }
 
   Lines run_job(const std::string& path, bool is_csv, bool has_workers, const Job& job, Errors& errors) const {

@@ -24,8 +24,11 @@ class FolderBlocks : public BlockCase {
     Lines rows;
     Errors errors;
     const auto add = [&](const std::string& row) { rows.push_back(row); };
-    has_workers ? sales.scatter(client).filter(is_wanted).map(text_of).gather().sink(add)
-                : sales.filter(is_wanted).map(text_of).sink(add);
+    if (has_workers) {
+      sales.scatter(client).filter(is_wanted).map(text_of).gather().sink(add);
+    } else {
+      sales.filter(is_wanted).map(text_of).sink(add);
+    }
     errors.watch(sales);
     made_here = 0;
     sales.start();

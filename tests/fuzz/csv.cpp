@@ -94,7 +94,11 @@ void run(std::string_view input) {
   unsigned bits = take_byte(input);
   bits |= take_byte(input) << 8;
   const std::size_t piece_bytes = 1 + take_byte(input);
-  (bits & kHasCells) != 0 ? check<Cells>(bits, input, piece_bytes) : check<Booking>(bits, input, piece_bytes);
+  if ((bits & kHasCells) != 0) {
+    check<Cells>(bits, input, piece_bytes);
+  } else {
+    check<Booking>(bits, input, piece_bytes);
+  }
 }
 
 std::string seed(unsigned bits, const std::string& text) {

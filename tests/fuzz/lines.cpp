@@ -53,7 +53,11 @@ void check_json(unsigned options, std::string_view bytes, std::size_t piece_byte
 void run(std::string_view input) {
   const unsigned options = take_byte(input);
   const std::size_t piece_bytes = 1 + take_byte(input);
-  (options & kIsJson) != 0 ? check_json(options, input, piece_bytes) : check_text(options, input, piece_bytes);
+  if ((options & kIsJson) != 0) {
+    check_json(options, input, piece_bytes);
+  } else {
+    check_text(options, input, piece_bytes);
+  }
 }
 
 Seeds seeds() {

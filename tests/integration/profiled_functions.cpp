@@ -74,7 +74,11 @@ void require(bool is_true, const char* what) {
 }
 
 [[gnu::noinline]] void recurse(int depth) {
-  depth == 0 ? inlined_mix(4'000'000) : recurse(depth - 1);
+  if (depth == 0) {
+    inlined_mix(4'000'000);
+  } else {
+    recurse(depth - 1);
+  }
   ++mixed;
 }
 

@@ -37,7 +37,11 @@ inline void write(const std::string& local, const std::string& text) {
 }
 
 inline void remove(const std::string& local) {
-  has_objects() ? detail::object_store().remove(path_of(local), {}) : static_cast<void>(std::filesystem::remove(local));
+  if (has_objects()) {
+    detail::object_store().remove(path_of(local), {});
+  } else {
+    std::filesystem::remove(local);
+  }
 }
 
 // Returns the objects below a folder, by their relative names.

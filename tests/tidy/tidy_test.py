@@ -10,6 +10,7 @@ import subprocess
 import sys
 
 import prose
+import statements
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lint"))
 import tools
@@ -163,10 +164,11 @@ def check_folders_are_small():
 
 # Headers of the runtime with plain data and calculations that the scheduler's monitor needs too.
 SHARED_WITH_SCHEDULER = ("penstock/detail/graph/graph_report.hpp", "penstock/detail/row_totals.hpp")
+WARNING_LIMIT = "penstock/detail/warning_limit.hpp"
 
 
 def check_scheduler_sees_only_small_headers_of_the_runtime():
-    allowed = ("penstock/detail/check.hpp", "penstock/detail/mutex.hpp", "penstock/detail/utf8.hpp", *SHARED_WITH_SCHEDULER)
+    allowed = ("penstock/detail/check.hpp", "penstock/detail/mutex.hpp", "penstock/detail/utf8.hpp", WARNING_LIMIT, *SHARED_WITH_SCHEDULER)
     for path in sources("scheduler"):
         for header in includes(path):
             if room_of(header) == "runtime" and header not in allowed:
@@ -176,7 +178,7 @@ def check_scheduler_sees_only_small_headers_of_the_runtime():
 # Headers without state that a core may include.
 PURE = ("penstock/detail/check.hpp", "penstock/detail/few.hpp", "proto/failure.hpp", "proto/limits.hpp",
         "proto/allocation.hpp", "proto/awake_clock.hpp", "proto/peer_clock.hpp", "proto/time_left.hpp",
-        "proto/batch.hpp", "proto/gaps.hpp", "absl/strings/cord.h", *SHARED_WITH_SCHEDULER)
+        "proto/batch.hpp", "proto/gaps.hpp", "absl/strings/cord.h", WARNING_LIMIT, *SHARED_WITH_SCHEDULER)
 # The pure folders, and the other folders that each may include.
 PURE_FOLDERS = {"scheduler/monitor": (), "scheduler/core": ("scheduler/monitor/",), "worker/core": (), "client/core": ()}
 
@@ -260,6 +262,7 @@ def check_nodes():
 # Other classes have an enumeration as their kind. A node's kind may be compared only with the one in a state file.
 KIND_COMPARISON = re.compile(r"""
     \b(kind_?|kind\(\)|node\w*(\.|->)name(\(\))?)\)?\s*([!=]=\s*"|\.(starts_with|ends_with|find|compare)\()
+  | \bkind\(\)\s*[!=]=\s*std::string(_view)?[({]"
   | ("|\bname\(\))\s*[!=]=\s*[\w.>()-]*\bkind\b
   | \b(strn?cmp|string_view|contains|count|find)[({][\w.>()-]*\bkind\(\)
   | \bstring(_view)?\ \w+\ =\ [\w.>()-]*\bkind\(\);
@@ -268,13 +271,43 @@ KIND_COMPARISON = re.compile(r"""
 
 def check_nodes_are_known_by_their_facts():
     for guess in ('kind == "zip"', 'std::string_view(node.kind()) == kLate', 'kind.starts_with("to_")', 'name() == kind()',
-                  'const std::string_view word = plan.node->kind();', 'storing.contains(node->kind())', 'node->name() != "a"'):
+                  'const std::string_view word = plan.node->kind();', 'storing.contains(node->kind())', 'node->name() != "a"',
+                  'node.kind() == std::string_view("tumbling")'):
         if not KIND_COMPARISON.search(guess):
             breach(pathlib.Path(__file__).resolve(), f"accepts {guess}")
     for path in sources("runtime", "client"):
         for number, line in enumerate(path.read_text().splitlines(), 1):
             if ("kind" in line or "name" in line) and KIND_COMPARISON.search(line):
                 breach(path, f"line {number}: compares the kind or name of a node: declare a fact in node_facts.hpp instead")
+
+
+def check_few_lines_ask_for_the_storage():
+    """The classes for one storage have `object` in the names of their files."""
+    most = 10
+    question = re.compile(r"\b(is_object_path|is_of_objects|is_single_object)\b|dynamic_cast<OpenObject")
+    askers = collections.Counter()
+    for path in sources("runtime", "client"):
+        name = path.relative_to(ROOT).as_posix()
+        if not name.startswith(("runtime/files/", "runtime/s3/")) and "object" not in path.stem:
+            part = "runtime/formats/rolled" if name.startswith("runtime/formats/rolled/") else "runtime/sources"
+            askers[part] += sum(bool(question.search(line)) for line in path.read_text().splitlines())
+    for part, count in askers.items():
+        if count > most:
+            breach(ROOT / part, f"{count} lines ask whether a file is an object, and {most} may: use InputFile or Publisher")
+
+
+def check_conditions_are_no_statements():
+    samples = {"{ a ? b() : c(); }": 1, "{ if (x) !a ? b(1) : c({2}); }": 1, "{ x = a ? b : c; return a ? b() : c(); }": 0,
+               '{ f(a ? b : c); g("; a ? b : c;"); }': 0}
+    for sample, count in samples.items():
+        if len(list(statements.conditionals(sample))) != count:
+            breach(pathlib.Path(statements.__file__), f"misjudges {sample}")
+    exempt = {line.split(" -> ")[-1] for line in (ROOT / "tests/lint/exempt.txt").read_text().splitlines()}
+    for path in sources("runtime", "client", "scheduler", "worker", "proto", "tests", "examples"):
+        text = "" if path.relative_to(ROOT).as_posix() in exempt else path.read_text()
+        for begin, outline in statements.conditionals(text):
+            line = text.count("\n", 0, begin + outline.index("?")) + 1
+            breach(path, f"line {line}: a statement has the form `a ? b() : c();`: write if and else")
 
 
 def check_sizes():

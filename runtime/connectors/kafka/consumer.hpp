@@ -82,9 +82,10 @@ class Consumer final : public detail::RunInput, public std::enable_shared_from_t
   asio::awaitable<void> ready() override;
   // Waits for one or more messages. Call it again when all of them have been emitted.
   asio::awaitable<std::vector<std::unique_ptr<TakenRun>>> take_batch();
-  // Returns 0 if no token is held, and otherwise a number that changes with each release. The number of tokens would not
-  // do that, because the elements of a block get theirs one after the other.
-  std::size_t unreleased() { return offsets_.unreleased() == 0 ? 0 : 1 + offsets_.awaited_releases(); }
+  // These two functions are for CoroutineNode::wind_down(). The elements of a block get their tokens one after the other,
+  // so only the releases show progress.
+  std::size_t unreleased() { return offsets_.unreleased(); }
+  std::size_t releases() const { return offsets_.awaited_releases(); }
 
   // ---- for TakenRun ----
   // Throws the fatal error if there was one, and Unavailable if a message was not delivered.
@@ -122,7 +123,7 @@ class Consumer final : public detail::RunInput, public std::enable_shared_from_t
   void update_lag() const { context_.lag->set_read_ahead(read_ahead_.size() + taken_messages_); }
   [[noreturn]] void throw_failure();
   void warn_of_held_messages();
-  std::optional<Fetched> fetch(std::size_t most, bool is_for_block);
+  std::optional<Fetched> fetch(ReadAhead::Room room, bool is_for_block);
   bool read_queue();
   void pause_fetching(const PartitionKey& key, bool is_paused);
   void take_error(const rd_kafka_message_t& failed);

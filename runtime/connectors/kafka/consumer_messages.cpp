@@ -37,8 +37,15 @@ std::unique_ptr<TakenRun> Consumer::take(std::size_t most, bool is_for_block) {
     if (context_.table.exists()) look_at_table();
     const std::size_t room = context_.positions ? most : offsets_.room_for(most);
     if (room == 0) warn_of_held_messages();
-    if (room == 0 || may_lack_a_partition()) return nullptr;
-    std::optional<Fetched> fetched = fetch(room, is_for_block);
+    // Some partitions can use up max_outstanding before their event times are known, as when they wait for workers. Their
+    // windows then wait for the other partitions. So each partition may still take its equal share of the limit.
+    const bool takes_shares = room == 0 && read_ahead_.is_used();
+    if ((room == 0 && !takes_shares) || may_lack_a_partition()) return nullptr;
+    const auto room_of = [&](const PartitionKey& key) {
+      return takes_shares ? std::min(most, offsets_.rest_of_share(key)) : room;
+    };
+    std::optional<Fetched> fetched = fetch(room_of, is_for_block);
+    if (!fetched && takes_shares) return nullptr;
     is_out_of_messages_ = !fetched;
     if (!fetched) {
       was_out_of_messages_ = true;
@@ -53,18 +60,19 @@ std::unique_ptr<TakenRun> Consumer::take(std::size_t most, bool is_for_block) {
   }
 }
 
-// The blocks of one partition could use up max_outstanding, while their windows wait for the messages of another one.
+// The blocks of one partition could use up max_outstanding, while their windows wait for more messages of another one than
+// its share.
 bool Consumer::allows_blocks() const { return context_.positions || !assigned_.is_wanted() || !offsets_.has_limit(); }
 
-std::optional<Fetched> Consumer::fetch(std::size_t most, bool is_for_block) {
+std::optional<Fetched> Consumer::fetch(ReadAhead::Room room, bool is_for_block) {
   constexpr int kMostReads = 2;  // Then the other work of the loop gets its turn.
   constexpr int kMostReadsForBlock = 32;
   // Workers make fewer partial results of longer runs. So a block first takes all that librdkafka has, within a limit.
   for (int reads = 0; is_for_block && reads < kMostReadsForBlock && read_ahead_.has_room() && read_queue();) ++reads;
-  std::optional<Fetched> fetched = read_ahead_.release(most, is_for_block);
+  std::optional<Fetched> fetched = read_ahead_.release(room, is_for_block);
   for (int reads = 0; !fetched && !failure_ && reads < kMostReads; ++reads) {
     if (!read_queue()) return std::nullopt;
-    fetched = read_ahead_.release(most, is_for_block);
+    fetched = read_ahead_.release(room, is_for_block);
   }
   if (!fetched) messages_ready_->notify();
   return fetched;
@@ -107,7 +115,11 @@ bool Consumer::read_queue() {
 
 void Consumer::pause_fetching(const PartitionKey& key, bool is_paused) {
   const PartitionList list = list_of(std::set{key}, RD_KAFKA_OFFSET_INVALID);
-  is_paused ? rd_kafka_pause_partitions(client_, list.get()) : rd_kafka_resume_partitions(client_, list.get());
+  if (is_paused) {
+    rd_kafka_pause_partitions(client_, list.get());
+  } else {
+    rd_kafka_resume_partitions(client_, list.get());
+  }
 }
 
 void Consumer::warn_of_held_messages() {

@@ -42,7 +42,13 @@ void Consumer::assign_found(const PartitionFinder::Findings& found) {
   }
   start_reading(starts);
   // If the finder has said whether all partitions have their starts, the watermark stops or continues to wait for more.
-  if (found.is_complete) *found.is_complete ? assigned_.assignment_done() : assigned_.await_assignment();
+  if (found.is_complete) {
+    if (*found.is_complete) {
+      assigned_.assignment_done();
+    } else {
+      assigned_.await_assignment();
+    }
+  }
   for (const std::string& text : found.notices) tell(text);
   if (found.sizes) {
     // A shard's first partition has the shard's index as its number. If the topic is too small to have it, the source

@@ -131,7 +131,8 @@ asio::awaitable<void> consume(detail::CoroutineNode& node, EmitAll emit_all, Set
     end = std::current_exception();
   }
   co_await asio::this_coro::reset_cancellation_state(asio::disable_cancellation());
-  auto last_elements = node.wind_down([&] { return consumer->unreleased(); }, setup->options.close_timeout);
+  auto last_elements = node.wind_down([&] { return consumer->unreleased(); }, setup->options.close_timeout,
+                                      [&] { return consumer->releases(); });
   co_await std::move(last_elements);
   consumer->leave();
   std::rethrow_exception(end);

@@ -3,11 +3,11 @@
 // out of range gets the time 1970-01-01.
 #include "runtime/connectors/kafka/message.hpp"
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <string>
 
+#include "penstock/detail/warning_limit.hpp"
 #include "penstock/log.hpp"
 
 namespace penstock::kafka {
@@ -18,10 +18,8 @@ constexpr std::int64_t kLatestTimestamp = 9'214'646'400'000;  // the beginning o
 
 // Warns of a timestamp that a time_point cannot hold, at most once a minute in the whole process.
 void warn_of_timestamp(const rd_kafka_message_t& message, std::int64_t timestamp) {
-  static std::atomic<std::chrono::steady_clock::time_point> next_warning{};
-  const auto now = std::chrono::steady_clock::now();
-  if (now < next_warning.load()) return;
-  next_warning = now + std::chrono::minutes(1);
+  static constinit detail::WarningLimit limit(std::chrono::minutes{1});
+  if (!limit.allows(std::chrono::steady_clock::now())) return;
   detail::log(
       LogLevel::kWarning, "kafka",
       "the message at offset " + std::to_string(message.offset) + " of partition " + std::to_string(message.partition) +

@@ -71,6 +71,13 @@ std::size_t OffsetTracker::room_for(std::size_t wanted) {
   return room();
 }
 
+std::size_t OffsetTracker::rest_of_share(const PartitionKey& key) {
+  const Partition* const in = find(key);
+  if (in == nullptr || in->phase == Phase::kSuspended) return 0;
+  const std::size_t share = limit_ / (partitions_.size() - suspended_);
+  return share - std::min(in->outstanding(), share);
+}
+
 std::size_t OffsetTracker::unreleased() {
   releases_->await_next();
   update_all();

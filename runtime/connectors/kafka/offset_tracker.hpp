@@ -49,6 +49,8 @@ class OffsetTracker {
 
   // Returns for how many of the wanted messages there is room. After 0, the source waits for a token.
   std::size_t room_for(std::size_t wanted);
+  // Returns how many messages the partition lacks to have its equal share of the limit.
+  std::size_t rest_of_share(const PartitionKey& key);
   // Returns the number of tokens that are still held. The source then waits for one of them.
   std::size_t unreleased();
   // Returns how often such a wait has ended.

@@ -28,7 +28,11 @@ class BusyCoordinators {
 
   void set(const rd_kafka_t* client, bool is_busy) {
     const detail::MutexLock lock(mutex_);
-    is_busy ? static_cast<void>(clients_.insert(client)) : static_cast<void>(clients_.erase(client));
+    if (is_busy) {
+      clients_.insert(client);
+    } else {
+      clients_.erase(client);
+    }
   }
 
   bool contains(const rd_kafka_t* client) {

@@ -91,7 +91,11 @@ class Batches final : public Events, public std::enable_shared_from_this<Batches
     if (error) return close();            // the source stops, and the broker keeps the messages
     if (!batch_.empty()) return store();  // they came together with the answer to a reconnect
     connection_->acknowledge();
-    is_finishing_ ? close() : connection_->resume();
+    if (is_finishing_) {
+      close();
+    } else {
+      connection_->resume();
+    }
   }
 
   const Emitter<MqttMessage> out_;

@@ -196,7 +196,11 @@ void Channel::wrote(error_code error, std::size_t bytes, std::size_t all, Done d
   if (!error) return done(error, bytes);
   write_error_ = error;
   const bool peer_has_closed = error == errors::broken_pipe || error == errors::connection_reset;
-  peer_has_closed&& reads_to_the_end_ ? done(error_code(), all) : done(error, 0);
+  if (peer_has_closed && reads_to_the_end_) {
+    done(error_code(), all);
+  } else {
+    done(error, 0);
+  }
 }
 
 void Channel::write_now(std::string_view bytes) {

@@ -219,10 +219,7 @@ boost::asio::awaitable<void> Listener::run(std::shared_ptr<Listener> self, std::
 
 // Not an error of the source, because then any stranger could make drain() throw.
 void Listener::warn(const std::string& peer, const std::string& problem) {
-  if (const auto now = std::chrono::steady_clock::now(); now >= warnings_until_) {
-    warnings_until_ = now + std::chrono::minutes{1};
-    warnings_ = 0;
-  }
+  if (minute_.allows(std::chrono::steady_clock::now())) warnings_ = 0;
   if (warnings_ == kWarningsPerMinute) return;
   const bool is_last = ++warnings_ == kWarningsPerMinute;
   detail::log(LogLevel::kWarning, std::string(options_.call) + "()",

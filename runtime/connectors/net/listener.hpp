@@ -4,6 +4,7 @@
 // connection of a sink is an Uplink. Both use a Channel, whose TlsContext reloads certificates when they change.
 #pragma once
 
+#include "penstock/detail/warning_limit.hpp"
 #include "runtime/connectors/net/channel.hpp"
 
 #include <boost/asio/awaitable.hpp>
@@ -99,7 +100,7 @@ class Listener : public std::enable_shared_from_this<Listener> {
   bool accepting_ = false;
   bool failing_ = false;  // the last accept failed
   std::map<std::shared_ptr<Connection>, Client> connections_;
-  std::chrono::steady_clock::time_point warnings_until_;  // the end of the minute in which they are counted
+  detail::WarningLimit minute_{std::chrono::minutes{1}};  // in which the warnings are counted
   int warnings_ = 0;
 };
 

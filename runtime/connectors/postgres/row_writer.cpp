@@ -164,7 +164,11 @@ void RowWriter::copy(Indices indices) {
       for (const Field& field : table_.fields()) {
         const std::size_t begin = text.size();
         // write_value() returns false for NULL, which COPY spells as \N.
-        write_value(field, row, text) ? escape_for_copy(text, begin) : static_cast<void>(text += "\\N");
+        if (write_value(field, row, text)) {
+          escape_for_copy(text, begin);
+        } else {
+          text += "\\N";
+        }
         text += '\t';
       }
       text.back() = '\n';

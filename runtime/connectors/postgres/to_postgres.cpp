@@ -129,8 +129,8 @@ class TableWriter final : public detail::PostgresWriter {
     if (target_->deleted.test && base.cascades_to(connection_, LiveTargets::all().tables_at(target_->address)))
       warn_once(
           "its deletions cascade to the table of another sink, and two sinks have no common order. If a deleted key "
-          "comes "
-          "back, its new rows there may be lost. Remove ON DELETE from the foreign key, and let that sink delete its "
+          "comes back, its new rows there may be lost. Remove ON DELETE from the foreign key, and let that sink delete "
+          "its "
           "rows");
     table_ = std::move(table);
   }
@@ -142,8 +142,7 @@ class TableWriter final : public detail::PostgresWriter {
     const Result known = connection_.ask(
         "WITH earlier AS (SELECT marker FROM " + markers_ + " WHERE id = $1), latest AS (INSERT INTO " + markers_ +
             " VALUES ($1, $2::regclass::oid || ':' || $3) ON CONFLICT (id) DO UPDATE SET marker = excluded.marker "
-            "RETURNING marker) "
-            "SELECT FROM earlier, latest WHERE earlier.marker <> latest.marker "
+            "RETURNING marker) SELECT FROM earlier, latest WHERE earlier.marker <> latest.marker "
             "AND split_part(earlier.marker, ':', 1) = split_part(latest.marker, ':', 1)",
         std::array<const char*, 3>{(id_ + ":table").c_str(), markers_.c_str(), table_->base().oid.c_str()});
     if (PQntuples(known.get()) > 0 && !marker_.empty())

@@ -105,7 +105,11 @@ SslContext load(const TlsContext::Settings& settings, SSL_CTX* previous = nullpt
   SslContext context = blank_context();
   if (settings.verifies) load_authorities(context.get(), settings);
   if (!settings.certificate_file.empty()) {
-    previous != nullptr ? copy_identity(previous, context.get()) : load_identity(context.get(), settings);
+    if (previous != nullptr) {
+      copy_identity(previous, context.get());
+    } else {
+      load_identity(context.get(), settings);
+    }
   }
   if (settings.is_server) {
     // A ticket tells to_tcp() that its certificate was accepted. Other clients get none: if a sender closes without
@@ -252,7 +256,11 @@ TlsContext::TlsContext(Settings settings)
 Ssl TlsContext::make_connection() {
   Ssl ssl(SSL_new(current().get()));
   if (!ssl || !adopt(ssl.get())) throw std::bad_alloc();
-  settings_.is_server ? SSL_set_accept_state(ssl.get()) : SSL_set_connect_state(ssl.get());
+  if (settings_.is_server) {
+    SSL_set_accept_state(ssl.get());
+  } else {
+    SSL_set_connect_state(ssl.get());
+  }
   return ssl;
 }
 

@@ -1,5 +1,5 @@
 // Matches the columns of a CSV file with the members of a struct, and reads rows into that struct. The parser of
-// from_csv() (from_csv.cpp) uses it. With the header "Unit Price,id", the member unit_price is *bound* to column 0.
+// from_csv() (parser.hpp) uses it. With the header "Unit Price,id", the member unit_price is *bound* to column 0.
 //
 // A cell such as 1,234 is *ambiguous*, because countries spell numbers and dates differently. So each column collects
 // *evidence* from its other cells: 7,5 shows that the comma is the decimal mark. If the evidence does not suffice, the

@@ -1,5 +1,5 @@
 // A parser of CSV may have to begin in the middle of a file: after a restart, or on a worker that reads a block. It
-// does not see the header and the earlier rows then. So the previous parser (from_csv.cpp) gives it these *notes*.
+// does not see the header and the earlier rows then. So the previous parser (parser.hpp) gives it these *notes*.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Holds the arguments of one call of from_csv(), which the parsers of all its files need. settings.cpp checks these
-// arguments, and sends them to workers that parse blocks. from_csv.cpp has the parser.
+// arguments, and sends them to workers that parse blocks. parser.hpp has the parser.
 #pragma once
 
 #include <memory>

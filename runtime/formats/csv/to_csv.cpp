@@ -132,7 +132,11 @@ class CsvWriter {
         !is_local_time)
       return write_cell(shape, value, line);
     std::string text;
-    is_local_time ? write_local_time(shape, value, zone_, text) : write_cell(shape, value, text);
+    if (is_local_time) {
+      write_local_time(shape, value, zone_, text);
+    } else {
+      write_cell(shape, value, text);
+    }
     if (is_text(shape)) return write_string(text, is_optional, line);
     const bool is_integer = shape.kind == Shape::Kind::kSigned || shape.kind == Shape::Kind::kUnsigned;
     if (options_.keep_text && is_integer && !is_plain_number(text)) return write_formula(text, line);

@@ -145,7 +145,11 @@ void write_json(const Shape& shape, const void* value, std::string& out) {
 }
 
 void write_json_start(const Shape& shape, const void* value, bool hides_views, std::string& out) try {
-  hides_views ? write_until_long<true>(shape, value, out) : write_until_long<false>(shape, value, out);
+  if (hides_views) {
+    write_until_long<true>(shape, value, out);
+  } else {
+    write_until_long<false>(shape, value, out);
+  }
 } catch (const JsonIsLong&) {
   return;
 }

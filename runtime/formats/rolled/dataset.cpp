@@ -1,5 +1,5 @@
 // Keeps the unfinished files of a sink that writes many files, and publishes each exactly once, also after a crash. The
-// sections follow the life of a file, which is called a *part*: it takes rows, is built, and is renamed.
+// sections follow the life of a file, which is called a *part*: it takes rows, is built, and is published.
 #include "runtime/formats/rolled/dataset.hpp"
 
 #include <unistd.h>
@@ -11,8 +11,6 @@
 #include "penstock/detail/graph/input_end.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
-#include "runtime/files/truncation.hpp"
-#include "runtime/formats/rolled/uploads.hpp"
 #include "runtime/graph/node_files.hpp"
 
 namespace penstock::detail::rolling {
@@ -24,10 +22,8 @@ constexpr std::size_t kLeastFlushBytes = std::size_t{256} << 10;
 constexpr std::size_t kFlushBytesPerPart = std::size_t{8} << 10;
 constexpr std::size_t kMostFlushBytes = std::size_t{16} << 20;
 
-// The next four constants limit one DiskWork.
+// The next two constants limit one Round.
 constexpr std::size_t kMostMoves = 1000;
-constexpr std::size_t kMostBuilds = 16;  // each file that is being built has a descriptor
-constexpr std::size_t kMostUploads = 128;
 constexpr std::uint64_t kEnoughBytesToBuild = std::uint64_t{16} << 20;
 // An open part keeps the tokens of its rows. At this number, the oldest parts are closed, to bound that memory.
 constexpr std::size_t kMostOpenTokens = 1'000'000;
@@ -56,19 +52,14 @@ Dataset::Dataset(NodeBase& sink, const RolledTarget& target, const RollOptions& 
               " with rows (" + target.format.signature + ")"),
       spool_(pattern_.root()),
       open_(options.idle) {
-  if (is_of_objects()) spool_.set_root(spool_root_for_objects(nullptr), /*is_private=*/true);
+  spool_.set_root(publisher_->spool_root(nullptr));
   // These declarations keep the sources of the graph from reading this output.
   declare_output(sink, pattern_.example());
   declare_further_outputs(sink, pattern_.glob());
-  const std::string call = std::string(target.format.kind) + "(): ";
   try {
-    is_of_objects() ? check_uploads_to(pattern_.example(), target.may_replace) : make_folder(pattern_.root());
+    publisher_->check_target();
   } catch (const Error& error) {
-    throw Error(call + error.what());
-  }
-  if (!is_of_objects() && ::access((pattern_.root() / ".").c_str(), W_OK) != 0 && errno != ENOENT) {
-    const std::string reason = std::generic_category().message(errno);
-    throw Error(call + "cannot write to the folder '" + pattern_.root().string() + "': " + reason);
+    throw Error(std::string(target.format.kind) + "(): " + error.what());
   }
 }
 
@@ -127,7 +118,7 @@ void Dataset::append(const Addition& rows, const RowLabel& label, const Token& t
     first.push_back({std::string(rows.content), 0, rows.is_packed});
     const Period period = pattern_.period_of(label.seconds);
     const std::string name = pattern_.name_of(label);
-    if (!is_of_objects()) check_same_mount(pattern_.root(), pattern_.path_of(name, 1).parent_path());
+    publisher_->check_name(name);
     if (target_.format.note_name) target_.format.note_name(name);
     part = &open_part(period, name, label.keys);
     part->buffers = std::move(first);
@@ -180,11 +171,9 @@ void Dataset::add_empty_file() {
   close(*buffered_.emplace_back(&part));
 }
 
-std::filesystem::path Dataset::incomplete_path() const { return pattern_.example() += kIncompleteEnding; }
-
 std::string Dataset::publish_as_incomplete() {
   is_incomplete_ = true;
-  return incomplete_path();
+  return incomplete_path_of(pattern_);
 }
 
 void Dataset::discard_open_file() {
@@ -196,7 +185,8 @@ void Dataset::discard_open_file() {
 }
 
 std::filesystem::path Dataset::path_of(const Part& part) const {
-  return is_incomplete_ && replaces(part.number) ? incomplete_path() : pattern_.path_of(part.name, part.number);
+  return is_incomplete_ && may_replace_file(target_, part.number) ? incomplete_path_of(pattern_)
+                                                                  : pattern_.path_of(part.name, part.number);
 }
 
 bool Dataset::wants_flush() const {
@@ -258,114 +248,66 @@ void Dataset::on_time(Duration passed, const Loop& loop) {
 
 // ---- closed and staged parts ----
 
-DiskWork Dataset::next_work(absl::FunctionRef<bool(std::uint64_t)> is_durable, bool may_build) {
-  DiskWork work;
-  work.folder = spool_.folder();
-  work.lease = lease_;
-  if (is_of_objects()) work.objects = {pattern_, spool_.id(), target_.is_whole_file, target_.may_replace};
+Round Dataset::next_work(absl::FunctionRef<bool(std::uint64_t)> is_durable, bool may_build) {
+  Round round;
+  round.folder = spool_.folder();
+  round.lease = lease_;
+  round.sink_id = spool_.id();
   for (const auto& [save, file] : unused_) {
     if (!is_durable(save)) break;
-    work.unused.push_back(file);
+    round.unused.push_back(file);
   }
   for (const Part* const part : staged_) {
-    if (!is_durable(part->save) || work.moves.size() == kMostMoves) break;
-    work.moves.push_back({part->staged, path_of(*part), replaces(part->number), part->name, part->upload, part->former,
-                          part->uploaded_at, part->last});
+    if (!is_durable(part->save) || round.moves.size() == kMostMoves) break;
+    round.moves.push_back(
+        {part->staged, path_of(*part), may_replace_file(target_, part->number), part->name, part->last, part->upload});
   }
-  if (!work.empty() || !may_build) return work;
+  if (!round.empty() || !may_build) return round;
   std::uint64_t bytes = 0;
   for (const Part* const part : closed_) {
-    if (work.builds.size() == (is_of_objects() ? kMostUploads : kMostBuilds) || bytes >= kEnoughBytesToBuild) break;
+    if (round.builds.size() == publisher_->most_builds() || bytes >= kEnoughBytesToBuild) break;
     if (!part->buffers.empty()) flush();
-    work.builds.push_back({part->last, spool_.new_file(), part->name, part->number});
-    if (is_of_objects()) work.builds.back().last_number = numbers_.last(part->name, time_of_name(*part));
+    round.builds.push_back({part->last, spool_.new_file(), part->name, part->upload, part->number});
+    publisher_->plan_build(*part, round);
     bytes += part->bytes;
   }
-  return work;
+  return round;
 }
 
-void Dataset::finish(const DiskWork& work, std::uint64_t next_save) {
-  // The work may have failed halfway, so each of its results is applied only if it was reached: deletions, renames and
+void Dataset::finish(const Round& round, std::uint64_t next_save) {
+  // The round may have failed halfway, so each of its results is applied only if it was reached: deletions, renames and
   // builds. Until the folders are synced, the renamed parts stay staged and their renames are tried again.
-  if (work.has_deleted) unused_.erase(unused_.begin(), unused_.begin() + std::ssize(work.unused));
-  for (std::size_t i = 0; i < work.moved.size(); ++i) staged_[i]->is_renamed |= work.moved[i] == Moved::kDone;
-  if (!work.has_synced) return;
-  for (std::size_t i = 0; i < work.moved.size(); ++i) {
+  if (round.has_deleted) unused_.erase(unused_.begin(), unused_.begin() + std::ssize(round.unused));
+  for (std::size_t i = 0; i < round.moved.size(); ++i) staged_[i]->is_renamed |= round.moved[i] == Moved::kDone;
+  if (!round.has_synced) return;
+  for (std::size_t i = 0; i < round.moved.size(); ++i) {
     Part& part = *staged_.front();
-    if (work.moved[i] == Moved::kNameIsTaken && !replaces(part.number)) {
+    if (round.moved[i] == Moved::kNameIsTaken && !round.moves[i].replaces) {
       warn_once(has_warned_of_other_run_, "the rows go to a further part, because another run has written '" +
-                                              work.moves[i].to.string() +
+                                              round.moves[i].to.string() +
                                               "'. If that run had the same input, its rows are there twice");
     }
-    if (is_of_objects()) {
-      finish_upload(part, work.moved[i], next_save);
-    } else if (work.moved[i] == Moved::kNameIsTaken) {
-      // Another program has the path, so the part gets the next number.
-      numbers_.note_foreign(part.name);
-      stage(part, part.staged, next_save);
-    } else if (work.moved[i] == Moved::kSourceIsMissing && !part.is_renamed && spool_.is_of_this_run(part.staged) &&
-               (work.moves[i].replaces || !is_taken(work.moves[i].to))) {
-      close(part);  // another program has deleted the staged file, so it is built again
-    } else {
-      // A failed run may have left its incomplete output.
-      if (work.moves[i].replaces && !is_incomplete_) ::unlink(incomplete_path().c_str());
-      forget(part, next_save);
+    const Publisher::Verdict verdict = publisher_->judge(part, round.moves[i], round.moved[i]);
+    if (verdict.leaves_file) unused_.emplace_back(next_save, part.staged);
+    switch (verdict.next) {
+      case Publisher::Verdict::Next::kPublished:
+        forget(part, next_save);
+        break;
+      case Publisher::Verdict::Next::kBuildAgain:
+        close(part);
+        break;
+      case Publisher::Verdict::Next::kNextNumber:
+        stage(part, {.last = part.last, .file = part.staged}, next_save);
+        break;
     }
     staged_.pop_front();
   }
-  if (!work.has_built) return;
-  for (const DiskWork::Build& build : work.builds) {
-    is_of_objects() ? stage_upload(*closed_.front(), build, next_save) : stage(*closed_.front(), build.file, next_save);
+  if (!round.has_built) return;
+  for (const Round::Build& build : round.builds) {
+    stage(*closed_.front(), build, next_save);
     closed_bytes_ -= closed_.front()->bytes;
     closed_.pop_front();
   }
-}
-
-// Forgets an object that was published, or else builds it again.
-void Dataset::finish_upload(Part& part, Moved moved, std::uint64_t save) {
-  constexpr int kMostLostUploads = 10;
-  constexpr int kMostTakenNames = 30;  // Each job that writes at the same time may take one.
-  // A single file keeps its name, so it would be uploaded without end if the storage refused each completion.
-  const bool keeps_name = moved == Moved::kSourceIsMissing || (moved == Moved::kNameIsTaken && replaces(part.number));
-  if (keeps_name && ++part.lost_uploads >= kMostLostUploads)
-    throw Error("the storage loses each upload of '" + part.upload->path +
-                "'. Check which program or rule aborts uploads, or writes the same object");
-  if (moved == Moved::kNameIsTaken && ++part.taken_names >= kMostTakenNames)
-    throw Error("the storage has refused " + std::to_string(kMostTakenNames) +
-                " names in a row as taken, the last being '" + part.upload->path +
-                "'. Give each job its own names, or check whether the server or a proxy refuses If-None-Match");
-  unused_.emplace_back(save, part.staged);
-  if (moved == Moved::kDone) return forget(part, save);
-  if (!keeps_name) {
-    numbers_.note_used(part.name, time_of_name(part), part.number, part.number);
-    part.number = 0;
-  }
-  part.former = std::move(part.upload);
-  close(part);
-}
-
-// If names repeat, any forgotten name may come again. So each counts as being of the oldest period.
-std::int64_t Dataset::time_of_name(const Part& part) const {
-  return pattern_.repeats_names() ? INT64_MIN : part.period.start;
-}
-
-// Gives a complete file the next free number of its name. It may be published when the snapshot `save` is durable.
-void Dataset::stage(Part& part, WorkFile file, std::uint64_t save) {
-  const auto next = [&] { return numbers_.next(part.name, time_of_name(part)); };
-  const std::uint64_t wanted = next();
-  std::uint64_t number = wanted;
-  while (!replaces(number) && is_taken(pattern_.path_of(part.name, number))) {
-    numbers_.note_foreign(part.name);
-    number = next();
-  }
-  add_staged(part, file, number, number != wanted, save);
-}
-
-void Dataset::stage_upload(Part& part, const DiskWork::Build& build, std::uint64_t save) {
-  numbers_.note_used(part.name, time_of_name(part), build.number, build.foreign);
-  add_staged(part, build.file, build.number, build.foreign > 0, save);
-  part.upload = build.upload;
-  part.uploaded_at = build.uploaded_at;
 }
 
 void Dataset::warn_once(bool& has_warned, const std::string& text) const {
@@ -373,7 +315,9 @@ void Dataset::warn_once(bool& has_warned, const std::string& text) const {
     log(LogLevel::kWarning, "stream", std::string(target_.format.kind) + "(): " + text);
 }
 
-void Dataset::add_staged(Part& part, WorkFile file, std::uint64_t number, bool has_met_foreign, std::uint64_t save) {
+// Gives a complete file its number. It may be published when the snapshot `save` is durable.
+void Dataset::stage(Part& part, const Round::Build& build, std::uint64_t save) {
+  const auto [number, has_met_foreign] = publisher_->stage(part, build);
   check_further_output(sink_, pattern_.path_of(part.name, number));
   if (has_met_foreign || (target_.is_whole_file && number > 1)) {
     warn_once(
@@ -385,7 +329,7 @@ void Dataset::add_staged(Part& part, WorkFile file, std::uint64_t number, bool h
   }
   part.saved->change();
   staged_.push_back(&part);
-  part.staged = file;
+  part.staged = build.file;
   part.number = number;
   part.save = save;
 }

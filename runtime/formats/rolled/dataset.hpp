@@ -1,19 +1,14 @@
 // A sink with *rolled output* (penstock/formats/rolled.hpp) divides its rows among many files, which form a *dataset*.
 // Other programs must never see half a file, and each row must be in exactly one file, also after a crash. This class
-// keeps the unfinished files of one sink, and *publishes* each exactly once, by renaming it to its final path.
+// keeps the unfinished files of one sink, and *publishes* each exactly once, through its Publisher.
 // output.cpp connects it to the node.
 //
 // Each file is a Part, which has three states before it is published:
 // - open: it takes rows. They wait in the *spool*, a log in the sink's hidden folder.
 // - closed: it has all its rows, and waits to be *built*, which means written from the spool.
-// - staged: its complete file is in the hidden folder. It is renamed when a snapshot with its name is durable.
-//
-// The rename is the commit: after a restart, a staged file that is missing counts as published, wherever it is now. The
-// rows stay in the spool for one more snapshot. So if the whole hidden folder was deleted, a restart misses the spool
-// and fails, instead of taking the files for published.
+// - staged: its complete file is in the hidden folder. It is published when a snapshot with its name is durable.
 //
 // A sink may also write a *single file* (RolledTarget::is_whole_file), which replaces an older one at the end.
-// uploads.hpp explains how the files become objects instead.
 #pragma once
 
 #include <cstddef>
@@ -21,6 +16,7 @@
 #include <deque>
 #include <filesystem>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -37,7 +33,7 @@
 namespace penstock::detail::rolling {
 
 // Owns the parts and the spool of one sink, and saves them. It leaves the slow work to a thread: next_work() plans a
-// DiskWork, and finish() applies its results. A `save` is the number that CommitPhase gives to a snapshot. Use the
+// Round, and finish() applies its results. A `save` is the number that CommitPhase gives to a snapshot. Use the
 // object on the node's loop.
 class Dataset {
  public:
@@ -46,7 +42,7 @@ class Dataset {
 
   const RolledTarget& target() const { return target_; }
   const RollOptions& options() const { return options_; }
-  bool is_of_objects() const { return is_object_path(target_.pattern); }
+  const Publisher& publisher() const { return *publisher_; }
   // Returns the right of this copy to publish files, or null if the program can have no standby.
   const Lease* lease() const { return lease_.get(); }
 
@@ -76,9 +72,9 @@ class Dataset {
 
   // next_work() plans the files to delete and to publish, as far as their snapshots are durable. If there are none, it
   // plans the files to build, if `may_build`. finish() applies the results, and the snapshot `next_save` will have
-  // them. Only one DiskWork may exist at a time. Both functions may throw like flush().
-  DiskWork next_work(absl::FunctionRef<bool(std::uint64_t save)> is_durable, bool may_build);
-  void finish(const DiskWork& work, std::uint64_t next_save);
+  // them. Only one Round may exist at a time. Both functions may throw like flush().
+  Round next_work(absl::FunctionRef<bool(std::uint64_t save)> is_durable, bool may_build);
+  void finish(const Round& round, std::uint64_t next_save);
   // Returns the tokens of the files that were published since the last call.
   std::vector<Token> take_tokens() { return std::exchange(published_tokens_, {}); }
   // Returns the tokens of all other files, for a sink that gives up.
@@ -112,20 +108,13 @@ class Dataset {
   void check_windows(std::int64_t seconds);
   Part& open_part(Period period, const std::string& name, const std::string& keys);
   void close(Part& part);
-  std::int64_t time_of_name(const Part& part) const;
-  void stage(Part& part, WorkFile file, std::uint64_t save);
-  void stage_upload(Part& part, const DiskWork::Build& build, std::uint64_t save);
+  void stage(Part& part, const Round::Build& build, std::uint64_t save);
   // Logs the warning unless `has_warned` is set, and sets it.
   void warn_once(bool& has_warned, const std::string& text) const;
-  void add_staged(Part& part, WorkFile file, std::uint64_t number, bool has_met_foreign, std::uint64_t save);
-  void finish_upload(Part& part, Moved moved, std::uint64_t save);
-  // Whether the part with this number may overwrite an existing file.
-  bool replaces(std::uint64_t number) const { return target_.is_whole_file && number == 1; }
   void forget(Part& part, std::uint64_t save);
   std::filesystem::path path_of(const Part& part) const;
-  std::filesystem::path incomplete_path() const;
-  std::string place_of_root(const StateContext& context) const;
-  std::filesystem::path spool_root(const SavedState& saved) const;
+  Spool::Root spool_root(const SavedState& saved) const;
+  void transfer(SavedState& saved, Part& part) const;
   void begin_run(SavedState& saved);
   void resume(SavedState& saved, const std::string& saved_layout);
 
@@ -138,6 +127,7 @@ class Dataset {
   std::shared_ptr<Lease> lease_;
   CutWindows cuts_;
   PartNumbers numbers_;
+  const std::unique_ptr<Publisher> publisher_ = make_publisher({target_, pattern_, spool_, numbers_});
   SavedTable<Part*> table_;
   std::map<std::uint64_t, Part> parts_;  // by id
   OpenParts open_;

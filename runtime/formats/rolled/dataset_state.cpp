@@ -1,13 +1,10 @@
 // Saves and loads the unfinished files of a Dataset, and removes its published files for a fresh start.
-#include <unistd.h>
-
 #include <algorithm>
 #include <set>
 
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/error.hpp"
 #include "runtime/formats/rolled/dataset.hpp"
-#include "runtime/formats/rolled/uploads.hpp"
 #include "runtime/state/reshard/reshard_spec.hpp"
 #include "runtime/state/restore_access.hpp"
 #include "runtime/state/snapshot_access.hpp"
@@ -16,30 +13,6 @@
 
 namespace penstock::detail::rolling {
 namespace {
-
-// Saves or loads an upload, which may be null.
-void transfer_upload(SavedState& saved, std::shared_ptr<const ObjectUpload>& upload) {
-  if (!saved.flag(upload != nullptr)) return;
-  ObjectUpload own = upload ? *upload : ObjectUpload();
-  for (std::string* const text : {&own.path, &own.id, &own.mark}) saved.text(*text);
-  own.etags.resize(saved.count(own.etags.size()));
-  for (std::string& etag : own.etags) saved.text(etag);
-  saved.require(is_object_path(own.path));
-  if (saved.is_loading()) upload = std::make_shared<const ObjectUpload>(std::move(own));
-}
-
-// Saves or loads a part.
-void transfer_part(SavedState& saved, Part& part, bool is_object) {
-  saved.text(part.name);
-  saved.text(part.keys);
-  saved.numbers(part.period.start, part.period.end, part.rows, part.bytes, part.first_segment, part.last.segment,
-                part.last.offset, part.is_closed, part.staged, part.number);
-  if (!is_object) return;
-  transfer_upload(saved, part.upload);
-  transfer_upload(saved, part.former);
-  saved.numbers(part.uploaded_at);
-  saved.require(part.staged == 0 || part.upload != nullptr);
-}
 
 // Removes the spool that a shard had before the number of shards changed. All files of such a shard are published.
 void drop_former_spool(SavedState& saved, const std::filesystem::path& root) {
@@ -54,13 +27,13 @@ void drop_former_spool(SavedState& saved, const std::filesystem::path& root) {
 }  // namespace
 
 void Dataset::saves(SavedState& saved) {
-  saved.setting("output", is_of_objects() ? "rolled objects, format 1" : "rolled files, format 1");
-  if (is_describing(saved)) saved.needs_local_files(spool_root(saved));
+  saved.setting("output", publisher_->format());
+  if (is_describing(saved)) saved.needs_local_files(spool_root(saved).path);
   if ((saved.is_loading() || (saved.is_saving() && snapshot_of(saved).is_first())) && spool_.empty())
     spool_.set_root(spool_root(saved));
   if (StateSpec* const spec = spec_of(saved)) spec->files.push_back({.path = pattern_.example(), .is_output = true});
   // remove_published() uses this position to check that an old state belongs to the same folder.
-  if (saved.is_saving()) snapshot_of(saved).set_position(place_of_root(context_of(saved)));
+  if (saved.is_saving()) snapshot_of(saved).set_position(publisher_->place_of_root(context_of(saved).state_file));
   if (saved.is_saving() && snapshot_of(saved).is_first()) begin_run(saved);
   std::string layout = layout_;
   saved.text(layout);
@@ -68,11 +41,15 @@ void Dataset::saves(SavedState& saved) {
   // former ones, of which it needs only the numbers of their files.
   if (!target_.is_whole_file) offer_reshard_mode(saved, ReshardMode::kMerged);
   if (!parts_.empty()) delay_reshard(saved, "has files to publish");
-  is_merging(saved) ? drop_former_spool(saved, spool_root(saved)) : spool_.saves(saved);
+  if (is_merging(saved)) {
+    drop_former_spool(saved, spool_root(saved).path);
+  } else {
+    spool_.saves(saved);
+  }
   numbers_.saves(saved);
   const auto write = [&](Part* part) {
     saved.number(part->id);
-    transfer_part(saved, *part, is_of_objects());
+    transfer(saved, *part);
   };
   // `write` saves one part, and the last argument loads one.
   table_.saves(saved, parts_.size(), write, [&] {
@@ -80,19 +57,22 @@ void Dataset::saves(SavedState& saved) {
     saved.require(is_new);
     entry->second.id = entry->first;
     entry->second.saved.emplace(table_, &entry->second);
-    transfer_part(saved, entry->second, is_of_objects());
+    transfer(saved, entry->second);
   });
   if (saved.is_loading()) resume(saved, layout);
 }
 
-std::filesystem::path Dataset::spool_root(const SavedState& saved) const {
-  return is_of_objects() ? spool_root_for_objects(&context_of(saved).state_file) : pattern_.root();
+// Saves or loads a part.
+void Dataset::transfer(SavedState& saved, Part& part) const {
+  saved.text(part.name);
+  saved.text(part.keys);
+  saved.numbers(part.period.start, part.period.end, part.rows, part.bytes, part.first_segment, part.last.segment,
+                part.last.offset, part.is_closed, part.staged, part.number);
+  publisher_->saves(saved, part);
 }
 
-// Returns the folder of the dataset relative to the state file, so the result stays the same if the whole job is moved.
-std::string Dataset::place_of_root(const StateContext& context) const {
-  if (context.state_file.empty() || is_of_objects()) return pattern_.root();
-  return pattern_.root().lexically_relative(std::filesystem::path(context.state_file).parent_path());
+Spool::Root Dataset::spool_root(const SavedState& saved) const {
+  return publisher_->spool_root(&context_of(saved).state_file);
 }
 
 // This function reads the start of the state that saves() has written, so both must agree.
@@ -102,43 +82,24 @@ bool Dataset::remove_published(SavedState& old) {
   // With another folder or pattern, the old names would lead to other files.
   const std::string_view place = restore_of(old).position();
   if (!layout.starts_with("'" + pattern_.below_root() + "' in ") ||
-      (!place.empty() && place != place_of_root(context_of(old))))
+      (!place.empty() && place != publisher_->place_of_root(context_of(old).state_file)))
     return false;
-  Spool spool(spool_root(old));
+  Spool spool(spool_root(old).path);
   spool.saves(old);
   PartNumbers numbers;
   numbers.saves(old);
   if (old.shard().count > 1) pattern_.set_shard(old.shard().index);
-  std::set<std::filesystem::path> folders;
-  std::vector<std::string> objects;
-  const auto remove = [&](const std::string& name, std::uint64_t number) {
+  std::vector<Publisher::Published> files;
+  const bool knows_all = numbers.each_own([&](const std::string& name, std::uint64_t number) {
     // A damaged state must not remove a file outside of the dataset.
     old.require(std::ranges::count(name, '\0') == 1 && !name.starts_with('/') &&
                 ("/" + name).find("/../") == std::string::npos);
-    std::filesystem::path path = pattern_.path_of(name, number);
-    if (is_of_objects()) return objects.push_back(path);
-    std::error_code error;
-    if (std::filesystem::remove(path, error)) {
-      for (auto depth = std::ranges::count(name, '/'); depth > 0; --depth) folders.insert(path = path.parent_path());
-    }
-    if (error) throw Unavailable("cannot remove '" + path.string() + "': " + error.message());
-  };
-  const bool knows_all = numbers.each_own(remove);
-  if (is_of_objects() && target_.is_whole_file) {
-    // A single object stays until the new job has succeeded, if that job may replace it and it has no further parts.
-    // Otherwise only its mark tells whose it is, because totals appear after the last snapshot.
-    std::erase(objects, pattern_.example().string());
-    const bool stays = target_.may_replace && objects.empty();
-    if (!stays && is_object_of(spool.id(), pattern_.example())) objects.push_back(pattern_.example());
-  }
-  remove_objects(objects);
-  // The reverse order removes inner folders before their parents.
-  for (auto folder = folders.rbegin(); folder != folders.rend(); ++folder) {
-    if (::rmdir(folder->c_str()) != 0) sync_folder(*folder);  // the folder has other files
-  }
+    files.push_back({name, pattern_.path_of(name, number)});
+  });
+  publisher_->remove(files, spool.id());
   std::error_code ignored;
   std::filesystem::remove_all(spool.folder(), ignored);
-  sync_folder(spool_root(old));
+  sync_folder(spool_root(old).path);
   return knows_all;
 }
 
@@ -151,8 +112,7 @@ void Dataset::resume(SavedState& saved, const std::string& saved_layout) {
   try {
     spool_.check_files();
   } catch (const Error& error) {
-    if (!is_of_objects()) throw;
-    throw Error(error.what() + std::string(", or set PENSTOCK_SPOOL_DIR to the folder that has this hidden folder"));
+    throw Error(error.what() + std::string(publisher_->advice_for_lost_spool()));
   }
   for (auto& [id, part] : parts_) {
     saved.require(spool_.has(part.first_segment) && spool_.has(part.last.segment) &&

@@ -10,9 +10,11 @@
 #include <cerrno>
 #include <cstdio>
 #include <string>
+#include <vector>
 
 #include "penstock/error.hpp"
 #include "runtime/files/checksum.hpp"
+#include "runtime/files/parallel_calls.hpp"
 
 namespace penstock::detail::rolling {
 namespace {
@@ -60,6 +62,11 @@ void make_folder(const std::filesystem::path& path) {
     ::rmdir(path.c_str());  // otherwise the next attempt would take it for durable
     throw;
   }
+}
+
+void sync_folders(const std::set<std::filesystem::path>& folders, std::size_t threads) {
+  const std::vector<std::filesystem::path> all(folders.begin(), folders.end());
+  for_each_in_parallel(all.size(), threads, [&all](std::size_t index) { sync_folder(all[index]); });
 }
 
 std::unique_ptr<DiskFile> create_in_folder(const std::filesystem::path& path) {

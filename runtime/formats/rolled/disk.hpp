@@ -3,9 +3,11 @@
 // another sink may take a name first. The functions throw DiskError.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <filesystem>
 #include <memory>
+#include <set>
 
 #include "runtime/files/disk_file.hpp"
 
@@ -16,6 +18,9 @@ inline constexpr int kCreating = O_WRONLY | O_CREAT | O_TRUNC;
 
 // Creates a folder and its parents, and makes the new entries durable.
 void make_folder(const std::filesystem::path& path);
+// Calls of fsync() that wait at the same time share one flush of the disk.
+inline constexpr std::size_t kMostSyncsAtOnce = 16;
+void sync_folders(const std::set<std::filesystem::path>& folders, std::size_t threads);
 // Creates a file and its folder.
 std::unique_ptr<DiskFile> create_in_folder(const std::filesystem::path& path);
 // Whether anything exists at the path, even a broken link.

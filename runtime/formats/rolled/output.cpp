@@ -4,7 +4,7 @@
 // handles tokens, back-pressure, outages such as a full disk, and the end of the stream.
 //
 // A file is *open* while it takes rows, then *closed*, then *staged* when it is written in a hidden folder, and finally
-// *published* by a rename. A *single file* (is_whole_file) takes all rows, and replaces an older file at the end. A
+// *published* at its path. A *single file* (is_whole_file) takes all rows, and replaces an older file at the end. A
 // *save* is the number of a snapshot in this run. The *last* barrier or snapshot is the one at the end of the input.
 #include <atomic>
 #include <deque>
@@ -39,7 +39,7 @@ constexpr std::size_t kEnoughForSnapshot = 50'000;
 constexpr std::size_t kMostWaiting = 4'000'000;
 constexpr std::size_t kMostBufferedBytes = std::size_t{256} << 20;
 
-// Adds rows to the Dataset on the node's loop, and lets the driver run one DiskWork at a time on its thread. It holds
+// Adds rows to the Dataset on the node's loop, and lets the driver run one Round at a time on its thread. It holds
 // the token of a row until its snapshot is durable, or without persist() until its file is published. It holds emits
 // during an outage or while too many files wait, and the end of the stream while work is left.
 class Output final : public RolledOutput, CommittingSink {
@@ -77,7 +77,11 @@ class Output final : public RolledOutput, CommittingSink {
     has_ended_ = true;
     // A single file replaces the older one only after a complete input, and then even if it has no rows.
     const InputEnd input = input_end_of(node_);
-    input == InputEnd::kComplete ? files_.add_empty_file() : keep_old_file(input);
+    if (input == InputEnd::kComplete) {
+      files_.add_empty_file();
+    } else {
+      keep_old_file(input);
+    }
     // The end waits until the files are published. An early end, as of take_until(), is the exception if persist() is
     // used. It is part of an emit, and the barrier that the files need may wait for that emit. Then only drain() waits.
     ends_.push_back(is_persisted_ && !phase().has_seen_last() ? Delivery() : delivery.hold());
@@ -136,7 +140,7 @@ class Output final : public RolledOutput, CommittingSink {
   std::string title() const { return "'" + node_.name() + "'"; }
   // Whether persist() has begun to use this sink, but has then failed.
   bool has_lost_persist() const { return is_persisted_ && node_.snapshotter() == nullptr; }
-  bool is_single_object() const { return files_.target().is_whole_file && files_.is_of_objects(); }
+  bool is_single_object() const { return files_.target().is_whole_file && is_object_path(files_.target().pattern); }
   bool is_interrupted() const { return node_.life()->is_interrupted(); }
   bool has_work() const { return files_.has_work() || !tokens_.empty(); }
   // Whether emit() must wait. After a signal, only an outage makes it wait.
@@ -211,7 +215,7 @@ class Output final : public RolledOutput, CommittingSink {
   // the next run continues.
   void keep_old_file(InputEnd input) {
     if (!files_.target().is_whole_file || is_persisted_ || files_.open() == 0) return;
-    if (files_.is_of_objects()) return withhold_object(text_of_end(input));
+    if (is_single_object()) return withhold_object(text_of_end(input));
     warn_of_incomplete_output(title(), input, files_.publish_as_incomplete());
   }
 
@@ -233,7 +237,8 @@ class Output final : public RolledOutput, CommittingSink {
   void advance() override {
     if (has_ended_) files_.close_all();
     // After a signal, the last attempt in an outage does not get the time for all of its retries.
-    if (files_.is_of_objects() && phase().is_in_outage() && driver_.is_call_overdue()) stop_.request_stop();
+    if (is_object_path(files_.target().pattern) && phase().is_in_outage() && driver_.is_call_overdue())
+      stop_.request_stop();
     if (driver_.may_call()) attempt([this] { begin_work(); });
   }
 
@@ -278,19 +283,19 @@ class Output final : public RolledOutput, CommittingSink {
   // change may become durable (is_forbidden), because such a file could not be published.
   void begin_work() {
     files_.check_syncs();
-    DiskWork work = files_.next_work(
-        [this](std::uint64_t save) { return !needs_snapshots() || phase().is_durable(save); }, !driver_.is_forbidden());
+    Round work = files_.next_work([this](std::uint64_t save) { return !needs_snapshots() || phase().is_durable(save); },
+                                  !driver_.is_forbidden());
     if (work.empty()) return end_outage();
     work.may_start_threads = !node_.loop()->has_virtual_time();
     work_ = std::move(work);
-    driver_.call([this] { work_->run(files_.target().format, stop_.get_token()); },
+    driver_.call([this] { files_.publisher().run(*work_, stop_.get_token()); },
                  [this](const std::exception_ptr& error) { finish_work(error); });
   }
 
   // Applies the results of the thread, and then handles its error. The results cannot be applied twice, so an error in
   // applying them is a failure, even if it would otherwise be an outage.
   void finish_work(const std::exception_ptr& error) {
-    const DiskWork work = *std::exchange(work_, std::nullopt);
+    const Round work = *std::exchange(work_, std::nullopt);
     if (!attempt([&] { files_.finish(work, phase().next_save()); })) driver_.note_failure(driver_.cause());
     attempt([&] {
       if (error) std::rethrow_exception(error);
@@ -390,8 +395,8 @@ class Output final : public RolledOutput, CommittingSink {
       // The thread has ended, so the remaining work runs here. There are no snapshots, so each save counts as durable.
       if (work_) files_.finish(*work_, 0);
       for (files_.close_all(); files_.has_work();) {
-        DiskWork work = files_.next_work([](std::uint64_t) { return true; }, true);
-        work.run(files_.target().format, {});
+        Round work = files_.next_work([](std::uint64_t) { return true; }, true);
+        files_.publisher().run(work, {});
         files_.finish(work, 0);
       }
     } catch (...) {
@@ -411,8 +416,8 @@ class Output final : public RolledOutput, CommittingSink {
   bool has_flushed_ = false;               // rows have come after the last barrier, in this run or the last
   bool has_ended_ = false;
   std::optional<TimePoint> warns_at_;
-  std::stop_source stop_;         // tells the thread to stop building
-  std::optional<DiskWork> work_;  // the work in progress, into which the thread writes its results
+  std::stop_source stop_;      // tells the thread to stop building
+  std::optional<Round> work_;  // the work in progress, into which the thread writes its results
   CommitDriver driver_;
 };
 

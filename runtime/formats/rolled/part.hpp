@@ -18,6 +18,17 @@
 
 namespace penstock::detail::rolling {
 
+// The upload with which a part is staged as an object (object_publisher.hpp). It stays empty for a local file.
+struct StagedUpload {
+  std::shared_ptr<const ObjectUpload> current;
+  // If the object had to be built again, this is its earlier upload, which may still be open.
+  std::shared_ptr<const ObjectUpload> former;
+  std::int64_t began_at = 0;  // in seconds since 1970
+  // These two members count the failed attempts to publish the part, and are not saved.
+  int losses = 0;
+  int taken_names = 0;
+};
+
 // A part is open while it takes rows, then closed, and staged when the hidden folder has its complete file. Its rows
 // are a chain of chunks in the spool, which ends at `last`. A Dataset owns all parts, and uses them on the node's loop.
 struct Part {
@@ -32,21 +43,15 @@ struct Part {
   bool is_closed = false;
   WorkFile staged = 0;       // its complete file in the hidden folder, or 0
   std::uint64_t number = 0;  // the number in its path, once it is staged
-  // A staged object has an upload, which began at this time in seconds since 1970. If the object had to be built again,
-  // `former` is its earlier upload, which may still be open.
-  std::shared_ptr<const ObjectUpload> upload;
-  std::shared_ptr<const ObjectUpload> former;
-  std::int64_t uploaded_at = 0;
+  StagedUpload upload;
 
   // The following members are not saved.
   std::vector<Rows> buffers;  // rows that are not in the spool yet; each buffer becomes a chunk
   std::vector<Token> tokens;  // only without persist()
   TimePoint opened;
-  std::uint64_t bytes_before = 0;  // the bytes that the whole sink had got when the part was opened
-  std::uint64_t save = 0;          // the snapshot that must be durable before the part is published
-  bool is_renamed = false;         // the file is renamed, but its folders are not synced yet
-  int lost_uploads = 0;
-  int taken_names = 0;
+  std::uint64_t bytes_before = 0;               // the bytes that the whole sink had got when the part was opened
+  std::uint64_t save = 0;                       // the snapshot that must be durable before the part is published
+  bool is_renamed = false;                      // the file is renamed, but its folders are not synced yet
   std::optional<SavedTable<Part*>::Row> saved;  // its entry in the table of parts that snapshots save
 };
 

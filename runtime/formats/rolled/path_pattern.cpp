@@ -75,11 +75,13 @@ PathPattern::PathPattern(const RolledTarget& target, const std::string& time_zon
   check_object_path(subject_, target.pattern);
   const std::string file = std::filesystem::path(target.pattern).filename();
   if (file.empty() || file == "." || file == ".." || target.pattern == "-" ||
-      target.pattern.find('\0') != std::string::npos ||
-      (is_of_objects && target.pattern.rfind('/') < kObjectScheme.size()))
+      target.pattern.find('\0') != std::string::npos)
     refuse("the path must end with the name of a file");
-  if (!is_of_objects && target.pattern.find("://") != std::string::npos)
+  if (is_of_objects) {
+    if (target.pattern.rfind('/') < kObjectScheme.size()) refuse("the path must end with the name of a file");
+  } else if (target.pattern.find("://") != std::string::npos) {
     refuse("a URL must begin with s3://. For another storage, write to a folder and upload its files");
+  }
   if (!time_zone.empty() && !absl::LoadTimeZone(time_zone, &zone_))
     refuse("the time zone " + quoted_start(time_zone) +
            " is unknown. Use a name such as Europe/Berlin, and install tzdata");
@@ -89,7 +91,7 @@ PathPattern::PathPattern(const RolledTarget& target, const std::string& time_zon
     refuse("the path names a folder or a device. It must end with the name of a file");
   // The path of a single file has no fields. If it is a link, the sink replaces the target of that link.
   if (target.is_whole_file) {
-    pieces_[0].text = missing || is_of_objects ? target.pattern : std::filesystem::canonical(target.pattern).string();
+    pieces_[0].text = missing ? target.pattern : real_path(target.pattern).string();
   } else {
     parse(target.pattern);
   }

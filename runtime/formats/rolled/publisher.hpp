@@ -1,83 +1,110 @@
-// The slow work on the disk for rolled output (penstock/formats/rolled.hpp), which runs on a thread so that it does not
-// block the loop. Rows first wait in the *spool*, a log in the sink's hidden folder (spool.hpp). This code *builds* a
-// complete file from them in that folder. It later *publishes* the file, by renaming it to its final path. And it
-// deletes the files of the hidden folder that are no longer needed. uploads.hpp explains how objects differ.
+// Makes the complete files of rolled output (penstock/formats/rolled.hpp) visible, each exactly once. The protocol depends
+// on the storage: DiskPublisher renames files, and ObjectPublisher completes uploads. The Dataset does everything else.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <filesystem>
 #include <memory>
-#include <optional>
 #include <stop_token>
 #include <string>
 #include <vector>
 
-#include "penstock/detail/formats/rolled_format.hpp"
-#include "runtime/files/object_store.hpp"
-#include "runtime/formats/rolled/path_pattern.hpp"
-#include "runtime/formats/rolled/spool.hpp"
-#include "runtime/state/lease.hpp"
+#include "runtime/formats/rolled/part_numbers.hpp"
+#include "runtime/formats/rolled/round.hpp"
 
 namespace penstock::detail::rolling {
 
-// One round of that slow work, with its results. A Dataset plans it on the loop, the thread of the sink's CommitDriver
-// runs it, and the Dataset then reads the results. It refers to no data of the Dataset, so the loop can take rows in
-// the meantime.
-struct DiskWork {
-  // Writes `file` in the hidden folder, from the chain of chunks in the spool that ends at `last`.
-  struct Build {
-    Chunk last;
-    WorkFile file;
-
-    // The following members are only for an object. Its upload needs the final path, so run() also chooses its number.
-    std::string name = {};
-    std::uint64_t number = 0;       // before run(), the number of its earlier upload, or 0
-    std::uint64_t last_number = 0;  // the sink has used the numbers of this name up to here
-    std::uint64_t foreign = 0;      // the last number that run() has found taken, or 0
-    std::shared_ptr<const ObjectUpload> upload = {};
-    std::int64_t uploaded_at = 0;
+// The protocol of one sink. Only run() and the functions that it calls may use the sink's thread, and they use no member
+// but `target_`. All others run on the node's loop.
+class Publisher {
+ public:
+  // The members of the Dataset that its publisher uses.
+  struct Context {
+    const RolledTarget& target;
+    const PathPattern& pattern;
+    const Spool& spool;
+    PartNumbers& numbers;
   };
-  // Publishes `file`, which an earlier round has built, as `to`. It overwrites an existing file only if `replaces` is
-  // set.
-  struct Move {
-    WorkFile file;
-    std::filesystem::path to;
-    bool replaces;
-
-    // The following members are only for an object, and are those of its Part.
-    std::string name = {};
-    std::shared_ptr<const ObjectUpload> upload = {};
-    std::shared_ptr<const ObjectUpload> former = {};
-    std::int64_t uploaded_at = 0;
-    Chunk last = {};
+  // The number that a part gets when it is staged.
+  struct Numbered {
+    std::uint64_t number;
+    bool has_met_foreign;  // Another run has taken an earlier number.
   };
-  // The facts about a sink whose files are objects.
-  struct Objects {
-    PathPattern pattern;
-    std::string sink_id;  // begins the mark of each upload
-    bool is_whole_file;
-    bool may_replace;
+  // Says how a part continues after its move.
+  struct Verdict {
+    enum class Next : std::uint8_t { kPublished, kBuildAgain, kNextNumber };
+
+    Next next;
+    bool leaves_file = false;  // Its staged file must be deleted after the next snapshot.
+  };
+  // A file that an earlier job has published.
+  struct Published {
+    std::string name;
+    std::filesystem::path path;
   };
 
-  bool empty() const { return unused.empty() && moves.empty() && builds.empty(); }
-  // Deletes, renames and builds the files, in this order. The results are valid even if it throws.
-  void run(const RolledFormat& format, const std::stop_token& stop);
-  // Writes the file of one build from its rows in the spool.
-  void write(const Build& build, DiskFile& file, const RolledFormat& format, const std::stop_token& stop) const;
+  explicit Publisher(const Context& context)
+      : target_(context.target), pattern_(context.pattern), spool_(context.spool), numbers_(context.numbers) {}
+  virtual ~Publisher() = default;
 
-  std::filesystem::path folder;  // the hidden folder
-  std::vector<WorkFile> unused;  // the files to delete
-  std::vector<Move> moves;
-  std::vector<Build> builds;
-  std::optional<Objects> objects;
-  bool may_start_threads = true;
-  // The right of this copy to publish, which run() confirms before each rename. Null unless a standby is possible.
-  std::shared_ptr<Lease> lease;
+  // ---- before the first round
 
-  // run() sets the following results.
-  bool has_deleted = false;
-  std::vector<Moved> moved;  // the results of the moves that were done
-  bool has_built = false;
-  bool has_synced = false;  // the folders are synced; until then, no snapshot may rely on the moves and builds
+  // These two functions throw Error if the sink could not publish at all, or no file with this name.
+  virtual void check_target() const = 0;
+  virtual void check_name(const std::string& /*name*/) const {}
+  // Returns the local folder in which the sink has its hidden folder. `state_file` is null without persist(), and empty
+  // if the state is on a server.
+  virtual Spool::Root spool_root(const std::string* state_file) const = 0;
+
+  // ---- the rounds
+
+  virtual std::size_t most_builds() const = 0;
+  // Completes the plan for the last build of the round.
+  virtual void plan_build(const Part& /*part*/, Round& /*round*/) {}
+  // Deletes, publishes and builds the files, in this order. The results are valid even if it throws.
+  void run(Round& round, const std::stop_token& stop) const;
+  // Chooses the path of a part whose file is complete.
+  virtual Numbered stage(Part& part, const Round::Build& build) = 0;
+  // Throws Error if the part can never be published.
+  virtual Verdict judge(Part& part, const Round::Move& move, Moved moved) = 0;
+
+  // ---- the saved state
+
+  // Returns the name of the format, which a state must match.
+  virtual const char* format() const = 0;
+  // Saves or loads the members of a part that only this publisher uses.
+  virtual void saves(SavedState& /*saved*/, Part& /*part*/) const {}
+  // Returns a text for the folder of the dataset that stays the same if the whole job is moved.
+  virtual std::string place_of_root(const std::string& state_file) const = 0;
+  // Returns the end of the message for a spool that is missing.
+  virtual const char* advice_for_lost_spool() const { return ""; }
+  // Removes the files of the old sink with this ID, for a fresh start.
+  virtual void remove(const std::vector<Published>& files, const std::string& sink_id) const = 0;
+
+ protected:
+  // These two functions do the moves and the builds of a round. After an error, the moves without a result are repeated.
+  virtual void publish(Round& round, const std::stop_token& stop) const = 0;
+  virtual void build(Round& round, const std::stop_token& stop) const = 0;
+
+  // If names repeat, any forgotten name may come again. So each counts as being of the oldest period.
+  std::int64_t time_of_name(const Part& part) const { return pattern_.repeats_names() ? INT64_MIN : part.period.start; }
+
+  const RolledTarget& target_;
+  const PathPattern& pattern_;
+  const Spool& spool_;
+  PartNumbers& numbers_;
 };
+
+// Returns the publisher for the storage that the pattern of the target names.
+std::unique_ptr<Publisher> make_publisher(const Publisher::Context& context);
+
+// Returns whether the part with this number may overwrite an existing file.
+inline bool may_replace_file(const RolledTarget& target, std::uint64_t number) {
+  return target.is_whole_file && number == 1;
+}
+
+// Returns the path at which a single file is published after an incomplete input.
+std::filesystem::path incomplete_path_of(const PathPattern& pattern);
 
 }  // namespace penstock::detail::rolling

@@ -50,14 +50,20 @@ void read_chunks(const std::filesystem::path& folder, Chunk last, absl::Function
 // node's loop. Only its Syncs also run on the thread that commits a snapshot.
 class Spool {
  public:
+  // The folder that has the hidden one. With `is_private`, other users cannot open the hidden folder.
+  struct Root {
+    std::filesystem::path path;
+    bool is_private = false;
+  };
+
   explicit Spool(std::filesystem::path root);
 
   std::filesystem::path folder() const { return root_ / (".penstock-" + id_); }
   const std::string& id() const { return id_; }
-  // Moves a spool that has no segment yet. With `is_private`, other users cannot open its folder.
-  void set_root(std::filesystem::path root, bool is_private = false) {
-    root_ = std::move(root);
-    is_private_ = is_private;
+  // Moves a spool that has no segment yet.
+  void set_root(Root root) {
+    root_ = std::move(root.path);
+    is_private_ = root.is_private;
   }
   bool empty() const { return segments_.empty(); }
   WorkFile new_file() { return ++last_file_; }

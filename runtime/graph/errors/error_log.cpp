@@ -5,16 +5,13 @@
 namespace penstock::detail {
 
 std::optional<std::string> ErrorLog::admit(Clock::time_point now) {
-  if (now >= period_ends_) {
-    period_ends_ = now + kPeriod;
-    lines_ = 0;
-  }
+  if (period_.allows(now)) lines_ = 0;
   if (lines_ == kMostLines) {
     ++unlogged_;
     return std::nullopt;
   }
   if (++lines_ == kMostLines) {
-    const auto left = std::chrono::ceil<std::chrono::seconds>(period_ends_ - now);
+    const auto left = std::chrono::ceil<std::chrono::seconds>(period_.next() - now);
     return " (further errors in the next " + std::to_string(left.count()) + " s are only counted)";
   }
   if (unlogged_ == 0) return "";

@@ -7,6 +7,8 @@
 #include <optional>
 #include <string>
 
+#include "penstock/detail/warning_limit.hpp"
+
 namespace penstock::detail {
 
 // Admits at most kMostLines errors in each period, and counts the others. It is not thread-safe.
@@ -25,7 +27,7 @@ class ErrorLog {
   std::uint64_t unlogged() const { return unlogged_; }
 
  private:
-  Clock::time_point period_ends_{};
+  WarningLimit period_{kPeriod};
   unsigned lines_ = 0;
   std::uint64_t unlogged_ = 0;
 };

@@ -18,7 +18,6 @@ namespace penstock::detail {
 namespace {
 
 constexpr Duration kFirstOutagePause = std::chrono::milliseconds{100};       // later pauses grow from this one
-constexpr Duration kBetweenOutageNotices = std::chrono::minutes{1};          // limits the warnings of one node
 constexpr Duration kBetweenLooksForSignal = std::chrono::milliseconds{250};  // the longest part of a pause
 
 }  // namespace
@@ -64,10 +63,8 @@ std::optional<Duration> NodeBase::pause_before_retry(const std::exception_ptr& e
     return pause_after(policy.pause, ++so_far.times);
   }
   if (life_->is_interrupted() || life_->destroyed()) return std::nullopt;
-  if (TimePoint& next_notice = care_.load()->next_outage_notice; loop()->now() >= next_notice) {
-    next_notice = loop()->now() + kBetweenOutageNotices;
+  if (care_.load()->outage_notices.allows(loop()->now()))
     log(LogLevel::kWarning, "stream", "'" + name() + "' waits for the end of an outage: " + text_of_cause(error));
-  }
   return std::min(pause_after(kFirstOutagePause, ++so_far.outages), policy.longest_outage_pause);
 }
 

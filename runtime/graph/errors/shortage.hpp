@@ -14,12 +14,6 @@ namespace penstock::detail {
 
 class NodeBase;
 
-// The error of a node that cannot store a further element.
-class NodeIsFull : public Error {
- public:
-  using Error::Error;
-};
-
 // The cause of an error. kFullNode and kNoMemory are the shortages.
 enum class Cause : std::uint8_t { kElement, kOutage, kFullNode, kNoMemory };
 Cause cause_of(const std::exception_ptr& error);

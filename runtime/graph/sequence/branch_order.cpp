@@ -26,8 +26,14 @@ void collect_fork(NodeBase& node, std::vector<NodeBase*>& members, std::vector<s
   if (node.sequence() == nullptr || std::ranges::find(members, &node) != members.end()) return;
   members.push_back(&node);
   for (const BranchOrder::Branch& branch : node.sequence()->branch_order.branches)
-    // A branch without a rank begins with a transparent node, which belongs to the fork.
-    branch.rank != 0 ? ranks.push_back(branch.rank) : collect_fork(branch.inlet->node(), members, ranks);
+  // A branch without a rank begins with a transparent node, which belongs to the fork.
+  {
+    if (branch.rank != 0) {
+      ranks.push_back(branch.rank);
+    } else {
+      collect_fork(branch.inlet->node(), members, ranks);
+    }
+  }
 }
 
 }  // namespace

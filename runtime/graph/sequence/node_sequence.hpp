@@ -38,6 +38,13 @@ inline SequenceTracker* tracker_of(const NodeBase& node) {
   return sequence != nullptr ? sequence->tracker.get() : nullptr;
 }
 
+// Runs the action after the elements that wait in the node's sequencer, or at once if the node has none.
+template <class Action>
+void after_waiting_elements(const NodeBase& node, Action action, Delivery& delivery) {
+  if (Sequencer* const sequencer = sequencer_of(node)) return sequencer->after_waiting(std::move(action), delivery);
+  action(delivery);
+}
+
 // Whether the node is part of a fork that leads to a join, so that its branches have ranks.
 inline bool is_in_fork(const NodeBase& node) {
   const NodeSequence* const sequence = node.sequence();

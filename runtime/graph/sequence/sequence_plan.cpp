@@ -236,7 +236,11 @@ void run_in_sequence(NodeBase& from, Sequencer::Action action, Delivery& deliver
   const std::vector<Upstreams*> inlets = from.as_outlet()->downstreams().inlets();
   lock.unlock();
   Sequencer* const sequencer = inlets.empty() ? nullptr : sequencer_of(inlets.front()->node());
-  sequencer != nullptr ? sequencer->take_action(from, *inlets.front(), std::move(action), delivery) : action(delivery);
+  if (sequencer != nullptr) {
+    sequencer->take_action(from, *inlets.front(), std::move(action), delivery);
+  } else {
+    action(delivery);
+  }
 }
 
 }  // namespace penstock::detail

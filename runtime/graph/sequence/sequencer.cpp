@@ -225,7 +225,11 @@ void Sequencer::take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, ab
   if (is_next) {
     is_passing_ = true;
     // Only an element that may wait for a partner needs the separate delivery of deliver().
-    is_mark || !awaits_partners_ ? now(sender) : deliver(input, sender.stamp(), &sender, now);
+    if (is_mark || !awaits_partners_) {
+      now(sender);
+    } else {
+      deliver(input, sender.stamp(), &sender, now);
+    }
     reservation = {};
     is_passing_ = false;
   } else {
@@ -316,8 +320,13 @@ void Sequencer::deliver(const InputPtr& input, Stamp stamp, Delivery* sender, Pa
   }
   // Case 1: no node has held the delivery, so only its error remains to be passed on.
   if (own.immediate()) {
-    if (std::exception_ptr error = own.take_error())
-      sender != nullptr ? sender->fail(std::move(error)) : node_.graph()->report(std::move(error));
+    if (std::exception_ptr error = own.take_error()) {
+      if (sender != nullptr) {
+        sender->fail(std::move(error));
+      } else {
+        node_.graph()->report(std::move(error));
+      }
+    }
     return;
   }
   // If the join has held the element and emitted nothing, the element waits for a partner: it is *unpaired*.

@@ -35,7 +35,11 @@ void Sequencer::regulate(Input& input) const {
 // may be ahead of its partners by the in-flight limit, in addition to the limit of the node.
 void Sequencer::count_unpaired(Input& input, std::uint16_t first_queue, bool is_new) {
   Unpaired& unpaired = input.unpaired[first_queue];
-  is_new ? ++unpaired.elements : --unpaired.elements;
+  if (is_new) {
+    ++unpaired.elements;
+  } else {
+    --unpaired.elements;
+  }
   std::unique_ptr<Pause> ended;  // destroyed after the lock is released
   UniqueLock lock(sequence_mutex());
   if (unpaired.elements <= largest_capacity(input.tracker->upstream())) {

@@ -51,6 +51,21 @@ class Unavailable : public Error {
   bool is_outage() const override { return true; }
 };
 
+// A node cannot store a further element, because it has reached a limit such as max_keys or max_windows.
+class NodeIsFull : public Error {
+ public:
+  using Error::Error;
+};
+
+// A source cannot read on in a file or an object, for example because it is missing or damaged. The source stops, and no
+// policy skips the error.
+class UnreadableFile : public Error {
+ public:
+  using Error::Error;
+
+  bool is_outage() const override { return true; }
+};
+
 // Whether `error` is an Error whose is_outage() is true. False for null.
 bool is_outage(const std::exception_ptr& error);
 

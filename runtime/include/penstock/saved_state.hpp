@@ -199,7 +199,11 @@ class SavedValues {
   // Saves or loads an optional value.
   void maybe(std::optional<T>& value) const {
     if (!saved_.flag(value.has_value())) return;
-    saved_.is_loading() ? static_cast<void>(value.emplace(read())) : write(*value);
+    if (saved_.is_loading()) {
+      value.emplace(read());
+    } else {
+      write(*value);
+    }
   }
   // Saves or loads all values of a container.
   template <class Sequence>

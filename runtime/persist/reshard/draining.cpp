@@ -37,9 +37,17 @@ void SnapshotCoordinatorImpl::set_draining(bool is_draining) {
   for (const std::size_t root : roots_) {
     const auto* const source = plans_[root].node->as_source();
     if (source == nullptr || !source->throttle() || plans_[root].state.reshard_mode == ReshardMode::kCopy) continue;
-    is_draining ? source->throttle()->pause() : source->throttle()->resume();
+    if (is_draining) {
+      source->throttle()->pause();
+    } else {
+      source->throttle()->resume();
+    }
   }
-  is_draining ? drain_further() : static_cast<void>(clock_->loop()->cancel(drain_timer_));
+  if (is_draining) {
+    drain_further();
+  } else {
+    clock_->loop()->cancel(drain_timer_);
+  }
 }
 
 // Takes a snapshot unless one is open, and repeats that until the last snapshot has begun or the job has given up.

@@ -8,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include "runtime/files/followed_file.hpp"
 #include "runtime/files/open_object.hpp"
 
 namespace penstock::detail {
@@ -36,7 +37,7 @@ void keep_memory_of_blocks() {
   });
 }
 
-Split Split::before_position(const FollowedFile& file, std::uint64_t offset) {
+Split Split::before_position(const InputFile& file, std::uint64_t offset) {
   return {.path = file.path(),
           .version = file.status_now(),
           .first = offset,
@@ -48,8 +49,8 @@ Split Split::before_position(const FollowedFile& file, std::uint64_t offset) {
 // On the source's machine, the same inode is enough, even if the file has grown: no other file can have that inode
 // while the source keeps the file open. Elsewhere, the whole stamp must be equal. A network file system has another
 // device number on each machine, but a copy of the file hardly ever has the same inode and time.
-std::shared_ptr<FollowedFile> Split::open(const std::string& folder) const {
-  if (is_object_path(path)) return std::make_shared<FollowedFile>(path, version, ObjectReader::kTask);
+std::shared_ptr<InputFile> Split::open(const std::string& folder) const {
+  if (is_object_path(path)) return std::make_shared<OpenObject>(path, version, ObjectReader::kTask);
   const bool is_held_here = !kernel.empty() && kernel == kernel_of_machine();
   const auto is_same = [&](const FileStamp& now) {
     return now == version || (is_held_here && now.id() == version.id());

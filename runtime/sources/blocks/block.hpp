@@ -31,7 +31,7 @@
 
 #include "penstock/detail/graph/delivery.hpp"
 #include "runtime/files/background_call.hpp"
-#include "runtime/files/followed_file.hpp"
+#include "runtime/files/input_file.hpp"
 
 namespace penstock::detail {
 
@@ -47,10 +47,10 @@ struct Split {
 
   // Returns the split from `offset` to the position of the file. The source must keep the file open, and then it may
   // grow.
-  static Split before_position(const FollowedFile& file, std::uint64_t offset);
+  static Split before_position(const InputFile& file, std::uint64_t offset);
   // Returns null unless the path leads to the same file here. `folder` is the working folder of the source. An object is
   // checked only when it is read.
-  std::shared_ptr<FollowedFile> open(const std::string& folder = "") const;
+  std::shared_ptr<InputFile> open(const std::string& folder = "") const;
 
   std::string path;  // The source has found the file under this path.
   FileStamp version = {};

@@ -21,13 +21,19 @@ BlockSizes& block_sizes() {
   return sizes;
 }
 
+std::shared_ptr<BlockTaker> block_taker_after(NodeBase& source, const FileSetup& setup) {
+  const std::vector<NodePtr> next = downstreams_of(source);
+  const bool has_one_branch = source.as_outlet()->downstreams().count() == 1 && next.size() == 1;
+  auto* const taker =
+      has_one_branch && setup.setup_from != nullptr ? dynamic_cast<BlockTaker*>(next.front().get()) : nullptr;
+  return taker != nullptr ? std::shared_ptr<BlockTaker>(taker, [node = next.front()](BlockTaker* /*unowned*/) {})
+                          : nullptr;
+}
+
 std::shared_ptr<BlockExecutor> ExecutorFinder::find(NodeBase& source, const FileSetup& setup) {
   if (!shape_.take_change()) return executor_;
-  const std::vector<NodePtr> next = downstreams_of(source);
-  const Downstreams& all = source.as_outlet()->downstreams();
-  auto* const taker = all.count() == 1 && next.size() == 1 ? dynamic_cast<BlockTaker*>(next.front().get()) : nullptr;
-  const bool may_ask =
-      taker != nullptr && setup.setup_from != nullptr && !all.is_recorded() && !source.loop()->has_virtual_time();
+  const std::shared_ptr<BlockTaker> taker = block_taker_after(source, setup);
+  const bool may_ask = taker && !source.as_outlet()->downstreams().is_recorded() && !source.loop()->has_virtual_time();
   return executor_ = may_ask ? taker->block_executor(source, setup) : nullptr;
 }
 

@@ -18,8 +18,6 @@ constexpr std::size_t kUsualResultBytes = std::size_t{512} << 10;
 constexpr std::uint64_t kBytesForFewResults = 64;
 // The source searches so many bytes for the end of a block that it does not read.
 constexpr std::size_t kSearchedBytes = std::size_t{8} << 10;
-// In an object, it fetches these bytes for at most so many blocks at a time.
-constexpr std::size_t kMostFetchedEnds = 32;
 // A part that the source must read costs about as much as so many records.
 constexpr std::uint64_t kRecordsPerPart = 16;
 constexpr std::uint64_t kMostPausedBlocks = 8192;  // This counts blocks of the least size.
@@ -115,39 +113,39 @@ std::optional<TextBlocks::Chance> TextBlocks::chance_to_skip() {
   return now;
 }
 
+TextBlocks::End::End(const InputFile& file, std::uint64_t begin_of_block, std::uint64_t end_of_block)
+    : begin(end_of_block - std::min<std::uint64_t>(end_of_block - begin_of_block, kSearchedBytes)),
+      end(end_of_block),
+      range(file.open_range(end)) {
+  range->expect(begin, end - begin);
+}
+
 // Several ends are fetched at a time, or the source could submit only one block for each round trip.
-BackgroundCall* TextBlocks::prepare_skip(const FollowedFile& file) {
-  while (!ends_.empty() && ends_.front().begin() < file.position()) ends_.pop_front();
+BackgroundCall* TextBlocks::prepare_skip(const InputFile& file) {
+  while (!ends_.empty() && ends_.front().begin < file.position()) ends_.pop_front();
   const std::optional<Chance> now = chance_to_skip();
   if (!now) return nullptr;
-  const std::size_t wanted = std::min(now->executor->threads() + 1, kMostFetchedEnds);
+  const std::size_t wanted = std::min(now->executor->threads() + 1, file.most_ranges_ahead());
   const std::uint64_t size = file.status().size;
-  for (auto begin = ends_.empty() ? file.position() : ends_.back().end(); begin < size && ends_.size() < wanted;) {
-    const std::uint64_t end = std::min(begin + block_bytes_, size);
-    ends_.emplace_back(*file.object(), end - std::min<std::uint64_t>(end - begin, kSearchedBytes), end);
-    begin = end;
+  for (auto begin = ends_.empty() ? file.position() : ends_.back().end; begin < size && ends_.size() < wanted;) {
+    begin = ends_.emplace_back(file, begin, std::min(begin + block_bytes_, size)).end;
   }
-  return ends_.empty() ? nullptr : ends_.front().pending();
+  return ends_.empty() ? nullptr : ends_.front().range->pending(ends_.front().begin);
 }
 
 // Reads only the last bytes of the planned block, and returns the position after the last record that ends there.
-std::optional<std::uint64_t> TextBlocks::find_cut(const FollowedFile& file) {
-  const auto cut_in = [this](std::string_view bytes, std::uint64_t from) {
-    const std::size_t found = bytes.rfind(parser_.record_end().value_or('\n'));
-    return found != std::string::npos ? std::optional(from + found + 1) : std::nullopt;
+std::optional<std::uint64_t> TextBlocks::find_cut(const InputFile& file) {
+  const auto cut_in = [this](const End& last) -> std::optional<std::uint64_t> {
+    if (last.range->pending(last.begin) != nullptr) return std::nullopt;
+    const std::size_t found = last.range->read(last.begin, kSearchedBytes).rfind(parser_.record_end().value_or('\n'));
+    return found != std::string::npos ? std::optional(last.begin + found + 1) : std::nullopt;
   };
-  if (file.object() != nullptr) {
-    if (ends_.empty() || ends_.front().pending() != nullptr) return std::nullopt;
-    const std::uint64_t from = ends_.front().begin();
-    return cut_in(ends_.front().bytes_from(from), from);
-  }
+  if (!ends_.empty()) return cut_in(ends_.front());
   const std::uint64_t end = std::min(file.position() - open_.size() + block_bytes_, file.status().size);
-  if (end <= file.position()) return std::nullopt;
-  const std::uint64_t from = end - std::min<std::uint64_t>(end - file.position(), kSearchedBytes);
-  return cut_in(file.bytes_at(from, end - from), from);
+  return end > file.position() ? cut_in(End(file, file.position(), end)) : std::nullopt;
 }
 
-bool TextBlocks::skip_in(const std::shared_ptr<FollowedFile>& file) {
+bool TextBlocks::skip_in(const std::shared_ptr<InputFile>& file) {
   const std::optional<Chance> now = chance_to_skip();
   const std::optional<std::uint64_t> end = now ? find_cut(*file) : std::nullopt;
   if (!end) return false;
@@ -236,27 +234,24 @@ void TextBlocks::set_back(const Block& block) {
 
 std::optional<Found> TextBlocks::feed_from(Block& block) {
   const auto size =
-      static_cast<std::size_t>(std::min<std::uint64_t>(block.own_until - block.used, FollowedFile::kChunkBytes));
-  if (block.file && block.file->object() != nullptr) {
-    if (!block.stream) block.stream = std::make_unique<ObjectStream>(*block.file->object(), block.offset + block.size);
-    const std::uint64_t position = block.offset + block.used;
-    block.stream->expect(position, block.own_until - block.used);
-    if (BackgroundCall* const call = block.stream->pending(position)) return Found::waiting_for(call);
-    const std::string_view bytes = block.stream->read(position, size);
-    block.used += bytes.size();
-    parser_.append(bytes);
-    return std::nullopt;
+      static_cast<std::size_t>(std::min<std::uint64_t>(block.own_until - block.used, InputFile::kChunkBytes));
+  std::string_view bytes;
+  if (!block.file) {
+    bytes = std::string_view(block.bytes).substr(block.used, size);
+  } else {
+    try {
+      if (!block.range) block.range = block.file->open_range(block.offset + block.size);
+      const std::uint64_t position = block.offset + block.used;
+      block.range->expect(position, block.own_until - block.used);
+      if (BackgroundCall* const call = block.range->pending(position)) return Found::waiting_for(call);
+      bytes = block.range->read(position, size);
+    } catch (const FileError& error) {
+      throw UnreadableFile(setup_.subject() + ": " + error.what());
+    }
+    if (bytes.empty())
+      throw UnreadableFile(setup_.subject() + ": lost bytes, because the file was truncated before they were read");
   }
-  std::string read;
-  try {
-    if (block.file) read = block.file->bytes_at(block.offset + block.used, size);
-  } catch (const FileError& error) {
-    throw UnreadableFile(setup_.subject() + ": " + error.what());
-  }
-  if (block.file && read.size() < size)
-    throw UnreadableFile(setup_.subject() + ": lost bytes, because the file was truncated before they were read");
-  const std::string_view bytes = block.file ? read : std::string_view(block.bytes).substr(block.used, size);
-  block.used += size;
+  block.used += bytes.size();
   parser_.append(bytes);
   return std::nullopt;
 }

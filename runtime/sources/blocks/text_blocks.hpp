@@ -17,7 +17,7 @@
 #include <string>
 #include <string_view>
 
-#include "runtime/files/open_object.hpp"
+#include "runtime/files/object_store.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 #include "runtime/sources/text/file_parser.hpp"
 
@@ -33,9 +33,9 @@ class TextBlocks {
   // Stores the bytes, or gives them to the parser.
   void append(std::string_view bytes);
   // Makes a block of the next bytes of the file without reading them, and moves the file. Returns false if it cannot.
-  bool skip_in(const std::shared_ptr<FollowedFile>& file);
-  // Fetches the bytes of an object in which skip_in() cuts its next blocks. Returns the call to wait for, or null.
-  BackgroundCall* prepare_skip(const FollowedFile& file);
+  bool skip_in(const std::shared_ptr<InputFile>& file);
+  // Opens the ranges in which skip_in() cuts its next blocks, if that saves time. Returns the call to wait for, or null.
+  BackgroundCall* prepare_skip(const InputFile& file);
 
   // Call it when the parser needs more bytes. Returns the results of a worker, kWait for a task or a request, or
   // kNothing if the source must read more of the file. Returns no value if it has given the parser bytes. Throws
@@ -53,16 +53,24 @@ class TextBlocks {
   // A block whose task was submitted.
   struct Block {
     std::uint64_t size = 0;
-    std::string bytes;                   // This is empty if the block has a file.
-    std::shared_ptr<FollowedFile> file;  // The block begins at `offset` of this file.
+    std::string bytes;                // This is empty if the block has a file.
+    std::shared_ptr<InputFile> file;  // The block begins at `offset` of this file.
     std::uint64_t offset = 0;
     // This is the state of the parser that the worker has assumed.
     std::string notes;
     std::shared_ptr<ReadAhead::Task> task = std::make_shared<ReadAhead::Task>();
-    std::uint64_t setbacks = 0;                 // This was the value of setbacks_ when the block was submitted.
-    std::uint64_t used = 0;                     // The source has moved past so many bytes.
-    std::uint64_t own_until = 0;                // The parser gets the bytes before this position.
-    std::unique_ptr<ObjectStream> stream = {};  // This fetches the bytes of an object that the parser gets.
+    std::uint64_t setbacks = 0;                   // This was the value of setbacks_ when the block was submitted.
+    std::uint64_t used = 0;                       // The source has moved past so many bytes.
+    std::uint64_t own_until = 0;                  // The parser gets the bytes before this position.
+    std::unique_ptr<FileRangeReader> range = {};  // This reads the bytes of the file that the parser gets.
+  };
+  // The last bytes of a planned block, in which it will be cut.
+  struct End {
+    End(const InputFile& file, std::uint64_t begin_of_block, std::uint64_t end_of_block);
+
+    std::uint64_t begin;
+    std::uint64_t end;
+    std::unique_ptr<FileRangeReader> range;
   };
   // The things that the submission of another block needs.
   struct Chance {
@@ -72,7 +80,7 @@ class TextBlocks {
 
   std::optional<Chance> chance();
   std::optional<Chance> chance_to_skip();
-  std::optional<std::uint64_t> find_cut(const FollowedFile& file);
+  std::optional<std::uint64_t> find_cut(const InputFile& file);
   // Submits the first collected bytes as a block. Returns false if no record ends in them.
   bool cut(const Chance& chance);
   void submit(Block block, const Chance& chance, Split split);
@@ -87,9 +95,9 @@ class TextBlocks {
   FileParser& parser_;
   ReadAhead ahead_{setup_};
   std::deque<Block> blocks_;
-  std::list<ObjectRange> ends_;  // These are the last bytes of the next blocks of an object.
-  std::string open_;             // These bytes follow the blocks.
-  std::string spare_;            // This keeps the memory of an earlier block.
+  std::list<End> ends_;  // These were opened ahead for the next blocks.
+  std::string open_;     // These bytes follow the blocks.
+  std::string spare_;    // This keeps the memory of an earlier block.
   bool is_open_ = false;
   bool is_draining_ = false;
   // The next block should have this size. A small block of an object would mostly wait for its request.

@@ -6,7 +6,6 @@
 #include <string_view>
 
 #include "runtime/files/checksum.hpp"
-#include "runtime/files/file_identity.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -17,19 +16,16 @@ constexpr std::uint64_t kComparedAtOnce = std::uint64_t{64} << 10;
 // This many lines near the start are remembered, to recognise the file after a correction.
 constexpr std::size_t kSampledLines = 8;
 
-std::uint64_t checksum_of_start(const FollowedFile& file, std::uint64_t size) {
-  if (file.object() != nullptr) return checksum_of_etag(file.status());
+std::uint64_t checksum_of_start(const InputFile& file, std::uint64_t size) {
   Checksum sum;
   for (std::uint64_t at = 0; at < size; at += kComparedAtOnce)
     sum.add(file.bytes_at(at, std::min(kComparedAtOnce, size - at)));
   return sum.all_bits();
 }
 
-// Returns the checksums of the complete lines near the start, without the first one, which may be a header. An
-// object has none, because the loop must not wait for its bytes.
-std::vector<std::uint64_t> checksums_of_lines(const FollowedFile& file) {
-  if (file.object() != nullptr) return {};
-  const std::string start = file.bytes_at(0, kComparedAtOnce);
+// Returns the checksums of the complete lines near the start, without the first one, which may be a header.
+std::vector<std::uint64_t> checksums_of_lines(const InputFile& file) {
+  const std::string start = file.bytes_at_hand(0, kComparedAtOnce);
   std::vector<std::uint64_t> sums;
   for (std::size_t begin = 0, end = 0; (end = start.find('\n', begin)) != std::string::npos; begin = end + 1) {
     std::string_view line = std::string_view(start).substr(begin, end - begin);
@@ -41,23 +37,26 @@ std::vector<std::uint64_t> checksums_of_lines(const FollowedFile& file) {
 
 }  // namespace
 
-void BadRecords::add(const FollowedFile& file, bool is_handled) {
+void BadRecords::add(const InputFile& file, bool is_handled) {
   if (!is_handled) ++raised_;
   // Only the first bad record takes the checksums.
   if (checked_bytes_ > 0) return;
   const std::uint64_t size = std::min(file.status().size, kMostComparedBytes);
-  checksum_ = checksum_of_start(file, size);
+  // The lines are sampled only if the bytes must be read anyway, because the loop must not wait for the network.
+  checksum_ = file.fingerprint([&] {
+    const std::vector<std::uint64_t> lines = checksums_of_lines(file);
+    lines_.resize(std::min(lines.size(), kSampledLines));
+    for (std::size_t i = 0; i < lines_.size(); ++i) lines_[i] = lines[i * lines.size() / lines_.size()];
+    return checksum_of_start(file, size);
+  });
   checked_bytes_ = size;
-  const std::vector<std::uint64_t> lines = checksums_of_lines(file);
-  const std::size_t sampled = std::min(lines.size(), kSampledLines);
-  for (std::size_t i = 0; i < sampled; ++i) lines_.push_back(lines[i * lines.size() / sampled]);
 }
 
-bool BadRecords::has_changed(const FollowedFile& file) const {
-  return checked_bytes_ > 0 && checksum_of_start(file, checked_bytes_) != checksum_;
+bool BadRecords::has_changed(const InputFile& file) const {
+  return checked_bytes_ > 0 && file.fingerprint([&] { return checksum_of_start(file, checked_bytes_); }) != checksum_;
 }
 
-bool BadRecords::is_corrected_in(const FollowedFile& file) const {
+bool BadRecords::is_corrected_in(const InputFile& file) const {
   if (raised_ > 0 || lines_.empty()) return raised_ > 0;
   const std::vector<std::uint64_t> now = checksums_of_lines(file);
   const auto kept =

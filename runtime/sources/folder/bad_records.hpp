@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "penstock/saved_state.hpp"
-#include "runtime/files/followed_file.hpp"
+#include "runtime/files/input_file.hpp"
 
 namespace penstock::detail {
 
@@ -16,18 +16,18 @@ namespace penstock::detail {
 class BadRecords {
  public:
   // Notes a bad record. `is_handled` says that the error policy skips the record or makes it a dead letter.
-  void add(const FollowedFile& file, bool is_handled);
+  void add(const InputFile& file, bool is_handled);
   bool is_empty() const { return checked_bytes_ == 0; }
   // Returns the number of bad records that were raised as errors, because no policy has handled them.
   std::uint64_t raised() const { return raised_; }
 
   // Whether the file has changed within the bytes that it had at the first bad record. A correction often keeps its
   // size.
-  bool has_changed(const FollowedFile& file) const;
+  bool has_changed(const InputFile& file) const;
   // Whether a file that has changed is a correction of the old one, rather than new data under the old name. After a
   // raised error, it always counts as a correction. If a policy has handled all bad records, it counts only if it still
   // has at least half of some sampled old lines.
-  bool is_corrected_in(const FollowedFile& file) const;
+  bool is_corrected_in(const InputFile& file) const;
 
   // Saves or loads this object within the saved row of its file. It saves nothing for a file without bad records,
   // unless `is_followed` says that more fields follow in that row.

@@ -4,41 +4,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "runtime/files/checksum.hpp"
-#include "runtime/files/object_store.hpp"
 #include "runtime/sources/folder/file_positions.hpp"
+#include "runtime/sources/folder/folder_paths.hpp"
 #include "runtime/state/afresh.hpp"
 
 namespace penstock::detail {
 namespace {
 
-constexpr std::string_view kFolderAbove = "../";
-// An earlier release has saved only a checksum of the path. A wider pattern recognises those objects without it.
-constexpr const char* kUnknownFolder = "s3://(another folder)/";
 // This many files suffice to tell whether a folder is a copy.
 constexpr std::size_t kMostComparedWithFormer = 64;
-
-// In these functions, the path of a folder is absolute, and ends with a slash.
-void go_to_folder_above(std::string& folder) {
-  if (folder.size() > 1) folder.resize(folder.rfind('/', folder.size() - 2) + 1);
-}
-
-std::string path_from_folder(std::string folder, std::string_view name) {
-  for (; name.starts_with(kFolderAbove); name.remove_prefix(kFolderAbove.size())) go_to_folder_above(folder);
-  return folder.append(name);
-}
-
-std::string name_from_folder(std::string folder, const std::string& path) {
-  std::string name;
-  for (; !path.starts_with(folder) && folder.size() > 1; go_to_folder_above(folder)) name += kFolderAbove;
-  return path.starts_with(folder) ? name + path.substr(folder.size()) : path;
-}
-
-std::string real_folder(const std::filesystem::path& path) { return (real_path(path) / "").string(); }
-
-std::string_view without_bucket(std::string_view path) {
-  return path.substr(std::min(path.find('/', kObjectScheme.size()), path.size()));
-}
 
 std::string without_digits(std::string path) {
   std::erase_if(path, [](char each) { return each >= '0' && each <= '9'; });
@@ -49,61 +23,19 @@ std::string without_digits(std::string path) {
 
 bool FilePositions::is_outside(std::string_view name) { return name.starts_with(kFolderAbove); }
 
-std::uint64_t FilePositions::id_of_folder(const std::string& path) const {
-  return pattern_.is_of_objects() ? Checksum().add(path).all_bits() : stamp_of_target(path).inode;
-}
-
-FilePositions::Folder FilePositions::present_folder() const {
-  const std::string spelled = pattern_.path_of("");
-  if (pattern_.is_of_objects()) return {.id = id_of_folder(spelled), .path = spelled, .from_job = spelled};
-  const FileStamp stamp = stamp_of_target(spelled);
-  const std::string path = real_folder(spelled);
-  return {.id = stamp.inode,
-          .born = stamp.born,
-          .path = path,
-          .from_job = job_folder_.empty() ? path : name_from_folder(job_folder_, path)};
+// Returns where the folder of the last run is now, which depends on whether it has moved with the job. An absolute
+// `from_job` says that it cannot move.
+std::string FilePositions::former_path() const {
+  if (folder_.from_job == folder_.path || job_folder_.empty()) return folder_.path;
+  const std::string moved = path_from_folder(job_folder_, folder_.from_job);
+  std::error_code missing;
+  return std::filesystem::is_directory(moved, missing) ? moved : folder_.path;
 }
 
 // A state on a server has no folder, so the working folder stands for that of the job.
 void FilePositions::note_state_file(const std::filesystem::path& path) {
   job_folder_ = real_folder(path.parent_path());
   has_state_on_server_ = path.empty();
-}
-
-// Returns where the folder of the last run is now, which depends on whether it has moved with the job.
-std::string FilePositions::former_path() const {
-  if (folder_.path.empty() || is_object_path(folder_.path) || job_folder_.empty()) return folder_.path;
-  const std::string moved = path_from_folder(job_folder_, folder_.from_job);
-  std::error_code missing;
-  return std::filesystem::is_directory(moved, missing) ? moved : folder_.path;
-}
-
-FormerObjects FilePositions::former_objects() const {
-  FormerObjects objects;
-  if (!is_object_path(folder_.path)) return objects;
-  const auto add = [&](const File& file) {
-    std::string path = path_from_folder(folder_.path, file.name);
-    if (file.records > 0 && !path.starts_with(kUnknownFolder)) objects[file.sample] = std::move(path);
-  };
-  for (const auto& [number, row] : absent_) {
-    if (row->stage == Stage::kOutside) add(*row);
-  }
-  const bool is_other = has_another_folder();
-  for (const auto& [name, row] : rows_) {
-    if (is_other && (*row)->stage != Stage::kGone) add(**row);
-    if (!is_other) objects.erase((*row)->sample);
-  }
-  return objects;
-}
-
-// A new folder may get the inode of a deleted one, so a local folder must also contain a known file.
-bool FilePositions::is_former_folder(const std::string& path) const {
-  const auto is_there = [&path](const auto& row) {
-    const FileStamp& known = (*row.second)->version;
-    const std::optional<FileStamp> now = FileStamp::of_regular(path + row.first);
-    return now && now->inode == known.inode && now->modified == known.modified;
-  };
-  return id_of_folder(path) == folder_.id && (pattern_.is_of_objects() || std::ranges::any_of(rows_, is_there));
 }
 
 // Looks for the former folder by its id, on the way to the listed files. Returns an empty text if it is not there.
@@ -115,13 +47,7 @@ std::string FilePositions::find_former_folder(const std::string& present, const 
       if (!parents.insert(path.substr(0, slash + 1)).second) break;
     }
   }
-  // Earlier releases did not save the path. The folder of yesterday is probably beside that of today.
-  if (folder_.path.empty() && !pattern_.is_of_objects()) {
-    std::error_code error;
-    for (std::filesystem::directory_iterator it(path_from_folder(present, kFolderAbove), error), end;
-         !error && it != end; it.increment(error))
-      parents.insert(real_folder(it->path()));
-  }
+  if (folder_.path.empty()) parents.merge(folders_beside(present));
   const auto former = std::ranges::find_if(parents, [this](const auto& path) { return is_former_folder(path); });
   return former != parents.end() ? *former : "";
 }
@@ -145,12 +71,11 @@ FilePositions::Likeness FilePositions::likeness_of(const SeenFiles& seen) const 
     if (known == nullptr || known->records == 0) continue;
     if (likeness.compared == kMostComparedWithFormer) break;
     ++likeness.compared;
-    const auto file = pattern_.is_of_objects() ? nullptr : FollowedFile::open(pattern_.path_of(name), true);
-    if (file ? !known->is_start_of(*file) : known->sample != checksum_of_etag(*version)) continue;
+    if (!has_content_of(*known, *version)) continue;
     ++likeness.equal;
     likeness.bytes += known->version.size;
     likeness.is_unfinished = likeness.is_unfinished || known->is_begun();
-    if (file && (known->version == *version || known->has_given_its_time_to(*version))) ++likeness.with_old_time;
+    if (has_time_of(*known, *version)) ++likeness.with_old_time;
   }
   return likeness;
 }
@@ -178,9 +103,7 @@ bool FilePositions::is_copy_of(const std::string& former, bool remains, const Se
   if (keeps_times && !remains && !is_next_day) return true;
   // Short files are often equal by chance.
   if (!keeps_times && bytes < kConvincingBytes && is_next_day) return false;
-  const bool has_other_bucket =
-      pattern_.is_of_objects() && without_bucket(former) == without_bucket(pattern_.path_of(""));
-  const bool is_copy = keeps_times || !remains || likeness.is_unfinished || has_other_bucket;
+  const bool is_copy = keeps_times || !remains || likeness.is_unfinished || is_same_place_elsewhere(former);
   const std::string start =
       setup_.subject() + ": the folder has the same files as '" + former + "' had in the last run";
   if (is_copy) {
@@ -193,8 +116,7 @@ bool FilePositions::is_copy_of(const std::string& former, bool remains, const Se
   return is_copy;
 }
 
-void FilePositions::follow_folder(const std::vector<std::string>& names, const SeenFiles& seen, Shard shard,
-                                  bool has_former_objects) {
+void FilePositions::follow_folder(const std::vector<std::string>& names, const SeenFiles& seen, Shard shard) {
   // A folder without files may be mistyped or not mounted, so the decision waits.
   if (names.empty()) return;
   const Folder present = present_folder();
@@ -203,7 +125,7 @@ void FilePositions::follow_folder(const std::vector<std::string>& names, const S
   std::string former = is_same || folder_.id == 0 ? present.path : find_former_folder(present.path, names);
   const bool is_found = !former.empty();
   if (!is_found && present.path != folder_.path && present.from_job != folder_.from_job) {
-    former = folder_.path.empty() && pattern_.is_of_objects() ? kUnknownFolder : former_path();
+    former = folder_.path.empty() ? unknown_folder() : former_path();
   }
   const bool is_new_folder = !is_found || (present.born != 0 && folder_.born != 0 && present.born != folder_.born);
   const bool has_old_place = former.empty() || former == present.path;
@@ -212,11 +134,9 @@ void FilePositions::follow_folder(const std::vector<std::string>& names, const S
   if (is_new_folder && has_old_place && is_added_up_ && !is_copied_job && !folder_.path.empty())
     warn_of_replaced_folder(seen);
   // Files and objects cannot be compared, so their names stay the same.
-  if (!former.empty() && former != present.path && is_object_path(former) == pattern_.is_of_objects()) {
+  if (!former.empty() && former != present.path && is_in_storage(former)) {
     const bool is_nested = is_found && (former.starts_with(present.path) || present.path.starts_with(former));
-    const auto is_there = [&former](const auto& row) { return FileStamp::of_regular(former + row.first).has_value(); };
-    const bool remains = pattern_.is_of_objects() ? has_former_objects : std::ranges::any_of(rows_, is_there);
-    if (is_nested || !is_copy_of(former, remains, seen)) {
+    if (is_nested || !is_copy_of(former, has_known_files(former), seen)) {
       check_shard(former, present.path, is_nested, shard);
       rename_files(former, present.path);
     }
@@ -262,7 +182,7 @@ void FilePositions::rename_files(const std::string& former, const std::string& p
   }
   std::sort(files.begin() + absent, files.end(),
             [](const File& a, const File& b) { return a.version.modified < b.version.modified; });
-  second_names_.clear();
+  note_new_names();
   gone_names_.clear();
   for (auto& [name, row] : kept) put(std::move(row));
   for (File& file : files) {

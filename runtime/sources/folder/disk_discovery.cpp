@@ -18,9 +18,10 @@ bool is_broken_link(const std::string& path) {
 
 }  // namespace
 
-DiskDiscovery::DiskDiscovery(const FileSetup& setup, const FilePattern& pattern, Shard shard, FilePositions& positions,
+DiskDiscovery::DiskDiscovery(const FileSetup& setup, const FilePattern& pattern, Shard shard, DiskPositions& positions,
                              const Loop& loop)
     : FileDiscovery(setup, pattern, shard, positions, loop),
+      files_(positions),
       now_(loop.now()),
       watch_(setup.watch ? std::make_unique<ChangeWatch>() : nullptr),
       settling_({setup.kind, setup.settle_time, [this](const auto& file) { return looks_unfinished(file); }}, pattern,
@@ -57,7 +58,11 @@ BackgroundCall* DiskDiscovery::look() {
 std::vector<std::string> DiskDiscovery::list(SeenFiles& seen) {
   is_watched_ = is_local_ = true;
   entries_ = 0;
-  pattern_.is_one_file() ? listed_.push_back(pattern_.parts().front()) : lister_.list();
+  if (pattern_.is_one_file()) {
+    listed_.push_back(pattern_.parts().front());
+  } else {
+    lister_.list();
+  }
   const Duration pause = std::max<Duration>(setup_.poll_interval, kPausePerEntry * static_cast<std::int64_t>(entries_));
   may_list_ = now_ + pause;
   must_list_ = now_ + (is_local_ && is_watched_ ? std::min<Duration>(pause, std::chrono::hours{1}) * kTrust : pause);
@@ -69,7 +74,7 @@ std::vector<std::string> DiskDiscovery::list(SeenFiles& seen) {
   }
   if (shard_.count > 1) warn_of_links_in_other_shards(seen);
   positions_.follow_folder(listed_, seen, shard_);
-  positions_.add_known(seen);
+  files_.add_known(seen);
   settling_.forget_writers([&](const std::string& name) { return !seen.contains(name); });
   return std::exchange(listed_, {});
 }
@@ -132,7 +137,7 @@ void DiskDiscovery::note_change(const std::string& folder, const std::string& en
 bool DiskDiscovery::is_second_name(const std::string& name, const FileStamp& version) {
   const FilePositions::File* const known = positions_.find(name);
   if (known != nullptr && (known->version.inode == version.inode || known->is_begun())) return false;
-  std::string first = positions_.note_second_name(name, version);
+  std::string first = files_.note_second_name(name, version);
   if (first.empty()) first = real_name_of(name, version);
   if (first.empty()) return false;
   skipped_.warn(name, "the file is read only once, so this name is skipped. It is a link to '" +
@@ -153,7 +158,7 @@ void DiskDiscovery::note_all(SeenFiles& seen) {
   }
   // The first files of a folder that was empty show whether it is the former one.
   if (watch_ && !seen.empty() && positions_.has_another_folder()) list(seen);
-  positions_.follow(seen);
+  files_.follow(seen);
   for (const auto& [name, version] : seen) note(name, version);
   settling_.promote(now_, [this](const std::string& name, const FileStamp& version) {
     if (version.size > 0) add_ready(name, version);
@@ -207,11 +212,11 @@ bool DiskDiscovery::looks_unfinished(const std::shared_ptr<FollowedFile>& file) 
   }
 }
 
-bool DiskDiscovery::confirm(const ArrivedFile& taken, const FollowedFile* file) {
+bool DiskDiscovery::confirm(const ArrivedFile& taken, const InputFile* file) {
   if (!FileDiscovery::confirm(taken, file)) return false;
   // Another name of the file may have been begun since this one was found.
-  if (positions_.knows(file->status()) && is_second_name(taken.name, file->status())) return false;
-  const bool is_open = settling_.is_written(taken.name, *file);
+  if (files_.knows(file->status()) && is_second_name(taken.name, file->status())) return false;
+  const bool is_open = settling_.is_written(taken.name, static_cast<const FollowedFile&>(*file));
   if (is_open && !watch_)
     warn_of_input(
         setup_.subject_of(file->path()) +

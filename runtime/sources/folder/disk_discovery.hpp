@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "runtime/files/change_watch.hpp"
+#include "runtime/sources/folder/disk_positions.hpp"
 #include "runtime/sources/folder/file_discovery.hpp"
 #include "runtime/sources/folder/settling_files.hpp"
 #include "runtime/sources/folder/skipped_files.hpp"
@@ -28,11 +29,11 @@ class DiskDiscovery final : public FileDiscovery, private FileLister::Listener {
   static constexpr int kTrust = 50;
 
   // The references must outlive the object. Throws UnreadableFile if nothing matches, and nothing will.
-  DiskDiscovery(const FileSetup& setup, const FilePattern& pattern, Shard shard, FilePositions& positions,
+  DiskDiscovery(const FileSetup& setup, const FilePattern& pattern, Shard shard, DiskPositions& positions,
                 const Loop& loop);
 
   BackgroundCall* look() override;
-  bool confirm(const ArrivedFile& taken, const FollowedFile* file) override;
+  bool confirm(const ArrivedFile& taken, const InputFile* file) override;
 
   bool expects_more() const override { return settling_.held_from() != TimePoint::max(); }
   std::vector<std::string> pending() const override;
@@ -53,6 +54,7 @@ class DiskDiscovery final : public FileDiscovery, private FileLister::Listener {
   void note(const std::string& name, const std::optional<FileStamp>& version);
   bool looks_unfinished(const std::shared_ptr<FollowedFile>& file) const;
 
+  DiskPositions& files_;
   TimePoint now_;  // the time of the last look
 
   const std::unique_ptr<ChangeWatch> watch_;

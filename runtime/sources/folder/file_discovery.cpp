@@ -31,7 +31,7 @@ std::optional<ArrivedFile> FileDiscovery::take() {
   return ArrivedFile{std::move(file.key()), file.mapped()};
 }
 
-bool FileDiscovery::confirm(const ArrivedFile& taken, const FollowedFile* file) {
+bool FileDiscovery::confirm(const ArrivedFile& taken, const InputFile* file) {
   taken_.erase(taken.name);
   if (file == nullptr) {
     warn_of_input(setup_.subject_of(pattern_.path_of(taken.name)) +

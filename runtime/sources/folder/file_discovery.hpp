@@ -38,7 +38,7 @@ class FileDiscovery {
   std::optional<ArrivedFile> take();
   // Checks a taken file when its turn has come. If it returns false, the file is skipped, or take() returns it again
   // later. `file` is null if the file is gone.
-  virtual bool confirm(const ArrivedFile& taken, const FollowedFile* file);
+  virtual bool confirm(const ArrivedFile& taken, const InputFile* file);
   // Says that the source has found a change itself, which a listing in progress may have missed.
   virtual void distrust_listing() {}
 

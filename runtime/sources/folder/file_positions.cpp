@@ -55,14 +55,6 @@ const FilePositions::File* FilePositions::find(const std::string& name) const {
   return row != rows_.end() ? &**row->second : nullptr;
 }
 
-void FilePositions::add_known(SeenFiles& seen) {
-  // An empty folder with another inode is probably a mount point without its file system. Its files have not left.
-  if ((seen.empty() && !has_read_folder()) || (!folder_.path.empty() && has_another_folder())) return;
-  for (const auto& [name, row] : rows_) {
-    if (!seen.contains(name)) seen[name] = is_outside(name) ? std::nullopt : version_at(pattern_.path_of(name));
-  }
-}
-
 FilePositions::Row* FilePositions::put(std::unique_ptr<Row> row) {
   // When the index by inode has grown too large, remove its entries that are out of date.
   if (names_.size() > 2 * (rows_.size() + kMostAbsent)) {
@@ -76,38 +68,6 @@ FilePositions::Row* FilePositions::put(std::unique_ptr<Row> row) {
   if (file.stage != Stage::kGone || !names_.contains(file.version.inode)) names_[file.version.inode] = file.name;
   if (file.stage == Stage::kGone && file.digest != 0) gone_names_[file.digest] = file.name;
   return (rows_[file.name] = std::move(row)).get();
-}
-
-std::string FilePositions::note_second_name(const std::string& name, const FileStamp& file) {
-  const auto known = names_.find(file.inode);
-  if (known == names_.end()) return "";
-  const std::string& first = known->second;
-  const File* const row = first != name ? find(first) : nullptr;
-  if (row == nullptr || row->version.inode != file.inode || !pattern_.matches(first)) return "";
-  if (version_at(pattern_.path_of(first)).value_or(FileStamp()).id() != file.id()) return "";
-  second_names_[file.inode].insert(name);
-  return first;
-}
-
-void FilePositions::follow(SeenFiles& seen) {
-  add_second_names(seen);
-  follow_replaced(seen);
-  follow_departures(seen);
-  for (const auto& [name, version] : seen) {
-    if (version && !absent_.empty() && !rows_.contains(name)) follow_return(name, *version);
-  }
-}
-
-// If a file loses the name under which it was read, that counts as a rename to another of its names.
-void FilePositions::add_second_names(SeenFiles& seen) {
-  if (second_names_.empty()) return;
-  for (const auto& [name, version] : seen) {
-    const File* const known = find(name);
-    if (known == nullptr || (version && version->inode == known->version.inode)) continue;
-    const auto others = second_names_.extract(known->version.inode);
-    if (!others) continue;
-    for (const std::string& other : others.mapped()) seen.try_emplace(other, version_at(pattern_.path_of(other)));
-  }
 }
 
 // Handles the known files that have left their names. A rotation renames several files at once, so all of them leave
@@ -151,7 +111,7 @@ void FilePositions::follow_departures(const SeenFiles& seen) {
     if (!rows_.contains(name)) continue;
     if (!seen.at(name)) {  // otherwise begin() compares the file that has replaced it
       std::unique_ptr<Row> row = std::move(rows_.extract(name).mapped());
-      if (!pattern_.is_of_objects() && follow_compression(row)) continue;
+      if (follow_compression(row)) continue;
       if ((*row)->stage == Stage::kFinished) merged_.note_departure((*row)->summary());
       if (!(*row)->is_finished()) {
         note_loss(std::move(row));
@@ -214,49 +174,6 @@ void FilePositions::warn_of_archives(const std::string& old, const SeenFiles& se
   }
 }
 
-// Moves the rows of changed files to their compressed forms, if these exist. After a file was compressed, another one
-// may have taken its name, and even its inode.
-void FilePositions::follow_replaced(const SeenFiles& seen) {
-  for (const auto& [name, version] : seen) {
-    const File* const known = find(name);
-    if (known == nullptr || !version || version->modified == known->version.modified) continue;
-    if (follow_compression(rows_.at(name))) rows_.erase(name);
-  }
-}
-
-// Whether the file at `name` is the known one. An equal inode is no proof: a new file may get the inode of a deleted
-// one, and within a tick of the clock also its times.
-bool FilePositions::was_renamed_to(const File& known, const std::string& name) const {
-  const auto file = FollowedFile::open(pattern_.path_of(name), true);
-  if (!file || (known.version.generation != 0 && generation_of_open(file->handle()) != known.version.generation))
-    return false;
-  return (known.version.born != 0 ? file->status().born == known.version.born : file->status() == known.version) &&
-         known.is_start_of(*file);
-}
-
-// Moves the row to the compressed or decompressed form of its file, and returns whether there is one. gzip and zstd
-// keep the time of a file in both directions.
-bool FilePositions::follow_compression(std::unique_ptr<Row>& row) {
-  const std::string old = (*row)->name;
-  for (const std::string ending : {".gz", ".zst"}) {
-    const std::string name = old.ends_with(ending) ? old.substr(0, old.size() - ending.size()) : old + ending;
-    const auto version = rows_.contains(name) ? std::nullopt : version_at(pattern_.path_of(name));
-    if (!version || version->modified != (*row)->version.modified || !pattern_.matches(name)) continue;
-    const auto file = FollowedFile::open(pattern_.path_of(name), true);
-    if (!file) continue;
-    File& known = row->change();
-    known.name = name;
-    known.version = *version;
-    known.sample = sample_of_ends(*file, version->size);
-    known.place = {.records = known.records};
-    known.bad = {};
-    known.digest = 0;
-    put(std::move(row));
-    return true;
-  }
-  return false;
-}
-
 // Keeps the row of a file that has vanished before its end, so that the source can continue if the file comes back.
 void FilePositions::note_loss(std::unique_ptr<Row> row) {
   const std::string name = (*row)->name;
@@ -272,7 +189,7 @@ void FilePositions::note_loss(std::unique_ptr<Row> row) {
   rows_[name] = std::move(row);
 }
 
-FilePositions::Row* FilePositions::begin(const std::string& name, FollowedFile& file) {
+FilePositions::Row* FilePositions::begin(const std::string& name, InputFile& file) {
   const File* const known = find(name);
   File now = known != nullptr ? *known : File{.name = name};
   const bool is_wanted = known == nullptr || has_news(now, file);
@@ -281,16 +198,16 @@ FilePositions::Row* FilePositions::begin(const std::string& name, FollowedFile& 
   now.version = file.status();
   if (known == nullptr) warn_if_maybe_forgotten(now);
   // The generation is not saved.
-  if (setup_.watch && file.object() == nullptr) now.version.generation = generation_of_open(file.handle());
+  if (setup_.watch) now.version.generation = file.generation();
   now.sample = setup_.make_reader ? sample_of_ends(file, now.version.size) : sample_before_reading(file);
   if (now.stage == Stage::kGone) now.stage = Stage::kFinished;
   if (is_wanted) {
-    // Each change of a columnar file also changes its footer, which is in the sample. So such a file needs no digest.
-    // That of an object costs nothing, and reveals a copy under another name.
-    const bool has_digest = is_added_up_ && (!setup_.make_reader || file.object() != nullptr);
-    now.digest = has_digest ? ContentDigest().of(file, now.version.size) : 0;
+    // Each change of a columnar file also changes its footer, which is in the sample. So such a file is not read for a
+    // digest. But one that costs nothing reveals a copy under another name.
+    now.digest =
+        is_added_up_ ? ContentDigest(setup_.make_reader ? 0 : ContentDigest::kMostBytes).of(file, now.version.size) : 0;
     if (known == nullptr) warn_if_restored(now);
-    if (known == nullptr && file.object() == nullptr) warn_if_copied_back(now);
+    if (known == nullptr) warn_if_copied_back(now);
     now.stage = Stage::kBegun;
     now.division = division_;
     ++begun_;
@@ -301,24 +218,23 @@ FilePositions::Row* FilePositions::begin(const std::string& name, FollowedFile& 
 }
 
 // The row drops the notes of its place, which can be long. A file seldom grows, and then its records are counted again.
-void FilePositions::finish(Row& row, std::uint64_t records, const FollowedFile& file, std::string_view first_bytes) {
+void FilePositions::finish(Row& row, std::uint64_t records, const InputFile& file) {
   const auto has_left = [this](const std::string& name) {
     const File* const known = find(name);
     return known != nullptr ? known->stage == Stage::kGone : !is_outside(name);
   };
   File& finished = row.change();
   if (finished.opening.is_empty() && !is_table_)
-    finished.opening =
-        merged_.examine({finished.name, records, finished.version.modified}, file, first_bytes, has_left);
+    finished.opening = merged_.examine({finished.name, records, finished.version.modified}, file, has_left);
   finished.stage = Stage::kFinished;
   finished.records = records;
   finished.place = {.records = records};
-  if (pattern_.is_of_objects() && !is_table_) note_finished_object(finished, has_left);
+  if (!is_table_) note_finished(finished, has_left);
 }
 
 // Whether the file has records that were not read. Moves `known` back to the start if the file is another one. Throws
 // UnreadableFile if records would be repeated or lost.
-bool FilePositions::has_news(File& known, const FollowedFile& file) const {
+bool FilePositions::has_news(File& known, const InputFile& file) const {
   const FileStamp& now = file.status();
   const std::string subject = subject_of(known.name);
   const std::string records = std::to_string(known.records);
@@ -359,8 +275,7 @@ bool FilePositions::has_news(File& known, const FollowedFile& file) const {
     if (now.modified != known.version.modified && known.digest == 0)
       warn_of_input(subject +
                     ": the file was written again, but is skipped because it has the same size, start and end. If all "
-                    "of its records are "
-                    "new, copy it to another name. If you have corrected some, " +
+                    "of its records are new, copy it to another name. If you have corrected some, " +
                     kStartAfresh);
     return false;
   }
@@ -446,13 +361,10 @@ void FilePositions::warn_of_bad_records() const {
   const std::string* first = nullptr;
   // The names are still relative to the folder of the last run.
   const std::string former = has_another_folder() ? former_path() : "";
-  std::error_code gone;
-  const bool remains = pattern_.is_of_objects() ? !former.empty() : std::filesystem::exists(former, gone);
+  const bool remains = !former.empty() && may_exist(former, Stage::kFinished);
   const auto path_of = [&](const std::string& name) { return remains ? former + name : pattern_.path_of(name); };
   for (const auto& [name, row] : rows_) {
-    if ((*row)->bad.raised() == 0) continue;
-    if (pattern_.is_of_objects() ? (*row)->stage == Stage::kGone : !std::filesystem::exists(path_of(name), gone))
-      continue;
+    if ((*row)->bad.raised() == 0 || !may_exist(path_of(name), (*row)->stage)) continue;
     records += (*row)->bad.raised();
     if (first == nullptr || name < *first) first = &name;
   }
@@ -469,10 +381,7 @@ void FilePositions::keep_journal(SavedState& saved) {
   if (!unsaved_) {
     const std::filesystem::path journal = UnsavedFiles::journal_of(context_of(saved));
     if (has_loaded_) unsaved_before_ = UnsavedFiles::read_journal(journal);
-    // For objects, the warning waits for the first listing.
-    if (!pattern_.is_of_objects())
-      warn_of_unsaved_files(
-          [this](const auto& name) { return FileStamp::of_regular(pattern_.path_of(name)).has_value(); });
+    check_unsaved_files();
     unsaved_ = std::make_shared<UnsavedFiles>(pattern_.path_of(""), journal, Disposal(), nullptr);
   }
   saved.after_commit([unsaved = unsaved_, begun = begun_] { unsaved->committed(begun); });

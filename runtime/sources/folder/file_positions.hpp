@@ -5,9 +5,10 @@
 // A row stays as long as its file exists, or its records are in a *total*: a result of the whole input that later runs
 // continue, such as a sum. A file that has left the folder is *lost* if it was not finished, *gone* if its records are
 // in a total, and otherwise *absent*. A finished file is *outside* if the pattern has moved on to another folder. Its
-// name then begins with "../". A *second name* is a link to a file that is read under another name.
+// name then begins with "../".
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
@@ -27,7 +28,6 @@
 #include "runtime/sources/folder/bad_records.hpp"
 #include "runtime/sources/folder/file_reader.hpp"
 #include "runtime/sources/folder/merged_files.hpp"
-#include "runtime/sources/folder/rewritten_objects.hpp"
 #include "runtime/sources/folder/unsaved_files.hpp"
 
 namespace penstock::detail {
@@ -35,12 +35,10 @@ namespace penstock::detail {
 // The names that a look at the folder has seen, each with the present stamp of its file. A name without a file has no
 // stamp.
 using SeenFiles = std::map<std::string, std::optional<FileStamp>>;
-// The paths of objects in former folders, by the checksums of their ETags.
-using FormerObjects = std::unordered_map<std::uint64_t, std::string>;
 
 // Knows how far each file was read, and follows files that are renamed, compressed, replaced or removed. So the source
 // neither repeats nor loses records, or else it warns or refuses the file. Names are relative to the folder of the
-// pattern. Not thread-safe. Throws FileError.
+// pattern. DiskPositions and ObjectPositions compare the known files with a look at their storage. Not thread-safe. Throws FileError.
 class FilePositions {
  public:
   // This number of files that have vanished in the middle of their reading are remembered, in case they come back.
@@ -67,7 +65,7 @@ class FilePositions {
     bool is_finished() const { return stage == Stage::kFinished || stage == Stage::kGone; }
     bool is_absent() const { return stage == Stage::kAbsent || stage == Stage::kOutside; }
     // Whether the file still begins with the known bytes, as far as the sample can tell. It may have grown.
-    bool is_start_of(const FollowedFile& file) const {
+    bool is_start_of(const InputFile& file) const {
       return file.status().size >= version.size && sample_of_ends(file, version.size) == sample;
     }
     // Whether the other file was created later, but has the time of this one, as after `cp -p`.
@@ -76,9 +74,6 @@ class FilePositions {
              std::cmp_greater(other.born != 0 ? other.born : other.changed, other.modified);
     }
     MergedFiles::File summary() const { return {name, records, version.modified, opening}; }
-    RewrittenObjects::Object as_object() const {
-      return {name, version.size, records, opening.all, sample, version.modified};
-    }
 
     std::string name;
     FileStamp version;
@@ -94,46 +89,25 @@ class FilePositions {
   };
   using Row = SavedTable<File>::Row;
 
-  // The setup and the pattern must outlive the object.
-  FilePositions(const FileSetup& setup, const FilePattern& pattern);
+  virtual ~FilePositions() = default;
 
   // Returns null for an unknown name.
   const File* find(const std::string& name) const;
   bool has_read_any() const { return begun_ > 0; }
 
   // Renames the known files if the pattern begins at another folder than before. Call it before the following
-  // functions, with the names of all shards, so that these decide alike. `has_former_objects` says that some
-  // of former_objects() still exist. Throws UnreadableFile if another shard could read a known file again.
-  void follow_folder(const std::vector<std::string>& names, const SeenFiles& seen, Shard shard,
-                     bool has_former_objects = false);
+  // functions, with the names of all shards, so that these decide alike. Throws UnreadableFile if another shard could read a known file again.
+  void follow_folder(const std::vector<std::string>& names, const SeenFiles& seen, Shard shard);
   // Whether follow_folder() must run before the files of the present folder can be compared with the known ones.
   bool has_another_folder() const { return present_folder().path != folder_.path; }
-  // Returns the known objects that a listing of the present folder cannot show.
-  FormerObjects former_objects() const;
-  // Warns of an object that has the content of one that no longer exists.
-  void warn_of_moved_object(const std::string& name, const std::string& former) const;
-  // Adds the other known names to `seen`, which must have all files that match. It adds none if the folder seems not to
-  // be mounted.
-  void add_known(SeenFiles& seen);
-  // Follows the known files in `seen` to their new names, and forgets those that are gone. It may add their other names
-  // to `seen`.
-  void follow(SeenFiles& seen);
-  // Does the work of both functions for a complete listing of objects.
-  void follow_objects(SeenFiles& seen);
   // Whether the files that were found last were in the present folder of the pattern.
   bool has_read_folder() const { return folder_.id == id_of_folder(pattern_.path_of("")); }
 
-  // Returns false if the file is certainly new.
-  bool knows(const FileStamp& file) const { return names_.contains(file.inode); }
-  // If `name` is a link to a file that is read under another name, notes that and returns the other name. Otherwise it
-  // returns an empty text.
-  std::string note_second_name(const std::string& name, const FileStamp& file);
-
   // Returns where to continue, or null if the file has nothing new. The row is valid until the next follow(). Throws
   // UnreadableFile if records would be repeated or lost.
-  Row* begin(const std::string& name, FollowedFile& file);
-  // Notes that all records of the file were emitted. `first_bytes` is from its FileReader, if it had one.
-  void finish(Row& row, std::uint64_t records, const FollowedFile& file, std::string_view first_bytes);
+  Row* begin(const std::string& name, InputFile& file);
+  // Notes that all records of the file were emitted.
+  void finish(Row& row, std::uint64_t records, const InputFile& file);
   // Undoes begin() for a file that has proved to be gone before its first record.
   void forget(const std::string& name) { rows_.erase(name); }
   void forget_all();
@@ -141,7 +115,7 @@ class FilePositions {
   void saves(SavedState& saved);
   bool is_in_shard(std::string_view name, Shard shard) const;
 
- private:
+ protected:
   using Rows = std::unordered_map<std::string, std::unique_ptr<Row>>;
   // The fixed folder of a pattern. Paths end with a slash. The states of earlier releases have only the id.
   struct Folder {
@@ -153,23 +127,57 @@ class FilePositions {
   // Files that have this many bytes are seldom equal by chance.
   static constexpr std::uint64_t kConvincingBytes = 4096;
 
+  // The setup and the pattern must outlive the object.
+  FilePositions(const FileSetup& setup, const FilePattern& pattern);
+
+  // ---- the questions to the storage
+
+  virtual std::uint64_t id_of_folder(const std::string& path) const = 0;
+  virtual Folder present_folder() const = 0;
+  virtual bool is_in_storage(const std::string& path) const = 0;
+  // Returns whether this is the folder of the last run, which may have had another path then.
+  virtual bool is_former_folder(const std::string& path) const = 0;
+  // Earlier releases did not save the path of the folder. The first function returns where it probably is, and the
+  // second one a path that stands for it if it is not there. An empty path lets the known files keep their names.
+  virtual std::set<std::string> folders_beside(const std::string& /*present*/) const { return {}; }
+  virtual std::string unknown_folder() const { return ""; }
+  // Returns whether the former folder still has some of its files.
+  virtual bool has_known_files(const std::string& former) const = 0;
+  // Returns whether the path differs from that of the present folder only in a way that is usual for a copy.
+  virtual bool is_same_place_elsewhere(const std::string& /*former*/) const { return false; }
+  // These two functions compare a known file with the one that has its name in the present folder.
+  virtual bool has_content_of(const File& known, const FileStamp& now) const = 0;
+  virtual bool has_time_of(const File& /*known*/, const FileStamp& /*now*/) const { return false; }
+  // Returns false if the file or folder is known to be missing. `stage` is that of its row.
+  virtual bool may_exist(const std::string& path, Stage stage) const = 0;
+  // Returns whether the file at `name` is the known one, whose inode it has.
+  virtual bool was_renamed_to(const File& /*known*/, const std::string& /*name*/) const { return false; }
+  // Moves the row to the compressed or decompressed form of its file, and returns whether there is one.
+  virtual bool follow_compression(std::unique_ptr<Row>& /*row*/) { return false; }
+
+  // ---- the moments at which a subclass may warn
+
+  virtual void warn_if_copied_back(const File& /*file*/) const {}
+  virtual void note_finished(const File& /*file*/, MergedFiles::HasLeft /*has_left*/) {}
+  // Calls warn_of_unsaved_files() if that is possible before the first look.
+  virtual void check_unsaved_files() {}
+  // These two functions fill the index of the finished files, by which their copies are recognised.
+  virtual void clear_index() { merged_.clear(); }
+  virtual void add_to_index(const File& file) { merged_.add(file.summary()); }
+  // Says that the names are relative to another folder now.
+  virtual void note_new_names() {}
+
+  // ---- file_positions.cpp
   std::string subject_of(const std::string& name) const { return setup_.subject_of(pattern_.path_of(name)); }
   // Stores the row under its name, and updates the indexes.
   Row* put(std::unique_ptr<Row> row);
-  void add_second_names(SeenFiles& seen);
   void follow_departures(const SeenFiles& seen);
-  void warn_of_moved_objects(const SeenFiles& seen) const;
-  void note_finished_object(const File& file, MergedFiles::HasLeft has_left);
-  void index_finished_files();
-  void follow_replaced(const SeenFiles& seen);
-  bool was_renamed_to(const File& known, const std::string& name) const;
-  bool follow_compression(std::unique_ptr<Row>& row);
   void warn_of_archives(const std::string& old, const SeenFiles& seen) const;
   void keep_overwritten(const std::string& name, std::vector<std::string>& gone);
   void warn_if_restored(const File& file) const;
   void warn_of_gone_files(const std::vector<std::string>& names) const;
   void note_loss(std::unique_ptr<Row> row);
-  bool has_news(File& known, const FollowedFile& file) const;
+  bool has_news(File& known, const InputFile& file) const;
   void warn_if_maybe_corrected(const File& known, const FileStamp& now) const;
   void warn_of_bad_records() const;
   void keep_journal(SavedState& saved);
@@ -185,17 +193,16 @@ class FilePositions {
   void note_absence(File file, Stage stage = Stage::kAbsent);
   void note_forgotten(const File& file);
   void warn_if_maybe_forgotten(const File& file);
-  void follow_return(const std::string& name, const FileStamp& version);
-  void follow_returned_object(const std::string& name, const FileStamp& version);
-  void warn_if_copied_back(const File& file) const;
+  void index_finished_files();
+  static std::string_view without_compression(std::string_view name);
+  static std::uint64_t key_of_identity(const FileStamp& file);
+  static std::uint64_t key_of_name(std::string_view name, const FileStamp& file);
+  static std::array<std::uint64_t, 3> keys_of_absent(const File& file);
 
   // ---- changed_folder.cpp
   static bool is_outside(std::string_view name);
-  std::uint64_t id_of_folder(const std::string& path) const;
-  Folder present_folder() const;
   void note_state_file(const std::filesystem::path& path);
   std::string former_path() const;
-  bool is_former_folder(const std::string& path) const;
   std::string find_former_folder(const std::string& present, const std::vector<std::string>& names) const;
   struct Likeness;
   Likeness likeness_of(const SeenFiles& seen) const;
@@ -213,14 +220,12 @@ class FilePositions {
   std::set<std::pair<std::uint64_t, std::uint64_t>> absent_keys_;  // Each key has the number of its file.
   std::uint64_t departures_ = 0;                                   // the last number
   MergedFiles merged_;
-  RewrittenObjects rewritten_;
   // The names in rows_, by inode. Some of them are out of date.
   std::unordered_map<std::uint64_t, std::string> names_;
-  std::unordered_map<std::uint64_t, std::set<std::string>> second_names_;  // by inode
-  std::unordered_map<std::uint64_t, std::string> gone_names_;              // by digest
-  std::uint64_t begun_ = 0;  // the number of files that were begun in all runs
-  Folder folder_;            // the folder that had files last, to which all names are relative
-  std::string job_folder_;   // It is empty without persist().
+  std::unordered_map<std::uint64_t, std::string> gone_names_;  // by digest
+  std::uint64_t begun_ = 0;                                    // the number of files that were begun in all runs
+  Folder folder_;           // the folder that had files last, to which all names are relative
+  std::string job_folder_;  // It is empty without persist().
   // This is the latest time of modification among the files that were evicted, or 0.
   std::uint64_t newest_forgotten_ = 0;
   bool has_warned_of_age_ = false;

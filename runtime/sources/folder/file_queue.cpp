@@ -8,16 +8,9 @@
 #include <numeric>
 #include <utility>
 
-#include "runtime/sources/inputs/source_pattern.hpp"
-
 namespace penstock::detail {
 namespace {
 
-// A task gets further splits until it has this load.
-constexpr double kLoadOfBatch = 1.0 / 16;
-constexpr double kLoadOfObjectBatch = 1.0 / 2;
-// Before the first measurement, an object of text may stay whole up to so many times the usual size of a block.
-constexpr double kMostUnmeasuredBlocks = 128;
 // While no task runs, each file lowers the estimated load per byte by this factor.
 constexpr double kFadingOfLoad = 0.9;
 // These two limits bound the size of a task and of the queue if the files are tiny.
@@ -38,50 +31,10 @@ bool FileQueue::add_file() {
   return true;
 }
 
-const std::shared_ptr<FollowedFile>& FileQueue::object_of(File& file) const {
-  if (!file.object)
-    file.object = std::make_shared<FollowedFile>(pattern_.path_of(file.name), file.version, object_reader_of(setup_));
-  return file.object;
-}
-
-FileQueue::Opening& FileQueue::opening_of(File& file) const {
-  if (!file.opening) file.opening = std::make_unique<Opening>(setup_, object_of(file));
-  return *file.opening;
-}
-
-std::shared_ptr<FollowedFile> FileQueue::open() {
-  File& file = files_.front();
-  return pattern_.is_of_objects() ? object_of(file) : FollowedFile::open(pattern_.path_of(file.name), true);
-}
-
-BackgroundCall* FileQueue::pending_reader() {
-  return pattern_.is_of_objects() && setup_.make_reader ? opening_of(files_.front()).call.pending() : nullptr;
-}
-
-std::unique_ptr<FileReader> FileQueue::take_reader(const std::shared_ptr<FollowedFile>& file) {
-  Opening* const opening = files_.front().opening.get();
-  if (opening != nullptr) opening->call.get();
-  std::unique_ptr<FileReader> reader = opening != nullptr ? std::move(opening->reader) : open_reader(setup_, file);
+std::unique_ptr<FileReader> FileQueue::take_reader(const std::shared_ptr<InputFile>& file) {
+  std::unique_ptr<FileReader> reader = reader_of(files_.front(), file);
   set_groups(files_.front(), *reader);
   return reader;
-}
-
-// Workers may take over at any moment, and then these bytes are wasted. So a source with workers fetches only a share
-// of what it has lately read itself.
-void FileQueue::fetch_ahead(std::uint64_t records) {
-  if (!pattern_.is_of_objects()) return;
-  const std::uint64_t most = setup_.find_executor()
-                                 ? std::clamp(own_bytes_ / 8, ObjectStream::kLeastAhead, ObjectStream::kMostAhead)
-                                 : ObjectStream::kMostAhead;
-  std::uint64_t left = most;
-  for (std::size_t index = records > 0 ? 1 : 0; index <= kMostObjectsAhead && left > 0; ++index) {
-    File* const file = file_at(index);
-    if (file == nullptr || !file->splits.empty()) return;
-    // The thread of an opening uses its object. A known file may need none of its first bytes.
-    if (file->opening || (index > 0 && positions_.find(file->name) != nullptr)) continue;
-    const std::uint64_t fetched = fetch_start(setup_, *object_of(*file), left);
-    if (index > 0) left -= fetched;
-  }
 }
 
 void FileQueue::set_version(const FileStamp& version) {
@@ -91,8 +44,7 @@ void FileQueue::set_version(const FileStamp& version) {
   bytes_ += version.size - file.version.size;
   file.version = version;
   file.ends.clear();
-  file.opening.reset();
-  file.object.reset();
+  file.fetched.reset();
 }
 
 void FileQueue::pop() {
@@ -128,54 +80,14 @@ void FileQueue::submit(std::uint64_t records, bool is_untouched) {
     const auto batch = std::make_shared<Batch>();
     Work work{.fair_share =
                   static_cast<double>(bytes_ + discovery_.ready_bytes()) / static_cast<double>(executor->threads())};
-    while (has_more && !is_full(*batch, work)) has_more = add_split(batch, work, is_untouched);
+    while (has_more && work.splits.size() < kMostSplitsInBatch && !is_full(*batch, work))
+      has_more = add_split(batch, work, is_untouched);
     if (work.splits.empty()) return;
     // A load of 1 stands for half of the limit on results. Before the first measurement, expect the whole limit.
-    const double load = pattern_.is_of_objects() ? work.bytes * result_load_per_byte_ : batch->load;
-    const double share_of_limit = load_per_byte_ ? load / 2 : 1;
+    const double share_of_limit = load_per_byte_ ? result_load_of(*batch, work) / 2 : 1;
     ahead_.submit(batch, executor, BlockHead::of(std::move(work.splits)), work.content,
                   share_of_limit * kMostResultBytesOfBlock);
   }
-}
-
-// The long tasks of objects get shorter towards the end of the input, so that all workers finish together.
-bool FileQueue::is_full(const Batch& batch, const Work& work) const {
-  constexpr double kTasksInFairShare = 8;
-  if (work.splits.size() >= kMostSplitsInBatch) return true;
-  if (batch.load < kLoadOfBatch) return false;
-  return !pattern_.is_of_objects() || batch.load >= kLoadOfObjectBatch ||
-         work.bytes * kTasksInFairShare >= work.fair_share;
-}
-
-// Returns whether one split should have the whole file.
-bool FileQueue::stays_whole(const File& file, const Work& work) const {
-  const auto bytes = static_cast<double>(file.version.size);
-  const double load = load_of(bytes);
-  if (!pattern_.is_of_objects()) return load <= (setup_.make_reader && ahead_.workers_see_files() ? kLoadOfBatch : 1);
-  if (!ahead_.workers_see_files()) return false;
-  if (setup_.make_reader) return load <= kLoadOfBatch || (load <= kLoadOfObjectBatch && bytes <= work.fair_share);
-  const double blocks = bytes / static_cast<double>(block_sizes().most);
-  const bool fits = load_per_byte_ ? load <= kPatienceForObjects / 2.0 && bytes * result_load_per_byte_ <= 1
-                                   : blocks <= kMostUnmeasuredBlocks;
-  // The blocks of a compressed object would pass through the source. Those of a plain one are better than a whole
-  // object in which the source must parse its way to a bad record.
-  const bool is_compressed = file.name.ends_with(".gz") || file.name.ends_with(".zst");
-  return fits && (blocks <= 2 || (!has_left_records_ && (is_compressed || load <= 1 || bytes <= work.fair_share)));
-}
-
-// Returns whether the footer of an object has yet to arrive. The next objects probably need theirs too.
-bool FileQueue::lacks_groups(File& file) {
-  if (!pattern_.is_of_objects() || !setup_.make_reader || !file.ends.empty()) return false;
-  for (std::size_t ahead = 1; ahead <= kMostObjectsAhead / 4; ++ahead) {
-    File* const next = file_at(submitted_ + ahead);
-    if (next == nullptr) break;
-    opening_of(*next);
-  }
-  Opening& opening = opening_of(file);
-  if (!opening.call.is_ready()) return true;
-  opening.call.get();
-  if (opening.reader) set_groups(file, *opening.reader);
-  return false;
 }
 
 // Adds the next split to the task. Returns false at a file that must wait for its turn, or if no file is left.
@@ -188,7 +100,7 @@ bool FileQueue::add_split(const std::shared_ptr<Batch>& batch, Work& work, bool 
   std::optional<Split> split;
   try {
     const bool is_whole = file.submitted == 0 && (is_untouched || !is_first) && stays_whole(file, work);
-    if (!is_whole && lacks_groups(file)) return false;
+    if (!is_whole && !find_groups(file)) return false;
     split = next_split(file, is_whole, work.content);
     if (!split && !is_first) return false;
   } catch (const Error&) {  // the source gets the error again at the file's turn
@@ -211,25 +123,10 @@ bool FileQueue::add_split(const std::shared_ptr<Batch>& batch, Work& work, bool 
 // Returns a whole small file, or the next range of a file with groups. Returns nothing if workers get no further split
 // of this file.
 std::optional<Split> FileQueue::next_split(File& file, bool is_whole, std::string& content) const {
-  Split split{.path = pattern_.path_of(file.name), .version = file.version, .first = file.submitted};
-  const auto open = [&split] {
-    auto opened = split.open();
-    if (!opened) throw FileError("'" + split.path + "' has changed");
-    return opened;
-  };
-  const bool has_groups = setup_.make_reader && ahead_.workers_see_files();
+  Split split = split_of(file);
   const double load = load_of(static_cast<double>(file.version.size));
-  // A small file becomes one split. If the workers cannot see it, the task brings its bytes along.
-  if (is_whole) {
-    if (pattern_.is_of_objects() || ahead_.workers_see_files()) return split;
-    const std::string bytes = open()->bytes_at(0, file.version.size);
-    if (bytes.size() != file.version.size) return std::nullopt;
-    content += bytes;
-    split.is_sent = true;
-    return split;
-  }
-  if (!has_groups) return std::nullopt;
-  if (file.ends.empty() && !pattern_.is_of_objects()) set_groups(file, *open_reader(setup_, open()));
+  if (is_whole) return add_content(split, content) ? std::optional(std::move(split)) : std::nullopt;
+  if (!workers_read_groups()) return std::nullopt;
   const auto end = std::ranges::upper_bound(file.ends, split.first);
   if (end == file.ends.end()) return std::nullopt;
   // Divide the rest of the group into equal splits of at most `most` records, and take the first of them.
@@ -242,14 +139,9 @@ std::optional<Split> FileQueue::next_split(File& file, bool is_whole, std::strin
   return split;
 }
 
-// Estimates the load of reading these bytes. A worker reads only some columns of a file with groups, so the size of
-// such a file is no limit. Neither is that of an object, whose bytes are never sent.
 double FileQueue::load_of(double bytes) const {
-  const auto block = static_cast<double>(block_sizes().most);
-  if (!load_per_byte_) return bytes / (2 * block);
-  return bytes * (pattern_.is_of_objects() || (setup_.make_reader && ahead_.workers_see_files())
-                      ? *load_per_byte_
-                      : std::max(*load_per_byte_, 1 / (8 * block)));
+  if (!load_per_byte_) return bytes / (2 * static_cast<double>(block_sizes().most));
+  return bytes * std::max(*load_per_byte_, least_load_per_byte());
 }
 
 std::optional<Found> FileQueue::next(std::uint64_t& records) {

@@ -7,9 +7,6 @@
 //
 // A group is divided only if it is too much for one task. Its splits are submitted in order, so each worker continues
 // in it (client/blocks/paused_readers.hpp).
-//
-// Objects get longer tasks, in which a worker fetches one while it parses another. Even a large text stays whole if
-// that keeps the workers busy, because its blocks would need several round trips of the source before they begin.
 #pragma once
 
 #include <cstddef>
@@ -25,18 +22,15 @@
 namespace penstock::detail {
 
 // The files that were taken from a FileDiscovery, in the order of reading. The source emits only the records of the
-// first one, so the results of workers keep their order. Not thread-safe.
+// first one, so the results of workers keep their order. DiskQueue and ObjectQueue open the files, and decide about the size of the tasks. Not thread-safe.
 class FileQueue {
  public:
-  // All arguments must outlive the queue.
-  FileQueue(const FileSetup& setup, const FilePattern& pattern, const FilePositions& positions,
-            FileDiscovery& discovery)
-      : setup_(setup), pattern_(pattern), positions_(positions), discovery_(discovery) {}
+  virtual ~FileQueue() = default;
 
   // Returns the first file, or null if no file is ready.
   const ArrivedFile* front();
   // Opens the first file. Returns null if it is gone.
-  std::shared_ptr<FollowedFile> open();
+  virtual std::shared_ptr<InputFile> open() = 0;
   // Notes the version with which the first file was opened. If it has changed, the splits of that file are dropped.
   void set_version(const FileStamp& version);
   void pop();
@@ -46,12 +40,12 @@ class FileQueue {
 
   // Gives the workers more tasks. `is_untouched` says that the source has not begun to read the first file.
   void submit(std::uint64_t records, bool is_untouched);
-  // Begins to fetch the objects that the source will probably read itself.
-  void fetch_ahead(std::uint64_t records);
+  // Begins to fetch the files that the source will probably read itself.
+  virtual void fetch_ahead(std::uint64_t /*records*/) {}
   // Returns the call to wait for before take_reader(), or null.
-  BackgroundCall* pending_reader();
+  virtual BackgroundCall* pending_reader() { return nullptr; }
   // Returns a reader of the first file, which open() has returned.
-  std::unique_ptr<FileReader> take_reader(const std::shared_ptr<FollowedFile>& file);
+  std::unique_ptr<FileReader> take_reader(const std::shared_ptr<InputFile>& file);
   // Says that a worker has done records of the first file.
   void note_results() {
     own_bytes_ = 0;
@@ -64,7 +58,10 @@ class FileQueue {
   // The number of records in the first file, or 0 if it has no groups or they are not known.
   std::uint64_t all_records() const { return files_.front().ends.empty() ? 0 : files_.front().ends.back(); }
 
- private:
+ protected:
+  // A task gets further splits until it has this load.
+  static constexpr double kLoadOfBatch = 1.0 / 16;
+
   // One task with its splits. Its *load* estimates its work, where 1 is the most time or the most results that a task
   // should have.
   struct Batch : ReadAhead::Task {
@@ -84,39 +81,46 @@ class FileQueue {
     std::size_t index;
     std::uint64_t from;  // the source reads the records before this one
   };
-  // Makes the reader of an object with groups beside the loop, because that reads its footer.
-  struct Opening {
-    Opening(const FileSetup& setup, const std::shared_ptr<FollowedFile>& file)
-        : call([this, &setup, file](const std::stop_token& /*stop*/) { reader = open_reader(setup, file); }) {}
-
-    std::unique_ptr<FileReader> reader;
-    BackgroundCall call;
+  // The data that a subclass has fetched for a file before its turn.
+  struct Fetched {
+    virtual ~Fetched() = default;
   };
   struct File : ArrivedFile {
     std::vector<std::uint64_t> ends = {};  // the number of records up to the end of each group
     std::uint64_t submitted = 0;           // the records before this one need no further split
     std::list<SubmittedSplit> splits = {};
     bool has_results = false;
-    // An object is opened before its turn, to fetch its first bytes.
-    std::shared_ptr<FollowedFile> object = {};
-    std::unique_ptr<Opening> opening = {};
+    std::unique_ptr<Fetched> fetched = {};
   };
 
-  bool add_file();
+  // All arguments must outlive the queue.
+  FileQueue(const FileSetup& setup, const FilePattern& pattern, const FilePositions& positions,
+            FileDiscovery& discovery)
+      : setup_(setup), pattern_(pattern), positions_(positions), discovery_(discovery) {}
+
+  virtual std::unique_ptr<FileReader> reader_of(File& file, const std::shared_ptr<InputFile>& opened) = 0;
+  // Sets the ends of the file if workers read its groups. Returns false if they have yet to arrive.
+  virtual bool find_groups(File& file) = 0;
+  // Appends the bytes of a whole file to `content` if the task must bring them along. Returns false if that fails.
+  virtual bool add_content(Split& /*split*/, std::string& /*content*/) const { return true; }
+  // Returns whether one split should have the whole file.
+  virtual bool stays_whole(const File& file, const Work& work) const = 0;
+  virtual bool is_full(const Batch& batch, const Work& work) const = 0;
+  // Returns the load that the results of the task will probably cause.
+  virtual double result_load_of(const Batch& batch, const Work& work) const = 0;
+  // Returns a bound for the measured load, which limits the bytes of a task.
+  virtual double least_load_per_byte() const { return 0; }
+
   // Returns the file at this position of the queue, or null if no further one is ready.
   File* file_at(std::size_t index) { return index < files_.size() || add_file() ? &files_[index] : nullptr; }
-  const std::shared_ptr<FollowedFile>& object_of(File& file) const;
-  Opening& opening_of(File& file) const;
-  bool lacks_groups(File& file);
-  bool stays_whole(const File& file, const Work& work) const;
-  bool is_full(const Batch& batch, const Work& work) const;
+  // Returns the split that has the rest of the file.
+  Split split_of(const File& file) const {
+    return {.path = pattern_.path_of(file.name), .version = file.version, .first = file.submitted};
+  }
+  bool workers_read_groups() const { return setup_.make_reader && ahead_.workers_see_files(); }
   static void set_groups(File& file, const FileReader& reader);
-  // Cancels the tasks that have splits of the first file.
-  void drop_splits();
-  bool add_split(const std::shared_ptr<Batch>& batch, Work& work, bool is_untouched);
-  std::optional<Split> next_split(File& file, bool is_whole, std::string& content) const;
+  // Estimates the load of reading these bytes.
   double load_of(double bytes) const;
-  void review(Batch& batch);
 
   const FileSetup& setup_;
   const FilePattern& pattern_;
@@ -131,6 +135,14 @@ class FileQueue {
   double result_load_per_byte_ = 0;  // This is the same without regard to the time.
   bool has_left_records_ = false;    // The last task has left a record to the source, such as a bad one.
   std::uint64_t own_bytes_ = 0;      // The source has read so many bytes itself since the last results of a worker.
+
+ private:
+  bool add_file();
+  // Cancels the tasks that have splits of the first file.
+  void drop_splits();
+  bool add_split(const std::shared_ptr<Batch>& batch, Work& work, bool is_untouched);
+  std::optional<Split> next_split(File& file, bool is_whole, std::string& content) const;
+  void review(Batch& batch);
 };
 
 }  // namespace penstock::detail

@@ -15,7 +15,7 @@ namespace {
 // had when it was opened.
 class TextFileReader final : public FileReader {
  public:
-  TextFileReader(const FileSetup& source, std::shared_ptr<FollowedFile> file)
+  TextFileReader(const FileSetup& source, std::shared_ptr<InputFile> file)
       : source_(source), file_(std::move(file)), setup_(setup_of_file()), content_(setup_) {}
 
   Found next(void* element) override {
@@ -42,7 +42,6 @@ class TextFileReader final : public FileReader {
   std::uint64_t done_bytes() const override {
     return file_->position() - std::min(content_.unparsed_bytes(), file_->position());
   }
-  std::string_view first_bytes() const override { return first_bytes_; }
   void allow_blocks() override { setup_.find_executor = source_.find_executor; }
 
  private:
@@ -59,41 +58,36 @@ class TextFileReader final : public FileReader {
   // Gives the content the next bytes of the file, or its end. If a worker can read the next block itself, it skips
   // that. If bytes of an object are missing, it returns the call to wait for.
   BackgroundCall* feed() {
-    OpenObject* const object = file_->object();
-    if (BackgroundCall* const call = object != nullptr ? content_.prepare_skip(*file_) : nullptr) return call;
+    if (BackgroundCall* const call = content_.prepare_skip(*file_)) return call;
     if (content_.skip_in(file_)) return nullptr;
     if (file_->position() >= file_->status().size) {
       has_ended_ = true;
       content_.end();
       return nullptr;
     }
-    if (BackgroundCall* const call = object != nullptr ? object->stream().pending(file_->position()) : nullptr)
-      return call;
+    if (BackgroundCall* const call = file_->pending()) return call;
     const std::string_view bytes = file_->read(file_->status().size - file_->position());
     if (bytes.empty())
       throw UnreadableFile(setup_.subject() + ": lost bytes, because the file was truncated before they were read");
-    if (object != nullptr && file_->position() == bytes.size()) first_bytes_ = bytes;
     content_.append(bytes);
     return nullptr;
   }
 
   const FileSetup& source_;
-  const std::shared_ptr<FollowedFile> file_;
+  const std::shared_ptr<InputFile> file_;
   FileSetup setup_;
   FileContent content_;
-  std::string first_bytes_;
   bool has_ended_ = false;
 };
 
 }  // namespace
 
-std::unique_ptr<FileReader> open_reader(const FileSetup& setup, const std::shared_ptr<FollowedFile>& file) {
+std::unique_ptr<FileReader> open_reader(const FileSetup& setup, const std::shared_ptr<InputFile>& file) {
   if (setup.make_reader) return setup.make_reader(file);
   return std::make_unique<TextFileReader>(setup, file);
 }
 
-std::uint64_t fetch_start(const FileSetup& setup, const FollowedFile& file, std::uint64_t most) {
-  OpenObject& object = *file.object();
+std::uint64_t fetch_start(const FileSetup& setup, OpenObject& object, std::uint64_t most) {
   if (object.size() == 0) return 0;
   if (setup.make_reader) return std::min(object.size() - object.tail().begin(), most);
   object.stream().expect(0, most);

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "runtime/files/open_object.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 #include "runtime/sources/text/file_parser.hpp"
 
@@ -45,19 +46,17 @@ class FileReader : public BatchReader {
   virtual void resume(std::string_view /*notes*/) {}
   // Returns how many bytes of the file were read, for reports of the progress.
   virtual std::uint64_t done_bytes() const { return 0; }
-  // Returns the first bytes of an object if this reader has fetched them, so that they need no second request.
-  virtual std::string_view first_bytes() const { return {}; }
   // From now on, next() may also return the results of blocks.
   virtual void allow_blocks() {}
 };
 
 // Calls FileSetup::make_reader, or else reads the file as text, up to its size at open(). `setup` must outlive the
 // result.
-std::unique_ptr<FileReader> open_reader(const FileSetup& setup, const std::shared_ptr<FollowedFile>& file);
+std::unique_ptr<FileReader> open_reader(const FileSetup& setup, const std::shared_ptr<InputFile>& file);
 
 // A source or a task fetches ahead in at most this many further objects.
 inline constexpr std::size_t kMostObjectsAhead = 16;
 // Begins to fetch the bytes of an object that its reader will need first, up to about `most`. Returns their number.
-std::uint64_t fetch_start(const FileSetup& setup, const FollowedFile& file, std::uint64_t most);
+std::uint64_t fetch_start(const FileSetup& setup, OpenObject& object, std::uint64_t most);
 
 }  // namespace penstock::detail

@@ -8,8 +8,6 @@
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "runtime/graph/node_files.hpp"
-#include "runtime/sources/folder/disk_discovery.hpp"
-#include "runtime/sources/folder/object_discovery.hpp"
 #include "runtime/sources/inputs/source_pattern.hpp"
 #include "runtime/sources/table_refresh.hpp"
 #include "runtime/sources/text/file_content.hpp"
@@ -43,7 +41,10 @@ void FolderInput::check_options(const FileSetup& setup) {
 }
 
 FolderInput::FolderInput(FileSource& source, const FileSetup& setup)
-    : FileInput(source, setup), pattern_(pattern_of(setup)), shard_(setup.shard), positions_(setup, pattern_) {}
+    : FileInput(source, setup),
+      pattern_(pattern_of(setup)),
+      shard_(setup.shard),
+      storage_(FolderStorage::of(setup, pattern_)) {}
 
 Found FolderInput::next(void* element) {
   const RepeatedWarnings::Scope limited(warnings_);
@@ -98,8 +99,8 @@ Found FolderInput::step(void* element) {
 // reads the new version or skips it, as it does with a file that has changed before its turn. Returns whether it can.
 bool FolderInput::follow_changed_object() {
   constexpr int kMostChanges = 8;
-  if (!current_ || current_->records > 0 || current_->file->object() == nullptr) return false;
-  const std::optional<OpenObject::Problem> problem = current_->file->object()->problem();
+  if (!current_ || current_->records > 0) return false;
+  const std::optional<InputFile::Problem> problem = current_->file->problem();
   if (!problem || !problem->has_changed || problem->successor == current_->file->status()) return false;
   if (problem->successor && ++changes_ > kMostChanges) return false;
   current_.reset();
@@ -118,18 +119,14 @@ bool FolderInput::follow_changed_object() {
 Found FolderInput::begin_file() {
   if (std::exchange(reads_table_again_, false)) positions_.forget_all();
   if (!discovery_) {
-    if (pattern_.is_of_objects()) {
-      discovery_ = std::make_unique<ObjectDiscovery>(setup_, pattern_, shard_, positions_, *source_.loop());
-    } else {
-      discovery_ = std::make_unique<DiskDiscovery>(setup_, pattern_, shard_, positions_, *source_.loop());
-    }
-    queue_.emplace(setup_, pattern_, positions_, *discovery_);
+    discovery_ = storage_->make_discovery(shard_, *source_.loop());
+    queue_ = storage_->make_queue(*discovery_);
     done_bytes_ = 0;
   }
   if (BackgroundCall* const listing = discovery_->look()) return Found::waiting_for(listing);
   const ArrivedFile* const next = queue_->front();
   if (next == nullptr) return {};
-  const std::shared_ptr<FollowedFile> file = queue_->open();
+  const std::shared_ptr<InputFile> file = queue_->open();
   if (discovery_->has_link(next->name, file ? file->status() : next->version)) {
     if (const auto refusal = refusal_of_link(source_, pattern_.path_of(next->name))) throw UnreadableFile(*refusal);
   }
@@ -222,12 +219,12 @@ void FolderInput::prepare_reader() {
 }
 
 void FolderInput::finish_file() {
-  const FollowedFile& file = *current_->file;
+  const InputFile& file = *current_->file;
   const FilePositions::File& row = **current_->row;
   if (file.status_now().modified != file.status().modified && sample_of_ends(file, row.version.size) != row.sample)
     throw UnreadableFile(setup_.subject_of(file.path()) +
                          ": the file was overwritten while it was read. Give new files new names");
-  positions_.finish(*current_->row, current_->records, file, current_->reader ? current_->reader->first_bytes() : "");
+  positions_.finish(*current_->row, current_->records, file);
   done_bytes_ += row.version.size;
   changes_ = 0;
   current_.reset();

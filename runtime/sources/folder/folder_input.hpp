@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "runtime/sources/folder/file_queue.hpp"
+#include "runtime/sources/folder/folder_storage.hpp"
 #include "runtime/sources/inputs/file_input.hpp"
 
 namespace penstock::detail {
@@ -39,7 +39,7 @@ class FolderInput final : public FileInput {
  private:
   // The file that is being read. Its reader lags behind `records` after workers have done some of them.
   struct Current {
-    std::shared_ptr<FollowedFile> file;
+    std::shared_ptr<InputFile> file;
     FilePositions::Row* row;
     std::uint64_t records;  // the number of records that were emitted
     std::unique_ptr<FileReader> reader = {};
@@ -69,9 +69,10 @@ class FolderInput final : public FileInput {
 
   FilePattern pattern_;
   Shard shard_;
-  FilePositions positions_;
+  const std::unique_ptr<FolderStorage> storage_;
+  FilePositions& positions_ = storage_->positions();
   std::unique_ptr<FileDiscovery> discovery_;
-  std::optional<FileQueue> queue_;
+  std::unique_ptr<FileQueue> queue_;
   std::optional<Current> current_;
   // This is the size of the files that were finished since the first listing.
   std::uint64_t done_bytes_ = 0;

@@ -59,12 +59,11 @@ MergedFiles::MergedFiles(const FileSetup& setup, const FilePattern& pattern)
       pattern_(pattern),
       line_end_(setup.make_parser && !setup.make_reader ? setup.make_parser()->record_end() : std::nullopt) {}
 
-FileOpening MergedFiles::examine(File file, const FollowedFile& content, std::string_view first_bytes,
-                                 HasLeft has_left) {
+FileOpening MergedFiles::examine(File file, const InputFile& content, HasLeft has_left) {
   if (file.records == 0) return {};
   bool has_warned = false;
   if (line_end_) {
-    const StartOfText start = start_of_text(content, first_bytes, kSearchedForOpenings);
+    const StartOfText start = start_of_text(content, kSearchedForOpenings);
     const std::vector<std::string_view> lines = lines_at_start(start, *line_end_);
     std::vector<std::uint64_t> sums;
     sums.reserve(lines.size());

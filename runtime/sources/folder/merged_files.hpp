@@ -47,9 +47,8 @@ class MergedFiles {
   // The setup and the pattern must outlive the object.
   MergedFiles(const FileSetup& setup, const FilePattern& pattern);
 
-  // Checks and adds a file that was just finished, and returns its opening. `first_bytes` is only for an object, and
-  // may be empty. Throws FileError.
-  FileOpening examine(File file, const FollowedFile& content, std::string_view first_bytes, HasLeft has_left);
+  // Checks and adds a file that was just finished, and returns its opening. Throws FileError.
+  FileOpening examine(File file, const InputFile& content, HasLeft has_left);
   // Adds a file of an earlier run.
   void add(const File& file);
   void clear();

@@ -37,7 +37,7 @@ bool ObjectDiscovery::expects_more() const { return call_ && loop_.now() - began
 
 void ObjectDiscovery::begin_listing() {
   began_at_ = loop_.now();
-  if (is_first_look()) former_objects_ = positions_.former_objects();
+  if (is_first_look()) former_objects_ = objects_.former_objects();
   call_.emplace([this, is_first = is_first_look(), reader = object_reader_of(setup_)](const std::stop_token& stop) {
     request_for(reader, stop, [&] { listing_ = ObjectListing::of(pattern_, is_first, former_objects_, stop); });
   });
@@ -63,15 +63,15 @@ void ObjectDiscovery::apply(ObjectListing listing) {
   if (positions_.has_another_folder()) {
     std::vector<std::string> names;
     for (const auto& [name, version] : seen) names.push_back(name);
-    positions_.follow_folder(names, seen, shard_,
-                             std::ranges::any_of(listing.twins, &ObjectListing::Twin::has_original));
+    objects_.note_former_objects(std::ranges::any_of(listing.twins, &ObjectListing::Twin::has_original));
+    objects_.follow_folder(names, seen, shard_);
   }
   std::erase_if(seen, [this](const auto& object) { return !is_own(object.first); });
-  positions_.follow_objects(seen);
+  objects_.follow(seen);
   for (const ObjectListing::Twin& twin : listing.twins) {
     const auto original = former_objects_.extract(twin.sample);
     if (original && !twin.has_original && positions_.find(twin.name) == nullptr && is_own(twin.name))
-      positions_.warn_of_moved_object(twin.name, original.mapped());
+      objects_.warn_of_moved_object(twin.name, original.mapped());
   }
   for (const auto& [name, version] : seen) {
     note(name, version);

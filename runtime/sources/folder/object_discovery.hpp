@@ -7,6 +7,7 @@
 
 #include "runtime/sources/folder/file_discovery.hpp"
 #include "runtime/sources/folder/object_listing.hpp"
+#include "runtime/sources/folder/object_positions.hpp"
 #include "runtime/sources/folder/skipped_files.hpp"
 
 namespace penstock::detail {
@@ -20,8 +21,9 @@ class ObjectDiscovery final : public FileDiscovery {
   static constexpr Duration kPausePerEntry = std::chrono::milliseconds{1};
 
   // The references must outlive the object. It narrows the pattern if the path proves to name one object.
-  ObjectDiscovery(const FileSetup& setup, FilePattern& pattern, Shard shard, FilePositions& positions, const Loop& loop)
-      : FileDiscovery(setup, pattern, shard, positions, loop), own_pattern_(pattern) {}
+  ObjectDiscovery(const FileSetup& setup, FilePattern& pattern, Shard shard, ObjectPositions& positions,
+                  const Loop& loop)
+      : FileDiscovery(setup, pattern, shard, positions, loop), own_pattern_(pattern), objects_(positions) {}
 
   BackgroundCall* look() override;
   Duration pause() const override;
@@ -35,6 +37,7 @@ class ObjectDiscovery final : public FileDiscovery {
   void note(const std::string& name, const std::optional<FileStamp>& version);
 
   FilePattern& own_pattern_;
+  ObjectPositions& objects_;
   SkippedFiles skipped_{setup_, pattern_};
   TimePoint began_at_;  // The last listing has begun at this time.
   TimePoint due_at_ = TimePoint::min();

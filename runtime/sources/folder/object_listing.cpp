@@ -104,6 +104,7 @@ class ObjectLister {
   // Returns whether the path leads into the log of a table, after the slash at `from`.
   bool note_table(const std::string& path, std::size_t from) {
     return std::ranges::any_of(kTableLogs, [&](const TableLog& log) {
+      if (path.find(log.folder, from) == std::string::npos) return false;
       const std::string folder = std::string("/") + log.folder + '/';
       const std::size_t at = path.find(folder, from);
       if (at == std::string::npos || !log.is_proved_by(path.substr(at + folder.size()))) return false;

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/sources/folder/file_positions.hpp"
+#include "runtime/sources/folder/object_positions.hpp"
 
 namespace penstock::detail {
 

@@ -61,8 +61,11 @@ void SkippedFiles::check(const ObjectListing& listing) {
   if (!listing.subfolder.empty()) warn_of_subfolder(listing.subfolder);
   for (const auto& [name, modified] : listing.skipped) {
     if (setup_.watch && !is_abandoned(modified)) continue;
-    name.ends_with('/') ? warn(name.substr(0, name.size() - 1), why_skipped("folder"))
-                        : warn(name, why_skipped("file"));
+    if (name.ends_with('/')) {
+      warn(name.substr(0, name.size() - 1), why_skipped("folder"));
+    } else {
+      warn(name, why_skipped("file"));
+    }
   }
 }
 

@@ -33,7 +33,11 @@ class PipeInput final : public FileInput {
       if (const auto bytes = stream_->read()) {
         // read() returns nothing while no bytes are available, and an empty text at the end.
         has_ended_ = bytes->empty();
-        has_ended_ ? content_.end() : content_.append(*bytes);
+        if (has_ended_) {
+          content_.end();
+        } else {
+          content_.append(*bytes);
+        }
         co_await yield_to(*loop);
         last_read = loop->now();
         continue;

@@ -103,7 +103,11 @@ class WholeFileInput final : public FileInput {
       const auto bytes = file_->read();
       // At the end of the file, some bytes may still wait to fill a block for a worker. flush() releases them.
       if (bytes.empty() && !content_->reads_ahead()) break;
-      bytes.empty() ? content_->flush() : content_->append(bytes);
+      if (bytes.empty()) {
+        content_->flush();
+      } else {
+        content_->append(bytes);
+      }
       // Text without a line end never suspends in emit_all(), so let the loop run other work here.
       co_await yield_to(*source_.loop());
     }

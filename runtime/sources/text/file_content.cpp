@@ -37,7 +37,7 @@ const Magic* magic_of(std::string_view start) {
 }  // namespace
 
 // A zero byte counts as a line end too, because line ends in UTF-16 contain one.
-bool is_within_a_line(const FileSetup& setup, const FollowedFile& file, std::uint64_t position) {
+bool is_within_a_line(const FileSetup& setup, const InputFile& file, std::uint64_t position) {
   if (position == 0 || !setup.make_parser) return false;
   const std::string around = file.bytes_at(position - 1, 2);
   if (around.find_first_of(std::string_view("\r\n\0", 3)) != std::string::npos) return false;
@@ -45,7 +45,7 @@ bool is_within_a_line(const FileSetup& setup, const FollowedFile& file, std::uin
   return end && around.find(*end) == std::string::npos && magic_of(file.bytes_at(0, kMagicBytes)) == nullptr;
 }
 
-bool is_cut_off(const FollowedFile& file, std::uint64_t most_bytes) {
+bool is_cut_off(const InputFile& file, std::uint64_t most_bytes) {
   const Magic* const magic = magic_of(file.bytes_at(0, kMagicBytes));
   if (magic == nullptr || penstock_new_decompressor == nullptr || file.status().size > most_bytes) return false;
   const std::unique_ptr<Decompressor> decompressor(penstock_new_decompressor(magic->compression));
@@ -64,12 +64,11 @@ bool is_cut_off(const FollowedFile& file, std::uint64_t most_bytes) {
   return false;
 }
 
-StartOfText start_of_text(const FollowedFile& file, std::string_view fetched, std::size_t most) {
+StartOfText start_of_text(const InputFile& file, std::size_t most) {
   // zstd gives no text before the end of its first block, which can have 128 KiB.
   constexpr std::uint64_t kMostCompressedBytes = std::uint64_t{160} << 10;
   const std::uint64_t size = file.status().size;
-  const bool is_local = file.object() == nullptr;
-  std::string bytes = is_local ? file.bytes_at(0, std::min<std::uint64_t>(size, most)) : std::string(fetched);
+  std::string bytes = file.bytes_at_hand(0, std::min<std::uint64_t>(size, most));
   const Magic* const magic = magic_of(bytes);
   if (magic == nullptr || penstock_new_decompressor == nullptr)
     return {.text = bytes.substr(0, most), .is_all = bytes.size() == size && size <= most};
@@ -87,9 +86,11 @@ StartOfText start_of_text(const FollowedFile& file, std::string_view fetched, st
     start.text += output;
     if (!output.empty() || input.size() < before) continue;
     start.is_all = position >= size;
-    if (start.is_all || !is_local || position >= kMostCompressedBytes) break;
-    bytes = std::string(input) + file.bytes_at(position, most);
-    position += most;
+    if (start.is_all || position >= kMostCompressedBytes) break;
+    const std::string more = file.bytes_at_hand(position, most);
+    if (more.empty()) break;
+    bytes = std::string(input) + more;
+    position += more.size();
     input = bytes;
   }
   start.text.resize(std::min(start.text.size(), most));
@@ -115,7 +116,7 @@ std::uint64_t FileContent::unparsed_bytes() const {
   return input_.size() - used_ + (place ? ahead_.bytes() + place->unused_bytes : 0);
 }
 
-void FileContent::resume(FollowedFile& file, const Bookmark& bookmark) {
+void FileContent::resume(InputFile& file, const Bookmark& bookmark) {
   // Only a plain file has notes, so its form is known without its first bytes.
   if (!bookmark.notes.empty()) {
     form_ = Form::kKnown;
@@ -127,7 +128,7 @@ void FileContent::resume(FollowedFile& file, const Bookmark& bookmark) {
   to_drop_ = bookmark.taken;
 }
 
-void FileContent::skip_to(FollowedFile& file, std::uint64_t position) {
+void FileContent::skip_to(InputFile& file, std::uint64_t position) {
   bookmark_.skips_to = position;
   file.go_to(0);
   const bool is_plain = magic_of(file.read(kMagicBytes)) == nullptr;
@@ -257,7 +258,11 @@ bool FileContent::feed_bytes() {
   if (output.empty()) return taken > 0;
   only_skipped_ = false;
   // Elements that are left out bypass the workers, because this process must discard them itself.
-  is_skipping_ || to_drop_ > 0 ? parser_->append(output) : ahead_.append(output);
+  if (is_skipping_ || to_drop_ > 0) {
+    parser_->append(output);
+  } else {
+    ahead_.append(output);
+  }
   return true;
 }
 

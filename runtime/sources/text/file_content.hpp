@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "penstock/detail/sources/file_source.hpp"
-#include "runtime/files/followed_file.hpp"
+#include "runtime/files/input_file.hpp"
 #include "runtime/graph/errors/origins.hpp"
 #include "runtime/sources/blocks/text_blocks.hpp"
 #include "runtime/sources/text/decompressor.hpp"
@@ -29,7 +29,7 @@ class FileContent {
 
   // Skips the elements before this position of the file. Call it before all other functions. An element that is
   // unfinished at this position is returned once the writer has continued it.
-  void skip_to(FollowedFile& file, std::uint64_t position);
+  void skip_to(InputFile& file, std::uint64_t position);
 
   // The next functions work like those of FileParser and BatchReader. next() may also return the results of a block
   // that a worker has processed.
@@ -53,9 +53,9 @@ class FileContent {
   void flush() { is_flushing_ = true; }
   // Gives a worker the next bytes of the file without reading them, instead of append(). Returns false if it cannot.
   // See TextBlocks::skip_in().
-  bool skip_in(const std::shared_ptr<FollowedFile>& file) { return may_skip() && ahead_.skip_in(file); }
+  bool skip_in(const std::shared_ptr<InputFile>& file) { return may_skip() && ahead_.skip_in(file); }
   // For an object, call this before skip_in() until it returns null.
-  BackgroundCall* prepare_skip(const FollowedFile& file) { return may_skip() ? ahead_.prepare_skip(file) : nullptr; }
+  BackgroundCall* prepare_skip(const InputFile& file) { return may_skip() ? ahead_.prepare_skip(file) : nullptr; }
   // The number of appended bytes that are not yet part of an element. For a compressed or converted file, it does not
   // include the bytes that the parser has already got. A file is *converted* if its text is not UTF-8, but for example
   // UTF-16.
@@ -72,7 +72,7 @@ class FileContent {
   // Returns the position after the last element. `position` is the offset in the file at which the appended bytes end.
   const Bookmark& bookmark(std::uint64_t position);
   // Continues at the bookmark, and moves the file there. Call it before all other functions.
-  void resume(FollowedFile& file, const Bookmark& bookmark);
+  void resume(InputFile& file, const Bookmark& bookmark);
   // Drops the next elements. reads_ahead() must be false.
   void drop(std::uint64_t elements) {
     to_drop_ += elements;
@@ -112,17 +112,16 @@ class FileContent {
 };
 
 // Whether the file is plain text, and has no line end just before or after this position.
-bool is_within_a_line(const FileSetup& setup, const FollowedFile& file, std::uint64_t position);
+bool is_within_a_line(const FileSetup& setup, const InputFile& file, std::uint64_t position);
 // Whether the file is compressed, and lacks its end or is damaged. It decompresses at most `most_bytes` to find that
 // out.
-bool is_cut_off(const FollowedFile& file, std::uint64_t most_bytes);
+bool is_cut_off(const InputFile& file, std::uint64_t most_bytes);
 
 struct StartOfText {
   std::string text = {};
   bool is_all = false;  // The file has no more text.
 };
-// Returns at most `most` bytes at the start of the file, after decompression. It makes no request for an object, and
-// uses only `fetched`, which has some of its first bytes.
-StartOfText start_of_text(const FollowedFile& file, std::string_view fetched, std::size_t most);
+// Returns at most `most` bytes at the start of the file, after decompression. It uses only the bytes at hand.
+StartOfText start_of_text(const InputFile& file, std::size_t most);
 
 }  // namespace penstock::detail

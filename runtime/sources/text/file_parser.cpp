@@ -14,7 +14,11 @@ constinit thread_local RepeatedWarnings* repeated_warnings = nullptr;
 
 void warn_of_input(const std::string& text) {
   if (counted_warnings != nullptr) return static_cast<void>(++*counted_warnings);
-  repeated_warnings != nullptr ? repeated_warnings->warn(text) : log(LogLevel::kWarning, "stream", text);
+  if (repeated_warnings != nullptr) {
+    repeated_warnings->warn(text);
+  } else {
+    log(LogLevel::kWarning, "stream", text);
+  }
 }
 
 QuietParsing::QuietParsing(std::size_t& warnings) { counted_warnings = &warnings; }
@@ -26,10 +30,7 @@ RepeatedWarnings::Scope::~Scope() { repeated_warnings = nullptr; }
 // Warnings are of the same kind if they begin alike, once the path and all digits are removed.
 void RepeatedWarnings::warn(const std::string& text) {
   constexpr std::size_t kBytesOfKind = 60;
-  if (const auto now = std::chrono::steady_clock::now(); now >= until_) {
-    counts_.clear();
-    until_ = now + std::chrono::minutes{1};
-  }
+  if (minute_.allows(std::chrono::steady_clock::now())) counts_.clear();
   // The path ends with "'): ", as in "from_csv('a.csv'): ...". If there is none, npos + 1 is 0, so the whole text
   // counts.
   std::string kind = text.substr(text.find("'): ") + 1);

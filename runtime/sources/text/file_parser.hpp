@@ -14,18 +14,12 @@
 #include <string_view>
 
 #include "penstock/detail/sources/record_batch.hpp"
+#include "penstock/detail/warning_limit.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock::detail {
 
-class FollowedFile;
-
-// The error that says that no more elements can be read from the file. The source stops, and no policy skips the error.
-class UnreadableFile : public Error {
- public:
-  using Error::Error;
-  bool is_outage() const override { return true; }
-};
+class InputFile;
 
 // Gets the decompressed bytes of one file in chunks of any size. After each call of append(), pause() or end(), call
 // next() until it returns false. Not thread-safe.
@@ -51,7 +45,7 @@ class FileParser : public BatchReader {
   virtual std::uint64_t next_line() const = 0;
 
   // Skips the elements before this position without reading all of them. Returns false if the parser cannot do that.
-  virtual bool skip_to(FollowedFile& /*file*/, std::uint64_t /*position*/) { return false; }
+  virtual bool skip_to(InputFile& /*file*/, std::uint64_t /*position*/) { return false; }
 
   // Says where the next element begins, so that another run can continue there.
   struct Place {
@@ -124,7 +118,7 @@ class RepeatedWarnings {
 
  private:
   std::map<std::string, std::size_t> counts_;
-  std::chrono::steady_clock::time_point until_;
+  WarningLimit minute_{std::chrono::minutes{1}};
 };
 
 }  // namespace penstock::detail

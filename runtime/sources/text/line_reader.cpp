@@ -17,7 +17,7 @@ LineReader::LineReader(const LineFormat& format)
   if (const std::string end = format.delimiter.value_or("\n"); end.size() == 1) record_end_ = end.front();
 }
 
-bool LineReader::skip_to(FollowedFile& file, std::uint64_t size) {
+bool LineReader::skip_to(InputFile& file, std::uint64_t size) {
   file.go_to(0);
   // In a long file, jump to shortly before the position. The jump lands within a line, whose rest is discarded.
   if (size > kLookBackBytes + TextDecoder::kStartBytes) {

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "penstock/detail/sources/line_splitter.hpp"
-#include "runtime/files/followed_file.hpp"
+#include "runtime/files/input_file.hpp"
 #include "runtime/sources/text/file_parser.hpp"
 #include "runtime/sources/text/peeked_lines.hpp"
 #include "runtime/sources/text/text_decoder.hpp"
@@ -34,7 +34,7 @@ class LineReader final : public FileParser {
 
   // Moves the file to the position `size`. If that is in the middle of a line, the reader
   // keeps the start of the line, and returns the whole line once the writer has continued it.
-  bool skip_to(FollowedFile& file, std::uint64_t size) override;
+  bool skip_to(InputFile& file, std::uint64_t size) override;
 
   void append(std::string_view bytes) override;
   void end() override;

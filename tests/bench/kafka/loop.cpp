@@ -1,5 +1,6 @@
-// kafka_loop BROKERS GROUP minutes|each: the first two jobs of jobs.cpp as a plain loop with librdkafka and simdjson. It commits
-// the offsets that it has read, so a crash would lose its open windows.
+// kafka_loop BROKERS GROUP minutes|each loop|bare: the first two jobs of jobs.cpp as a plain loop with librdkafka and simdjson. It commits
+// the offsets that it has read, so a crash would lose its open windows. With `bare`, it only fetches the messages, and
+// for `each` sends a constant record. No program that uses librdkafka can save that part of the time.
 #include <simdjson.h>
 
 #include <algorithm>
@@ -12,6 +13,7 @@
 namespace {
 
 using namespace readings;
+using Message = std::unique_ptr<rd_kafka_message_t, decltype(&rd_kafka_message_destroy)>;
 
 // Adds up the watts for each site and minute, with a watermark for each partition.
 class Minutes {
@@ -46,10 +48,19 @@ void subscribe(rd_kafka_t* consumer) {
   rd_kafka_topic_partition_list_destroy(topics);
 }
 
+void pass_messages(rd_kafka_t* consumer, Writer* out) {
+  for (std::int64_t left = kCount; left > 0;) {
+    const Message message(rd_kafka_consumer_poll(consumer, -1), rd_kafka_message_destroy);
+    if (!message || message->err != RD_KAFKA_RESP_ERR_NO_ERROR) continue;
+    --left;
+    if (out != nullptr) out->write("sensor", R"({"number":123456,"joules":1234})");
+  }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc != 4) return 2;
+  if (argc != 5) return 2;
   const std::vector<std::string> words(argv + 1, argv + argc);
   const bool has_windows = words[2] == "minutes";
   std::int64_t left = total_watts();
@@ -58,11 +69,14 @@ int main(int argc, char** argv) {
       RD_KAFKA_CONSUMER, {{"bootstrap.servers", words[0]}, {"group.id", words[1]}, {"auto.offset.reset", "earliest"}});
   Writer out(kResults, {{"bootstrap.servers", words[0]}, {"enable.idempotence", "true"}});
   subscribe(in.get());
+  if (words.back() == "bare") {
+    pass_messages(in.get(), has_windows ? nullptr : &out);
+    left = 0;
+  }
   simdjson::dom::parser parser;
   Minutes minutes;
   while (left > 0) {
-    const std::unique_ptr<rd_kafka_message_t, decltype(&rd_kafka_message_destroy)> message(
-        rd_kafka_consumer_poll(in.get(), -1), rd_kafka_message_destroy);
+    const Message message(rd_kafka_consumer_poll(in.get(), -1), rd_kafka_message_destroy);
     if (!message || message->err != RD_KAFKA_RESP_ERR_NO_ERROR) continue;
     const simdjson::dom::element reading = parser.parse(static_cast<const char*>(message->payload), message->len);
     const std::int64_t watts = reading["watts"];

@@ -15,7 +15,7 @@ import tempfile
 import uuid
 
 JOBS = {"minutes": "a total for each key and minute", "each": "a result for each message"}
-MODES = ["loop", "alone", "persist", "scatter"]
+MODES = ["bare", "loop", "alone", "persist", "scatter"]
 RUNS = [*((job, mode) for job in JOBS for mode in MODES), ("second", "alone"), ("day", "alone"), ("latency", "alone"), ("latency", "scatter")]
 
 
@@ -28,15 +28,16 @@ def measure(folder, rounds):
     ):
         address = broker.stdout.readline().strip()
         for job, mode in RUNS * rounds:
-            program, *last = ["kafka_loop"] if mode == "loop" else ["kafka_jobs", mode]
-            command = [folder / program, address, uuid.uuid4().hex, job, *last]
+            program = "kafka_loop" if mode in ("bare", "loop") else "kafka_jobs"
+            command = [folder / program, address, uuid.uuid4().hex, job, mode]
             figures[job, mode].append(float(subprocess.check_output(command, cwd=states, timeout=60)))
     return {run: statistics.median(each) for run, each in figures.items()}
 
 
 def main(folder, rounds="5"):
     median = measure(pathlib.Path(folder).resolve(), int(rounds))
-    print("| CPU ns for each message | a plain loop | Penstock | with `persist()` and `exactly_once` | with two workers |\n|---|--:|--:|--:|--:|")
+    print("| CPU ns for each message | librdkafka alone | a plain loop | Penstock | with `persist()` and `exactly_once` | with two workers |")
+    print("|---|--:|--:|--:|--:|--:|")
     for job, title in JOBS.items():
         print(f"| {title} | " + " | ".join(f"{round(median[job, mode], -1):,.0f}" for mode in MODES) + " |")
     print(f"\nAn open window keeps {median['day', 'alone'] - median['second', 'alone']:.1f} bytes for each message.")

@@ -230,7 +230,11 @@ void run_cases(int argc, char** argv, Stream stream) {
     const Usage scan = Usage::read(), before = Usage::read();
     const double start = now();
     Run run(c, seconds, slow_id);
-    idle ? sleep_for(seconds) : stream(run);
+    if (idle) {
+      sleep_for(seconds);
+    } else {
+      stream(run);
+    }
     const double elapsed = now() - start;
     const Usage after = Usage::read();
     if (run.checked != run.made) fail("lost elements");

@@ -56,7 +56,11 @@ int main(int count, char** words) {
     if (way.starts_with("workers")) client = penstock::Client::local({.workers = 2, .threads = 1, .dashboard = false});
     const auto bids = path.ends_with(".csv") ? penstock::from_csv<Bid>(path, {.time_unit = 1ms})
                                              : penstock::from_jsonl<Bid>(path, {.time_unit = 1ms});
-    way.starts_with("workers") ? add_job(way, bids.scatter(), path + ".out") : add_job(way, bids, path + ".out");
+    if (way.starts_with("workers")) {
+      add_job(way, bids.scatter(), path + ".out");
+    } else {
+      add_job(way, bids, path + ".out");
+    }
     const auto begin = std::chrono::steady_clock::now();
     const double before = cpu_seconds();
     status = penstock::run(bids);

@@ -79,7 +79,11 @@ void q9() {
         if (Bid* b = std::get_if<Bid>(&event)) {
           Open& o = open[b->auction];
           o.until = std::max(o.until, number(b->time));
-          o.auction ? offer(o, *b) : o.early.push_back(std::move(*b));
+          if (o.auction) {
+            offer(o, *b);
+          } else {
+            o.early.push_back(std::move(*b));
+          }
         } else if (Auction* a = std::get_if<Auction>(&event)) {
           Open& o = open[a->id];
           o.until = std::max(o.until, number(a->expires));
@@ -120,7 +124,11 @@ void q11() {
             if (s.end <= watermark) check = check + row(entry->first, s.bids, s.start, s.end);
             return s.end <= watermark;
           });
-          entry->second.empty() ? bidders.erase(entry++) : void(++entry);
+          if (entry->second.empty()) {
+            bidders.erase(entry++);
+          } else {
+            ++entry;
+          }
         }
       });
 }

@@ -77,7 +77,8 @@ TEST_F(Aligned, RandomFetchesAndRebalancesKeepTheOrderAndTheLimits) {
                     });
     for (int number = 0; number < 3; ++number) ahead.assign({"t", number}, all[{"t", number}].pace = add(0));
     const auto emit_run = [&] {
-      std::optional<Fetched> fetched = ahead.release(1 + random() % 400, false);
+      std::optional<Fetched> fetched =
+          ahead.release([most = 1 + random() % 400](const auto&) -> std::size_t { return most; }, false);
       if (!fetched) return false;
       Model& own = all[fetched->messages.partition()];
       while (fetched->messages.size() > 0) EXPECT_EQ(fetched->messages.pop().offset, own.emitted++) << seed;

@@ -99,6 +99,18 @@ TEST_F(KafkaBlocks, AreNotUsedForWindowsWithinMaxOutstanding) {
   EXPECT_EQ(seen.values(), windows_until(5000, 2));
 }
 
+TEST_F(KafkaBlocks, APartitionInFlightLeavesTheOthersTheirShareOfMaxOutstanding) {
+  fill(2, 20'500);
+  auto given = options();
+  given.max_outstanding = 8000;
+  const auto source = from_kafka({"t"}, given);
+  windows_of(source.scatter(client).map(seconds_of)).gather().map(text_of).sink(note());
+  source.start();
+  EXPECT_TRUE(eventually([&] { return committed(0) == 20'000 && committed(1) == 20'000; }));
+  stop(source);
+  EXPECT_EQ(seen.values(), windows_until(20'000, 2));
+}
+
 TEST_F(KafkaBlocks, KeepAStoppedSourceWaitingWhileASlowSinkAdvances) {
   fill(1, 3000);
   auto given = options();

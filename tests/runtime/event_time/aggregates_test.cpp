@@ -118,7 +118,11 @@ TEST_F(EventAggregate, ALargeListLacksOnlyTheElementsForWhichCombineThrows) {
     const bool is_refused = value == 500 || value == 900;
     if (!is_refused && value < 1000) expected.push_back(value);
     try {
-      value < 1000 ? source.emit({0, "a", is_refused ? -1 : value}) : source.close();
+      if (value < 1000) {
+        source.emit({0, "a", is_refused ? -1 : value});
+      } else {
+        source.close();
+      }
     } catch (const Error&) {
       ++errors;
     }

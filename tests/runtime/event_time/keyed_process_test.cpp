@@ -43,7 +43,11 @@ TEST_F(KeyedProcess, FindsLongRidesWhoseStartsOrEndsAreLate) {
       &Event::key, 0,
       [](int& late, const Event& event, Context& context) {
         late = context.is_late() ? 1 : 0;
-        event.value == 1 ? context.wake_at(context.time() + 10s) : context.forget();
+        if (event.value == 1) {
+          context.wake_at(context.time() + 10s);
+        } else {
+          context.forget();
+        }
       },
       [](int& late, Context& context) { context.emit(context.key() + (late == 1 ? " late" : "")); },
       {.process_late = true});

@@ -82,7 +82,7 @@ void answer_requests() {
       penstock::FromParquetOptions options{.allow_rounding = rounds};
       if (type == "berlin") options = {.time_zone = "Europe/Berlin", .time_unit = chrono::seconds{1}};
       printers.at(type)(path, options, skipped);
-    } catch (const detail::UnreadableFile& error) {
+    } catch (const UnreadableFile& error) {
       std::cout << "stop: " << error.what() << '\n';
     }
     std::cout << std::endl;
@@ -156,7 +156,11 @@ int join_packed_rows(const detail::RolledFormat& of_worker, const detail::Rolled
     }
     std::string packed;
     if (line == "pack") worker.pack(rows, count, packed);
-    line == "pack" ? encoder->add_packed(packed) : encoder->add(rows, count);
+    if (line == "pack") {
+      encoder->add_packed(packed);
+    } else {
+      encoder->add(rows, count);
+    }
     rows.clear();
     count = 0;
   }

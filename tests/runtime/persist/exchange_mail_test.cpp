@@ -267,7 +267,11 @@ TEST_F(ExchangeMail, AnEndedExchangeBesideALiveInputLeavesNoMail) {
 TEST_F(ExchangeMail, ALateElementOfAFurtherRunDoesNotTakeItsSessionAlong) {
   use([](const Parcels& in) { return sums_by_key(exchanged_parcels(timed_parcels(in)).session(5ms)); });
   for (const std::size_t shard : {0U, 1U}) {
-    shard == 0 ? add(0, 120, 121) : add(1, 99, 110);
+    if (shard == 0) {
+      add(0, 120, 121);
+    } else {
+      add(1, 99, 110);
+    }
     job.start_all();
     ASSERT_TRUE(job.advance(2s));
   }
@@ -423,7 +427,11 @@ TEST_F(ExchangeMail, DamagedOrMissingMailStopsTheShard) {
   job.advance(1s);
   auto& letters = job.server.mail[{"by_key", 0, 1}];
   for (const bool is_missing : {false, true}) {
-    is_missing ? letters.clear() : static_cast<void>(++letters.begin()->second[0]);
+    if (is_missing) {
+      letters.clear();
+    } else {
+      ++letters.begin()->second[0];
+    }
     job.start(1);
     job.advance(1s);
     EXPECT_TRUE(job.copies[1]->has_ended());

@@ -161,7 +161,11 @@ inline const std::vector<FateStep> kFateSteps = {
     const auto write = [&b](const auto& results) {
       results.late().sink([](const Parcel&) {});
       b.write(results.named(b.name()).map([](const auto& w) { return std::to_string(w.start.time_since_epoch() / 1ms) + " " + std::to_string(w.value); }), "other"); };
-    b.edition.takes_maximum ? write(windows.max(&Parcel::id)) : write(windows.min(&Parcel::id));
+    if (b.edition.takes_maximum) {
+write(windows.max(&Parcel::id));
+} else {
+write(windows.min(&Parcel::id));
+}
     return in; }},
   STEP("as_of", false) {
     const Parcels timed = b.with_times(in);

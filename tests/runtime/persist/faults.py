@@ -90,7 +90,7 @@ FAULTS = [
           "inlet->take_probe(probe.mark, delivery);", "static_cast<void>(inlet);", FATES),
     Fault("added settings are compared", "runtime/persist/restore.cpp",
           "if (slot.signature == old[i] ||", "if (slot.may_be_missing || slot.signature == old[i] ||", FATES),
-    Fault("an outbox sends only rows that a snapshot has", "runtime/outbox/outbox.cpp",
+    Fault("an outbox sends only rows that a snapshot has", "runtime/outbox/batch_outbox.hpp",
           "phase().is_durable(batches_.front().save)", "true", COMMITS),
     Fault("an outbox skips the batch whose marker has arrived", "runtime/outbox/marker.cpp",
           "(last - waiting.begin()) + 1;", "(last - waiting.begin());", COMMITS),

@@ -60,8 +60,11 @@ class OutboxSimulation {
     for (long turns = may_crash ? below(60) : 0; turns > 0; --turns) {
       database.is_down = below(10) == 0;
       long callbacks = below(6);
-      below(2) == 0 ? loop.advance(1ms * below(60))
-                    : static_cast<void>(LoopRef(loop).get()->run_until([&] { return callbacks-- <= 0; }));
+      if (below(2) == 0) {
+        loop.advance(1ms * below(60));
+      } else {
+        LoopRef(loop).get()->run_until([&] { return callbacks-- <= 0; });
+      }
     }
     database.is_down = false;
     if (may_crash) return crash(in);

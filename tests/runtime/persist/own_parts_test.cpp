@@ -54,7 +54,11 @@ TEST_F(OwnParts, StoredKeepsTimesHoldsTheWatermarkBackAndSurvivesRestarts) {
     windows.late().sink([](const auto& /*late*/) { ADD_FAILURE(); });
     const Persistence state = in.persist("state.db");
     in.emit(x);
-    x < 9 ? state.save() : in.close();
+    if (x < 9) {
+      state.save();
+    } else {
+      in.close();
+    }
     EXPECT_EQ(sums.size(), x < 9 ? std::max(0, (x - 2) / 2) : 5) << x;
   }
   EXPECT_THAT(sums, ElementsAre(1, 5, 9, 13, 17));

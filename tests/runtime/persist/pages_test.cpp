@@ -34,7 +34,11 @@ struct Pages : PersistCase {
       const std::string value(random() % 2000 == 0 ? 100'000 : random() % 20, static_cast<char>(random()));
       const bool is_erased = random() % 4 < erased_of_four;
       node.add_row({key, is_erased ? 0 : ++turn, is_erased ? std::string_view() : value});
-      is_erased ? static_cast<void>(expected.erase(key)) : static_cast<void>(expected[key] = {turn, value});
+      if (is_erased) {
+        expected.erase(key);
+      } else {
+        expected[key] = {turn, value};
+      }
     }
     node.keys = expected.size();
     node.finish();

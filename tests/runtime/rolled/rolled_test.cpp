@@ -23,7 +23,11 @@ struct Rolling : persist_tests::PersistCase {
     write_ids(rows, pattern, rolled_by(&Row::time));
     const Persistence state = rows.persist("state.db");
     for (const long id : ids) rows.emit({id});
-    ends ? rows.close() : state.save();
+    if (ends) {
+      rows.close();
+    } else {
+      state.save();
+    }
   }
 
   persist_tests::LoggedProblems log;
@@ -325,15 +329,20 @@ TEST_F(Rolling, GivesEachShardItsOwnNames) {
 }
 
 TEST_F(Rolling, NeitherPublishesNorDeletesWithoutItsLease) {
-  detail::rolling::DiskWork work;
+  const detail::RolledTarget target{.pattern = folder / "out/a.csv", .format = {.kind = "test"}};
+  const detail::rolling::PathPattern pattern(target, "");
+  const detail::rolling::Spool spool(pattern.root());
+  detail::rolling::PartNumbers numbers;
+  const auto publisher = detail::rolling::make_publisher({target, pattern, spool, numbers});
+  detail::rolling::Round work;
   work.folder = folder.string();
   work.unused = {1};
   work.moves = {{2, work.folder / "out/a.csv", false}};
   for (const unsigned file : {1U, 2U}) std::ofstream(detail::rolling::path_in(work.folder, file)) << "1\n";
   work.lease = std::make_shared<detail::Lease>();
-  EXPECT_THROW(work.run({}, {}), Unavailable);
+  EXPECT_THROW(publisher->run(work, {}), Unavailable);
   work.lease->lose("another copy runs");
-  EXPECT_THAT(refusal_of([&] { work.run({}, {}); }), HasSubstr("another copy runs"));
+  EXPECT_THAT(refusal_of([&] { publisher->run(work, {}); }), HasSubstr("another copy runs"));
   EXPECT_EQ(published(), Files());
   EXPECT_TRUE(fs::exists(detail::rolling::path_in(work.folder, 1)));
 }
@@ -372,7 +381,11 @@ TEST_F(Rolling, CompletesTheSampleOfFormat1) {
   if (to != nullptr) {
     for (long id = 1; id <= 5; ++id) {
       in.emit({id, kMarch, "a"});
-      id <= 2 ? in.drain() : loop.advance(1s);
+      if (id <= 2) {
+        in.drain();
+      } else {
+        loop.advance(1s);
+      }
     }
     state.copy_to(std::string(to) + "/state.db");
     fs::copy("out", std::string(to) + "/out", fs::copy_options::recursive);

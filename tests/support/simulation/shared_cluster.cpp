@@ -96,7 +96,13 @@ SharedCluster::Process* SharedCluster::find(scheduler::WorkerId id) {
 void SharedCluster::over_link(scheduler::WorkerId id, std::function<void()> message) {
   after(Duration{0}, [this, id, message = std::move(message)] {
     Process* const process = find(id);
-    if (process != nullptr) machines_[process->machine].is_cut ? process->held.push_back(message) : message();
+    if (process != nullptr) {
+      if (machines_[process->machine].is_cut) {
+        process->held.push_back(message);
+      } else {
+        message();
+      }
+    }
   });
 }
 

@@ -326,8 +326,7 @@ class FoldingWindowNode final : public Node, public WindowOffload {
       constexpr std::size_t kFitsInCache = 2000;
       const auto* const table = this->likely_table();
       if (table == nullptr || table->size() <= kFitsInCache) return;
-      for (std::size_t i = 0; i < size; ++i) table->prefetch(batch[i].key);
-      for (std::size_t i = 0; i < size; ++i) table->prefetch_entry(batch[i].key);
+      table->template prefetch_all<kBatch>(&batch->key, sizeof(Arrived), size);
     }
   }
 

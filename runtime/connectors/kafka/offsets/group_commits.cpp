@@ -54,7 +54,11 @@ void GroupCommits::begin(const std::vector<Commit>& offsets) {
   const PartitionList list = list_of(offsets);
   set_marks(*list, run_, ++sent_);
   const Problem refused = rd_kafka_commit_queue(client_, list.get(), answers_.get(), nullptr, nullptr);
-  refused != RD_KAFKA_RESP_ERR_NO_ERROR ? note(refused) : static_cast<void>(++in_flight_);
+  if (refused != RD_KAFKA_RESP_ERR_NO_ERROR) {
+    note(refused);
+  } else {
+    ++in_flight_;
+  }
 }
 
 // Collects the answers to the commits in flight, for up to `patience`. A commit has failed if any partition has.

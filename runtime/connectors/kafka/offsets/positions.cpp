@@ -107,7 +107,11 @@ void Positions::commit_after(SavedState& saved, std::vector<Commit> offsets) con
   saved.after_commit([commits = commits_, offsets = std::move(offsets), has_stopped, patience, lease = lease_] {
     // A standby may have taken over from this copy of the program. The commits are then its job.
     if (lease && !lease->is_held()) return;
-    has_stopped ? commits->send_last(offsets, patience) : commits->send(offsets);
+    if (has_stopped) {
+      commits->send_last(offsets, patience);
+    } else {
+      commits->send(offsets);
+    }
   });
 }
 

@@ -29,16 +29,15 @@ std::vector<std::string> LongWaits::look(const Waits& waits, TimePoint now) {
   std::erase_if(known_, [&](const auto& entry) {
     return !waits.contains(entry.first) || waits.at(entry.first) != entry.second.holdup;
   });
-  std::erase_if(quiet_until_, [now](const auto& entry) { return entry.second <= now; });
+  std::erase_if(limits_, [now](const auto& entry) { return entry.second.next() <= now; });
   std::vector<std::string> notices;
   for (const auto& [subject, holdup] : waits) {
     Known& known = known_.try_emplace(subject, Known{holdup, now}).first->second;
     const Duration waited = now - known.since;
     // `until_log` is the time after which Penstock logs any long wait. It is 10 s by default.
-    if (known.is_told || waited < detail::patience.until_log.load() || quiet_until_.contains({subject, holdup.cause}))
-      continue;
+    if (known.is_told || waited < detail::patience.until_log.load()) continue;
+    if (!limits_.try_emplace({subject, holdup.cause}, std::chrono::minutes{5}).first->second.allows(now)) continue;
     known.is_told = true;
-    quiet_until_[{subject, holdup.cause}] = now + std::chrono::minutes{5};
     notices.push_back(subject + " has been waiting for " + std::to_string(waited / std::chrono::seconds{1}) +
                       " s for " + holdup.partition + ", " + words_for(holdup.cause));
   }

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/warning_limit.hpp"
 #include "penstock/loop.hpp"
 #include "runtime/connectors/kafka/partitions/assigned_partitions.hpp"
 
@@ -33,7 +34,7 @@ class LongWaits {
 
   std::map<std::string, Known> known_;
   // The time before which a subject gets no further notice for a cause.
-  std::map<std::pair<std::string, AssignedPartitions::Holdup::Cause>, TimePoint> quiet_until_;
+  std::map<std::pair<std::string, AssignedPartitions::Holdup::Cause>, detail::WarningLimit> limits_;
 };
 
 }  // namespace penstock::kafka

@@ -92,13 +92,19 @@ void ReadAhead::offer(Lane& lane) {
   ready_.push_back(&lane);
 }
 
-std::optional<Fetched> ReadAhead::release(std::size_t most, bool may_exceed_turn) {
+std::optional<Fetched> ReadAhead::release(Room room, bool may_exceed_turn) {
   // The partitions of other sources may be waiting for the progress that this source has made.
   if (std::exchange(has_emitted_, false)) alignment_.wake_sources();
   // No partition gets a second turn before the others have used theirs.
-  if (ready_.empty() && size_ > 0) give_turns();
-  if (ready_.empty()) return std::nullopt;
-  Lane& lane = *ready_.front();
+  std::size_t most = 0;
+  const auto has_room = [&](const Lane* lane) { return (most = room(lane->partition)) > 0; };
+  auto ready = std::ranges::find_if(ready_, has_room);
+  if (ready == ready_.end() && size_ > 0) {
+    give_turns();
+    ready = std::ranges::find_if(ready_, has_room);
+  }
+  if (ready == ready_.end()) return std::nullopt;
+  Lane& lane = **ready;
   if (lane.pace && !may_exceed_turn) most = std::min<std::uint64_t>(most, lane.turn);
   std::optional<Fetched> fetched;
   if (Fetched& first = lane.held.front(); first.messages.size() > most) {
@@ -114,7 +120,7 @@ std::optional<Fetched> ReadAhead::release(std::size_t most, bool may_exceed_turn
   // Fetching resumes only when half of the share is free, so that the partition is not paused again at once.
   if (lane.bytes <= share_ / 2 && std::exchange(lane.is_paused, false)) pause_(lane.partition, false);
   lane.is_ready = lane.may_go();
-  if (!lane.is_ready) ready_.pop_front();
+  if (!lane.is_ready) ready_.erase(ready);
   return fetched;
 }
 

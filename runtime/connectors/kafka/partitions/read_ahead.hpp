@@ -15,6 +15,7 @@
 #include <optional>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "runtime/connectors/kafka/partitions/partition_key.hpp"
 #include "runtime/connectors/kafka/runs/message_run.hpp"
 #include "runtime/time/alignment.hpp"
@@ -49,10 +50,13 @@ class ReadAhead {
   // These two functions ignore a partition that is not assigned.
   void add(const PartitionKey& partition, const MessageView& message);
   void add_end(const PartitionKey& partition, std::int64_t offset);
-  // Returns up to `most` messages that need not wait any longer, or the end of a partition. With `may_exceed_turn`, a
-  // partition that has a turn gives a whole run.
-  std::optional<Fetched> release(std::size_t most, bool may_exceed_turn);
+  // Returns messages that need not wait any longer, or the end of a partition. `room` says how many a partition may give.
+  // With `may_exceed_turn`, a partition that has a turn gives a whole run.
+  using Room = absl::FunctionRef<std::size_t(const PartitionKey& partition)>;
+  std::optional<Fetched> release(Room room, bool may_exceed_turn);
 
+  // Returns whether it holds partitions back at all. Only then does it limit its memory, by pausing them.
+  bool is_used() const { return is_used_; }
   // Returns whether it is worth adding further messages before these are released, to make their runs longer.
   bool has_room() const;
   bool holds(const PartitionKey& partition) const;

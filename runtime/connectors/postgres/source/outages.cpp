@@ -13,7 +13,6 @@ namespace {
 
 // The source waits this long for a table, a column or a permission that a migration may have removed for a moment.
 constexpr std::chrono::seconds kLongestRebuild{10};
-constexpr std::chrono::minutes kBetweenOutageNotices{1};
 
 // Returns whether a table, a column, a function, a permission or a schema is missing, or a materialised view has no
 // data yet.
@@ -40,10 +39,7 @@ Duration SourceOutages::failed(const Error& error, TimePoint now) {
         ". If the query needs longer than the server's statement_timeout, add an index, or raise that limit for this "
         "program, for example with PGOPTIONS='-c statement_timeout=10min'";
   }
-  if (!last_notice_ || now - *last_notice_ >= kBetweenOutageNotices) {
-    last_notice_ = now;
-    detail::notice(options_, "from_postgres", subject_ + text);
-  }
+  if (notices_.allows(now)) detail::notice(options_, "from_postgres", subject_ + text);
   health_probe_.set_in_outage(true);
   return backoff_.next();
 }
@@ -54,7 +50,7 @@ void SourceOutages::succeeded() {
   backoff_.connected();
   health_probe_.set_in_outage(false);
   // The end of an outage is announced only if its beginning was.
-  if (std::exchange(last_notice_, std::nullopt)) detail::notice(options_, "from_postgres", subject_ + "reads again");
+  if (notices_.reset()) detail::notice(options_, "from_postgres", subject_ + "reads again");
 }
 
 }  // namespace penstock::postgres

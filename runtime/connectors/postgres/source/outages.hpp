@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "penstock/detail/warning_limit.hpp"
 #include "runtime/connectors/postgres/source/query.hpp"
 #include "runtime/state/health_probe.hpp"
 
@@ -37,7 +38,7 @@ class SourceOutages {
   detail::HealthProbe& health_probe_;
   detail::Backoff backoff_;
   bool has_succeeded_ = false;
-  std::optional<TimePoint> last_notice_;
+  detail::WarningLimit notices_{std::chrono::minutes{1}};
   std::optional<TimePoint> missing_since_;
 };
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "penstock/detail/utf8.hpp"
+#include "penstock/detail/warning_limit.hpp"
 #include "penstock/log.hpp"
 
 namespace penstock::postgres {
@@ -30,9 +31,7 @@ class SourceWarnings {
 
   // Logs the text after the name of the source, unless this kind was logged recently.
   void operator()(Kind kind, const std::string& text) {
-    const auto now = std::chrono::steady_clock::now();
-    if (now < quiet_until_[kind]) return;
-    quiet_until_[kind] = now + kPause;
+    if (!limits_.try_emplace(kind, kPause).first->second.allows(std::chrono::steady_clock::now())) return;
     detail::log(LogLevel::kWarning, "from_postgres", detail::printable("'" + name_ + "' " + text));
   }
 
@@ -46,7 +45,7 @@ class SourceWarnings {
   static constexpr std::chrono::minutes kPause{10};
 
   const std::string name_;
-  std::map<Kind, std::chrono::steady_clock::time_point> quiet_until_;
+  std::map<Kind, detail::WarningLimit> limits_;
 };
 
 }  // namespace penstock::postgres

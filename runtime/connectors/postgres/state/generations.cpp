@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "penstock/detail/warning_limit.hpp"
 #include "penstock/log.hpp"
 #include "runtime/connectors/postgres/state/pages.hpp"
 #include "runtime/connectors/postgres/state/tables.hpp"
@@ -214,13 +215,12 @@ class ReshardCommand {
     constexpr Duration kBetweenLooks = std::chrono::milliseconds{20};
     constexpr Duration kBetweenNotices = std::chrono::seconds{3};
     const Clock::time_point end = Clock::now() + request_.timeout;
-    Clock::time_point next_notice = Clock::now() + kBetweenNotices;
+    detail::WarningLimit notices(kBetweenNotices, Clock::now() + kBetweenNotices);
     for (; advance_generations(session_, name_).wanted != 0; std::this_thread::sleep_for(kBetweenLooks)) {
-      if (Clock::now() < std::min(next_notice, end)) continue;
+      if (Clock::now() < end && !notices.allows(Clock::now())) continue;
       const std::string delay = judge_state(session_, name_, request_.shards).delay;
       if (Clock::now() >= end) give_up(delay.empty() ? "a shard is writing a snapshot" : delay);
       if (request_.tell && !delay.empty()) request_.tell(delay);
-      next_notice = Clock::now() + kBetweenNotices;
     }
     // The request is gone: it was carried out, or a copy has refused it, or another command has cancelled it.
     if (first_id() != replaced_id_ && look().shards == request_.shards) return;

@@ -25,8 +25,7 @@ constexpr const char* kSessionSettings =
     "('statement_timeout', '0'), ('lock_timeout', '0'), ('transaction_timeout', '0'), ('jit', 'off'), "
     "('default_transaction_isolation', 'read committed'), "
     "('synchronous_commit', regexp_replace(current_setting('synchronous_commit'), 'off|local', 'on'))) AS wanted "
-    "(name, value) "
-    "WHERE current_setting(name, true) IS NOT NULL";
+    "(name, value) WHERE current_setting(name, true) IS NOT NULL";
 
 }  // namespace
 

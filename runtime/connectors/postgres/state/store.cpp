@@ -98,8 +98,7 @@ struct StateViewer : StateSession {
 constexpr const char* kFactsOfFormat2 =
     "id IN (SELECT state FROM penstock_exchanges), "
     "(SELECT sum(length(bytes)) FROM penstock_mail JOIN penstock_states ON id = state WHERE name = s.name AND target = "
-    "s.shard), "
-    "(SELECT max(CASE WHEN s.shard < 0 THEN first.shards ELSE request.shards END) FROM penstock_states first "
+    "s.shard), (SELECT max(CASE WHEN s.shard < 0 THEN first.shards ELSE request.shards END) FROM penstock_states first "
     "LEFT JOIN penstock_reshards request ON state = first.id WHERE name = s.name AND shard = 0)";
 
 // Takes, lists, reads and reshards the states in a database. It has no data, and each call opens its own session.
@@ -118,8 +117,7 @@ class PostgresStates final : public detail::StateServer {
     // kFactsOfFormat2.
     const Result rows = session.ask(
         "SELECT name, greatest(shard, -1 - shard), abs(shards), snapshot, (SELECT sum(length(bytes)) FROM "
-        "penstock_pages "
-        "WHERE state = id), " +
+        "penstock_pages WHERE state = id), " +
         present_holder() + ", shard < 0, " + (is_format_2 ? kFactsOfFormat2 : "false, 0, 0") +
         " FROM penstock_states s WHERE shard >= 0 OR name IN (SELECT name FROM penstock_states WHERE snapshot = 0) "
         "ORDER BY name, shard >= 0, 2");

@@ -101,8 +101,11 @@ TEST_F(KafkaTransactions, AMissingPermissionIsNoOutage) {
 TEST_F(KafkaTransactions, AFencedClientCannotCommit) {
   const auto client = start();
   client->send(two, false);
-  kafka.is_real() ? static_cast<void>(start())
-                  : kafka.refuse(kEndTransaction, RD_KAFKA_RESP_ERR_INVALID_PRODUCER_EPOCH);
+  if (kafka.is_real()) {
+    start();
+  } else {
+    kafka.refuse(kEndTransaction, RD_KAFKA_RESP_ERR_INVALID_PRODUCER_EPOCH);
+  }
   EXPECT_THROW(client->commit("marker"), kafka::Fenced);
 }
 

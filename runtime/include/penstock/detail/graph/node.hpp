@@ -21,6 +21,7 @@
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/inlet.hpp"
 #include "penstock/detail/graph/node_life.hpp"
+#include "penstock/detail/warning_limit.hpp"
 #include "penstock/failure.hpp"
 #include "penstock/loop.hpp"
 
@@ -228,7 +229,7 @@ class NodeBase {
     std::atomic<std::chrono::nanoseconds> longest_outage_pause{};
     // These are used on the node's thread only.
     std::exception_ptr* catcher = nullptr;  // set by caught()
-    TimePoint next_outage_notice = TimePoint::min();
+    WarningLimit outage_notices{std::chrono::minutes{1}};
   };
   Care& need_care();
   void send_dead_letter(Failure failure, Delivery& delivery);

@@ -42,19 +42,19 @@ class NodeMeter {
   // Counts the elements that the node pushes down.
   OutletMeter& outlet() { return *outlet_; }
   // Counts elements that have left the node in another way.
-  void emitted(std::uint64_t elements) { add(emitted_, elements); }
+  void emitted(std::uint64_t elements) { add_alone(emitted_, elements); }
   std::uint64_t emitted_so_far() const { return emitted_.load(std::memory_order_relaxed) + outlet_->elements(); }
   // Returns whether the edge from that outlet to this inlet of the node is the direct edge of both. It becomes that if
   // neither has had one.
   bool accept_direct_edge(OutletMeter& from, Upstreams& inlet) PENSTOCK_REQUIRES(shape_mutex());
-  void taken(std::uint64_t elements) { add(taken_, elements); }
-  void did_in_block(std::uint64_t elements) { add(in_blocks_, elements); }
+  void taken(std::uint64_t elements) { add_alone(taken_, elements); }
+  void did_in_block(std::uint64_t elements) { add_alone(in_blocks_, elements); }
   void set_unwritten(std::uint64_t elements) { unwritten_.store(elements, std::memory_order_relaxed); }
   void failed(const std::exception_ptr& error, std::string origin = {});
   // Counts further elements that have failed with the last error.
-  void add_failed(std::uint64_t elements) { add(failed_, elements); }
+  void add_failed(std::uint64_t elements) { add_alone(failed_, elements); }
   bool has_failed() const { return failed_ > 0; }
-  void add_rowless() { add(rowless_, 1); }
+  void add_rowless() { add_alone(rowless_, 1); }
   void add_dropped(std::uint64_t elements) { dropped_.fetch_add(elements, std::memory_order_relaxed); }
   // Whether the last timed run took so long that timing each element costs next to nothing.
   bool has_run_long() const;
@@ -71,9 +71,6 @@ class NodeMeter {
  private:
   friend class NodeRun;
 
-  static void add(std::atomic<std::uint64_t>& to, std::uint64_t value) {
-    to.store(to.load(std::memory_order_relaxed) + value, std::memory_order_relaxed);
-  }
   void ran(std::uint64_t ns, MeterTurn turn);
   void add_runs(std::uint64_t ns, std::uint32_t runs);
 

@@ -11,6 +11,11 @@
 
 namespace penstock::detail {
 
+// Adds to a counter that only one thread writes, which needs no locked instruction.
+inline void add_alone(std::atomic<std::uint64_t>& counter, std::uint64_t value) {
+  counter.store(counter.load(std::memory_order_relaxed) + value, std::memory_order_relaxed);
+}
+
 class Upstreams;
 
 // Says how many elements an examined element stands for.
@@ -50,8 +55,7 @@ class OutletMeter : public std::enable_shared_from_this<OutletMeter> {
   // Refuses an element that needs the clock, because it has a turn or its sender is being timed.
   bool count_untimed(bool is_direct) {
     if (elements() >= untimed_until_.load(std::memory_order_relaxed)) return false;
-    std::atomic<std::uint64_t>& counter = is_direct ? direct_ : other_;
-    counter.store(counter.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
+    add_alone(is_direct ? direct_ : other_, 1);
     return true;
   }
   // Counts any element, but not as one of the direct edge. Returns its turn.

@@ -40,7 +40,11 @@ class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
   }
 
   void mark_now(Mark mark, Delivery& delivery) override {
-    kDelays ? backlog_.pass_or_overtake(*this, mark, delivery) : backlog_.pass(*this, mark, delivery);
+    if (kDelays) {
+      backlog_.pass_or_overtake(*this, mark, delivery);
+    } else {
+      backlog_.pass(*this, mark, delivery);
+    }
   }
 
   void saves([[maybe_unused]] SavedState& saved) override {
@@ -48,7 +52,11 @@ class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
       const auto elements = saved.elements<T>(*this);
       const std::size_t count = saved.count(queue_.size());
       for (std::size_t i = 0; i < count; ++i) {
-        saved.is_loading() ? queue_.push_back({{}, elements.read(), {}, {}}) : elements.write(queue_[i].value);
+        if (saved.is_loading()) {
+          queue_.push_back({{}, elements.read(), {}, {}});
+        } else {
+          elements.write(queue_[i].value);
+        }
         saved.time(queue_[i].due);
         saved.numbers(queue_[i].stamp.time);
       }

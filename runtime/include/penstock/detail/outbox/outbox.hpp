@@ -97,7 +97,7 @@ class OutboxRows {
 };
 
 // The queue of a transactional() node. The node forwards its elements, marks and saves to these functions, on its loop.
-// runtime/outbox/outbox.cpp has the implementation.
+// runtime/outbox/batch_outbox.hpp has the implementation.
 class Outbox {
  public:
   using MakeRows = std::shared_ptr<OutboxRows> (*)();

@@ -80,11 +80,12 @@ class CoroutineNode : public NodeBase, public SourceControl {
   // to the node.
   void set_lag(std::function<void(NodeReport&)> add_lag);
 
+  using Count = std::function<std::size_t()>;
   // For a coroutine that commits its elements: call it after the last emit(), also if that was cancelled. Waits until
   // unreleased() is 0, or until a drain() or close() has delivered all that it can. If neither of them waits, it ends when
   // no element was released for `longest_wait`. start() and destroy() end the wait too. drain() and close() return only
-  // after the coroutine has ended.
-  asio::awaitable<void> wind_down(std::function<std::size_t()> unreleased, Duration longest_wait);
+  // after the coroutine has ended. If a release need not change unreleased(), `releases` must count them.
+  asio::awaitable<void> wind_down(Count unreleased, Duration longest_wait, Count releases = nullptr);
   // For such a coroutine that notices the release of its tokens itself. It must then call the result, on any thread. From
   // now on, emit() passes its tokens on as they are.
   std::function<void()> take_over_alarm();

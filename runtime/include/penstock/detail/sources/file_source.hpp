@@ -24,7 +24,7 @@ namespace penstock::detail {
 class FileInput;
 class FileParser;
 class FileReader;
-class FollowedFile;
+class InputFile;
 class SourceTurn;
 struct Found;
 
@@ -53,7 +53,7 @@ struct FileSetup {
   // The following members are for a folder or a pattern. A format with random access has make_reader instead of
   // parsers, also for one file.
   std::function<std::unique_ptr<FileParser>(const std::string& file)> parser_for = {};
-  std::function<std::unique_ptr<FileReader>(const std::shared_ptr<FollowedFile>&)> make_reader = {};
+  std::function<std::unique_ptr<FileReader>(const std::shared_ptr<InputFile>&)> make_reader = {};
   bool watch = false;
   Interval settle_time = {};
   Shard shard = {};

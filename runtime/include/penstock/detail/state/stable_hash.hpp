@@ -67,7 +67,11 @@ class StableHasher {
     if constexpr (kKind == Kind::kFields) {
       detail::visit_encoded_fields(part, [this](const auto&... fields) { (*this)(fields...); });
     } else if constexpr (kKind == Kind::kOptional || kKind == Kind::kPointer) {
-      part ? add(*part) : add_word(0);
+      if (part) {
+        add(*part);
+      } else {
+        add_word(0);
+      }
     } else if constexpr (kKind == Kind::kVariant) {
       std::visit(*this, part);
     } else if constexpr (kKind == Kind::kTimePoint) {

@@ -63,7 +63,11 @@ class SortedRuns {
   }
 
   void insert(Entry entry) {
-    size_ == 0 ? static_cast<void>(only_ = entry) : insert_in_run(entry);
+    if (size_ == 0) {
+      only_ = entry;
+    } else {
+      insert_in_run(entry);
+    }
     ++size_;
   }
 
@@ -100,7 +104,13 @@ class SortedRuns {
     auto position_of(const Item* item) const { return items.begin() + (item - items.data()); }
     const Item& front() const { return items[first]; }
     void pop_front() { ++first; }
-    void erase(const Item* item) { item == begin() ? pop_front() : static_cast<void>(items.erase(position_of(item))); }
+    void erase(const Item* item) {
+      if (item == begin()) {
+        pop_front();
+      } else {
+        items.erase(position_of(item));
+      }
+    }
     void compact() {
       items.erase(items.begin(), position_of(begin()));
       first = 0;

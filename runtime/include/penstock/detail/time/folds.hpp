@@ -262,10 +262,22 @@ struct Fold<T, Measure<A, P>, kMerges> {
   State first(const Input& input) const { return input ? State(std::in_place, inner.first(*input)) : State(); }
   void add(State& state, const Input& input) const {
     // A missing value changes nothing. The first value creates the state, and later ones are added to it.
-    if (input) state ? inner.add(*state, *input) : static_cast<void>(state.emplace(inner.first(*input)));
+    if (input) {
+      if (state) {
+        inner.add(*state, *input);
+      } else {
+        state.emplace(inner.first(*input));
+      }
+    }
   }
   void merge(State& older, const State& newer) const {
-    if (newer) older ? inner.merge(*older, *newer) : static_cast<void>(older.emplace(*newer));
+    if (newer) {
+      if (older) {
+        inner.merge(*older, *newer);
+      } else {
+        older.emplace(*newer);
+      }
+    }
   }
   Result result(State& state, bool last) const {
     return detail::has_result(inner.of.aggregate, state) ? Result(std::in_place, inner.result(*state, last)) : Result();

@@ -22,6 +22,7 @@
 #include "penstock/detail/qt_check.hpp"
 #include "penstock/detail/state/paned_state.hpp"
 #include "penstock/detail/time/cut_windows.hpp"
+#include "penstock/detail/time/evictable_grid.hpp"
 #include "penstock/detail/time/exact_folds.hpp"
 #include "penstock/detail/time/grid.hpp"
 #include "penstock/detail/time/grid_pane.hpp"
@@ -38,7 +39,7 @@ namespace penstock::detail {
 //
 // Any function of the user may emit into the node again, so the node finishes its changes before it pushes a result.
 template <class T, class Key, class F>
-class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private EvictablePanes {
+class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   using Base = EventWindowNode<GridNode, T, Key, F>;
   using K = typename Base::K;
   using Window = typename Base::Window;
@@ -141,7 +142,11 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private
     return count;
   }
 
+  // Completes the message about too many windows with any_order.
+  const char* advice_for_backlog() const { return eviction_.advice(); }
+
  private:
+  friend EvictableGrid<GridNode, K, Window>;
   using Entry = std::pair<const K, PaneRow<K, Window>>;
   static Entry& entry_at(void* address) { return *static_cast<Entry*>(address); }
   using Pane = GridPane<K, Window>;
@@ -202,8 +207,11 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private
     const auto found = find_for<Piece>(slice.rows, key);
     if (found == slice.rows.end()) return false;
     auto& content = found->second.change();
-    content ? this->add_to(*content, piece, delivery.token())
-            : static_cast<void>(content.emplace(this->content_of(piece, delivery.token())));
+    if (content) {
+      this->add_to(*content, piece, delivery.token());
+    } else {
+      content.emplace(this->content_of(piece, delivery.token()));
+    }
     return true;
   }
 
@@ -304,8 +312,6 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private
     return pane;
   }
 
-  // ---- eviction
-
   // Brings the panes of aim_ into memory, and evicts others if that is due. Returns false if the time is late then,
   // because an error policy has emitted into the node.
   [[gnu::noinline, gnu::cold]] bool make_room(EventNanos time, Delivery& delivery) {
@@ -319,39 +325,6 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private
     eviction_.load(aim_.slice.windows);
     return true;
   }
-
-  PaneBase* pane_from(std::int64_t number) const override { return panes_.from(number); }
-  // A saved window has no token, and would lose the mark that it was emitted.
-  [[gnu::cold]] std::optional<std::size_t> evictable_windows(const PaneBase& base) const override {
-    const auto& pane = static_cast<const Pane&>(base);
-    if (pane.is_emitted) return std::nullopt;
-    for (const Entry& window : pane.rows) {
-      if (window.second->token) return std::nullopt;
-    }
-    return pane.rows.size();
-  }
-  [[gnu::cold]] void write_panes(Grid::Numbers numbers, SavedState& saved) override {
-    const auto windows = this->saved_windows(saved);
-    for (Pane* pane = panes_.from(numbers.first); pane != nullptr && pane->number <= numbers.last;
-         pane = panes_.after(pane)) {
-      for (const Entry& window : pane->rows) {
-        panes_.write_place(saved, windows.keys, window.second);
-        windows.write_whole(*window.second);
-      }
-    }
-  }
-  [[gnu::cold]] bool read_window(SavedState& saved) override {
-    const auto windows = this->saved_windows(saved);
-    return panes_.read_evicted(
-        saved, windows.keys, [&] { return windows.read(); },
-        [&](std::int64_t number) -> Pane& { return loaded_pane(saved, number); },
-        [&](Pane& pane, const K& key, Window&& window) {
-          // The watermark may have passed the pane just now, but its results are still to come.
-          pane.is_emitted = false;
-          open(pane, key, std::move(window));
-        });
-  }
-  void erase_pane(PaneBase& pane) override { drop(static_cast<Pane&>(pane)); }
 
   // ---- results
 
@@ -429,7 +402,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private
   }
 
   // Merges all slices into their windows, and removes them. That invalidates the cached aims.
-  [[gnu::noinline]] void take_all_slices(FailedWindows& failures) override {
+  [[gnu::noinline]] void take_all_slices(FailedWindows& failures) {
     for (Pane* pane = panes_.from(next_); pane != nullptr; pane = panes_.after(pane)) {
       if (!pane->is_emitted) take_slices(*pane, failures);
     }
@@ -481,7 +454,8 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F>, private
   const Grid grid_;
   PanedState<K, Window, Pane> panes_;
   Slices slices_;
-  PaneEviction eviction_{*this, *this, grid_};
+  EvictableGrid<GridNode, K, Window> evictable_{*this};
+  PaneEviction eviction_{*this, evictable_, grid_};
   CutWindows cuts_;
   std::int64_t next_ = INT64_MIN;  // All panes before this one are emitted.
   // The next early results are due at this watermark.

@@ -172,7 +172,11 @@ class JoinBuffer {
     if (Owner* const owner = row->owner) {
       JoinChain& chain = owner->second[side_];
       // Remove the first element of the chain. Then erase the key if neither input has an element with it.
-      chain.many ? chain.many->pop_front() : static_cast<void>(chain.first = row->next);
+      if (chain.many) {
+        chain.many->pop_front();
+      } else {
+        chain.first = row->next;
+      }
       if (--chain.size == 0 && owner->second[1 - side_].size == 0) keys_.erase(keys_.find(owner->first));
     }
     row.leave();

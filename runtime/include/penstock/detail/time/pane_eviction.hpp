@@ -45,6 +45,8 @@ class PaneEviction {
   // Call it directly after saves() of the panes. Without `may_evict`, a load brings all panes back.
   void saves(SavedState& saved, bool may_evict);
 
+  // Returns a text that explains why the windows have not fitted, for the end of a message.
+  const char* advice() const;
   // Returns the number of evicted windows.
   std::size_t windows() const { return windows_; }
   // Returns the number of the first evicted pane. Requires windows() > 0.

@@ -98,7 +98,11 @@ class SavedLists {
     is_closed_ = false;
     const std::ptrdiff_t start = position_in_row(saved);
     const bool continues = earlier_ != Sizes{};
-    continues ? without(earlier_, state, [&] { states.write(state); }) : states.write(state);
+    if (continues) {
+      without(earlier_, state, [&] { states.write(state); });
+    } else {
+      states.write(state);
+    }
     const std::ptrdiff_t bytes = position_in_row(saved) - start;
     write_rest();
     if (continues) saved.flag(true);

@@ -179,7 +179,11 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     List& own = session.owner->second;
     while (end > session.end) {
       const Entry* const next = own.find([&](const Entry& entry) { return entry.time <= session.start; });
-      next != nullptr && next->time < end ? absorb(row, sessions_[next->id]) : static_cast<void>(session.end = end);
+      if (next != nullptr && next->time < end) {
+        absorb(row, sessions_[next->id]);
+      } else {
+        session.end = end;
+      }
     }
     // Extend the session backwards. Its entry in the key's list holds the start, so that changes too.
     if (time < session.start) {

@@ -33,7 +33,8 @@ void refuse_revisions(const char* kind, NodeBase& upstream);
 
 // These throw the errors for an element without a time, and for a node that has reached a limit.
 [[noreturn]] void refuse_untimed(const NodeBase& node);
-[[noreturn]] void refuse_more(const NodeBase& node, const char* what, const char* option, std::size_t limit);
+[[noreturn]] void refuse_more(const NodeBase& node, const char* what, const char* option, std::size_t limit,
+                              const char* advice_for_backlog = "");
 
 inline EventNanos required_time(const NodeBase& node, const Delivery& delivery) {
   if (delivery.event_time() == kUntimed) [[unlikely]]

@@ -216,8 +216,12 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   void end_saving(SavedState& saved) { figures_.saves_losses(saved, {&late_}); }
 
   void require_room(std::size_t windows) const {
-    if (figures_.open() + windows > max_windows_) refuse_more(*this, "open windows", "max_windows", figures_.open());
+    if (figures_.open() + windows <= max_windows_) return;
+    refuse_more(*this, "open windows", "max_windows", figures_.open(),
+                static_cast<const Derived&>(*this).advice_for_backlog());
   }
+  // Derived may hide this function, to complete the message about too many windows with any_order.
+  const char* advice_for_backlog() const { return ""; }
 
   // The following functions take a piece, which is either the Input of one element or a worker's partial result.
   Content content_of(const Input& input, const Token& token) const {
