@@ -99,7 +99,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: No copy runs a shard of {{ $labels.name }}. Start more copies.
+          summary: No instance runs a shard of {{ $labels.name }}. Start more instances.
 
       - alert: PenstockWorkerBroken
         expr: penstock_broken_workers > 0

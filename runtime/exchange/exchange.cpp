@@ -267,7 +267,7 @@ void Exchange::pass_end() {
 std::optional<Exchange::Wait> Exchange::find_wait() const {
   const std::optional<std::size_t> reader = outgoing_.slowest_reader();
   if (reader && incoming_.has_left(*reader))
-    return Wait{*reader, "which has not read its mail, and must start again because its exchange has ended"};
+    return Wait{*reader, "which has not read its shuffle data, and must start again because its exchange has ended"};
   // In a healthy stream, the shards take their snapshots at different times.
   const Duration usual_lead = std::chrono::seconds{5} + snapshots().period();
   const std::optional<std::size_t> slowest = incoming_.slowest();
@@ -275,7 +275,7 @@ std::optional<Exchange::Wait> Exchange::find_wait() const {
     return Wait{*slowest, "whose watermark is behind"};
   const std::optional<std::size_t> open = incoming_.open_sender();
   if (has_input_ended_ && open) return Wait{*open, "whose input has not ended"};
-  if (reader && (is_full_ || has_input_ended_)) return Wait{*reader, "which has not read its mail"};
+  if (reader && (is_full_ || has_input_ended_)) return Wait{*reader, "which has not read its shuffle data"};
   return std::nullopt;
 }
 
@@ -296,7 +296,7 @@ void Exchange::watch_wait() {
   if (!wait || !wait_warnings_.allows(now)) return;
   log(LogLevel::kWarning, "persist",
       "'" + node_.name() + "' waits for shard " + std::to_string(wait->shard) + ", " + wait->what +
-          ". Check that a copy runs that shard" +
+          ". Check that an instance runs that shard" +
           (has_input_ended_ ? "" : ". If its input is often silent, set idle_after of event_time()"));
 }
 

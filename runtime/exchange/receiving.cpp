@@ -99,7 +99,7 @@ void Exchange::note_positions(MailPositions positions) {
 }
 
 void Exchange::refuse_channel(std::size_t shard) const {
-  throw Error("the mail of '" + node_.name() + "' between shard " + std::to_string(shard_) + " and shard " +
+  throw Error("the shuffle data of '" + node_.name() + "' between shard " + std::to_string(shard_) + " and shard " +
               std::to_string(shard) +
               " is missing or damaged, or does not fit their states. Shards that exchange elements cannot be put back "
               "or reset one by one. Restore all of Penstock's tables from one backup, or start again with another "
@@ -145,9 +145,10 @@ bool Exchange::deliver_next() {
 void Exchange::deliver_records(const IncomingMail::Reading& reading) {
   const bool has_partials = reading.signature == partial_signature_;
   const auto refuse = [&] {
-    throw Error("shard " + std::to_string(reading.sender) + " has sent mail that '" + node_.name() +
-                "' cannot read, because the type of its elements or the aggregate after it has changed. Run the old "
-                "program in all shards, and empty the mail with `penstock state reshard --force` before you change it");
+    throw Error(
+        "shard " + std::to_string(reading.sender) + " has sent shuffle data that '" + node_.name() +
+        "' cannot read, because the type of its elements or the aggregate after it has changed. Run the old "
+        "program in all shards, and empty the shuffle data with `penstock state reshard --force` before you change it");
   };
   if (!reading.records.empty() && !has_partials && reading.signature != element_signature_) refuse();
 

@@ -31,7 +31,7 @@ class HealthProbe {
   // reconnecting, so that the program ends.
   void abandon() { is_abandoned_ = true; }
   bool is_abandoned() const { return is_abandoned_; }
-  static constexpr const char* kAbandoned = "the server is unreachable, and this copy no longer runs the stream";
+  static constexpr const char* kAbandoned = "the server is unreachable, and this instance no longer runs the stream";
 
  private:
   const std::function<void()> probe_;

@@ -26,7 +26,8 @@ bool Lease::is_certain() const {
 void Lease::confirm() const {
   const MutexLock lock(mutex_);
   if (!loss_.empty()) throw Error(loss_);
-  if (!is_certain()) throw Unavailable("PostgreSQL has not confirmed that this copy still runs '" + report_.name + "'");
+  if (!is_certain())
+    throw Unavailable("PostgreSQL has not confirmed that this instance still runs '" + report_.name + "'");
 }
 
 bool Lease::wait() const {

@@ -101,9 +101,10 @@ int run_reshard(const std::vector<std::string>& words, const StateOptions& state
   }
   const std::string shards = result["shards"].dump();
   const std::string text =
-      result["is_pending"] ? "The copies change the number when they are at rest. Start the new ones with .shards = " +
-                                 std::to_string(options.shards)
-                           : "The number of shards is " + shards + ". Run the program with .shards = " + shards;
+      result["is_pending"]
+          ? "The instances change the number when they are at rest. Start the new ones with .shards = " +
+                std::to_string(options.shards)
+          : "The number of shards is " + shards + ". Run the program with .shards = " + shards;
   print(as_json ? result.dump(1) + "\n" : text + ".\n");
   return 0;
 }

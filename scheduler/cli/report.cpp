@@ -83,7 +83,7 @@ std::string warnings_of_copies(const json& overview, const char* kind) {
 
 // Empty if no stream has its state in PostgreSQL.
 std::string copies(const json& overview) {
-  std::vector<Row> rows = {{"STATE", "SHARD", "COPY", "LAST TAKEOVER"}};
+  std::vector<Row> rows = {{"STATE", "SHARD", "INSTANCE", "LAST TAKEOVER"}};
   for (const json& group : overview.value("copies", json::array())) {
     std::size_t index = 0;
     for (const json& shard : group["shards"]) {
@@ -364,7 +364,7 @@ std::string state(const json& file) {
   std::string whose;
   if (!name.empty()) whose = fmt::format("name:     {}\nrun by:   {}\n", name, holder.empty() ? "nobody" : holder);
   if (file["shards"] > 1) whose += fmt::format("shard:    {} of {}\n", file["shard"].dump(), file["shards"].dump());
-  if (file.value("mail_bytes", 0.0) > 0) whose += fmt::format("mail:     {} unread\n", size_text(file["mail_bytes"]));
+  if (file.value("mail_bytes", 0.0) > 0) whose += fmt::format("shuffle:  {} unread\n", size_text(file["mail_bytes"]));
   if (const int next = file.value("next_shards", 0); next > 0) {
     whose +=
         fmt::format("reshard:  to {}, {}\n", next,

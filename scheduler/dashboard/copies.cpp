@@ -46,9 +46,9 @@ std::string vacancy_text(const CopyGroup& group) {
   if (vacant == 0) return "";
   const auto& shards = group.view->shards;
   const auto first = std::ranges::find_if(shards, &std::string::empty, &CopiesReport::Shard::holder) - shards.begin();
-  return "No copy runs shard " + std::to_string(first) +
+  return "No instance runs shard " + std::to_string(first) +
          (vacant > 1 ? " and " + counted(vacant - 1, "other shard") : "") + " of " + group.view->name +
-         ". Start more copies.";
+         ". Start more instances.";
 }
 
 // Returns the first warning about keys that occur in two shards, or an empty string.

@@ -338,8 +338,9 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
 }
 
 void add_copies(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
-  MetricFamily vacant = family("penstock_shards_vacant", MetricType::Gauge, "Shards of a stream that no copy runs.");
-  MetricFamily standbys = family("penstock_standbys", MetricType::Gauge, "Copies that wait to take over a stream.");
+  MetricFamily vacant =
+      family("penstock_shards_vacant", MetricType::Gauge, "Shards of a stream that no instance runs.");
+  MetricFamily standbys = family("penstock_standbys", MetricType::Gauge, "Instances that wait to take over a stream.");
   UniqueNames names;
   for (const CopyGroup& group : copy_groups(snapshot)) {
     vacant.metric.push_back(metric(vacant.type, static_cast<double>(group.vacant_shards())));

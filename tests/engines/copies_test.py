@@ -201,8 +201,8 @@ def the_dashboard_shows_takeovers_split_keys_and_vacant_shards(cluster):
         shows(".copies", "'balances' has keys that shard")
         active = [site.holder(shard) for shard in range(4)]
         stop(*(copy for number, copy in site.copies.items() if number not in (first, *active)), site.copies[active[1]])
-        shows(".news .bad", "No copy runs shard 1 of billing", "vacant")
-        assert "No copy runs shard 1" in run("! " + penstock.format("status"))
+        shows(".news .bad", "No instance runs shard 1 of billing", "vacant")
+        assert "No instance runs shard 1" in run("! " + penstock.format("status"))
         browser.evaluate("document.querySelector('.copies a').click()")
         shows(".stream-head h1", "orders, shard 0")
         shows(".copies", "no copy", "shard")

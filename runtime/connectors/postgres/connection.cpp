@@ -29,7 +29,7 @@ constexpr std::chrono::seconds kBetweenInquiries{60};
 
 // This advice ends the warning about a statement that the server does not even begin.
 constexpr const char* kPoolAdvice =
-    "If the address leads to a pooler such as PgBouncer, its pool is probably full. Raise its size: a copy needs "
+    "If the address leads to a pooler such as PgBouncer, its pool is probably full. Raise its size: an instance needs "
     "one connection for its state, one for its exchanges, one for each source or sink in PostgreSQL, and "
     "one more at its start";
 

@@ -32,13 +32,13 @@ struct PersistOptions {
   std::vector<Upgrade> upgrades = {};
   // The names of nodes whose saved state is dropped.
   std::vector<std::string> forget = {};
-  // The name of the state in PostgreSQL, which needs one. Copies of a program have the same name. A state file ignores it.
+  // The name of the state in PostgreSQL, which needs one. Instances of a program have the same name. A state file ignores it.
   std::string name = {};
   // Divides the input into this many shards (shard.hpp), and takes a free one. It needs PostgreSQL. Default: 1. At most 1,024.
   Size shards = 1;
-  // A standby takes over when the active copy has been silent for this long. Default: 10 s. From 100 ms to 1 h.
+  // A standby takes over when the active instance has been silent for this long. Default: 10 s. From 100 ms to 1 h.
   Interval takeover_after = std::chrono::seconds{10};
-  // Says that all copies see the same input and output files under the same paths. Default: false.
+  // Says that all instances see the same input and output files under the same paths. Default: false.
   bool shared_files = false;
   // The names of sources that every shard reads whole. The tables of look_up() and as_of() need no entry.
   std::vector<std::string> undivided = {};

@@ -1,4 +1,4 @@
-// Shard{index, count}: the share of an input that one copy of a program reads.
+// Shard{index, count}: the share of an input that one instance of a program reads.
 //
 // from_kafka() divides its partitions, and the sources of folders divide their files. Without exchange(key), all elements
 // with one key must be in the partitions or files of one shard.

@@ -45,7 +45,7 @@ Spread spread_of_root(const NodePlan& plan) {
 
 // This function and the next return the end of a sentence that begins with the node's name, or an empty text.
 std::string problem_of_exchange(ExchangeNode& node, const SnapshotPlan& graph_plan) {
-  if (!node.life()->is_named()) return "keeps its mail under its name. Add .named(\"...\") to it";
+  if (!node.life()->is_named()) return "keeps its shuffle data under its name. Add .named(\"...\") to it";
   const auto is_namesake = [&](const NodePlan& other) { return other.node != &node && other.name == node.name(); };
   if (std::ranges::any_of(graph_plan.nodes, is_namesake)) return "is the name of several nodes. Give each its own";
   if (const char* const loss = text_of_loss(node.element_loss()))
@@ -113,10 +113,11 @@ void check_mail_is_readable(const std::string& subject, const FileNodeHeader& st
            (plan.name == stored.name || std::ranges::any_of(options.upgrades, renames_it));
   };
   if (std::ranges::any_of(graph_plan.nodes, reads_it)) return;
-  throw Error(subject + ": the program could not read the mail of the exchange '" + stored.name +
-              "'. That node is gone, or its elements or the nodes directly after it have changed. If it only has a new "
-              "name, add renamed() to .upgrades. Otherwise run the old program in all shards, and empty the mail with "
-              "`penstock state reshard --force` before you start this one");
+  throw Error(
+      subject + ": the program could not read the shuffle data of the exchange '" + stored.name +
+      "'. That node is gone, or its elements or the nodes directly after it have changed. If it only has a new "
+      "name, add renamed() to .upgrades. Otherwise run the old program in all shards, and empty the shuffle data with "
+      "`penstock state reshard --force` before you start this one");
 }
 
 // Marks the roots whose elements reach an exchange that sends mail.
@@ -166,7 +167,7 @@ std::string plan_exchanges(SnapshotPlan& graph_plan, std::size_t shards, bool is
   if (exchanges.empty()) return problems;
 
   const std::string first = "\n" + exchanges.front()->title();
-  if (!is_on_server) problems += first + " sends its mail through the state, so that must be in PostgreSQL";
+  if (!is_on_server) problems += first + " sends its shuffle data through the state, so that must be in PostgreSQL";
   if (shards > kMostExchangingShards) {
     problems += first + " connects at most " + std::to_string(kMostExchangingShards) + " shards, but there are " +
                 std::to_string(shards) + ". Use fewer shards, and scatter() their work";

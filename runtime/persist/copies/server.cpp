@@ -88,7 +88,8 @@ void check_can_move(const std::string& subject, const SnapshotPlan& graph_plan, 
   }
   if (!files.empty() && !options.shared_files)
     problems += files + "\nIf all machines share these files under the same paths, add {.shared_files = true}";
-  if (!problems.empty()) throw Error(subject + ": a copy on another machine could not continue this graph." + problems);
+  if (!problems.empty())
+    throw Error(subject + ": an instance on another machine could not continue this graph." + problems);
 }
 
 std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std::string& address,
@@ -96,7 +97,7 @@ std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std
                                            const SnapshotPlan& graph_plan, StandbyMark& mark) {
   if (options.name.empty())
     throw Error(subject +
-                R"(: the state needs a name that all copies of the program share, such as {.name = "billing"})");
+                R"(: the state needs a name that all instances of the program share, such as {.name = "billing"})");
   check_state_name(subject + ": name", options.name);
   const Duration timeout = options.takeover_after;
   if (timeout < std::chrono::milliseconds{100} || timeout > std::chrono::hours{1})

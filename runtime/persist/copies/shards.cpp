@@ -152,7 +152,7 @@ std::string outputs_of_all_shards(const SnapshotPlan& graph_plan) {
                                    !std::filesystem::is_regular_file(file.path, unknown))
         continue;
       problems += "\nAll shards would write to '" + file.path +
-                  "'. Use a rolled output or a table, or give each copy its own .shard and its own file";
+                  "'. Use a rolled output or a table, or give each instance its own .shard and its own file";
     }
   }
   return problems;
@@ -168,7 +168,7 @@ std::optional<Shard> divide_sources(const std::string& subject, SnapshotPlan& gr
   if (!fixed && shards == 1) return Shard();
   if (!fixed && !is_on_server) {
     throw Error(subject +
-                ": the option shards needs a state in PostgreSQL. With state files, give the source of each copy "
+                ": the option shards needs a state in PostgreSQL. With state files, give the source of each instance "
                 "{.shard = {index, count}}");
   }
   std::string problems =

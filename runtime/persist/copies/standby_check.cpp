@@ -91,7 +91,7 @@ std::string StandbyCheck::problem_of(const StateEntry& state, bool& is_misfit) t
   is_misfit = false;
   StoredState stored = state_server().peek(address_, state, [this] { return is_cancelled_.load(); });
   const auto lease = std::make_shared<Lease>();
-  lease->lose("this copy is a standby");
+  lease->lose("this instance is a standby");
   SnapshotPlan graph_plan = graph_plan_;
   for (NodePlan& plan : graph_plan.nodes) {
     plan.state.context.shard = state.shard;
@@ -104,7 +104,7 @@ std::string StandbyCheck::problem_of(const StateEntry& state, bool& is_misfit) t
     restoration.emplace(subject_, graph_plan, options_, std::move(stored));
   } catch (const Error& error) {
     is_misfit = true;
-    return error.what() + (". This copy is a standby of " + state.holder +
+    return error.what() + (". This instance is a standby of " + state.holder +
                            ". If that runs another job, choose another .name than '" + state.name + "'");
   }
   // The loops pause during the fork, so that the child gets no node in the middle of a change.

@@ -35,7 +35,7 @@ std::string checksum_of_nodes(const FileHeader& header) {
 // Returns why a shard delays the change, or an empty text. The result follows the words "shard N" in a message.
 std::string delay_of_shard(const ShardStanding& shard) {
   if (shard.readiness.kind == Readiness::Kind::kWaiting) return ": " + shard.readiness.detail;
-  if (shard.has_mail) return " has mail to read";
+  if (shard.has_mail) return " has shuffle data to read";
   if (shard.is_running && shard.readiness.kind != Readiness::Kind::kPaused) return " has not paused its sources yet";
   return "";
 }
@@ -66,13 +66,13 @@ std::string delay_of_watermarks(const std::vector<ShardStanding>& shards) {
       delay = "shard " + std::to_string(slow) + " has not reached the watermark of shard " + std::to_string(fast);
       // The fast shard must run to announce its watermark, and the slow one to pass it.
       if (!shards[slow].is_running && !shards[fast].is_running)
-        return delay + ", but nobody runs these shards. Start their copies";
+        return delay + ", but nobody runs these shards. Start their instances";
       for (const std::size_t each : {slow, fast}) {
         if (!shards[each].is_running)
-          return delay + ", but nobody runs shard " + std::to_string(each) + ". Start its copy";
+          return delay + ", but nobody runs shard " + std::to_string(each) + ". Start its instance";
       }
       // An exchange that has ended passes no watermark before its next run.
-      delay += ". If that lasts, restart the copy of shard " + std::to_string(slow);
+      delay += ". If that lasts, restart the instance of shard " + std::to_string(slow);
     }
   }
   return delay;
@@ -153,12 +153,14 @@ ReshardVerdict judge_shards(const std::vector<ShardStanding>& shards, std::size_
     const std::string title = "shard " + std::to_string(i);
     if (readiness.kind == Readiness::Kind::kRefused) return {readiness.detail};
     if (readiness.kind == Readiness::Kind::kUnknown)
-      return {"No program with this version of Penstock has run " + title + " in this database. Start its copy first"};
+      return {"No program with this version of Penstock has run " + title +
+              " in this database. Start its instance first"};
     if (wanted > readiness.most_shards)
       return {"This stream can have at most " + std::to_string(readiness.most_shards) + " shards"};
     const std::string delay = delay_of_shard(shards[i]);
     // Report the first delay, but prefer that of a shard that nobody runs, because only the user can end it.
-    if (!delay.empty() && !shards[i].is_running) verdict.delay = title + delay + ", but nobody runs it. Start its copy";
+    if (!delay.empty() && !shards[i].is_running)
+      verdict.delay = title + delay + ", but nobody runs it. Start its instance";
     if (!delay.empty() && verdict.delay.empty()) verdict.delay = title + delay;
   }
   // If no shard refuses or waits, each detail is the checksum of that shard's nodes.

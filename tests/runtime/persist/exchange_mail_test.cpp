@@ -286,9 +286,9 @@ TEST_F(ExchangeMail, AProgramThatCouldNotReadTheMailIsRefusedButANewNameIsNot) {
   const auto with_new_name = [](const Parcels& in) {
     return sums_by_key(exchanged_parcels(timed_parcels(in), "new").tumbling(100ms));
   };
-  EXPECT_THAT(refusal(unfolded), HasSubstr("could not read the mail of the exchange 'by_key'"));
+  EXPECT_THAT(refusal(unfolded), HasSubstr("could not read the shuffle data of the exchange 'by_key'"));
   job.options.forget = {"by_key"};
-  EXPECT_THAT(refusal(with_new_name), HasSubstr("could not read the mail of the exchange 'by_key'"));
+  EXPECT_THAT(refusal(with_new_name), HasSubstr("could not read the shuffle data of the exchange 'by_key'"));
   job.options.forget = {};
   use(windows);
   job.start(1);
@@ -358,7 +358,7 @@ TEST_F(ExchangeMail, AFurtherRunWaitsForAShardWithNewInput) {
   add(1, 900, 908, 8);
   job.start(1);
   EXPECT_FALSE(job.advance(11s)) << "alone, with mail for the other shard";
-  EXPECT_THAT(log.text, HasSubstr("waits for shard 0, which has not read its mail"));
+  EXPECT_THAT(log.text, HasSubstr("waits for shard 0, which has not read its shuffle data"));
   job.start(0);
   EXPECT_TRUE(job.advance(2s));
   EXPECT_EQ(job.rows().size(), 816U);
@@ -447,7 +447,7 @@ TEST_F(ExchangeMail, ANewShardWithAnotherProgramLeavesTheMailAlone) {
   use([](const Parcels& in) { return sums_by_key(elements(in).tumbling(100ms)); });
   job.start(1);
   job.advance(1s);
-  EXPECT_THAT(job.copies[1]->errors, HasSubstr("has sent mail that 'by_key' cannot read"));
+  EXPECT_THAT(job.copies[1]->errors, HasSubstr("has sent shuffle data that 'by_key' cannot read"));
   EXPECT_EQ((job.server.mail[{"by_key", 0, 1}]), letters);
 }
 

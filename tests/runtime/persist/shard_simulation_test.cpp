@@ -150,7 +150,7 @@ int disturb_shards(ShardedJob& job, std::mt19937_64& random) {
       if (dies) LoopRef(copy->loop).get()->run_until([&] { return callbacks-- == 0; });
       job.server.is_down = [] { return false; };
 
-      EXPECT_EQ(copy->errors.find("mail"), std::string::npos) << copy->errors;
+      EXPECT_EQ(copy->errors.find("shuffle data"), std::string::npos) << copy->errors;
       has_ended[shard] = copy->has_ended() && copy->errors.empty();
       kills += dies ? 1 : 0;
       if (dies || copy->has_ended()) copy.reset();

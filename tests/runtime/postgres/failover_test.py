@@ -43,7 +43,7 @@ class Failover(WithSales):
         self.start_server()
 
     def read_mail_that_is_lost(self):
-        """Returns the first shard, which has read the mail but has taken no snapshot since."""
+        """Returns the first shard, which has read the shuffle data but has taken no snapshot since."""
         reader = self.shard(2, every=HOUR_MS, timeout=5000).says("runs shard 0")
         wait_until(lambda: self.sql("select snapshot from penstock_states where shard = 0") not in ("", "0"))
         replica = self.save_files()
@@ -61,7 +61,7 @@ class Failover(WithSales):
 
     def ends_and_restarts(self, reader):
         self.assertEqual(reader.end(signal.SIGCONT), 1, reader.log())
-        self.assertRegex(reader.log(), "the server has lost mail .* Restart the program")
+        self.assertRegex(reader.log(), "the server has lost shuffle data .* Restart the program")
         return self.shard(2, timeout=5000)
 
     def test_a_copy_ends_if_mail_that_it_has_read_is_lost(self):

@@ -151,7 +151,7 @@ class ReshardUnderFailures(WithSales):
         for copy in self.all_copies:
             self.assertIn(copy.poll(), (None, 1, 2, -signal.SIGKILL), copy.log())
             if copy.returncode in (1, 2):
-                self.assertRegex(copy.log(), "has lost the lock|so this copy ends|was saved with")
+                self.assertRegex(copy.log(), "has lost the lock|so this instance ends|was saved with")
         print(f"{len(self.sales)} elements, {len(answers['sums'])} windows, {self.failures} kills and freezes")
 
     def test_from_a_folder(self):

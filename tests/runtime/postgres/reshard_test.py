@@ -45,7 +45,7 @@ class Reshard(WithSales):
     def shards(self, count, *words):
         copies = [self.shard(count, *words) for _ in range(count)]
         for copy in copies:
-            copy.says("this copy ")
+            copy.says("this instance ")
         self.has("select count(*) from penstock_states where shard >= 0 and snapshot > 0", count, copies)
         return copies
 
@@ -100,7 +100,7 @@ class Reshard(WithSales):
         self.assertIn("pg_dump", self.state("copy", self.db, self.input / "state.db", "--shard", 1, code=1))
         self.reshard("--shards", 1)
         self.are_replaced(copies, 1)
-        standby.says("has changed to 1, so this copy ends. Start the program with .shards = 1")
+        standby.says("has changed to 1, so this instance ends. Start the program with .shards = 1")
         for copy in (*copies, standby):
             self.assertNotRegex(copy.log(), "unhandled error|has failed|outage|penstock state reshard")
         self.feed()

@@ -232,7 +232,7 @@ class Standby(WithServer):
 
     def test_copies_that_start_together_take_each_shard_once(self):
         copies = [self.copy(shards=3) for _ in range(4)]
-        active = [copy for copy in copies if "runs shard" in copy.says("this copy").log()]
+        active = [copy for copy in copies if "runs shard" in copy.says("this instance").log()]
         self.assertEqual(len(active), 3)
         self.grows()
         active[0].end(signal.SIGKILL)

@@ -59,7 +59,7 @@ TEST_F(CopiesOfAStream, AreShownTogetherWithTheShardsThatNoCopyRuns) {
   report(2, second);
   ASSERT_EQ(page()["copies"].size(), 1U);
   nlohmann::json copies = page()["copies"][0];
-  EXPECT_EQ(copies["problem"], "No copy runs shard 1 and 1 other shard of billing. Start more copies.");
+  EXPECT_EQ(copies["problem"], "No instance runs shard 1 and 1 other shard of billing. Start more instances.");
   EXPECT_EQ(copies["split_keys"], "In shard 0, 'sum' has keys that shard 2 has too.");
   EXPECT_EQ(copies["standbys"][0], "c");
   EXPECT_EQ(copies["shards"][0]["previous"], "dead");
@@ -87,7 +87,7 @@ TEST_F(CopiesOfAStream, ALaterReportWithAnOlderViewDoesNotHideAVacantShard) {
   GraphReport outdated = shard(2, {"a", "b", "c"});
   outdated.snapshot->copies->read = now_ - 1s;
   report(2, outdated);
-  EXPECT_EQ(page()["copies"][0]["problem"], "No copy runs shard 1 of billing. Start more copies.");
+  EXPECT_EQ(page()["copies"][0]["problem"], "No instance runs shard 1 of billing. Start more instances.");
 }
 
 TEST_F(CopiesOfAStream, OnlyTheSuccessorOfAShardEndsItsAlarm) {

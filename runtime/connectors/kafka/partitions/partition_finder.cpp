@@ -308,7 +308,7 @@ rd_kafka_resp_err_t PartitionFinder::take_commits(Findings& added) {
   const std::string begin = "the state file has no offsets for the topic " + added.starts.front().topic;
   if (starts_again && !task_.is_read_by_all) {
     added.notices.push_back(begin + ", so the source reads it from its beginning. The commits of the group " + group_ +
-                            " belong to a state that was removed, or to another copy. " + kAdviceOnShards);
+                            " belong to a state that was removed, or to another instance. " + kAdviceOnShards);
   }
   if (continues) {
     added.notices.push_back(begin + ", so the source starts at the commits of the group " + group_ +

@@ -39,7 +39,8 @@ detail::CopiesReport CopyMembership::take(StateSession& session, std::size_t own
   if (!vacant.empty() && claim_.is_program) {
     detail::log(LogLevel::kWarning, "persist",
                 "nobody runs shard " + vacant + " of '" + claim_.name +
-                    "', so a part of the input is not read. Run at least " + std::to_string(claim_.shards) + " copies");
+                    "', so a part of the input is not read. Run at least " + std::to_string(claim_.shards) +
+                    " instances");
   }
   // A standby shows itself with a lock on the negative id of the state, and has its name in application_name.
   const Result standbys =

@@ -114,7 +114,7 @@ std::string Handover::call_for_help(StateSession& session, std::uint64_t id, std
   // would not be enough, because it may have begun before the last elements of these sources came.
   const bool is_saved = claim_.servers_without_replay.empty() || saved > saved_before_outage_ + 2;
   if (!is_saved || probed_at_ < *offered_at_ + claim_.takeover_after) return "";
-  return "it hands over to a standby, which reaches a server that this copy does not: " + *failure;
+  return "it hands over to a standby, which reaches a server that this instance does not: " + *failure;
 }
 
 }  // namespace penstock::postgres

@@ -67,7 +67,7 @@ std::string news_of_reshard(const detail::StateClaim& claim, std::size_t shards)
   const std::string change = shards == claim.shards
                                  ? "the shards of '" + claim.name + "' were replaced"
                                  : "the number of shards of '" + claim.name + "' has changed to " + number;
-  return change + ", so this copy ends. Start the program with .shards = " + number;
+  return change + ", so this instance ends. Start the program with .shards = " + number;
 }
 
 }  // namespace
@@ -118,7 +118,7 @@ std::string StateLock::title() const {
 // that hangs.
 void StateLock::tell(const std::string& news) const {
   if (claim_.is_program && detail::least_logged() <= LogLevel::kWarning)
-    detail::write_log(LogLevel::kInfo, "persist", "this copy " + news);
+    detail::write_log(LogLevel::kInfo, "persist", "this instance " + news);
 }
 
 // Blocks until this copy has the lock of a shard. The outer loop connects again after each outage, and the inner loop
@@ -384,7 +384,7 @@ void StateLock::note_outage(const std::string& why) {
 
 void StateLock::lose(const std::string& why) {
   has_lock_ = false;
-  lease_->lose("this copy has lost the lock of " + title() + ", and writes nothing more: " + why);
+  lease_->lose("this instance has lost the lock of " + title() + ", and writes nothing more: " + why);
   session_.close();
 }
 

@@ -141,7 +141,7 @@ class PostgresMailbox final : public detail::Mailbox {
   void check_lease() const {
     if (lease_->is_held()) return;
     if (!lease_->loss().empty()) std::rethrow_exception(lease_->error());
-    throw Unavailable(session_.message("this copy may have lost its lock"));
+    throw Unavailable(session_.message("this instance may have lost its lock"));
   }
 
   // Warns if the table is much larger than its unread mail. A vacuum makes the room of delivered mail reusable, but
@@ -160,7 +160,8 @@ class PostgresMailbox final : public detail::Mailbox {
         LogLevel::kWarning, "persist",
         session_.message(absl::StrCat(
             "the table penstock_mail takes ", bytes >> 20U, " MiB for ", unread >> 20U,
-            " MiB of unread mail. It keeps the size of its largest backlog, or of all mail between two vacuums. ",
+            " MiB of unread shuffle data. It keeps the size of its largest backlog, or of all shuffle data between two "
+            "vacuums. ",
             oldest.empty() ? ""
                            : "The open transaction of process " + oldest + " keeps vacuums from removing anything. ",
             "`VACUUM FULL penstock_mail` gives the space back, and a shorter autovacuum_naptime keeps the table "

@@ -34,9 +34,10 @@ std::string meet_namesakes(StateSession& session, const std::string& name, std::
     };
     // The other schema has such a state if a copy holds that lock there, or if its table is readable and has the name.
     if (fact(kIsRunning) != "t" && (fact(kIsReadable) != "t" || !has_row())) continue;
-    return "this copy keeps '" + name + "' in the schema " + fact(kOwnSchema) + ", but the schema " + fact(kSchema) +
+    return "this instance keeps '" + name + "' in the schema " + fact(kOwnSchema) + ", but the schema " +
+           fact(kSchema) +
            " has a state of that name too. If both belong to one job, each element is processed twice: connect all "
-           "copies as "
+           "instances as "
            "one user. Otherwise choose another .name, or set a search_path without \"$user\"";
   }
   return "";

@@ -54,7 +54,7 @@ void ReadLetters::check(StateSession& session) const {
     const Result lost = session.ask(kLostLetters, parameters);
     if (PQntuples(lost.get()) == 0) continue;
     lease_->lose(absl::StrCat(
-        "this copy writes nothing more: the server has lost mail that '", node, "' has read from shard ",
+        "this instance writes nothing more: the server has lost shuffle data that '", node, "' has read from shard ",
         std::string(cell_of(lost, 0, 0)),
         ", as after a failover to an asynchronous replica or a restore. Restart the program to continue from "
         "what the server has"));

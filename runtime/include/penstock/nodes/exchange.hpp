@@ -27,7 +27,7 @@
 // the node if that has any_order and a finite input.
 //
 // Thread safety: the key function runs on the graph's loop, and with several shards a graph without one gets default_loop().
-// emit() blocks while too much mail is unread. drain() does not wait for the mail, but close() and run() do.
+// emit() blocks while too much shuffle data is unread. drain() does not wait for the shuffle data, but close() and run() do.
 //
 // Example:
 //

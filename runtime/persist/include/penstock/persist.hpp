@@ -19,9 +19,9 @@
 // then drops the state, empties the graph's output files, and removes the files that its datasets have published.
 //
 // With the address of a PostgreSQL database and options.name, the state is in that database. Link penstock::postgres
-// too. One copy of the program runs each shard. In the others, persist() blocks until they can take over, and SIGINT or
+// too. One instance of the program runs each shard. In the others, persist() blocks until they can take over, and SIGINT or
 // SIGTERM exits the process with 0, without destructors. While the server is unreachable, snapshots wait, and an
-// element that reaches a sink without an outbox blocks its thread. If another copy has taken over, the sources stop,
+// element that reaches a sink without an outbox blocks its thread. If another instance has taken over, the sources stop,
 // and run() returns 1. A standby checks the state while it waits, and throws if its nodes do not fit. It tries upgrades
 // in a forked process.
 //
@@ -75,7 +75,7 @@ class Persistence {
   // Makes a savepoint: takes a snapshot, and copies it to a file that persist() can open. It replaces only a state file
   // that is not in use. Throws like save().
   void copy_to(const std::string& path) const;
-  // Returns the shard that this copy runs.
+  // Returns the shard that this instance runs.
   Shard shard() const;
 
  private:
