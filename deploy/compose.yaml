@@ -1,5 +1,5 @@
 # A cluster on one machine, with a scheduler, any number of workers, and the demo. The demo counts the words
-# of the files in PENSTOCK_DATA once, and exits. See README.md in this folder.
+# of the files in PENSTOCK_DATA once, and exits. See docs/operate/compose.md.
 #
 #   docker-compose up --build --scale worker=4
 

@@ -1,4 +1,4 @@
-"""Runs deploy/compose.standby.yaml with the commands of deploy/README.md, and the images that deploy_test.sh has built.
+"""Runs deploy/compose.standby.yaml with the commands of docs/operate/compose.md, and the images that deploy_test.sh has built.
 
 Then two further copies take over: one with the settings and probes of the Kubernetes Deployment, and one with the command of the
 systemd unit. tests/engines/files_test.py validates these two files.
@@ -113,7 +113,7 @@ def main():
     if not succeeds(f"command -v docker-compose && docker image inspect penstock-billing:{TAG}"):
         skip("there is no docker-compose or no image")
     os.chdir(SOURCE)
-    files, *commands, down = re.search(r"export COMPOSE_FILE=(.*?)```", (SOURCE / "deploy/README.md").read_text(), re.S)[1].splitlines()
+    files, *commands, down = re.search(r"export COMPOSE_FILE=(.*?)```", (SOURCE / "docs/operate/compose.md").read_text(), re.S)[1].splitlines()
     os.environ.update(COMPOSE_FILE=files, COMPOSE_PROJECT_NAME=PROJECT, PENSTOCK_TAG=TAG, PENSTOCK_DASHBOARD_PORT="0",
                       PENSTOCK_TOKEN=os.urandom(16).hex())
     try:

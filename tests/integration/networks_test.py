@@ -297,7 +297,7 @@ def takes_each_answer_of_a_proxy_for_an_outage(cluster):
 def works_behind_haproxy_with_the_settings_of_the_manual(cluster):
     os.environ["PENSTOCK_TOKEN"] = "a secret for this test"
     net = Networked(cluster)
-    settings = re.findall(r"```haproxy\n(.*?)```", (SOURCE / "docs/operate/networks.md").read_text(), re.DOTALL)
+    settings = re.findall(r"```haproxy\n(.*?)```", (SOURCE / "deploy/README.md").read_text(), re.DOTALL)
     assert len(settings) == 2
     for text in settings:
         address = f"127.0.0.1:{free_port()}"
