@@ -122,8 +122,7 @@ if(PENSTOCK_BUILD_CLUSTER)
   target_link_libraries(scheduler_core_bench PRIVATE penstock_scheduler_core benchmark::benchmark)
 endif()
 
-# Measures the time and allocations of every node for one element. nodes.sh writes docs/look-up/benchmarks.md from the
-# results.
+# Measures the time and allocations of every node for one element. nodes.sh writes build/nodes.md from the results.
 penstock_program(nodes_bench nodes/measure.cpp nodes/stateless.cpp nodes/stateful.cpp nodes/windows.cpp
                  nodes/joins.cpp nodes/timed.cpp nodes/loops.cpp)
 target_link_libraries(nodes_bench PRIVATE penstock_runtime benchmark::benchmark)

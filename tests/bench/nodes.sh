@@ -2,7 +2,7 @@
 # Usage: tests/bench/nodes.sh [--quick] [FILE]
 #
 # Measures every node, idle streams, and the compile time of a program with twenty nodes. Rewrites the section "What each
-# node costs" of FILE (default: docs/look-up/benchmarks.md), and prints all figures and the targets that were missed.
+# node costs" of FILE (default: build/nodes.md), and prints all figures and the targets that were missed.
 #
 #   --quick  run two short repetitions instead of five
 #
@@ -26,5 +26,5 @@ cd "$here/../.."
 build_benchmarks nodes_bench idle_bench twenty_nodes
 
 say "measuring"
-/usr/bin/python3 tests/bench/nodes_table.py --build build/release $quick "${file:-docs/look-up/benchmarks.md}"
-say "wrote ${file:-docs/look-up/benchmarks.md}"
+/usr/bin/python3 tests/bench/nodes_table.py --build build/release $quick "${file:-build/nodes.md}"
+say "wrote ${file:-build/nodes.md}"
