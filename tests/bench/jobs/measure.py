@@ -1,6 +1,6 @@
 """Runs well-known jobs with Penstock, DuckDB and Polars in turns, and prints two tables in Markdown.
 
-Each figure is the least of all rounds. The peers have one thread.
+Each figure is the median of all rounds. The peers have one thread.
   local, DuckDB, Polars  CPU nanoseconds for each row
   ratio    the better peer's CPU time / the local one: above 1, Penstock is ahead
   bound    the local CPU time / that of the client's busiest thread with workers: no number of cores gains more
@@ -15,7 +15,6 @@ import argparse
 import collections
 import contextlib
 import json
-import math
 import os
 import shutil
 import statistics
@@ -38,13 +37,13 @@ def remove_outputs():
 
 
 class Job:
-    """Runs one job in the current folder. `least` has the figures by the way to run it, and by their names."""
+    """Runs one job in the current folder. `samples` has the figures of all rounds by the way to run it, and by their names."""
 
     def __init__(self, name, program, scale):
         self.name, self.program, self.recipe = name, program, JOBS[name]
         self.rows = round(self.recipe["rows"] * scale)
         self.out = "out." + self.recipe.get("output", "csv")
-        self.least = collections.defaultdict(lambda: math.inf)
+        self.samples = collections.defaultdict(list)
         self.db = duckdb.connect(config={"threads": 1})
         self.db.execute(f"set enable_progress_bar = false; {MACROS}")
         remove_outputs()
@@ -58,11 +57,14 @@ class Job:
     def finish(self, way, figures):
         """Notes the figures. Returns the sorted rows, without the names of their columns."""
         for name, value in figures.items():
-            self.least[way, name] = min(value, self.least[way, name])
+            self.samples[way, name].append(value)
         rows = pl.read_csv(self.out, infer_schema_length=5000) if self.out == "out.csv" else pl.read_parquet(self.out)
         remove_outputs()
         rows.columns = [f"c{i}" for i in range(rows.width)]
         return rows.with_columns(pl.selectors.datetime().dt.epoch("ms")).sort(rows.columns)
+
+    def medians(self):
+        return {key: statistics.median(values) for key, values in self.samples.items()}
 
     def run_peer(self, peer):
         begin = time.process_time()
@@ -106,20 +108,21 @@ def measure(name, options):
     job = Job(name, options.program, options.scale)
     for _ in range(options.rounds):
         job.run_round(["workers", "local persist"])
-    least, local = job.least, job.least["local", "cpu"]
-    peers = [least["duckdb", "cpu"], least["polars", "cpu"]] if "polars" in job.recipe else []
+    median = job.medians()
+    local = median["local", "cpu"]
+    peers = [median["duckdb", "cpu"], median["polars", "cpu"]] if "polars" in job.recipe else []
     nanos = [round(seconds / job.rows * 1e9) for seconds in [local, *peers]]
     row = {"local": nanos[:1], "DuckDB": nanos[1:2], "Polars": nanos[2:], "ratio": [min(peers) / local] if peers else [],
-           "bound": [local / least["workers", "busiest"]], "CPU": [least["workers", "cpu"] / local],
-           "wall": [least["local", "wall"] / least["workers", "wall"]],
-           "persist": [least["local", "wall"] / least["local persist", "wall"]], "memory": []}
+           "bound": [local / median["workers", "busiest"]], "CPU": [median["workers", "cpu"] / local],
+           "wall": [median["local", "wall"] / median["workers", "wall"]],
+           "persist": [median["local", "wall"] / median["local persist", "wall"]], "memory": []}
     if not options.no_memory:
         os.makedirs("tenfold", exist_ok=True)
         with contextlib.chdir("tenfold"):
             large = Job(name, options.program, 10 * options.scale)
             large.run_round(["workers"], peers=())
         peaks = [("local", "peak"), ("workers", "peak"), ("workers", "worker_peak")]
-        row["memory"] = [large.least[peak] / least[peak] for peak in peaks]
+        row["memory"] = [large.medians()[peak] / median[peak] for peak in peaks]
     return row
 
 

@@ -1,6 +1,6 @@
 """Runs jobs with many keys in Penstock, DuckDB and Polars in turns, and prints a table in Markdown.
 
-Times are CPU time, and each figure is the least of all rounds. The peers have one thread.
+Times are CPU time, and each figure is the median of all rounds. The peers have one thread.
   local, DuckDB, Polars  nanoseconds for each row
   speed        the better peer's time / the local one: above 1, Penstock is ahead
   local bytes  the peak memory for each key
@@ -15,7 +15,6 @@ import argparse
 import collections
 import contextlib
 import json
-import math
 import os
 import shutil
 import statistics
@@ -74,17 +73,17 @@ def run_peer(peer, name):
 
 
 class Job:
-    """Runs one job in the current folder. `least` has the figures by the way to run it, and by their names."""
+    """Runs one job in the current folder. `samples` has the figures of all rounds by the way to run it, and by their names."""
 
     def __init__(self, name, program, keys):
         self.name, self.program, self.keys, self.recipe = name, program, keys, JOBS[name]
         self.rows = keys * self.recipe["rows"] * len(self.recipe["folders"])
-        self.least = collections.defaultdict(lambda: math.inf)
+        self.samples = collections.defaultdict(list)
         self.right = None
 
     def note(self, way, figures):
         for name, value in figures.items():
-            self.least[way, name] = min(value, self.least[way, name])
+            self.samples[way, name].append(value)
 
     def run(self, way, *command):
         done = subprocess.run(command, stdout=subprocess.PIPE, text=True, timeout=3600, check=False)
@@ -123,15 +122,18 @@ class Job:
         self.run("again", self.program, self.name, "persist")
         self.check("again")
 
+    def medians(self):
+        return {key: statistics.median(values) for key, values in self.samples.items()}
+
     def figures(self):
-        least = self.least
-        local, by_duckdb, by_polars = (least[way, "cpu"] for way in ("local", "duckdb", "polars"))
+        median = self.medians()
+        local, by_duckdb, by_polars = (median[way, "cpu"] for way in ("local", "duckdb", "polars"))
         peer = min(by_duckdb, by_polars)
         return {"local": local * 1e9 / self.rows, "DuckDB": by_duckdb * 1e9 / self.rows, "Polars": by_polars * 1e9 / self.rows,
-                "speed": peer / local, "local bytes": least["local", "bytes"] / self.keys,
-                "persist": least["persist", "cpu"] / local, "bytes": least["persist", "bytes"] / self.keys,
-                "file": least["persist", "file"] / self.keys, "pause": least["persist", "pause"] * 1e3,
-                "again": least["again", "cpu"] / peer}
+                "speed": peer / local, "local bytes": median["local", "bytes"] / self.keys,
+                "persist": median["persist", "cpu"] / local, "bytes": median["persist", "bytes"] / self.keys,
+                "file": median["persist", "file"] / self.keys, "pause": median["persist", "pause"] * 1e3,
+                "again": median["again", "cpu"] / peer}
 
 
 def measure(name, options):
