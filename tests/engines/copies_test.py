@@ -205,7 +205,7 @@ def the_dashboard_shows_takeovers_split_keys_and_vacant_shards(cluster):
         assert "No instance runs shard 1" in run("! " + penstock.format("status"))
         browser.evaluate("document.querySelector('.copies a').click()")
         shows(".stream-head h1", "orders, shard 0")
-        shows(".copies", "no copy", "shard")
+        shows(".copies", "no instance", "shard")
         check_quiet(browser, cluster.dashboard)
     finally:
         browser.close()

@@ -29,7 +29,7 @@ function shard_row({index}) {
     set_text(copy, holder ?? "–");
     set(copy, "href", stream && "#/streams/" + stream.row);
     set(pill, "class", "pill " + (!holder ? "bad" : awaited !== null || stream?.is_held_up ? "warn" : "good"));
-    set_text(pill, !holder ? "no copy" : awaited !== null ? `waits for shard ${awaited}` : stream?.words ?? "runs");
+    set_text(pill, !holder ? "no instance" : awaited !== null ? `waits for shard ${awaited}` : stream?.words ?? "runs");
     set_text(taken, stream ? rate(stream.in) : "–");
     set_text(last, takeover === null ? "none" : ago(now - takeover) + (previous ? ", from " + previous : ""));
   };
@@ -41,15 +41,15 @@ function shard_row({index}) {
 function copies_card({name}) {
   const [rows, waiting, warning] = [make("tbody"), make("p", "standbys"), make("p", "bad-text")];
   const mail_title = make("th");
-  const head = make("tr", "", ...["Shard", "Copy", "State"].map((title) => make("th", "", title)), make("th", "r wide-only", "In / s"),
+  const head = make("tr", "", ...["Shard", "Instance", "State"].map((title) => make("th", "", title)), make("th", "r wide-only", "In / s"),
                     make("th", "", "Last takeover"), mail_title);
-  const out = card("Copies of " + name, "", make("div", "scroll", make("table", "", make("thead", "", head), rows)), waiting, warning);
+  const out = card("Instances of " + name, "", make("div", "scroll", make("table", "", make("thead", "", head), rows)), waiting, warning);
   /** @param {Copies & {now: number}} copies */
   const update = ({shards, standbys, split_keys, now}) => {
     set_text(out.note, `${counted(shards.length, "shard")}, ${counted(standbys.length, "standby")}`);
     keep_list(rows, shards.map((one, index) => ({...one, index, now})), (/** @type {{index: number}} */ one) => one.index, shard_row);
     set_text(waiting, standbys.length > 0 ? "Standbys: " + standbys.join(", ") : "No standby waits to take over.");
-    set_text(mail_title, shards.some((one) => one.mail) ? "Waiting mail" : "");
+    set_text(mail_title, shards.some((one) => one.mail) ? "Waiting shuffle data" : "");
     set_text(warning, split_keys ?? "");
     warning.hidden = !split_keys;
   };
