@@ -26,7 +26,7 @@
 // emit() blocks while the in-flight limit is reached (back-pressure). By default the limit adapts, so that every worker
 // is busy. An element is in flight until gather() has delivered its result or error. Elements that wait in a partition,
 // a sliding window, a join or collect() do not count. The guide lists all limits and guarantees:
-// docs/look-up/limits.md and docs/look-up/guarantees.md.
+// docs/look-up/distributed-streams.md and docs/look-up/guarantees.md.
 //
 // Errors: if a function throws, its element fails and the others continue. The error skips windows and joins and
 // arrives at gather(), so call on_error() after gather(). The constructor and scatter() throw Error if there is no client.

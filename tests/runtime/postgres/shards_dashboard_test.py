@@ -61,7 +61,7 @@ class ShardsDashboard(WithSales):
         self.feed(range(24))
         wait_until(lambda: mail_of(living).get("awaited") == 1 and mail_of(living)["outgoing"] > 0, lambda: api(living))
         with browser_at(address_of(living)) as browser:
-            for pattern in "Waiting shuffle data", "waits for shard 1", " in, [1-9][^,]* out", "No copy runs shard 1":
+            for pattern in "Waiting shuffle data", "waits for shard 1", " in, [1-9][^,]* out", "No instance runs shard 1":
                 wait_for(browser, f"/{pattern}/i.test(document.body.innerText)", pattern, 60)
             check_fits(browser, 390, 1000)
             self.watched(2)
