@@ -199,12 +199,11 @@ class BlockRun {
     }
   }
 
-  // Returns no bytes if an object cannot be read. The source then reads the rest of the block, and reports the error.
+  // Returns no bytes if the file cannot be read. The source then reads the rest of the block, and reports the error.
   std::string_view read_chunk(InputFile& file, std::size_t most) {
     try {
       return file.read(most);
     } catch (const FileError&) {
-      if (!file.problem()) throw;
       output_.report.storage_error = storage_error_of(file);
       return {};
     }

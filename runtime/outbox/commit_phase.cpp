@@ -12,7 +12,6 @@ constexpr std::chrono::milliseconds kAfterDropped{250};
 constexpr unsigned kMostDropped = 8;
 // The time between two snapshots while output is awaited and the sink is still preparing more.
 constexpr std::chrono::seconds kBetweenLastSnapshots{1};
-// During an outage, the user is told at most this often.
 
 }  // namespace
 

@@ -15,7 +15,7 @@ bool feeds_totals(NodeBase& source, bool as_table) {
 
 std::uint64_t ContentDigest::of(const InputFile& file, std::uint64_t size) {
   if (size == 0) return 0;
-  // The lowest bit is set, because 0 means that there is no digest.
+  // The lowest bit is set, because 0 means that there is no digest. The checksum of a storage gets it too.
   const std::uint64_t sum = file.fingerprint([&] { return size <= most_bytes_ ? of_bytes(file, size) | 1U : 0; });
   return sum != 0 ? sum | 1U : 0;
 }

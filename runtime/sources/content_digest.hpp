@@ -28,8 +28,8 @@ class ContentDigest {
   ContentDigest() = default;
   explicit ContentDigest(std::uint64_t most_bytes) : most_bytes_(most_bytes) {}
 
-  // Returns the digest of the first `size` bytes, or 0 if these are none or it would have to read too many. A further call with a larger size
-  // reads only the rest. Throws FileError.
+  // Returns the digest of the first `size` bytes, or 0 if these are none or it would have to read too many. A further
+  // call with a larger size reads only the rest. Throws FileError.
   std::uint64_t of(const InputFile& file, std::uint64_t size);
 
  private:

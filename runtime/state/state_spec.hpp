@@ -47,7 +47,7 @@ struct StateSpec {
   std::vector<std::string> local_files;
   // The elements are the paths of files that the source moves or removes after a snapshot.
   bool disposes_of_files = false;
-  // The source reads finite files, and offers them to workers as blocks.
+  // The source reads finite files, and a scatter() follows that may take them as blocks.
   bool offers_blocks = false;
 
   // A connector lets a standby find out whether it reaches the server.

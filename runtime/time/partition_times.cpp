@@ -73,7 +73,8 @@ void PartitionTimes::note(std::uint64_t partition, EventNanos time) {
   if (may_be_slowest) find_slowest();
 }
 
-// The times pass through the median, so that a few wrong ones do not move the pace. Two rounds through `latest` publish the time, wherever the first one begins.
+// The times pass through the median, so that a few wrong ones do not move the pace. Two rounds through `latest` publish
+// the time, wherever the first one begins.
 void PartitionTimes::note_pace(std::uint64_t partition, EventNanos time, std::uint64_t elements) {
   const auto found = lanes_.find(partition);
   if (found == lanes_.end()) return;

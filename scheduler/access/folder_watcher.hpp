@@ -76,7 +76,7 @@ class AccessFolderWatcher {
   Clock::time_point read_again_at_;
   // It is set while scheduler.json cannot be used, so that this file is read each second.
   bool awaits_own_file_ = false;
-  // It has the warnings of the last hour, with their times.
+  // It has the warnings of the last hour.
   std::map<std::string, detail::WarningLimit> warned_;
 
   mutable detail::Mutex mutex_;

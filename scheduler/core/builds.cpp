@@ -11,11 +11,6 @@
 #include "scheduler/core/wording.hpp"
 
 namespace penstock::scheduler {
-namespace {
-
-// A client gets each kind of warning at most this often.
-
-}  // namespace
 
 // Handles a worker whose libraries have changed while it runs, and moves it to the pool of its new kit. If the change
 // conflicts with a task on that worker, the run becomes void, so the task runs again. But if no better worker can take

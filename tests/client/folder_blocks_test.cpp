@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "client/blocks/paused_readers.hpp"
+#include "runtime/files/followed_file.hpp"
 #include "tests/client/block_case.hpp"
 #include "tests/support/storage.hpp"
 

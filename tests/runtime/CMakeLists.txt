@@ -16,7 +16,7 @@ penstock_test(runtime_test LABEL unit
     dead_letter_test.cpp delivery_test.cpp describe_test.cpp destroy_test.cpp drain_test.cpp error_policy_test.cpp
     filenames_test.cpp from_coroutine_test.cpp from_periodic_test.cpp from_queue_test.cpp from_textfile_test.cpp
     graph_end_test.cpp graph_report_test.cpp handle_test.cpp interval_test.cpp lambda_location_test.cpp line_splitter_test.cpp log_test.cpp loop_test.cpp
-    loop_end_test.cpp options_test.cpp ownership_test.cpp reconnect_test.cpp retry_test.cpp sending_sink_test.cpp
+    loop_end_test.cpp options_test.cpp ownership_test.cpp parallel_calls_test.cpp reconnect_test.cpp retry_test.cpp sending_sink_test.cpp
     signature_test.cpp size_test.cpp source_test.cpp source_phase_test.cpp stream_test.cpp surgery_test.cpp tail_test.cpp task_test.cpp
     token_set_test.cpp token_test.cpp unheard_source_test.cpp union_with_test.cpp virtual_loop_test.cpp waiting_test.cpp zip_test.cpp
     zip_latest_test.cpp error_log_test.cpp outage_test.cpp shared_values_test.cpp source_backlog_test.cpp
@@ -63,7 +63,7 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
     SOURCES persist/advice_test.cpp persist/any_state_test.cpp persist/calendar_state_test.cpp persist/changes_test.cpp persist/crash_simulation_test.cpp persist/folder_state_test.cpp persist/format_test.cpp
             persist/fate_simulation_test.cpp persist/outbox_test.cpp persist/outbox_simulation_test.cpp
             persist/own_parts_test.cpp persist/paused_sources_test.cpp persist/persist_test.cpp persist/positions_test.cpp persist/progress_test.cpp persist/table_rows_test.cpp
-            persist/exchange_mail_test.cpp persist/exchanged_values_test.cpp persist/reshard_test.cpp persist/shard_simulation_test.cpp
+            persist/exchange_mail_test.cpp persist/exchange_refusals_test.cpp persist/exchanged_values_test.cpp persist/reshard_test.cpp persist/shard_simulation_test.cpp
             persist/key_samples_test.cpp persist/keyed_state_test.cpp persist/same_files_test.cpp persist/settings_test.cpp persist/upkeep_test.cpp persist/whole_input_test.cpp persist/wrong_rows_test.cpp
             persist/commit_phase_test.cpp persist/node_facts_test.cpp persist/sums_test.cpp persist/dropped_rows_test.cpp persist/former_files_test.cpp persist/further_runs_test.cpp persist/last_handle_test.cpp persist/another_build_test.cpp persist/growing_windows_test.cpp
             persist/eviction_limits_test.cpp persist/eviction_test.cpp persist/many_keys_test.cpp persist/packing_test.cpp persist/pages_test.cpp

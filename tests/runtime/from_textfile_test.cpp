@@ -173,7 +173,7 @@ TEST_F(FromTextfile, AMissingFileIsAnErrorAndTheNextStartTriesAgain) {
   try {
     source.drain();
     FAIL();
-  } catch (const Error& error) {
+  } catch (const UnreadableFile& error) {
     EXPECT_EQ(error.what(),
               "from_textfile(): cannot open '" + (folder / "file").string() + "': No such file or directory");
   }

@@ -130,8 +130,7 @@ class TableWriter final : public detail::PostgresWriter {
       warn_once(
           "its deletions cascade to the table of another sink, and two sinks have no common order. If a deleted key "
           "comes back, its new rows there may be lost. Remove ON DELETE from the foreign key, and let that sink delete "
-          "its "
-          "rows");
+          "its rows");
     table_ = std::move(table);
   }
 

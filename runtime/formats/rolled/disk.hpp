@@ -18,8 +18,8 @@ inline constexpr int kCreating = O_WRONLY | O_CREAT | O_TRUNC;
 
 // Creates a folder and its parents, and makes the new entries durable.
 void make_folder(const std::filesystem::path& path);
-// Calls of fsync() that wait at the same time share one flush of the disk.
 inline constexpr std::size_t kMostSyncsAtOnce = 16;
+// Makes the entries of these folders durable, on at most so many threads.
 void sync_folders(const std::set<std::filesystem::path>& folders, std::size_t threads);
 // Creates a file and its folder.
 std::unique_ptr<DiskFile> create_in_folder(const std::filesystem::path& path);

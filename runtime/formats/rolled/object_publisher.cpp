@@ -273,7 +273,6 @@ void ObjectPublisher::build(Round& round, const std::stop_token& stop) const {
     DiskFile file(path_in(round.folder, each.file), kCreating);
     round.write(each.last, file, target_.format, stop);
     file.close();
-    each.upload.current.reset();
   }
   try {
     for_each_in_parallel(round.builds.size(), threads, [&](std::size_t index) {

@@ -15,8 +15,8 @@
 
 namespace penstock::detail::rolling {
 
-// The protocol of one sink. Only run() and the functions that it calls may use the sink's thread, and they use no member
-// but `target_`. All others run on the node's loop.
+// The protocol of one sink. Only run() and the functions that it calls may use the sink's thread, and they use no
+// member but `target_`. check_target() runs while the sink is constructed, and all others run on the node's loop.
 class Publisher {
  public:
   // The members of the Dataset that its publisher uses.

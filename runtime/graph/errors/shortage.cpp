@@ -39,8 +39,7 @@ bool terminates_for_memory() {
 [[noreturn]] void explain_and_terminate() {
   constexpr std::string_view kText =
       "penstock: the program is out of memory. Give it more, or limit its keys, windows and queues. With persist(), "
-      "the "
-      "next run continues from the last snapshot\n";
+      "the next run continues from the last snapshot\n";
   if (terminates_for_memory()) std::ignore = ::write(STDERR_FILENO, kText.data(), kText.size());
   if (const std::terminate_handler earlier = earlier_terminate) earlier();
   std::abort();

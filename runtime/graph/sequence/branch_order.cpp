@@ -25,9 +25,8 @@ void collect_fork(NodeBase& node, std::vector<NodeBase*>& members, std::vector<s
     PENSTOCK_REQUIRES(shape_mutex(), sequence_mutex()) {
   if (node.sequence() == nullptr || std::ranges::find(members, &node) != members.end()) return;
   members.push_back(&node);
-  for (const BranchOrder::Branch& branch : node.sequence()->branch_order.branches)
-  // A branch without a rank begins with a transparent node, which belongs to the fork.
-  {
+  for (const BranchOrder::Branch& branch : node.sequence()->branch_order.branches) {
+    // A branch without a rank begins with a transparent node, which belongs to the fork.
     if (branch.rank != 0) {
       ranks.push_back(branch.rank);
     } else {

@@ -38,7 +38,8 @@ struct Found {
   BackgroundCall* call = nullptr;  // kWait has this instead of a task if bytes of an object are missing.
 };
 
-// Returns the node to which the source can offer blocks, and keeps it alive. That is a scatter() which is its only next node.
+// Returns the node to which the source can offer blocks, and keeps it alive. That is a scatter() which is its only next
+// node.
 std::shared_ptr<BlockTaker> block_taker_after(NodeBase& source, const FileSetup& setup);
 
 // Waits until the task of a worker or a request is ready, and resumes on the loop.

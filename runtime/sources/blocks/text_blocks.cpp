@@ -141,6 +141,7 @@ std::optional<std::uint64_t> TextBlocks::find_cut(const InputFile& file) {
     return found != std::string::npos ? std::optional(last.begin + found + 1) : std::nullopt;
   };
   if (!ends_.empty()) return cut_in(ends_.front());
+  if (file.most_ranges_ahead() > 0) return std::nullopt;  // Only prepare_skip() may begin a request.
   const std::uint64_t end = std::min(file.position() - open_.size() + block_bytes_, file.status().size);
   return end > file.position() ? cut_in(End(file, file.position(), end)) : std::nullopt;
 }
@@ -246,6 +247,7 @@ std::optional<Found> TextBlocks::feed_from(Block& block) {
       if (BackgroundCall* const call = block.range->pending(position)) return Found::waiting_for(call);
       bytes = block.range->read(position, size);
     } catch (const FileError& error) {
+      if (block.file->problem()) throw;  // Its message names the object already.
       throw UnreadableFile(setup_.subject() + ": " + error.what());
     }
     if (bytes.empty())

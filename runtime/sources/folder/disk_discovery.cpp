@@ -73,7 +73,7 @@ std::vector<std::string> DiskDiscovery::list(SeenFiles& seen) {
     if (is_own(name)) seen.insert_or_assign(seen.end(), name, version_at(pattern_.path_of(name)));
   }
   if (shard_.count > 1) warn_of_links_in_other_shards(seen);
-  positions_.follow_folder(listed_, seen, shard_);
+  files_.follow_folder(listed_, seen, shard_);
   files_.add_known(seen);
   settling_.forget_writers([&](const std::string& name) { return !seen.contains(name); });
   return std::exchange(listed_, {});
@@ -135,7 +135,7 @@ void DiskDiscovery::note_change(const std::string& folder, const std::string& en
 // Whether this name is a link to a file that is read under another name. A file keeps the name under which it was
 // begun. Before that, a symbolic link yields to the real name, in whichever shard that is.
 bool DiskDiscovery::is_second_name(const std::string& name, const FileStamp& version) {
-  const FilePositions::File* const known = positions_.find(name);
+  const FilePositions::File* const known = files_.find(name);
   if (known != nullptr && (known->version.inode == version.inode || known->is_begun())) return false;
   std::string first = files_.note_second_name(name, version);
   if (first.empty()) first = real_name_of(name, version);
@@ -150,14 +150,14 @@ void DiskDiscovery::note_all(SeenFiles& seen) {
   constexpr int kMostRounds = 4;
   // Tells whether a known name now has no file, or another file.
   const auto has_left = [this](const auto& file) {
-    const FilePositions::File* const known = positions_.find(file.first);
+    const FilePositions::File* const known = files_.find(file.first);
     return known != nullptr && (!file.second || file.second->inode != known->version.inode);
   };
   for (int round = 0; watch_ && round < kMostRounds && (add_changes(seen) || lacks_folders_); ++round) {
     if (lacks_folders_ && std::ranges::any_of(seen, has_left)) list(seen);
   }
   // The first files of a folder that was empty show whether it is the former one.
-  if (watch_ && !seen.empty() && positions_.has_another_folder()) list(seen);
+  if (watch_ && !seen.empty() && files_.has_another_folder()) list(seen);
   files_.follow(seen);
   for (const auto& [name, version] : seen) note(name, version);
   settling_.promote(now_, [this](const std::string& name, const FileStamp& version) {
@@ -182,7 +182,7 @@ void DiskDiscovery::note(const std::string& name, const std::optional<FileStamp>
   if (is_taken(name)) return;
   if (!version && is_broken_link(pattern_.path_of(name)))
     skipped_.warn(name, "the symbolic link is skipped, because its target does not exist. Correct or remove it");
-  const FilePositions::File* const known = positions_.find(name);
+  const FilePositions::File* const known = files_.find(name);
   const bool is_unchanged = known != nullptr && known->version == version;
   if (stays_ready(name, version)) return;
   // There is nothing to read if the file is gone, is finished, was renamed out of the pattern, or is read under another

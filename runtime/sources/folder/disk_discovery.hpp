@@ -54,8 +54,8 @@ class DiskDiscovery final : public FileDiscovery, private FileLister::Listener {
   void note(const std::string& name, const std::optional<FileStamp>& version);
   bool looks_unfinished(const std::shared_ptr<FollowedFile>& file) const;
 
-  DiskPositions& files_;
-  TimePoint now_;  // the time of the last look
+  DiskPositions& files_;  // the positions of the base class, with their own type
+  TimePoint now_;         // the time of the last look
 
   const std::unique_ptr<ChangeWatch> watch_;
   FileLister lister_{pattern_, watch_.get(), *this, true};

@@ -60,8 +60,8 @@ void DiskPositions::follow_replaced(const SeenFiles& seen) {
   }
 }
 
-// An equal inode is no proof: a new file may get the inode of a deleted
-// one, and within a tick of the clock also its times.
+// An equal inode is no proof: a new file may get the inode of a deleted one, and within a tick of the clock also its
+// times.
 bool DiskPositions::was_renamed_to(const File& known, const std::string& name) const {
   const auto file = FollowedFile::open(pattern_.path_of(name), true);
   if (!file || (known.version.generation != 0 && file->generation() != known.version.generation)) return false;
@@ -69,8 +69,7 @@ bool DiskPositions::was_renamed_to(const File& known, const std::string& name) c
          known.is_start_of(*file);
 }
 
-// gzip and zstd
-// keep the time of a file in both directions.
+// gzip and zstd keep the time of a file in both directions.
 bool DiskPositions::follow_compression(std::unique_ptr<Row>& row) {
   const std::string old = (*row)->name;
   for (const std::string ending : {".gz", ".zst"}) {

@@ -38,7 +38,8 @@ using SeenFiles = std::map<std::string, std::optional<FileStamp>>;
 
 // Knows how far each file was read, and follows files that are renamed, compressed, replaced or removed. So the source
 // neither repeats nor loses records, or else it warns or refuses the file. Names are relative to the folder of the
-// pattern. DiskPositions and ObjectPositions compare the known files with a look at their storage. Not thread-safe. Throws FileError.
+// pattern. DiskPositions and ObjectPositions compare the known files with a look at their storage. Not thread-safe.
+// Throws FileError.
 class FilePositions {
  public:
   // This number of files that have vanished in the middle of their reading are remembered, in case they come back.
@@ -96,7 +97,8 @@ class FilePositions {
   bool has_read_any() const { return begun_ > 0; }
 
   // Renames the known files if the pattern begins at another folder than before. Call it before the following
-  // functions, with the names of all shards, so that these decide alike. Throws UnreadableFile if another shard could read a known file again.
+  // functions, with the names of all shards, so that these decide alike. Throws UnreadableFile if another shard could
+  // read a known file again.
   void follow_folder(const std::vector<std::string>& names, const SeenFiles& seen, Shard shard);
   // Whether follow_folder() must run before the files of the present folder can be compared with the known ones.
   bool has_another_folder() const { return present_folder().path != folder_.path; }

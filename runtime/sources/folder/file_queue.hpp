@@ -22,7 +22,8 @@
 namespace penstock::detail {
 
 // The files that were taken from a FileDiscovery, in the order of reading. The source emits only the records of the
-// first one, so the results of workers keep their order. DiskQueue and ObjectQueue open the files, and decide about the size of the tasks. Not thread-safe.
+// first one, so the results of workers keep their order. DiskQueue and ObjectQueue open the files, and decide about the
+// size of the tasks. Not thread-safe.
 class FileQueue {
  public:
   virtual ~FileQueue() = default;

@@ -53,14 +53,13 @@ void ObjectDiscovery::apply(ObjectListing listing) {
   SeenFiles& seen = listing.objects;
   if (seen.empty() && is_first_look()) {
     // A folder may have been emptied since the last run, but a single object must be there.
-    const bool is_one =
-        pattern_.is_one_file() || (!pattern_.possible_object().empty() && !positions_.has_read_folder());
+    const bool is_one = pattern_.is_one_file() || (!pattern_.possible_object().empty() && !objects_.has_read_folder());
     if (is_one && !setup_.watch)
       throw UnreadableFile(setup_.subject() +
                            ": no file matches, because there is no such object or folder. Check the path");
     note_no_match(pattern_.path_of(""));
   }
-  if (positions_.has_another_folder()) {
+  if (objects_.has_another_folder()) {
     std::vector<std::string> names;
     for (const auto& [name, version] : seen) names.push_back(name);
     objects_.note_former_objects(std::ranges::any_of(listing.twins, &ObjectListing::Twin::has_original));
@@ -70,7 +69,7 @@ void ObjectDiscovery::apply(ObjectListing listing) {
   objects_.follow(seen);
   for (const ObjectListing::Twin& twin : listing.twins) {
     const auto original = former_objects_.extract(twin.sample);
-    if (original && !twin.has_original && positions_.find(twin.name) == nullptr && is_own(twin.name))
+    if (original && !twin.has_original && objects_.find(twin.name) == nullptr && is_own(twin.name))
       objects_.warn_of_moved_object(twin.name, original.mapped());
   }
   for (const auto& [name, version] : seen) {
@@ -84,7 +83,7 @@ void ObjectDiscovery::apply(ObjectListing listing) {
 
 void ObjectDiscovery::note(const std::string& name, const std::optional<FileStamp>& version) {
   if (is_taken(name) || stays_ready(name, version) || !version || (setup_.watch && version->size == 0)) return;
-  if (const FilePositions::File* const known = positions_.find(name)) {
+  if (const FilePositions::File* const known = objects_.find(name)) {
     if (known->stage == FilePositions::Stage::kFinished && known->version == version) return;
     if (known->stage == FilePositions::Stage::kBegun) begun_ = name;
   }

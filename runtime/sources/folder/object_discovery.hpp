@@ -37,7 +37,7 @@ class ObjectDiscovery final : public FileDiscovery {
   void note(const std::string& name, const std::optional<FileStamp>& version);
 
   FilePattern& own_pattern_;
-  ObjectPositions& objects_;
+  ObjectPositions& objects_;  // the positions of the base class, with their own type
   SkippedFiles skipped_{setup_, pattern_};
   TimePoint began_at_;  // The last listing has begun at this time.
   TimePoint due_at_ = TimePoint::min();

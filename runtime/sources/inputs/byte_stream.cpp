@@ -39,7 +39,7 @@ ByteStream::ByteStream(std::string path)
       file_(is_standard_input(path_) ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)
                                      : ::open(path_.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY)) {
   if (file_ < 0) throw_file_error("open", path_, errno);
-  chunk_.resize(FollowedFile::kChunkBytes);
+  chunk_.resize(InputFile::kChunkBytes);
 }
 
 ByteStream::~ByteStream() { ::close(file_); }

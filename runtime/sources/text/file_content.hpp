@@ -54,7 +54,7 @@ class FileContent {
   // Gives a worker the next bytes of the file without reading them, instead of append(). Returns false if it cannot.
   // See TextBlocks::skip_in().
   bool skip_in(const std::shared_ptr<InputFile>& file) { return may_skip() && ahead_.skip_in(file); }
-  // For an object, call this before skip_in() until it returns null.
+  // A reader of an InputFile that may wait calls this before skip_in(), until it returns null.
   BackgroundCall* prepare_skip(const InputFile& file) { return may_skip() ? ahead_.prepare_skip(file) : nullptr; }
   // The number of appended bytes that are not yet part of an element. For a compressed or converted file, it does not
   // include the bytes that the parser has already got. A file is *converted* if its text is not UTF-8, but for example

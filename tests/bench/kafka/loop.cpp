@@ -1,6 +1,7 @@
-// kafka_loop BROKERS GROUP minutes|each loop|bare: the first two jobs of jobs.cpp as a plain loop with librdkafka and simdjson. It commits
-// the offsets that it has read, so a crash would lose its open windows. With `bare`, it only fetches the messages, and
-// for `each` sends a constant record. No program that uses librdkafka can save that part of the time.
+// kafka_loop BROKERS GROUP minutes|each loop|bare: the first two jobs of jobs.cpp as a plain loop with librdkafka and
+// simdjson. It commits the offsets that it has read, so a crash would lose its open windows. With `bare`, it only
+// fetches the messages, and for `each` sends a constant record. No program that uses librdkafka can save that part of
+// the time.
 #include <simdjson.h>
 
 #include <algorithm>

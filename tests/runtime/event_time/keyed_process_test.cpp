@@ -73,6 +73,12 @@ TEST_F(KeyedProcess, SendsFailedElementsToThePolicy) {
   EXPECT_THAT(error_of([&] { results.on_error(ErrorPolicy::retry(1)); }), HasSubstr("cannot retry"));
 }
 
+TEST_F(KeyedProcess, ThrowsNodeIsFullAtItsLimit) {
+  const auto results = alerts({.max_keys = 1});
+  source.emit({0, "a"});
+  EXPECT_THROW(source.emit({0, "b"}), NodeIsFull);
+}
+
 TEST_F(KeyedProcess, EndsAlthoughEachTimerSetsAnother) {
   const auto tick = [](int&, Context& context) {
     context.emit(seconds_of(context.time()));

@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "runtime/files/file_pattern.hpp"
+#include "runtime/files/followed_file.hpp"
 #include "runtime/sources/folder/file_positions.hpp"
 #include "tests/runtime/formats/formats_case.hpp"
 

@@ -11,6 +11,7 @@
 #include <penstock/runtime.hpp>
 #include <sstream>
 
+#include "runtime/files/followed_file.hpp"
 #include "runtime/sources/folder/file_reader.hpp"
 #include "runtime/tasks/described.hpp"
 #include "tests/runtime/parquet/rows.hpp"
@@ -82,7 +83,7 @@ void answer_requests() {
       penstock::FromParquetOptions options{.allow_rounding = rounds};
       if (type == "berlin") options = {.time_zone = "Europe/Berlin", .time_unit = chrono::seconds{1}};
       printers.at(type)(path, options, skipped);
-    } catch (const UnreadableFile& error) {
+    } catch (const penstock::UnreadableFile& error) {
       std::cout << "stop: " << error.what() << '\n';
     }
     std::cout << std::endl;

@@ -13,6 +13,7 @@
 #include "penstock/totals.hpp"
 #include "runtime/persist/state_summary.hpp"
 #include "runtime/sources/folder/file_positions.hpp"
+#include "runtime/sources/folder/rewritten_objects.hpp"
 #include "tests/runtime/persist/support.hpp"
 #include "tests/support/storage.hpp"
 

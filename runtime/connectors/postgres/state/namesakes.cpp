@@ -37,8 +37,7 @@ std::string meet_namesakes(StateSession& session, const std::string& name, std::
     return "this instance keeps '" + name + "' in the schema " + fact(kOwnSchema) + ", but the schema " +
            fact(kSchema) +
            " has a state of that name too. If both belong to one job, each element is processed twice: connect all "
-           "instances as "
-           "one user. Otherwise choose another .name, or set a search_path without \"$user\"";
+           "instances as one user. Otherwise choose another .name, or set a search_path without \"$user\"";
   }
   return "";
 } catch (const ServerError&) {  // another user may change those tables at any time
