@@ -29,7 +29,8 @@ bool is_byte_stream(const FileSetup& setup) {
 // Turns the error into that of the source. For records it is an outage, which no error policy skips.
 std::exception_ptr explained(const FileSetup& setup, const FileError& error) {
   const std::string text = std::string(setup.kind) + "(): " + error.what();
-  return setup.has_records ? std::make_exception_ptr(Unavailable(text)) : std::make_exception_ptr(Error(text));
+  return setup.has_records ? std::make_exception_ptr(OfInputFile<Unavailable>(text))
+                           : std::make_exception_ptr(OfInputFile<Error>(text));
 }
 
 }  // namespace

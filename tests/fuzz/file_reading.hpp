@@ -46,7 +46,7 @@ Reading<T> read_file(const detail::FileSetup& setup, std::string_view bytes, std
         if (!content.next(&element)) return;
         encode(element, reading.history.emplace_back());
         reading.elements.push_back(std::move(element));
-      } catch (const UnreadableFile&) {
+      } catch (const detail::UnreadableFile&) {
         reading.is_complete = false;
       } catch (const Error& error) {
         reading.history.emplace_back(error.what());

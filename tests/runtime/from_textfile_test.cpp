@@ -173,7 +173,7 @@ TEST_F(FromTextfile, AMissingFileIsAnErrorAndTheNextStartTriesAgain) {
   try {
     source.drain();
     FAIL();
-  } catch (const UnreadableFile& error) {
+  } catch (const Error& error) {
     EXPECT_EQ(error.what(),
               "from_textfile(): cannot open '" + (folder / "file").string() + "': No such file or directory");
   }

@@ -57,13 +57,14 @@ class NodeIsFull : public Error {
   using Error::Error;
 };
 
-// A source cannot read on in a file or an object, for example because it is missing or damaged. The source stops, and no
-// policy skips the error.
-class UnreadableFile : public Error {
+// A source cannot continue to read a file or an object, for example because it is missing or damaged. Such an exception is
+// also an Error, and some are Unavailable. So this class is a second base, and its handler must come before theirs.
+class InputFileError {
  public:
-  using Error::Error;
+  virtual const char* what() const noexcept = 0;
 
-  bool is_outage() const override { return true; }
+ protected:
+  ~InputFileError() = default;
 };
 
 // Whether `error` is an Error whose is_outage() is true. False for null.

@@ -32,7 +32,7 @@ struct PersistOptions {
   std::vector<Upgrade> upgrades = {};
   // The names of nodes whose saved state is dropped.
   std::vector<std::string> forget = {};
-  // The name of the state in PostgreSQL, which needs one. Instances of a program have the same name. A state file ignores it.
+  // The name of the state in PostgreSQL, which needs one. All instances have the same name. A state file ignores it.
   std::string name = {};
   // Divides the input into this many shards (shard.hpp), and takes a free one. It needs PostgreSQL. Default: 1. At most 1,024.
   Size shards = 1;

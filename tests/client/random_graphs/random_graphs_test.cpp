@@ -184,7 +184,9 @@ class GraphRun {
         ends.front().drain();  // the client learns that the tasks are short
     }
     for (std::size_t i = first; i < sources.size(); ++i) sources[i].close();
-    if (file) EXPECT_EQ(run(*file), 0);
+    if (file) {
+      EXPECT_EQ(run(*file), 0);
+    }
     ends.front().drain();
     if (client_ != nullptr) note_blocks(ends.front());
     if (!file) outcome_.tokens.assign(tokens->begin(), tokens->end());
@@ -281,12 +283,15 @@ void compare(const Shape& shape, const Client& client, Coverage& coverage) {
   for (const auto& [stream, lines] : local.results)
     EXPECT_EQ(first_difference(actual.results.at(stream), lines), "") << "in s" << stream;
   compare_errors(shape, actual.errors, local);
-  if (!shape.has_any(kClockNodes)) EXPECT_EQ(actual.tokens, local.tokens);
+  if (!shape.has_any(kClockNodes)) {
+    EXPECT_EQ(actual.tokens, local.tokens);
+  }
   // A partial result has the token of the first element of its interval, so it may hold the commit back further.
   if (may_end_early(shape)) return;
   EXPECT_LE(actual.committed, local.committed);
-  if (local.committed == shape.elements || !shape.has_any(kEventTimeNodes))
+  if (local.committed == shape.elements || !shape.has_any(kEventTimeNodes)) {
     EXPECT_EQ(actual.committed, local.committed);
+  }
 }
 
 // Returns the public members of DistributedStream that add a node, so that a future one cannot stay out of this test.

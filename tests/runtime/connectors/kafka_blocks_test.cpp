@@ -150,6 +150,8 @@ TEST_F(KafkaBlocks, LeaveABadMessageToFailAloneWithItsOriginAndBytes) {
 }
 
 TEST_F(KafkaBlocks, CarryKeysHeadersTombstonesAndGapsUnchanged) {
+  // On a busy machine the producer makes small batches, which the source would otherwise emit by itself.
+  detail::block_sizes().least = 8;
   kafka.create("t", 1);
   const Stream<KafkaRecord> records(thread);
   records.pipe(to_kafka("t", {.brokers = kafka.addresses()}));

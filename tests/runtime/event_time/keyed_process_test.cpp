@@ -76,7 +76,8 @@ TEST_F(KeyedProcess, SendsFailedElementsToThePolicy) {
 TEST_F(KeyedProcess, ThrowsNodeIsFullAtItsLimit) {
   const auto results = alerts({.max_keys = 1});
   source.emit({0, "a"});
-  EXPECT_THROW(source.emit({0, "b"}), NodeIsFull);
+  source.emit({0, "b"});
+  EXPECT_THROW(source.close(), NodeIsFull);
 }
 
 TEST_F(KeyedProcess, EndsAlthoughEachTimerSetsAnother) {

@@ -37,6 +37,21 @@ TEST_F(Files, AreDecompressed) {
   }
 }
 
+TEST_F(Files, ThatAreMissingOrDamagedCanBeCaughtByOneType) {
+  const auto run_to_end = [this](const auto& source) {
+    source.sink([](const auto&) {});
+    source.start();
+    loop.run();
+    source.drain();
+  };
+  EXPECT_THROW(run_to_end(from_textfile(path + ".missing", {.loop = loop})), InputFileError);
+  EXPECT_THROW(run_to_end(from_csv<Order>(path + ".missing", {.loop = loop})), InputFileError);
+  EXPECT_THROW(run_to_end(from_csv<Order>(path + ".missing", {.loop = loop})), Unavailable);
+  EXPECT_THROW(run_to_end(from_csv<Order>(path + ".missing/*.csv", {.loop = loop})), InputFileError);
+  folder.write("file", compressed("gzip", "id,item\n" + rows(100)).substr(0, 50));
+  EXPECT_THROW(run_to_end(from_csv<Order>(path, {.loop = loop})), InputFileError);
+}
+
 TEST_F(Files, HaveAHeaderAfterEachRotation) {
   folder.write("file", "id,item\n1,old\n2,unfini");
   const auto source = from_csv<Order>(path, {.tail = true, .from_end = true, .loop = loop});

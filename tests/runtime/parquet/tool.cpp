@@ -83,7 +83,7 @@ void answer_requests() {
       penstock::FromParquetOptions options{.allow_rounding = rounds};
       if (type == "berlin") options = {.time_zone = "Europe/Berlin", .time_unit = chrono::seconds{1}};
       printers.at(type)(path, options, skipped);
-    } catch (const penstock::UnreadableFile& error) {
+    } catch (const detail::UnreadableFile& error) {
       std::cout << "stop: " << error.what() << '\n';
     }
     std::cout << std::endl;
