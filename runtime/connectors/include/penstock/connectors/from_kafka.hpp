@@ -25,28 +25,11 @@
 // membership; use map_async() or scatter() for such functions. librdkafka reads ahead up to queued.min.messages
 // (100,000 for each partition) and queued.max.messages.kbytes (65,536 for all partitions).
 //
-// Workers: if scatter() directly follows from_kafka(), the messages that are waiting travel to the workers together, like
-// the blocks of a file. The workers run quick functions and aggregate, and the results stay the same. No message waits for
-// further ones while a worker is idle.
-//
 // The source also pauses when max_outstanding messages cannot be committed yet. If a node collects more elements than
 // that before it emits, such as a window of 100,000, the stream never continues. Raise max_outstanding in this case.
 //
-// If an event_time() (event_time.hpp) follows the source, each partition has its own watermark. By default, max_outstanding
-// then has no limit, because a window keeps only its first offset of each partition. And each vector of from_kafka_batched() is
-// from one partition.
-// A partition becomes idle only while its leader confirms that it has no further message. The source looks for added
-// partitions twice a second. Their messages can be late if max_delay is less than a second, and so can those of a new
-// topic that matches a pattern. Windows cannot move to another member of the group, so the source warns if there is one.
-//
-// While a partition has a backlog, the partitions that are ahead of it in event time pause, also those of another source before the
-// same window or join. So the state does not grow with a backlog. Their messages wait in up to four times queued.max.messages.kbytes.
-// If no backlog moves for 2 s, they go on in growing steps. The source names a partition that holds a watermark back for 10 s.
-//
-// Tables: look_up() (look_up.hpp) waits until the source has emitted the messages that its topics had at the start, including those of
-// open transactions. A source that feeds only tables starts at the beginning of all partitions, or at its snapshot. It does not join its
-// group, ignores the commits and max_outstanding, and commits nothing without persist(). If a snapshot is older than
-// delete.retention.ms of a compacted topic, the source reads the table again, or warns that deleted rows may stay.
+// If an event_time() (event_time.hpp) follows the source, each partition has its own watermark. By default,
+// max_outstanding then has no limit, and each vector of from_kafka_batched() is from one partition.
 //
 // Before your program exits, call source.stop() and then source.drain() or source.close(). After stop(), the source
 // waits for the elements in flight, commits them, and leaves the group. drain() and close() wait for that. Messages in
@@ -56,23 +39,11 @@
 //
 // With persist() (persist.hpp), the snapshots have the offsets, so the state counts each message exactly once. The
 // source then reads its partitions itself and does not join the group. Run only one such program for each shard; the
-// source warns of a second one. It ignores max_outstanding, and persist() refuses patterns such as "^orders". A
-// partition that is added later is found within 2 s, and starts at its beginning. The offsets of each snapshot are also
-// committed to the group, for tools that show the lag. After stop(), a snapshot waits up to close_timeout for that
-// commit, and start() continues after the last emitted message.
+// source warns of a second one. It ignores max_outstanding, and persist() refuses patterns such as "^orders". The
+// offsets of each snapshot are also committed to the group, for tools that show the lag. After stop(), a snapshot waits
+// up to close_timeout for that commit, and start() continues after the last emitted message.
 //
-// With options.shard (shard.hpp) or the `shards` of persist(), the source reads a fixed share of the partitions, and does not
-// join the group. All shards can commit to one group. The source warns once of each sign that a key can reach several shards:
-// a message without a key, a key in two of its partitions, and numbers of partitions that differ or change.
-// With "latest", the first shard commits the ends of all partitions, so that the other shards start there too.
-//
-// A topic that is new to the state file starts at the group's commit, with a warning, or else as auto_offset_reset
-// says. With "earliest", the commits of snapshots do not count. So after you have removed the state file, the source
-// starts again at the beginning.
-//
-// The source notices a topic that was deleted and created again, because it compares some messages with those that it
-// has read. At a start with persist(), it warns and reads the new topic from its beginning, or stops if
-// auto_offset_reset is "error". If it has already continued in the middle of the new topic, it stops within seconds.
+// docs/look-up/kafka.md has the rules for workers, event time, shards, tables, and topics that change.
 //
 // Parameters:
 // - topics: the names of the topics.
