@@ -43,8 +43,8 @@ void KeyExpiry::stop() {
 }
 
 void refuse_key(const NodeBase& node, std::size_t limit) {
-  throw NodeIsFull("'" + node.name() + "' already has " + std::to_string(limit) +
-                   " keys. Raise max_keys, set expire_after, or call context.forget()");
+  throw FullNodeError("'" + node.name() + "' already has " + std::to_string(limit) +
+                      " keys. Raise max_keys, set expire_after, or call context.forget()");
 }
 
 void refuse_nested_step(const NodeBase& node) {

@@ -277,8 +277,8 @@ std::exception_ptr TableLoad::error() const {
 
 void TableLoad::admit_element(std::size_t waiting) {
   if (waiting >= max_waiting_) {
-    throw NodeIsFull("'" + join_.name() + "' already has " + std::to_string(waiting) +
-                     " elements that wait for its table. Start the table's source first, or raise max_waiting");
+    throw FullNodeError("'" + join_.name() + "' already has " + std::to_string(waiting) +
+                        " elements that wait for its table. Start the table's source first, or raise max_waiting");
   }
   set_elements_wait(true);
   note_unwritten(join_, waiting + 1);
@@ -291,7 +291,7 @@ void TableLoad::admit_element(std::size_t waiting) {
 
 void TableLoad::admit_row(std::size_t rows) const {
   if (rows < max_rows_) return;
-  throw NodeIsFull("'" + join_.name() + "' already has " + std::to_string(rows) + " rows. Raise max_rows");
+  throw FullNodeError("'" + join_.name() + "' already has " + std::to_string(rows) + " rows. Raise max_rows");
 }
 
 void TableLoad::set_elements_wait(bool do_wait) {

@@ -13,8 +13,8 @@ void OutboxRoom::check() const {
   // This bounds the memory of the elements that are let in while a barrier is awaited.
   constexpr std::size_t kMostAboveLimit = 4'000'000;
   if (above_limit_ < kMostAboveLimit) return;
-  throw NodeIsFull("'" + node_.name() + "' has " + std::to_string(size_) +
-                   " rows that wait for a snapshot. Make the queues of the graph smaller, or raise max_rows");
+  throw FullNodeError("'" + node_.name() + "' has " + std::to_string(size_) +
+                      " rows that wait for a snapshot. Make the queues of the graph smaller, or raise max_rows");
 }
 
 void OutboxRoom::add(Delivery& delivery) {

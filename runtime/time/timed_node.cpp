@@ -72,10 +72,10 @@ void refuse_more(const NodeBase& node, const char* what, const char* option, std
   const std::string start = "'" + node.name() + "' already has " + std::to_string(limit) + " " + what;
   // awaits_backlog() is true while any_order keeps all windows open. The remedy is different then.
   if (!awaits_backlog(node))
-    throw NodeIsFull(start + ". Raise " + option + ", or check whether an input holds the watermark back");
-  throw NodeIsFull(start +
-                   ", because any_order of event_time() holds the watermark back until the input was read. Raise " +
-                   option + ", or remove any_order if the input is sorted by time" + advice_for_backlog);
+    throw FullNodeError(start + ". Raise " + option + ", or check whether an input holds the watermark back");
+  throw FullNodeError(start +
+                      ", because any_order of event_time() holds the watermark back until the input was read. Raise " +
+                      option + ", or remove any_order if the input is sorted by time" + advice_for_backlog);
 }
 
 void TimeFigures::report(NodeReport& report, std::initializer_list<const LateElements*> inputs) const {

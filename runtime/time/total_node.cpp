@@ -23,7 +23,8 @@ void admit_key(const NodeBase& node, const TimeFigures& figures, std::size_t max
   if (figures.watermark() == kEndOfTime)
     throw Error("'" + node.name() + "' has got an element after it has emitted its totals. Move it out of the cycle");
   if (figures.open() >= max_keys)
-    throw NodeIsFull("'" + node.name() + "' already has " + std::to_string(figures.open()) + " keys. Raise max_keys");
+    throw FullNodeError("'" + node.name() + "' already has " + std::to_string(figures.open()) +
+                        " keys. Raise max_keys");
 }
 
 }  // namespace penstock::detail

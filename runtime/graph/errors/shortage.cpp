@@ -56,7 +56,7 @@ Cause cause_of(const std::exception_ptr& error) {
   if (!error) return Cause::kElement;
   try {
     std::rethrow_exception(error);
-  } catch (const NodeIsFull&) {
+  } catch (const FullNodeError&) {
     return Cause::kFullNode;
   } catch (const Error& known) {
     return known.is_outage() ? Cause::kOutage : Cause::kElement;
@@ -70,7 +70,7 @@ Cause cause_of(const std::exception_ptr& error) {
 }
 
 void throw_queue_is_full(const NodeBase& node, std::size_t size) {
-  throw NodeIsFull("'" + node.name() + "' already stores " + std::to_string(size) + " elements. Raise its max_size");
+  throw FullNodeError("'" + node.name() + "' already stores " + std::to_string(size) + " elements. Raise its max_size");
 }
 
 bool is_fault_of_element(const std::exception_ptr& error) { return cause_of(error) == Cause::kElement; }
@@ -84,7 +84,8 @@ bool ends_as_outage(const NodeBase& node, Cause cause, std::exception_ptr& error
   const ErrorPolicy::Kind policy = node.life()->error_kind();
   // The cause is a shortage. A node has a snapshotter if its graph uses persist().
   if (node.snapshotter() != nullptr || policy == ErrorPolicy::Kind::kRaise) {
-    if (cause == Cause::kFullNode) error = std::make_exception_ptr(Unavailable(text_of_cause(error)));
+    if (cause == Cause::kFullNode)
+      error = std::make_exception_ptr(WithSecondBase<Unavailable, NodeIsFull>(text_of_cause(error)));
     return true;
   }
   // tells_first() is true only once for each node.

@@ -3,6 +3,7 @@
 
 #include <exception>
 #include <stdexcept>
+#include <string>
 
 namespace penstock {
 
@@ -51,14 +52,19 @@ class Unavailable : public Error {
   bool is_outage() const override { return true; }
 };
 
+// The next two classes tell the cause of an exception. Each is a *second base*: the exception is also an Error, and often
+// an Unavailable. So the handler for one of these classes must come before theirs.
+
 // A node cannot store a further element, because it has reached a limit such as max_keys or max_windows.
-class NodeIsFull : public Error {
+class NodeIsFull {
  public:
-  using Error::Error;
+  virtual const char* what() const noexcept = 0;
+
+ protected:
+  ~NodeIsFull() = default;
 };
 
-// A source cannot continue to read a file or an object, for example because it is missing or damaged. Such an exception is
-// also an Error, and some are Unavailable. So this class is a second base, and its handler must come before theirs.
+// A source cannot continue to read a file or an object, for example because it is missing or damaged.
 class InputFileError {
  public:
   virtual const char* what() const noexcept = 0;
@@ -70,4 +76,15 @@ class InputFileError {
 // Whether `error` is an Error whose is_outage() is true. False for null.
 bool is_outage(const std::exception_ptr& error);
 
+namespace detail {
+
+// An exception of the class Base that programs can also catch as Second.
+template <class Base, class Second>
+class WithSecondBase : public Base, public Second {
+ public:
+  explicit WithSecondBase(const std::string& message) : Base(message) {}
+  const char* what() const noexcept override { return Base::what(); }
+};
+
+}  // namespace detail
 }  // namespace penstock

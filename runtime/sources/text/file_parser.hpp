@@ -21,18 +21,13 @@ namespace penstock::detail {
 
 class InputFile;
 
-// An exception of the class Base that programs can also catch as InputFileError.
 template <class Base>
-class OfInputFile : public Base, public InputFileError {
- public:
-  explicit OfInputFile(const std::string& message) : Base(message) {}
-  const char* what() const noexcept override { return Base::what(); }
-};
+using OfInputFile = WithSecondBase<Base, InputFileError>;
 
 // The error that says that no more elements can be read from the file. The source stops, and no policy skips the error.
 class UnreadableFile : public OfInputFile<Error> {
  public:
-  using OfInputFile::OfInputFile;
+  using WithSecondBase::WithSecondBase;
   bool is_outage() const override { return true; }
 };
 

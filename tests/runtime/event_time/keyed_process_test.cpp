@@ -80,6 +80,16 @@ TEST_F(KeyedProcess, ThrowsNodeIsFullAtItsLimit) {
   EXPECT_THROW(source.close(), NodeIsFull);
 }
 
+TEST_F(KeyedProcess, SendsNodeIsFullToItsDeadLetters) {
+  const Stream<Failure> errors;
+  std::exception_ptr error;
+  errors.sink([&error](const Failure& failure) { error = failure.error; });
+  const auto results = alerts({.max_keys = 1}).on_error(ErrorPolicy::dead_letter(errors));
+  after({{0, "a"}, {0, "b"}, {3, "a"}});
+  ASSERT_TRUE(error);
+  EXPECT_THROW(std::rethrow_exception(error), NodeIsFull);
+}
+
 TEST_F(KeyedProcess, EndsAlthoughEachTimerSetsAnother) {
   const auto tick = [](int&, Context& context) {
     context.emit(seconds_of(context.time()));
