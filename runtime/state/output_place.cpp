@@ -5,6 +5,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "penstock/saved_state.hpp"
+
 namespace penstock::detail {
 namespace {
 

@@ -8,6 +8,10 @@
 
 #include "runtime/files/file_identity.hpp"
 
+namespace penstock {
+class SavedState;
+}
+
 namespace penstock::detail {
 
 // The location and identity of an output file at a snapshot. A restart may cut back only this file, or its copy in a

@@ -306,6 +306,7 @@ int main(int argc, char** argv) {
   const bool is_fast = kind == "slow_sink" || kind == "slow_function" || kind == "takes_200_ms";
   for (int i = 0;; ++i) {
     source.emit(i);
+    if (kind == "kills_workers") source.drain();  // Each death then has only one possible cause.
     if (kind == "idle" || (kind == "last_stuck" && i == 100)) std::this_thread::sleep_for(1h);
     if (kind == "slows_down") std::this_thread::sleep_for(i * 50us);  // so the throughput always changes
     if (!is_fast) std::this_thread::sleep_for(kind == "kills_workers" ? 100ms : 25ms);

@@ -4,8 +4,10 @@
 Finds out from the dashboard alone which task kills workers again and again: "kills_workers" of
 tests/integration/bottlenecks.cpp, which must run. Writes screenshots into FOLDER.
 """
+import json
 import pathlib
 import sys
+import urllib.request
 
 from dashboard_browser_test import Browser, Failure, check_quiet, connection_says, wait_for, write_screenshot
 
@@ -36,6 +38,11 @@ def main(url, folder=None):
         shows(".exits details[open] pre", "no memory for ")
         open_page("#/errors", "story")
         shows(".errors", "worker lost", "b | c of kills_workers")
+        # A later task may kill more workers, because its runs on workers that have just failed are only trials.
+        with urllib.request.urlopen(url + "/api/v2/errors") as answer:
+            first = min(error["id"] for error in json.load(answer)["errors"])
+        open_page(f"#/errors/{first}", "first_story")
+        shows(".story .what", "no memory for 3")
         shows(".steps", "Submitted", "was lost while running the task")
         deaths = browser.evaluate("document.querySelectorAll('.steps .failed').length")
         if deaths != 3:
