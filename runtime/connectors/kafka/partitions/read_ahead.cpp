@@ -124,7 +124,11 @@ std::optional<Fetched> ReadAhead::release(Room room, bool may_exceed_turn) {
   return fetched;
 }
 
-bool ReadAhead::has_room() const { return bytes_ < most_bytes_ / kFewestShares && !is_last_lane_filling_up_; }
+// More messages than fill one run would mostly wait for later blocks, and meanwhile leave the processor's cache.
+bool ReadAhead::has_room() const {
+  return std::cmp_less(size_, MessageRun::kLongest) && bytes_ < most_bytes_ / kFewestShares &&
+         !is_last_lane_filling_up_;
+}
 
 bool ReadAhead::holds(const PartitionKey& partition) const {
   const auto found = lanes_.find(partition);
