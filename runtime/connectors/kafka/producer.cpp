@@ -103,6 +103,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
       const Event event(rd_kafka_queue_poll(events_.get(), 100));
     }
     events_.reset();
+    topic_.reset();
     rd_kafka_destroy(std::exchange(client_, nullptr));
     in_flight_.clear();
   }
@@ -131,7 +132,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
       disconnect();
       connect();
     }
-    const auto error = hand_over(client_, setup_->topic, record.payload, &record);
+    const auto error = hand_over(client_, setup_->topic, topic_, record.payload, &record);
     if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL && !in_flight_.empty()) return false;
     if (error == RD_KAFKA_RESP_ERR_NO_ERROR) {
       in_flight_.splice(in_flight_.end(), backlog_, record.entry);
@@ -329,6 +330,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   Refusals refusals_{*setup_};
   rd_kafka_t* client_ = nullptr;
   Queue events_;
+  TopicHandle topic_;
   asio::posix::stream_descriptor wait_;
   bool watching_ = false;
   bool producing_ = false;

@@ -108,6 +108,19 @@ TEST_F(Aligned, RandomFetchesAndRebalancesKeepTheOrderAndTheLimits) {
   }
 }
 
+TEST(KafkaReadAhead, AsksForNoMoreMessagesThanFillOneRun) {
+  VirtualLoop loop;
+  ReadAhead ahead({}, std::size_t{1} << 30, *LoopRef(loop).get(), [](const PartitionKey&, bool) {});
+  const PartitionKey key{"t", 0};
+  ahead.assign(key, nullptr);
+  std::int64_t offset = 0;
+  while (ahead.has_room() && offset < 2 * MessageRun::kLongest) ahead.add(key, {.offset = offset++});
+  EXPECT_EQ(offset, MessageRun::kLongest);
+  EXPECT_TRUE(ahead.release([](const auto&) -> std::size_t { return SIZE_MAX; }, true).has_value());
+  EXPECT_EQ(ahead.size(), 0U);
+  EXPECT_TRUE(ahead.has_room());
+}
+
 TEST(CommitMarks, OnlyACopyThatGoesOnCountsAfterATakeover) {
   const PartitionKey partition{"t", 0};
   const auto lease = std::make_shared<detail::Lease>();

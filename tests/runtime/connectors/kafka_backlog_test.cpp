@@ -29,7 +29,8 @@ class OpenTransaction {
             kafka::Connection{"test", brokers, {}}.configure({{"transactional.id", "open"}}, {}, {}))) {
     EXPECT_EQ(rd_kafka_init_transactions(client_.get(), -1), nullptr);
     EXPECT_EQ(rd_kafka_begin_transaction(client_.get()), nullptr);
-    kafka::hand_over(client_.get(), "t", {.value = value, .partition = 0}, nullptr);
+    kafka::TopicHandle topic;
+    kafka::hand_over(client_.get(), "t", topic, {.value = value, .partition = 0}, nullptr);
     rd_kafka_flush(client_.get(), -1);
   }
   void commit() { EXPECT_EQ(rd_kafka_commit_transaction(client_.get(), -1), nullptr); }

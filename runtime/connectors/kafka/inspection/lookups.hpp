@@ -18,7 +18,6 @@ namespace penstock::kafka {
 
 struct ConsumerSetup;
 
-using TopicHandle = std::unique_ptr<rd_kafka_topic_t, Destroy<rd_kafka_topic_destroy>>;
 using Metadata = std::unique_ptr<const rd_kafka_metadata_t, Destroy<rd_kafka_metadata_destroy>>;
 using SharedClient = std::shared_ptr<rd_kafka_t>;
 

@@ -6,8 +6,6 @@
 #include <chrono>
 #include <memory>
 
-#include "runtime/connectors/kafka/configuration.hpp"
-
 namespace penstock::kafka {
 namespace {
 
@@ -26,13 +24,18 @@ Headers headers_of(const KafkaPayload& payload) {
 
 }  // namespace
 
-rd_kafka_resp_err_t hand_over(rd_kafka_t* client, const std::string& topic, const KafkaPayload& payload, void* opaque) {
+rd_kafka_resp_err_t hand_over(rd_kafka_t* client, const std::string& topic, TopicHandle& handle,
+                              const KafkaPayload& payload, void* opaque) {
+  // Only a new handle makes librdkafka ask for the topic's leaders at once. Otherwise the first records wait for up to
+  // a second. An earlier handle would start the time that a missing topic gets to appear, before any record needs it.
+  if (!handle) handle.reset(rd_kafka_topic_new(client, topic.c_str(), nullptr));
+  if (!handle) return rd_kafka_last_error();
   Headers headers = headers_of(payload);
   // librdkafka takes a record as a list of tagged values. An absent key or value is left out, and so becomes null.
   std::array<rd_kafka_vu_t, 7> parts{};
   std::size_t count = 0;
-  parts[count].vtype = RD_KAFKA_VTYPE_TOPIC;
-  parts[count++].u.cstr = topic.c_str();
+  parts[count].vtype = RD_KAFKA_VTYPE_RKT;
+  parts[count++].u.rkt = handle.get();
   parts[count].vtype = RD_KAFKA_VTYPE_PARTITION;
   parts[count++].u.i32 = payload.partition.value_or(RD_KAFKA_PARTITION_UA);
   parts[count].vtype = RD_KAFKA_VTYPE_OPAQUE;

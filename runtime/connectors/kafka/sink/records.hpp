@@ -9,13 +9,14 @@
 #include <string>
 
 #include "penstock/connectors/detail/kafka_producer.hpp"
+#include "runtime/connectors/kafka/configuration.hpp"
 
 namespace penstock::kafka {
 
 // Queues the record in the client. Its delivery report will carry `opaque`. librdkafka does not copy the value, which
-// must stay valid until that report.
-rd_kafka_resp_err_t hand_over(rd_kafka_t* client, const std::string& topic, const detail::KafkaPayload& payload,
-                              void* opaque);
+// must stay valid until that report. The first call creates `handle`, which must be destroyed before the client.
+rd_kafka_resp_err_t hand_over(rd_kafka_t* client, const std::string& topic, TopicHandle& handle,
+                              const detail::KafkaPayload& payload, void* opaque);
 
 // Estimates the number of bytes that the record takes in a batch.
 std::size_t size_in_batch(const detail::KafkaPayload& payload);

@@ -172,7 +172,7 @@ class ClientTransactions final : public Transactions {
   void produce(Sending& sending, std::size_t index) {
     const detail::KafkaPayload& record = sending.records[index];
     while (!sending.is_aborted()) {
-      const auto error = hand_over(client_, setup_->topic, record, const_cast<detail::KafkaPayload*>(&record));
+      const auto error = hand_over(client_, setup_->topic, topic_, record, const_cast<detail::KafkaPayload*>(&record));
       if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return static_cast<void>(++sending.in_flight);
       if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL && sending.in_flight > 0) {
         wait_for_reports(sending, sending.in_flight - 1);
@@ -283,6 +283,7 @@ class ClientTransactions final : public Transactions {
       const OwnedError ignored(rd_kafka_abort_transaction(client_, kFirstWaitMs));
     }
     events_.reset();
+    topic_.reset();
     rd_kafka_destroy(std::exchange(client_, nullptr));
     reason_.clear();
   }
@@ -292,6 +293,7 @@ class ClientTransactions final : public Transactions {
   std::string name_;
   IsCancelled is_cancelled_;
   rd_kafka_t* client_ = nullptr;
+  TopicHandle topic_;
   Queue events_;
   std::string reason_;             // the last error of the client, such as a refused login
   long batch_bytes_ = 0;           // batch.size of the next client; 0 before the first
