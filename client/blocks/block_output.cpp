@@ -31,20 +31,27 @@ void count_input(NodeBase& node, const Section& section) {
 
 BlockOutput::BlockOutput(Block block, std::size_t first, std::size_t end, Decoder& in)
     : block_(std::move(block)), first_(first), sections_(end - first) {
+  for (std::size_t i = first; i < end;) i = read_section(i, in, sections_[i - first]);
+}
+
+std::size_t BlockOutput::read_section(std::size_t index, Decoder& in, Section& read) const {
+  SectionHead& head = read;
+  // A step that calls a user function has only the number of its filtered elements (block_plan.hpp).
+  const bool is_valid = step(index).sent.has_stage ? in.read(read.filtered)
+                                                   : in.bytes(&head, sizeof head) && in.take(head.bytes, read.content);
+  if (!is_valid) refuse_block_results(in);
   // The steps after an event_time() are skipped. Their sections are inside its watermark intervals, and read_interval()
   // reads them later.
-  for (std::size_t i = first; i < end; i = step(i).sent.operation == StepOperation::kAssignTime ? end_of(i) : i + 1) {
-    Section& read = sections_[i - first];
-    SectionHead& head = read;
-    // A step that calls a user function has only the number of its filtered elements (block_plan.hpp).
-    const bool is_valid = step(i).sent.has_stage ? in.read(read.filtered)
-                                                 : in.bytes(&head, sizeof head) && in.take(head.bytes, read.content);
-    if (!is_valid) refuse_block_results(in);
-  }
+  return step(index).sent.operation == StepOperation::kAssignTime ? end_of(index) : index + 1;
 }
 
 std::shared_ptr<const BlockOutput> BlockOutput::read_interval(std::size_t index, Decoder& in) const {
   return std::make_shared<const BlockOutput>(block_, index + 1, end_of(index), in);
+}
+
+void BlockOutput::skip_interval(std::size_t index, Decoder& in) const {
+  Section unused;
+  for (std::size_t i = index + 1; i < end_of(index);) i = read_section(i, in, unused);
 }
 
 bool BlockOutput::claim_sinks() const {

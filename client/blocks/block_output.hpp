@@ -70,6 +70,8 @@ class BlockOutput final : public RowsInFlight, public std::enable_shared_from_th
   }
   // Reads the sections of one watermark interval, which belong to the steps after the one with this index.
   std::shared_ptr<const BlockOutput> read_interval(std::size_t index, Decoder& in) const;
+  // Reads past the same sections, without the cost of an output.
+  void skip_interval(std::size_t index, Decoder& in) const;
   // Returns whether all steps of a watermark interval accept their sections.
   bool suits_all_steps(IntervalCheck check) const;
   // Counts the elements of each step whose work the client could only get in a slow way, such as single elements
@@ -88,6 +90,8 @@ class BlockOutput final : public RowsInFlight, public std::enable_shared_from_th
   // Returns the index after the last step that descends from this one.
   std::size_t end_of(std::size_t index) const { return step(index).sent.end; }
   const OwnSection& section(std::size_t index) const { return sections_[index - first_]; }
+  // Reads the section of one step, and returns the index of the step whose section follows.
+  std::size_t read_section(std::size_t index, Decoder& in, Section& read) const;
 
   // Returns whether the node `branch` has a step directly after the step `index`.
   bool has_branch(std::size_t index, const NodeBase& branch) const;

@@ -85,13 +85,8 @@ class TimestampStep final : public BlockStep {
       IntervalHead head;
       std::string_view elements;
       if (!in.read(head) || !in.view(elements)) refuse_block_results(in);
-      const std::shared_ptr<const BlockOutput> interval = cursor.output.read_interval(cursor.index, in);
-      // The partial results have the same effect as the elements if no time is too far ahead, no element is late or
-      // revises a window, and no window may reach its limit. Otherwise the node gets the single elements, if the worker
-      // has sent them along: see rules_of().
-      const bool is_plain = clock_.accepts(head.newest) && clock_.present_watermark() < head.behind_from &&
-                            interval->suits_all_steps({head.behind_from});
-      if (has_elements_ && !is_plain) {
+      const std::shared_ptr<const BlockOutput> interval = read_usable_interval(head, cursor, in);
+      if (!interval) {
         deliver_elements(elements, from, cursor.output, delivery);
         continue;
       }
@@ -111,6 +106,20 @@ class TimestampStep final : public BlockStep {
   }
 
  private:
+  // The partial results have the same effect as the elements if no time is too far ahead, no element is late or revises
+  // a window, and no window may reach its limit. Otherwise this function returns null, and the node gets the single
+  // elements, if the worker has sent them along: see rules_of().
+  std::shared_ptr<const BlockOutput> read_usable_interval(const IntervalHead& head, const OutputCursor& cursor,
+                                                          Decoder& in) const {
+    if (has_elements_ && (!clock_.accepts(head.newest) || clock_.present_watermark() >= head.behind_from)) {
+      cursor.output.skip_interval(cursor.index, in);
+      return nullptr;
+    }
+    std::shared_ptr<const BlockOutput> interval = cursor.output.read_interval(cursor.index, in);
+    if (has_elements_ && !interval->suits_all_steps({head.behind_from})) return nullptr;
+    return interval;
+  }
+
   void deliver_elements(std::string_view elements, NodeBase& from, const BlockOutput& output,
                         Delivery& delivery) const {
     for (Decoder in(elements); in.left() > 0;) {
