@@ -1,6 +1,8 @@
-// The analysis checks only the templates that are instantiated.
+// The analysis checks only the templates that are instantiated. Its clang is the oldest that Penstock supports, so this
+// file also shows that the main header compiles with it.
 #include "penstock/as_completed.hpp"
 #include "penstock/broadcast.hpp"
+#include "penstock/penstock.hpp"
 #include "penstock/queue.hpp"
 #include "penstock/stream.hpp"
 

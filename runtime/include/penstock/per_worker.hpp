@@ -108,7 +108,7 @@ class PerWorker {
         detail::SharedObjects objects(detail::SharedObjects::kFirstOfHandles);
         const detail::Sharing sharing(encoded, objects);
         encode(arguments, encoded);
-        if constexpr (has_pointers()) encode(number != 0 ? number : detail::next_handle_number(), encoded);
+        if constexpr (kHasPointers) encode(number != 0 ? number : detail::next_handle_number(), encoded);
       } catch (const std::invalid_argument&) {
         refusal = std::current_exception();  // A local stream does not need the encoding.
       }
@@ -116,7 +116,7 @@ class PerWorker {
     state_ = std::make_shared<State>(kIsEncodable && !refusal ? &encoded : nullptr, std::move(arguments));
     state_->refusal = refusal;
   }
-  static consteval bool has_pointers() { return (detail::has_part<detail::HasObjects, Arguments>() || ...); }
+  static constexpr bool kHasPointers = (detail::has_part<detail::HasObjects, Arguments>() || ...);
 
   // Constructs a T from the arguments.
   struct Make {
@@ -192,7 +192,7 @@ struct Codec<PerWorker<T, kPerThread, Arguments...>> {
   static bool decode(Decoder& in, Handle& out) {
     auto arguments = detail::blank<std::tuple<Arguments...>>();
     std::uint64_t number = 0;
-    if (!in.read(arguments) || (Handle::has_pointers() && !in.read(number))) return false;
+    if (!in.read(arguments) || (Handle::kHasPointers && !in.read(number))) return false;
     out = Handle(std::move(arguments), number);
     return true;
   }
