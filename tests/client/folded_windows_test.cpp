@@ -172,6 +172,22 @@ TEST_F(FoldedWindows, ThousandsOfKeysInAWindowGiveTheRowsOfALocalStream) {
     compare(path, false, {.kind = kind, .size = Millis(50'000)});
 }
 
+TEST_F(FoldedWindows, TheLogNamesATimeInTheFutureThatOnlyAWorkerHasSeen) {
+  const std::string of_year_2200 = R"({"id":1,"shop":1,"note":"n1","price":1.5,"time":7258118400000})"
+                                   "\n";
+  const std::string before = random_file({.rows = 4000}, dice);
+  const std::string path = write(before + of_year_2200 + random_file({.rows = 4000}, dice));
+  for (const Kind kind : {Kind::kTumbling, Kind::kSession}) {
+    const auto warnings = std::make_shared<std::atomic<int>>(0);
+    set_log_handler([warnings](LogLevel /*level*/, std::string_view line) {
+      if (line.find("2200-01-01T00:00:00Z, which is in the future") != std::string_view::npos) ++*warnings;
+    });
+    Errors errors;
+    run_job(path, false, true, {.kind = kind}, errors);
+    EXPECT_EQ(*warnings, 1);
+  }
+}
+
 TEST_F(FoldedWindows, NoMoreWindowsAreOpenThanInALocalStream) {
   const std::string path = write(random_file({.rows = 6000, .shops = 300, .step = 100}, dice));
   use_blocks_of(30'000, 100'000);

@@ -111,7 +111,8 @@ class TimestampStep final : public BlockStep {
   // elements, if the worker has sent them along: see rules_of().
   std::shared_ptr<const BlockOutput> read_usable_interval(const IntervalHead& head, const OutputCursor& cursor,
                                                           Decoder& in) const {
-    if (has_elements_ && (!clock_.accepts(head.newest) || clock_.present_watermark() >= head.behind_from)) {
+    const bool is_accepted = clock_.accepts(head.newest);
+    if (has_elements_ && (!is_accepted || clock_.present_watermark() >= head.behind_from)) {
       cursor.output.skip_interval(cursor.index, in);
       return nullptr;
     }

@@ -95,7 +95,8 @@ class TimestampOffload : public Offload {
 
   // Call the following functions on the node's thread.
   virtual EventNanos present_watermark() const = 0;
-  // Returns whether elements up to this time are within max_ahead and max_jump.
+  // Returns whether elements up to this time are within max_ahead and max_jump. Without these options, it warns of a time
+  // in the future, so each watermark interval needs the call.
   virtual bool accepts(EventNanos newest) = 0;
   // Notes the times of elements whose partial results have passed. `disorder` is how far one was behind an earlier one.
   // The delivery has their partition.
