@@ -1,5 +1,6 @@
 // Unpacks any bytes as a piece of the state file, and packs pieces that consist of any entries. The code for SSSE3 and
 // the portable code must agree, and a piece that was packed must return.
+#include <algorithm>
 #include <optional>
 
 #include "runtime/persist/piece_packing.hpp"
@@ -47,11 +48,12 @@ void check_round_trip(std::string_view entries, std::size_t size) {
 void run(std::string_view input) {
   const bool is_packed = take_byte(input) % 2 == 0;
   const std::size_t low = take_byte(input);
-  const std::size_t size = 1 + low + std::size_t{256} * take_byte(input);
+  // The sizes begin with the least one that can be unpacked, and end above kPagePieceBytes.
+  const std::size_t size = 24 + low + std::size_t{256} * take_byte(input);
   if (is_packed) {
     check_unpacking(input, size);
   } else {
-    check_round_trip(input, size);
+    check_round_trip(input, std::min(size, detail::kPagePieceBytes));
   }
 }
 
@@ -60,7 +62,7 @@ Seeds seeds() {
   // This piece has 40 bytes: 16 at the start, two groups with one and two stored bytes, and 8 at the end.
   const std::string packed = "\x10"s + "0123456789abcdef" + "\x01\x81" + "xyz" + "the rest";
   PENSTOCK_CHECK(check_unpacking(packed, 40) == "0123456789abcdefx1234567y9abcdezthe rest");
-  return {"\0\x27\0"s + packed, "\1\xFF\x0F"s + "one entry of a page, 1;one entry of a page, 2;"};
+  return {"\0\x10\0"s + packed, "\1\xFF\x0F"s + "one entry of a page, 1;one entry of a page, 2;"};
 }
 
 const Registration kRegistration({"pieces", InputForm::kBytes, run, seeds});
