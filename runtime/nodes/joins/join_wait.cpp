@@ -31,8 +31,8 @@ void JoinWait::begin(NodeBase& join, std::size_t maxsize) {
   if (loop == nullptr) {
     if (in_vain) std::rethrow_exception(waits_in_vain(maxsize));
     throw Error(ahead(maxsize) +
-                "without a loop its emit() cannot wait: give the graph a loop ({.loop = ...}), or raise "
-                "maxsize");
+                "without a loop its emit() cannot wait: emit into the other input first, or raise maxsize. If another "
+                "thread feeds that input, give the graph a loop ({.loop = ...})");
   }
   if (in_vain && !runs_in_calls(*loop)) refuse_later(join);
 }
