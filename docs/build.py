@@ -157,7 +157,8 @@ class Site:
                 if page.path.suffix == ".md":
                     page.body = self.markdown(page)
                 elif page.group == "Files":
-                    page.body = f"<h1>{page.title}</h1><pre>{html.escape(page.text)}</pre>"
+                    language = "cpp" if page.path.suffix in (".cpp", ".hpp") else "text"
+                    page.body = f"<h1>{page.title}</h1>{highlighting.block(page.text, language)}"
                 else:
                     page.body = self.header(page)
 
@@ -403,7 +404,7 @@ def fill(frame, title, body, sidebar):
 
 
 def main():
-    if len(sys.argv) != 2:
+    if len(sys.argv) != 2 or sys.argv[1].startswith("-"):
         sys.exit(__doc__)
     site = Site()
     site.collect()
