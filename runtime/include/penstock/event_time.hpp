@@ -27,8 +27,9 @@
 // silent for between one and two times idle_after.
 //
 // Only a source that has nothing to give is silent. Time does not count while elements are in flight to this node, while the
-// source is stopped or its server is away, or while the loop is blocked. The backlog of a live file or topic is not old
-// data. Before its first element, a silent input follows the other inputs of its joins and unions, so that it does not hold them back.
+// source is stopped or its server is away, or while the loop is blocked. An element is not old data if it is old only because
+// the stream has held it up. Before its first element, a silent input follows the other inputs of its joins and unions, so that it
+// does not hold them back.
 //
 // Parameters:
 // - time_of: a function of the element or a pointer to a member. It returns a time point of std::chrono::system_clock.
