@@ -62,6 +62,18 @@ def needs_libcurl(*version):
     return unittest.skipIf(found and tuple(map(int, found.groups())) < version, "this libcurl is too old")
 
 
+def variables_for_libcurl():
+    """Returns the variables with which a program loads the libcurl in PENSTOCK_TEST_LIBCURL.
+
+    conda-forge has its oldest versions only with OpenSSL 1.1. That must be loaded first, because pyarrow's libparquet exports
+    the same names from a copy of another version. A program puts only its own OpenSSL 3 before that copy.
+    """
+    if not LIBCURL:
+        return {}
+    folder = Path(LIBCURL, "lib")
+    return {"LD_LIBRARY_PATH": folder, "LD_PRELOAD": " ".join(map(str, folder.glob("lib*.so.1.1"))) or None}
+
+
 def free_port():
     """Reserves a port until this process exits, in the same way as tests/support/reserved_port.hpp."""
     holder = socket.socket()
@@ -84,7 +96,7 @@ class Endpoint:
     def environment(self, **changes):
         """Returns the whole environment for a program that uses this endpoint. The value None removes a variable."""
         values = {**os.environ, "AWS_ENDPOINT_URL": self.url, "AWS_REGION": self.region, "AWS_ACCESS_KEY_ID": KEY,
-                  "AWS_SECRET_ACCESS_KEY": SECRET, **({"LD_LIBRARY_PATH": LIBCURL + "/lib"} if LIBCURL else {}), **changes}
+                  "AWS_SECRET_ACCESS_KEY": SECRET, **variables_for_libcurl(), **changes}
         return {name: str(value) for name, value in values.items() if value is not None}
 
     def __enter__(self):
