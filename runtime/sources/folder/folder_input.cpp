@@ -8,6 +8,7 @@
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "runtime/graph/node_files.hpp"
+#include "runtime/sources/folder/settling_files.hpp"
 #include "runtime/sources/inputs/source_pattern.hpp"
 #include "runtime/sources/table_refresh.hpp"
 #include "runtime/sources/text/file_content.hpp"
