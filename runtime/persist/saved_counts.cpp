@@ -7,6 +7,7 @@
 
 #include "penstock/codec.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
+#include "runtime/graph/topology/topology.hpp"
 #include "runtime/monitor/row_counts.hpp"
 #include "runtime/persist/saved_build.hpp"
 
