@@ -394,7 +394,7 @@ def include_of(path):
 
 
 def words(text):
-    return " ".join(sorted(set(re.findall(r"[a-z_][a-z_0-9]{2,}", text.lower()))))
+    return " ".join(sorted(set(re.findall(r"[a-z_0-9]{2,}", text.lower()))))
 
 
 def fill(frame, title, body, sidebar):

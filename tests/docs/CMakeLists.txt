@@ -10,6 +10,10 @@ penstock_add_test(NAME docs
                           ${CMAKE_CURRENT_BINARY_DIR}/site)
 set_tests_properties(docs PROPERTIES LABELS unit)
 
+penstock_add_test(NAME docs_in_a_browser COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/browser_test.py)
+set_tests_properties(docs_in_a_browser PROPERTIES LABELS browser)
+penstock_extended(TESTS docs_in_a_browser)
+
 # The test docs checks the other generated tables, which need no programs.
 penstock_add_test(NAME docs_options COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/docs/tables.py --check ${PROJECT_BINARY_DIR})
 penstock_sanitized_test(docs_options)
