@@ -25,6 +25,16 @@ Versions versions_of(const google::protobuf::RepeatedPtrField<v1::Version>& mess
   return versions;
 }
 
+// Returns a hash of the offsets of a plan's stages. An invalid definition is left to the workers, which fail its tasks.
+std::uint64_t code_of(const std::string& definition) {
+  constexpr std::uint64_t kPrime = 1'099'511'628'211;
+  v1::Plan plan;
+  if (!plan.ParseFromString(definition)) return 0;
+  std::uint64_t code = 0;
+  for (const v1::Stage& stage : plan.stages()) code = code * kPrime + stage.offset();
+  return code;
+}
+
 Build build_of(const v1::Build& build) {
   return {build.name(), versions_of(build.libraries()), versions_of(build.own())};
 }
@@ -154,6 +164,7 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.signatures = versions_of(plan.signatures());
     event.exact_build = plan.exact_build();
     event.tenant = plan.tenant();
+    event.code = code_of(event.definition);
     events.emplace_back(std::move(event));
   }
   const v1::ResultNews& news = batch.results();

@@ -52,7 +52,7 @@ struct FailureStreak {
 //                in a row                here succeeds elsewhere     ------------------->
 //     (none) ---------------> kSuspected -----------------------> kBroken               kOnTrial
 //        ^                        |                                  <-------------------  |   |
-//        |  a success, or the task fails elsewhere too                  the trial fails    |   | another function
+//        |  the function succeeds, or the task fails elsewhere too      the trial fails    |   | another function
 //        +------------------------+--------------------------------------------------------+   | succeeds
 //                                                              the function succeeds           +--> kSpared
 struct Quarantine {
@@ -64,7 +64,7 @@ struct Quarantine {
   };
 
   State state;
-  std::string function;
+  FunctionId function;
   // At this time kBroken becomes kOnTrial, and the other states end.
   TimePoint until;
 
@@ -77,8 +77,8 @@ struct WorkerHealth {
   // A broken worker has a quarantine with this key, which applies to each account that has none of its own.
   static constexpr ClientId kOtherAccounts{};
 
-  // The key is the label of a plan. Only functions that have failed on this worker have an entry.
-  std::map<std::string, FailureStreak> streaks;
+  // Only functions that have failed on this worker have an entry.
+  std::map<FunctionId, FailureStreak> streaks;
   // Core::State::quarantined has the name exactly while this map is not empty.
   std::map<ClientId, Quarantine> quarantines;
   ClientId failed_for{};  // If the worker's last task has failed, this is the account of that task.
@@ -95,7 +95,7 @@ struct WorkerHealth {
   }
   bool is_broken() const { return quarantines.contains(kOtherAccounts); }
   // Returns null unless the function is known to fail only here.
-  const FailureStreak* proven_streak(const std::string& function) const {
+  const FailureStreak* proven_streak(const FunctionId& function) const {
     const auto found = streaks.find(function);
     return found != streaks.end() && found->second.is_proven() ? &found->second : nullptr;
   }

@@ -40,6 +40,7 @@ struct Plan {
   Resources resources;
   Kit kit;
   Timeline::Label label;
+  FunctionId function;
   std::string module_name;
   std::vector<Stage> stages;
   Owner owner;

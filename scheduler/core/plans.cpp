@@ -30,6 +30,7 @@ void Core::State::on(PlanDefined& event) {
   }
   Plan& plan = plans.intern(event, owner_of(event));
   if (plan.requirement == nullptr) {
+    plan.function = {event.label, event.code};
     plan.label = std::make_shared<const std::string>(std::move(event.label));
     plan.module_name = std::move(event.module_name);
     event.stages.resize(std::min(event.stages.size(), kMostStages));

@@ -36,7 +36,7 @@ constexpr std::size_t kLongestStreakError = 200;
 
 // Returns the function's streak, and adds it if it is missing. A full record evicts the streak with the fewest
 // failures.
-FailureStreak& streak_of(WorkerHealth& health, const std::string& function) {
+FailureStreak& streak_of(WorkerHealth& health, const FunctionId& function) {
   if (health.streaks.size() >= kMostStreaks && !health.streaks.contains(function)) {
     health.streaks.erase(
         std::ranges::min_element(health.streaks, {}, [](const auto& one) { return one.second.failures; }));
@@ -46,7 +46,7 @@ FailureStreak& streak_of(WorkerHealth& health, const std::string& function) {
 
 // Makes the worker broken for this account, until the next trial. The other accounts need not wait for that, because the
 // fault may concern only one function.
-void mark_broken(WorkerHealth& record, ClientId account, const std::string& function, TimePoint next_trial) {
+void mark_broken(WorkerHealth& record, ClientId account, const FunctionId& function, TimePoint next_trial) {
   std::erase_if(record.quarantines, [](const auto& each) { return each.second.state == Trust::kSuspected; });
   record.quarantines.insert_or_assign(account, Quarantine{Trust::kBroken, function, next_trial});
   record.quarantines.try_emplace(WorkerHealth::kOtherAccounts, Quarantine{Trust::kOnTrial, function, {}})
@@ -59,7 +59,7 @@ void mark_broken(WorkerHealth& record, ClientId account, const std::string& func
 // is pinned to its worker does not count, because it cannot be compared with other workers.
 void Core::State::note_failure_on(const std::string& worker, const Task& task, bool is_trial, std::string_view error) {
   if (task.is_pinned() || (health.size() >= 2 * options.max_workers && !health.contains(worker))) return;
-  const std::string& function = *task.plan->label;
+  const FunctionId& function = task.plan->function;
   const ClientId account = task.lane->account.client;
   WorkerHealth& record = health[worker];
   // A failure that counts shows that the input is at fault for the earlier ones too, unless one machine had them all.
@@ -85,7 +85,7 @@ void Core::State::note_failure_on(const std::string& worker, const Task& task, b
   if (quarantine != nullptr && quarantine->state == Trust::kBroken) return;
   if (quarantine != nullptr && quarantine->state == Trust::kOnTrial) {
     streak.trial_pause = std::max(streak.trial_pause, std::min(2 * streak.trial_pause, kLongestTrialPause));
-    mark_broken(record, account, std::string(quarantine->function), now + streak.trial_pause);
+    mark_broken(record, account, FunctionId(quarantine->function), now + streak.trial_pause);
   } else if (quarantine == nullptr && streak.failures < streak.tolerance && !streak.is_proven()) {
     return;
   } else if (streak.is_proven()) {
@@ -105,7 +105,7 @@ void Core::State::note_failure_on(const std::string& worker, const Task& task, b
 void Core::State::note_success_on(Worker& worker, const Task& task) {
   // A plan without modules only stores a value, which a broken worker can do too.
   if (task.is_pinned() || task.plan->modules.empty()) return;
-  const std::string& function = *task.plan->label;
+  const FunctionId& function = task.plan->function;
   const ClientId account = task.lane->account.client;
   WorkerHealth& record = *worker.health;
   // `fails_here_too` says that the function has failed on this worker at some time. `has_just_recovered` says that its
@@ -114,7 +114,7 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
   const bool fails_here_too = own != record.streaks.end();
   const bool has_just_recovered = fails_here_too && own->second.failures > 0;
   if (fails_here_too && own->second.is_reported) {
-    log(Log::Level::kWarning, "worker " + in_quotes(worker.name) + " runs " + in_quotes(function) + " again");
+    log(Log::Level::kWarning, "worker " + in_quotes(worker.name) + " runs " + in_quotes(function.label) + " again");
   }
   if (fails_here_too) {
     own->second.end();
@@ -129,7 +129,10 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
     if (quarantine != nullptr && quarantine->state == Trust::kOnTrial)
       record.quarantines.insert_or_assign(account,
                                           Quarantine{Trust::kSpared, quarantine->function, now + kHealthMemory});
-    if (quarantine != nullptr && quarantine->state == Trust::kSuspected && task.assigned()->is_trial)
+    // Another function does not end a suspicion, because a stream may alternate between one that works here and one
+    // that does not.
+    if (quarantine != nullptr && quarantine->state == Trust::kSuspected && quarantine->function == function &&
+        task.assigned()->is_trial)
       acquit(worker.name, account);
     if (std::erase_if(record.quarantines, [&](const auto& each) { return each.second.function == function; }) > 0 ||
         quarantine != nullptr)
@@ -146,7 +149,7 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
 }
 
 // The function can succeed, so earlier false alarms no longer excuse the workers on which it has only failed.
-void Core::State::renew_doubts(const std::string& function) {
+void Core::State::renew_doubts(const FunctionId& function) {
   for (const std::string& name : failing) {
     auto& streaks = health.at(name).streaks;
     const auto streak = streaks.find(function);
@@ -156,7 +159,7 @@ void Core::State::renew_doubts(const std::string& function) {
 
 // Notes that the task has failed on `worker`, and has then succeeded on another one.
 void Core::State::add_proof(const std::string& worker, const Task& task) {
-  const std::string& function = *task.plan->label;
+  const FunctionId& function = task.plan->function;
   const ClientId account = task.lane->account.client;
   const auto record = health.find(worker);
   if (record == health.end()) return;
@@ -172,7 +175,7 @@ void Core::State::add_proof(const std::string& worker, const Task& task) {
     note_quarantines(worker);
   }
   if (std::exchange(streak.is_reported, true)) return;
-  const std::string text = broken_worker_text(worker, function, streak);
+  const std::string text = broken_worker_text(worker, function.label, streak);
   log(Log::Level::kWarning, text);
   if (clients.find(account) != nullptr) emit(SendWarning{account, text});
 }

@@ -32,7 +32,7 @@ WorkerSnapshot show(const Worker& worker, TimePoint now) {
   shown.is_own_process = worker.is_own_process();
   for (const auto& [account, quarantine] : worker.health->quarantines) {
     const FailureStreak* const streak = worker.health->proven_streak(quarantine.function);
-    if (streak != nullptr) shown.broken = broken_worker_text(worker.name, quarantine.function, *streak);
+    if (streak != nullptr) shown.broken = broken_worker_text(worker.name, quarantine.function.label, *streak);
   }
   for (auto& [name, amount] : shown.free) amount = std::max<std::int64_t>(amount, 0);
   for (const Timeline& timeline : worker.timelines) shown.timeline.push_back(timeline.spans(now));

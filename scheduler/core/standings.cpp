@@ -116,7 +116,7 @@ Suitability Core::State::suitability(const Lane& lane, const Worker& worker) con
 bool Core::State::is_trial(const Task& task, const Worker& worker) const {
   if (task.is_pinned()) return false;
   return suitability(*task.lane, worker) == Suitability::kTrial ||
-         (worker.health->proven_streak(*task.plan->label) != nullptr &&
+         (worker.health->proven_streak(task.plan->function) != nullptr &&
           !task.lane->placement.has_failed_on(worker.name) && has_other_sound_worker(*task.lane, worker.name));
 }
 

@@ -345,7 +345,7 @@ struct Core::State {
   // ---- quarantine.cpp
   void note_failure_on(const std::string& worker, const Task& task, bool is_trial, std::string_view error);
   void note_success_on(Worker& worker, const Task& task);
-  void renew_doubts(const std::string& function);
+  void renew_doubts(const FunctionId& function);
   void add_proof(const std::string& worker, const Task& task);
   void acquit(const std::string& worker, ClientId account);
   void prolong_quarantine(const std::string& worker, ClientId account);

@@ -18,6 +18,15 @@ namespace penstock::scheduler {
 // Identifies a task within this scheduler: its slot in the task table and the generation of the slot.
 enum class TaskId : std::uint64_t {};
 
+// Identifies the function of a plan, whatever its captures are. The label alone does not suffice, because all lambdas of
+// one line have the same, such as the two of a keyed_accumulate().
+struct FunctionId {
+  std::string label;
+  std::uint64_t code = 0;  // as in PlanDefined
+
+  friend auto operator<=>(const FunctionId&, const FunctionId&) = default;
+};
+
 // Identifies a value that a worker stores: the task and attempt that produced it.
 struct ValueName {
   TaskId task{};

@@ -2,7 +2,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <string>
 #include <variant>
 #include <vector>
@@ -37,6 +40,21 @@ class FailingWorker : public SchedulerRunsTest {
     fail_three_tasks();
     for (const std::string input : {"a", "b", "c"}) submit(input, 1, {"w2"});
     for (const std::string input : {"long", "a", "b", "c"}) finish(input);
+  }
+  // The tasks of this plan succeed on w2, and alternate with those that fail there. At the end, w1 becomes free.
+  void fail_between_tasks_of_plan(std::uint32_t plan) {
+    for (const std::string input : {"a", "b", "c", "d", "e"}) {
+      submit("key", plan);
+      finish("key", absl::Cord(), Duration{1000});
+      submit(input);
+      fail(input);
+    }
+    finish("long");
+    while (!runs_.empty()) finish(std::string(runs_.front().input));
+  }
+  std::ptrdiff_t failed_tasks() const {
+    return std::ranges::count_if(outcomes_,
+                                 [](const auto& each) { return std::holds_alternative<Failure>(each.second); });
   }
   std::string why_broken() const { return snapshot().workers.at(1).broken; }
 };
@@ -221,6 +239,22 @@ TEST_F(FailingWorker, StaysBrokenIfAFilterHasDroppedItsTrial) {
   const SendTask trial = take("d");
   handle(TaskFinished{
       .worker = trial.worker, .task = trial.task, .attempt = 1, .result = absl::Cord(), .is_inconclusive = true});
+  EXPECT_NE(why_broken(), "");
+}
+
+TEST_F(FailingWorker, IsFoundAlthoughAnotherFunctionKeepsSucceedingThere) {
+  add_plan(2, {});
+  fail_between_tasks_of_plan(2);
+  EXPECT_EQ(failed_tasks(), 3);
+  EXPECT_NE(why_broken(), "");
+}
+
+TEST_F(FailingWorker, IsFoundAlthoughAFunctionWithTheSameLabelKeepsSucceedingThere) {
+  PlanDefined key{ClientId{1}, 2, "key", {"app"}, "f1", "program"};
+  key.code = 1;
+  handle(key);
+  fail_between_tasks_of_plan(2);
+  EXPECT_EQ(failed_tasks(), 3);
   EXPECT_NE(why_broken(), "");
 }
 
