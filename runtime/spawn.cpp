@@ -15,6 +15,15 @@
 #include <cstring>
 #include <string_view>
 
+// These functions are null unless the program has a sanitizer. The first one exists only in ThreadSanitizer.
+// NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
+extern "C" {
+[[gnu::weak]] void __tsan_init();
+[[gnu::weak]] void __sanitizer_syscall_pre_impl_fork();
+[[gnu::weak]] void __sanitizer_syscall_post_impl_fork(long result);
+}
+// NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
+
 namespace penstock::detail {
 namespace {
 
@@ -80,7 +89,7 @@ class ChildStart {
     ::_exit(127);
   }
 
-  // Returns false in the parent if an emulator or a sanitizer has turned vfork() into fork().
+  // Returns false in the parent if the child has a copy of its memory, as with an emulator or ThreadSanitizer.
   bool has_run_here() const { return has_run_here_; }
 
  private:
@@ -115,9 +124,22 @@ class ChildStart {
   volatile bool has_run_here_ = false;
 };
 
+// ThreadSanitizer turns vfork() into fork(), which runs the handlers of pthread_atfork(). That of jemalloc, which Arrow may
+// contain, takes more locks than this sanitizer can follow, and the program hangs. The bare system call runs no handlers.
+pid_t fork_under_thread_sanitizer() {
+  __sanitizer_syscall_pre_impl_fork();
+  const long child = ::syscall(SYS_clone, SIGCHLD, 0L, 0L, 0L, 0L);
+  const int error = errno;
+  __sanitizer_syscall_post_impl_fork(child);
+  errno = error;
+  return static_cast<pid_t>(child);
+}
+
 // Returns the child, or minus the number of the error. It is a function of its own, because the child overwrites its stack.
 [[gnu::noinline]] pid_t start_child(ChildStart& start, int report) {
-  const pid_t child = ::vfork();      // NOLINT(*-vfork,*.vfork): fork() would run handlers, and copy the page tables
+  const bool has_sanitizer = &__tsan_init != nullptr && &__sanitizer_syscall_pre_impl_fork != nullptr;
+  // NOLINTNEXTLINE(*-vfork,*.vfork): fork() would run handlers, and copy the page tables
+  const pid_t child = has_sanitizer ? fork_under_thread_sanitizer() : ::vfork();
   if (child == 0) start.run(report);  // NOLINT(clang-analyzer-unix.Vfork)
   return child < 0 ? -errno : child;
 }

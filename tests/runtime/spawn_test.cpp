@@ -2,9 +2,11 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <pthread.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
 #include <csignal>
 #include <string>
@@ -64,6 +66,14 @@ TEST(Spawn, GivesTheChildDefaultSignals) {
   EXPECT_EQ(std::signal(SIGUSR1, before), SIG_IGN);
   ASSERT_TRUE(WIFSIGNALED(status));
   EXPECT_EQ(signal_in_words(WTERMSIG(status)), "signal 10 (SIGUSR1)");
+}
+
+TEST(Spawn, RunsNoHandlerOfFork) {
+  static std::atomic<int> calls = 0;
+  ASSERT_EQ(::pthread_atfork([] { ++calls; }, nullptr, nullptr), 0);
+  const int before = calls;
+  EXPECT_EQ(wait_status_of(shell("true")), 0);
+  EXPECT_EQ(calls, before);
 }
 
 TEST(Spawn, NamesOnlyTheStandardSignals) {
