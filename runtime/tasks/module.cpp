@@ -92,7 +92,7 @@ LoadedModule describe(const dl_phdr_info& info) {
 
 #if defined(__SANITIZE_THREAD__) && defined(__clang__)
 // For a report, this sanitizer stops all instrumented code and then takes the lock of dl_iterate_phdr(). So no such code may run
-// in the callback.
+// in the callback. Without that lock, this variant does not allow a concurrent dlclose().
 struct ModuleInfos {
   static constexpr std::size_t kMost = 1024;
   dl_phdr_info all[kMost];
