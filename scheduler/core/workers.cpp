@@ -81,6 +81,9 @@ void Core::State::on(WorkerLeft& event) {
     ++statistics.counters.dropped_other;
     return;
   }
+  // An own process that is no longer ordered may be stopped while it connects, before it can say that it leaves.
+  if (worker->is_own_process() && worker->assigned.empty() && !worker->family->slots.contains(worker->tenant))
+    worker->leaving = true;
   lose_worker(*worker, "connection ended");
 }
 

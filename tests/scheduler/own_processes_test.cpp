@@ -69,6 +69,25 @@ TEST_F(OwnProcessesTest, ServeNoOtherClientAndEndWithTheirOwn) {
   EXPECT_THAT(taken(), Contains("processes w1"));
 }
 
+TEST_F(OwnProcessesTest, AreNotLostIfTheyEndSilentlyOnceNobodyNeedsThem) {
+  have_tenant_and_parent(1);
+  submit(1, 1);
+  taken();
+  have_process(2, 'a', 1);
+  taken();
+  finish(2, task_id(0));
+  taken();
+  handle(WorkerLeft{WorkerId{2}});
+  EXPECT_EQ(counters().workers_lost, 1U);
+  taken();
+  client_left(1);
+  taken();
+  have_process(3, 'a', 1, 2);
+  handle(WorkerLeft{WorkerId{3}});
+  EXPECT_EQ(counters().workers_lost, 1U);
+  taken();
+}
+
 TEST_F(OwnProcessesTest, ShareTheThreadsOfTheirParentWithItsOtherClients) {
   have_tenant_and_parent();
   submit(1, 1);
