@@ -18,7 +18,7 @@
 // These functions are null unless the program has a sanitizer. The first one exists only in ThreadSanitizer.
 // NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
 extern "C" {
-[[gnu::weak]] void __tsan_init();
+[[gnu::weak]] void __tsan_acquire(void* address);
 [[gnu::weak]] void __sanitizer_syscall_pre_impl_fork();
 [[gnu::weak]] void __sanitizer_syscall_post_impl_fork(long result);
 }
@@ -137,7 +137,7 @@ pid_t fork_under_thread_sanitizer() {
 
 // Returns the child, or minus the number of the error. It is a function of its own, because the child overwrites its stack.
 [[gnu::noinline]] pid_t start_child(ChildStart& start, int report) {
-  const bool has_sanitizer = &__tsan_init != nullptr && &__sanitizer_syscall_pre_impl_fork != nullptr;
+  const bool has_sanitizer = &__tsan_acquire != nullptr && &__sanitizer_syscall_pre_impl_fork != nullptr;
   // NOLINTNEXTLINE(*-vfork,*.vfork,*.Vfork): fork() would run handlers, and copy the page tables
   const pid_t child = has_sanitizer ? fork_under_thread_sanitizer() : ::vfork();
   if (child == 0) start.run(report);  // NOLINT(clang-analyzer-unix.Vfork)
