@@ -32,7 +32,7 @@ void JoinWait::begin(NodeBase& join, std::size_t maxsize) {
     if (in_vain) std::rethrow_exception(waits_in_vain(maxsize));
     throw Error(ahead(maxsize) +
                 "without a loop its emit() cannot wait: emit into the other input first, or raise maxsize. If another "
-                "thread feeds that input, give the graph a loop ({.loop = ...})");
+                "thread feeds that input, give the graph a loop, as in Stream<T>(loop)");
   }
   if (in_vain && !runs_in_calls(*loop)) refuse_later(join);
 }
