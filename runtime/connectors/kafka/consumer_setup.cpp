@@ -32,7 +32,11 @@ Conf ConsumerSetup::configure() const {
                           {"auto.offset.reset", options.auto_offset_reset},
                           {"enable.auto.commit", "false"},
                           {"enable.auto.offset.store", "false"}};
-  const Settings preset = {{"queued.min.messages", "100000"}, {"queued.max.messages.kbytes", "65536"}};
+  Settings preset = {{"queued.min.messages", "100000"}, {"queued.max.messages.kbytes", "65536"}};
+  // With a full queue, librdkafka fetches nothing for a second, although a stream can empty the queue in a tenth of that
+  // time. Version 2.2 is the first that lets us shorten this pause.
+  constexpr int kVersionWithQueueBackoff = 0x020200ff;
+  if (rd_kafka_version() >= kVersionWithQueueBackoff) preset["fetch.queue.backoff.ms"] = "10";
   Conf conf = connection.configure(fixed, preset, options.config);
   rd_kafka_conf_set_events(conf.get(), RD_KAFKA_EVENT_REBALANCE | RD_KAFKA_EVENT_OFFSET_COMMIT | RD_KAFKA_EVENT_ERROR);
   return conf;

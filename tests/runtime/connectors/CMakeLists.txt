@@ -4,8 +4,9 @@ if(NOT PENSTOCK_BUILD_CONNECTORS)
 endif()
 penstock_folder_is_extended()
 
-penstock_test(kafka_tracker_test LABEL unit SOURCES kafka_alignment_test.cpp kafka_knowledge_test.cpp offset_tracker_test.cpp
-  LIBRARIES penstock::kafka)
+penstock_test(kafka_tracker_test LABEL unit
+  SOURCES kafka_alignment_test.cpp kafka_knowledge_test.cpp kafka_settings_test.cpp offset_tracker_test.cpp
+  LIBRARIES penstock::kafka PkgConfig::rdkafka)
 
 penstock_test_program(kafka_consumer kafka_consumer.cpp)
 target_link_libraries(kafka_consumer PRIVATE penstock::kafka)
