@@ -23,6 +23,8 @@ namespace websocket = beast::websocket;
 using boost::asio::use_awaitable;
 
 constexpr auto kClientHandshake = std::chrono::seconds{5};
+// Each ping begins with this text, because a server may also send pongs as heartbeats, with a number of its own.
+constexpr std::string_view kPingPrefix = "penstock ";
 
 // Returns nothing if the text is not a number.
 std::optional<std::uint64_t> number_in(std::string_view text) {
@@ -157,7 +159,7 @@ class WebsocketUplink : public net::Uplink {
 
   // The pong confirms the elements with a smaller number.
   boost::asio::awaitable<void> ping(std::uint64_t number) {
-    const websocket::ping_data payload(std::to_string(number));
+    const websocket::ping_data payload(std::string(kPingPrefix) + std::to_string(number));
     co_await stream_->async_ping(payload, use_awaitable);
   }
 
@@ -169,7 +171,7 @@ class WebsocketUplink : public net::Uplink {
 
   // Posted, because confirm() can run other nodes, which must not happen inside of a read.
   void pong(std::string_view payload) {
-    const auto number = number_in(payload);
+    const auto number = payload.starts_with(kPingPrefix) ? number_in(payload.substr(kPingPrefix.size())) : std::nullopt;
     if (!number) return;  // not an answer to our ping
     boost::asio::post(executor(), [self = shared_from_this(), this, number] { confirm(*number); });
   }

@@ -103,6 +103,17 @@ TEST(ToWebsocket, FailsNoElementWhileTheServerClosesForReasonsOfItsOwn) {
   }
 }
 
+// RFC 6455 lets a server send pongs as heartbeats, with any payload, such as a counter or the time.
+TEST(ToWebsocket, APongThatAnswersNoPingConfirmsNoElement) {
+  auto server = peer("refusing_server.py", "heartbeat");
+  const auto port = static_cast<std::uint16_t>(std::stoi(server.line()));
+  Sender sender;
+  sender.stream.pipe(to_websocket(uri(port), {.max_in_flight = 1, .reconnect = sender.reconnect()}));
+  for (const char* text : {"a", "end"}) sender.stream.emit(text);
+  sender.stream.close();
+  for (const char* text : {"a", "end"}) ASSERT_EQ(server.line(), text);
+}
+
 TEST(ToWebsocket, ATypeOfMessageThatTheServerRefusesIsNotTheFaultOfTheElement) {
   auto server = peer("refusing_server.py", "1003");
   const auto port = static_cast<std::uint16_t>(std::stoi(server.line()));

@@ -1,7 +1,8 @@
 """refusing_server.py HOW: prints its port, then each new message until "end". It refuses some of them.
 
 HOW is "size" (close code 1009 above 1000 bytes), "reset" (the same, and then it resets the connection), "404" (refuses
-two handshakes), or a close code with which it ends its first 6 connections as soon as data arrives.
+two handshakes), or a close code with which it ends its first 6 connections as soon as data arrives. With "heartbeat",
+it ignores the data of its first connection, and ends it after pongs that answer no ping.
 """
 
 import asyncio
@@ -26,6 +27,10 @@ class Protocol(websockets.WebSocketServerProtocol):
     def data_received(self, data):
         if self.open and HOW.isdigit() and HOW != '404' and connections <= 6:
             self.fail_connection(int(HOW))
+        elif self.open and HOW == 'heartbeat' and connections == 1:
+            for payload in (b'', b'1', b'1799100422'):
+                self.transport.write(bytes([0x8A, len(payload)]) + payload)
+            self.fail_connection(1011)
         elif not self.close_sent:
             super().data_received(data)
 
