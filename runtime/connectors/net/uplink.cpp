@@ -75,7 +75,8 @@ void Uplink::abandon() {
     self->abandoned_ = true;
     self->wake_.cancel();
     if (!self->leaving_) self->timer_.cancel();
-    if (self->writing_) self->cut();  // the peer may never read
+    // The peer may never read. But it has read a write that it has confirmed, even if the completion is still to come.
+    if (self->writing_ && self->written_ > 0) self->cut();
   });
 }
 
