@@ -218,8 +218,7 @@ bool FrameReader::next(std::uint32_t item_field, bool& is_item) {
 bool FrameReader::read_item(std::uint32_t payload_field, google::protobuf::MessageLite& message,
                             std::string& inline_payload, absl::Cord& payload) {
   if (item_ == 0) return true;
-  if (item_ <= kMostCopied && item_ <= contiguous() && message.ParseFromArray(here(), static_cast<int>(item_))) {
-    advance(item_);
+  if (item_ <= kMostCopied && parse_item(message)) {
     payload = absl::Cord(inline_payload);
     inline_payload.clear();
     return true;
@@ -234,6 +233,21 @@ bool FrameReader::read_item(std::uint32_t payload_field, google::protobuf::Messa
   message.Clear();
   payload.Clear();
   merge_readable(fields_, message);
+  return false;
+}
+
+// Leaves the whole item to protobuf, and stays before it if that fails. Protobuf accepts more than read_fields() does,
+// so it must get the item wherever the slices end.
+bool FrameReader::parse_item(google::protobuf::MessageLite& message) {
+  if (item_ <= contiguous()) {
+    if (!message.ParseFromArray(here(), static_cast<int>(item_))) return false;
+    advance(item_);
+    return true;
+  }
+  const std::tuple before(slice_, offset_, left_);
+  fields_.clear();
+  if (copy(item_, fields_) && message.ParseFromString(fields_)) return true;
+  std::tie(slice_, offset_, left_) = before;
   return false;
 }
 

@@ -128,6 +128,7 @@ class FrameReader {
   bool read_tag(std::uint64_t& tag);
   bool read_varint(std::uint64_t& value);
   bool read_length(std::size_t& length);
+  bool parse_item(google::protobuf::MessageLite& message);
   bool read_fields(std::uint32_t payload_field, absl::Cord& payload);
   bool copy(std::size_t length, std::string& to);
   bool copy_field(std::uint64_t tag, std::string& to);

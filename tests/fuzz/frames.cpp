@@ -9,7 +9,7 @@ namespace {
 
 enum Step : std::uint32_t { kClientBatch = 1, kClientInbox, kWorkerBatch, kWorkerInbox, kTaskBatch, kSliceBytes };
 
-// Protobuf skips groups. FrameReader leaves a small item in one slice to protobuf, and refuses groups elsewhere.
+// Protobuf skips groups. FrameReader leaves a small item to protobuf, and refuses groups elsewhere.
 bool has_group(const google::protobuf::MessageLite& item) {
   google::protobuf::UnknownFieldSet unknown;
   PENSTOCK_CHECK(unknown.ParseFromString(item.SerializeAsString()));
@@ -27,11 +27,11 @@ void check_frame(std::string_view bytes, std::size_t slice_bytes) {
   const bool is_batch = proto_frame::decode(buffer_of(bytes), whole);
   PENSTOCK_CHECK(proto_frame::decode(buffer_of(bytes, slice_bytes), sliced) == is_batch);
   if (!is_batch) return;
+  const std::string again = encoded(whole);
+  PENSTOCK_CHECK(encoded(sliced) == again);
   for (const auto& item : proto_frame::Items<Batch>::of(whole.batch)) {
     if (has_group(item)) return;
   }
-  const std::string again = encoded(whole);
-  PENSTOCK_CHECK(encoded(sliced) == again);
   PENSTOCK_CHECK(proto_frame::decode(buffer_of(again), sliced) && encoded(sliced) == again);
 
   Batch expected;

@@ -221,6 +221,23 @@ TEST(Frame, WithATagOfMoreThan32BitsIsNoBatch) {
   EXPECT_FALSE(decode(pieces_of(std::string("\x9a\x80\x80\x80\x10\x00", 6), 6), read));
 }
 
+TEST(Frame, ReadsAnUnusualItemTheSameWhereverItsPiecesEnd) {
+  const std::string long_tag("\xf5\xff\xff\xff\x7f\x00\x00\x00\x00", 9);
+  const std::string empty_group = "\x7b\x7c";
+  for (const std::string& field : {long_tag, empty_group}) {
+    const std::string item = "\x08\x02" + field;
+    const std::string bytes =
+        std::string(1, v1::ClientInbox::kOutcomesFieldNumber << 3 | 2) + static_cast<char>(item.size()) + item;
+    Frame<v1::ClientInbox> expected;
+    ASSERT_TRUE(decode(pieces_of(bytes, bytes.size()), expected));
+    for (std::size_t piece = 1; piece < bytes.size(); ++piece) {
+      Frame<v1::ClientInbox> read;
+      ASSERT_TRUE(decode(pieces_of(bytes, piece), read));
+      EXPECT_EQ(bytes_of(encode(read)), bytes_of(encode(expected))) << piece;
+    }
+  }
+}
+
 TEST(Frame, OfRandomBytesIsReadOrRefusedButHarmless) {
   std::minstd_rand random(1);
   const std::string valid = whole(batch_of({10, 2000, 5, 1500})).SerializeAsString();
