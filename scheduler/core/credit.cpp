@@ -13,8 +13,8 @@ constexpr Duration kLongestRoundTrip = std::chrono::milliseconds(500);
 
 constexpr Duration kBrief = std::chrono::microseconds(20);
 
-// The tasks that free a large result cannot overtake those that are queued on a worker. So the results of one thread's queue
-// should not be larger than this.
+// The tasks that are queued on a worker run even if their client falls behind, and the tasks that free a large result cannot
+// overtake them. So the results of one thread's queue should not be larger than this, whether they are stored or sent.
 constexpr std::uint64_t kPrefetchedBytes = std::uint64_t{8} << 20;
 
 // Speeds that differ by less than this factor count as equal, because run times are noisy.
@@ -43,7 +43,8 @@ Duration charge_of(const CoreOptions& options, const Plan& plan, const Worker& w
   const bool differs = worker.slowness > kNoticeable || worker.slowness < 1 / kNoticeable;
   const Duration run = differs ? std::chrono::duration_cast<Duration>(plan.mean_run * worker.slowness) : plan.mean_run;
   if (run >= options.prefetch) return budget;
-  return std::min(std::max(run, charge_for_memory(budget, plan.stored_bytes)), (budget + Duration{1}) / 2);
+  const Duration memory = charge_for_memory(budget, std::max(plan.stored_bytes, plan.sent_bytes));
+  return std::min(std::max(run, memory), (budget + Duration{1}) / 2);
 }
 
 Duration charge_within(const CoreOptions& options, const Worker& worker, Duration charge, Duration time_left) {

@@ -7,7 +7,7 @@
 //   mean run time of the plan        tasks for each thread, at most
 //   unknown, or at least prefetch    1
 //   at least prefetch / 2            2: the next task is there when the first one ends
-//   less                             prefetch / mean, at most 1 + max_prefetch
+//   less                             prefetch / mean, at most 1 + max_prefetch, and fewer if the results are large
 #pragma once
 
 #include "scheduler/core/plan_table.hpp"

@@ -43,6 +43,16 @@ TEST_F(WorkerCredit, DoesNotGrowBecauseOfOneLateOutcome) {
   EXPECT_THAT(queues(), ElementsAre(20u));
 }
 
+TEST_F(WorkerCredit, IsSmallerForQuickTasksThatSendLargeResults) {
+  have_one_of_each();
+  submit(1, ++tasks_);
+  taken();
+  advance(100us);
+  finish(1, task_id(0, tasks_), 1, absl::Cord(std::string(std::size_t{1} << 20, 'x')), 100us);
+  taken();
+  EXPECT_THAT(queues(), ElementsAre(8u));
+}
+
 TEST_F(WorkerCredit, IsSmallerForASlowWorker) {
   have_one_of_each();
   have_worker(2);
