@@ -236,8 +236,8 @@ bool FrameReader::read_item(std::uint32_t payload_field, google::protobuf::Messa
   return false;
 }
 
-// Leaves the whole item to protobuf, and stays before it if that fails. Protobuf accepts more than read_fields() does,
-// so it must get the item wherever the slices end.
+// Parses the whole item with protobuf. After a failure, the position is unchanged. An item that spans several slices
+// goes to protobuf too, because protobuf accepts more than read_fields() does.
 bool FrameReader::parse_item(google::protobuf::MessageLite& message) {
   if (item_ <= contiguous()) {
     if (!message.ParseFromArray(here(), static_cast<int>(item_))) return false;

@@ -75,7 +75,8 @@ void Uplink::abandon() {
     self->abandoned_ = true;
     self->wake_.cancel();
     if (!self->leaving_) self->timer_.cancel();
-    // The peer may never read. But it has read a write that it has confirmed, even if the completion is still to come.
+    // A pending write is cut, because the peer may never read. If the peer has confirmed all elements, it has read
+    // them, and the write will complete by itself.
     if (self->writing_ && self->written_ > 0) self->cut();
   });
 }
