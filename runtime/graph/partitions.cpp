@@ -8,8 +8,9 @@ namespace penstock::detail {
 
 std::uint64_t Partitions::add(std::string name) {
   static std::atomic<std::uint64_t> last_id{0};
-  const std::uint64_t id = ++last_id;
   const MutexLock lock(mutex_);
+  const auto suspended = suspended_.extract(name);
+  const std::uint64_t id = suspended ? suspended.mapped() : ++last_id;
   all_[id] = {.name = std::move(name), .pace = std::make_shared<PartitionPace>()};
   ++version_;
   return id;
@@ -18,6 +19,17 @@ std::uint64_t Partitions::add(std::string name) {
 void Partitions::remove(std::uint64_t id) {
   const MutexLock lock(mutex_);
   version_ += all_.erase(id);
+}
+
+void Partitions::suspend_all() {
+  const MutexLock lock(mutex_);
+  version_ += all_.size();
+  for (const auto& [id, partition] : std::exchange(all_, {})) suspended_[partition.name] = id;
+}
+
+void Partitions::remove_suspended() {
+  const MutexLock lock(mutex_);
+  version_ += std::exchange(suspended_, {}).size();
 }
 
 void Partitions::set_caught_up(std::uint64_t id, bool is_caught_up) {
@@ -62,6 +74,13 @@ void Partitions::wake() const {
 Partitions::ById Partitions::all() const {
   const MutexLock lock(mutex_);
   return all_;
+}
+
+Partitions::ById Partitions::all_and_suspended() const {
+  const MutexLock lock(mutex_);
+  ById all = all_;
+  for (const auto& [name, id] : suspended_) all[id] = {.name = name};
+  return all;
 }
 
 }  // namespace penstock::detail

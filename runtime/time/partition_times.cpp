@@ -30,11 +30,14 @@ void PartitionTimes::follow_sources() {
   for (const auto& source : sources_) version += source->version();
   if (std::exchange(version_, version) == version) return;
   std::map<std::uint64_t, Lane> before = std::exchange(lanes_, {});
+  are_all_suspended_ = true;
   for (const auto& source : sources_) {
-    for (const auto& [id, partition] : source->all()) {
-      lanes_[id] = before[id];
-      lanes_[id].pace = partition.pace;
-      if (const auto saved = restored_.extract(partition.name)) lanes_[id].newest = saved.mapped();
+    for (const auto& [id, partition] : source->all_and_suspended()) {
+      const Lane& old = before[id];
+      // A partition that was suspended has a new pace. It may have got messages meanwhile, so it is no longer idle.
+      Lane& lane = lanes_[id] = old.pace == partition.pace ? old : Lane{.newest = old.newest, .pace = partition.pace};
+      if (const auto saved = restored_.extract(partition.name)) lane.newest = saved.mapped();
+      are_all_suspended_ = are_all_suspended_ && lane.is_suspended();
     }
   }
   find_slowest();
@@ -48,6 +51,7 @@ void PartitionTimes::Lane::advance(EventNanos time) {
 
 // Publishes the progress of the partition to its source. The time is updated only when `latest` has been refilled.
 void PartitionTimes::Lane::measure_pace(EventNanos time) {
+  if (is_suspended()) return;
   latest[elements++ % latest.size()] = time;
   pace->elements.store(elements, std::memory_order_relaxed);
   if (elements % latest.size() != 0) return;
@@ -102,7 +106,8 @@ bool PartitionTimes::find_idle(const std::set<std::uint64_t>& caught_up) {
 
 bool PartitionTimes::are_all_among(const std::set<std::uint64_t>& caught_up) {
   follow_sources();
-  return std::ranges::all_of(lanes_, [&](const auto& lane) { return caught_up.contains(lane.first); });
+  return std::ranges::all_of(
+      lanes_, [&](const auto& lane) { return lane.second.is_suspended() || caught_up.contains(lane.first); });
 }
 
 // Updates `slowest_` and `newest_`. If all partitions are idle, `slowest_` becomes 0.
@@ -111,6 +116,8 @@ void PartitionTimes::find_slowest() {
   EventNanos least = kEndOfTime;
   EventNanos most = newest_;
   for (const auto& [id, lane] : lanes_) {
+    // A stopped source does not hold back a running one. Without such a one, its elements in flight still count.
+    if (lane.is_suspended() && !are_all_suspended_) continue;
     most = std::max(most, lane.newest);
     if (lane.is_idle || lane.newest >= least) continue;
     least = lane.newest;
@@ -125,7 +132,7 @@ void PartitionTimes::find_slowest() {
 void PartitionTimes::saves(SavedState& saved) {
   std::vector<std::pair<std::string, EventNanos>> all(restored_.begin(), restored_.end());
   for (const auto& source : sources_) {
-    for (const auto& [id, partition] : source->all()) {
+    for (const auto& [id, partition] : source->all_and_suspended()) {
       if (const auto lane = lanes_.find(id); lane != lanes_.end())
         all.emplace_back(partition.name, lane->second.newest);
     }
@@ -147,7 +154,9 @@ EventNanos PartitionTimes::keep_restored(const std::set<std::string>& names) {
 }
 
 void PartitionTimes::report(TimeReport& report) const {
-  const EventNanos slowest = newest_;
+  // A partition that has had no element holds the watermark where it is.
+  const EventNanos newest = newest_;
+  const EventNanos slowest = newest != kUntimed ? newest : report.watermark;
   const EventNanos fastest = fastest_;
   if (fastest <= slowest) return;
   report.ahead_ns = static_cast<std::uint64_t>(fastest) - static_cast<std::uint64_t>(slowest);

@@ -18,8 +18,8 @@
 namespace penstock::detail {
 
 // Follows the newest time of each partition. It has a record, called a lane, for each partition that its sources have
-// at the moment. An idle partition, which has nothing to read, does not hold the watermark back. Snapshots save the
-// times by the names of the partitions. Use it on the node's thread, except for report().
+// at the moment, or have suspended. An idle partition, which has nothing to read, does not hold the watermark back.
+// Snapshots save the times by the names of the partitions. Use it on the node's thread, except for report().
 class PartitionTimes {
  public:
   // Returns null if no source before the node has partitions.
@@ -52,11 +52,12 @@ class PartitionTimes {
   struct Lane {
     void advance(EventNanos time);
     void measure_pace(EventNanos time);
+    bool is_suspended() const { return pace == nullptr; }
 
     EventNanos newest = kUntimed;
     bool has_moved = true;
     bool is_idle = false;
-    std::shared_ptr<PartitionPace> pace;
+    std::shared_ptr<PartitionPace> pace = nullptr;
     std::array<EventNanos, 15> latest{};
     std::uint64_t elements = 0;
   };
@@ -68,6 +69,7 @@ class PartitionTimes {
   std::vector<std::shared_ptr<Partitions>> sources_;
   std::uint64_t version_ = 0;
   std::map<std::uint64_t, Lane> lanes_;
+  bool are_all_suspended_ = false;
   // These are the loaded times of partitions that have no lane yet, by their names.
   std::map<std::string, EventNanos> restored_;
   // The result of newest(), and the id of the slowest partition that is not idle, or 0 if there is none.

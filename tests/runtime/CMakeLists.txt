@@ -37,7 +37,7 @@ penstock_test(event_time_test LABEL unit
   SOURCES event_time/as_of_test.cpp event_time/calendar_test.cpp event_time/event_time_test.cpp event_time/interval_join_test.cpp
           event_time/keyed_process_test.cpp event_time/programs_test.cpp event_time/silence_test.cpp event_time/watermarks_test.cpp
           event_time/windows_test.cpp event_time/aggregates_test.cpp event_time/buffers_test.cpp event_time/pause_test.cpp
-          event_time/totals_test.cpp
+          event_time/partition_times_test.cpp event_time/totals_test.cpp
   LIBRARIES penstock_runtime)
 
 penstock_test(keys_test LABEL unit SOURCES keys/hints_test.cpp keys/join_keys_test.cpp keys/key_types_test.cpp keys/literal_keys_test.cpp keys/missing_values_test.cpp

@@ -50,6 +50,7 @@ TableUse begin_table(detail::CoroutineNode& source, const ConsumerSetup& setup, 
   source.partitions()->want();
   source.set_is_behind(true);
   if (memory.table->lacks_a_row.exchange(false)) {
+    source.partitions()->remove_suspended();  // The watermark must wait for the rows that are read again.
     TableState& table = *memory.table;
     const detail::MutexLock lock(table.mutex);
     for (const auto& [partition, offset] : std::exchange(table.first_lost, {})) *partition = PartitionPosition(offset);

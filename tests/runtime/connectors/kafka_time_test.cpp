@@ -1,6 +1,8 @@
 // Tests event_time() after from_kafka(). The value of a message is its time in seconds.
 #include "penstock/event_time.hpp"
+#include "penstock/persist.hpp"
 #include "tests/runtime/connectors/mock_kafka.hpp"
+#include "tests/runtime/temp_folder.hpp"
 
 namespace penstock {
 namespace {
@@ -52,6 +54,71 @@ TEST_F(KafkaTime, WaitsForTheSlowestPartitionOfBatches) {
   const auto source = from_kafka_batched({"t"}, options());
   count(source.flatten());
   expect_no_late_element(source, true);
+}
+
+// The first partition is ahead when the source stops, and has no message afterwards.
+struct KafkaTimeAfterStop : KafkaCase {
+  KafkaTimeAfterStop() {
+    kafka.create("t", 2);
+    kafka.fill("t", 0, 301);
+    kafka.fill("t", 1, 50);
+  }
+
+  Source<KafkaMessage> counted() {
+    const auto source = from_kafka({"t"}, options()).named("in");
+    const auto counts = source
+                            .map([this](const KafkaMessage& message) {
+                              ++read;
+                              return EventTime(1s * std::stoi(message.value));
+                            })
+                            .event_time(std::identity())
+                            .tumbling(100s)
+                            .count()
+                            .named("counts");
+    counts.sink([this](const WindowResult<std::size_t>& window) { seen.add(std::to_string(window.value)); });
+    counts.late().sink([this](EventTime) { seen.add("late"); });
+    return source;
+  }
+  void read_backlog(const NodeHandle& source) {
+    source.start();
+    ASSERT_TRUE(eventually([&] { return read == 351; }));
+    source.stop();
+    source.drain();
+  }
+  void expect_two_windows(const NodeHandle& source) {
+    kafka.fill("t", 1, 151, 50);
+    source.start();
+    EXPECT_TRUE(eventually([&] { return seen.size() >= 2; }));
+    source.stop();
+    source.drain();
+    EXPECT_EQ(seen.values(), std::vector<std::string>(2, "200"));
+  }
+
+  std::atomic<int> read{0};
+  TempFolder folder;
+};
+
+TEST_F(KafkaTimeAfterStop, APartitionKeepsItsWatermark) {
+  const auto source = counted();
+  read_backlog(source);
+  expect_two_windows(source);
+}
+
+TEST_F(KafkaTimeAfterStop, APartitionKeepsItsWatermarkWithPersist) {
+  const auto source = counted();
+  const Persistence state = source.persist(folder / "state");
+  read_backlog(source);
+  expect_two_windows(source);
+}
+
+TEST_F(KafkaTimeAfterStop, ASnapshotHasTheWatermarksOfThePartitions) {
+  const auto first = counted();
+  const Persistence state = first.persist(folder / "first");
+  read_backlog(first);
+  state.copy_to(folder / "second");
+  const auto second = counted();
+  const Persistence copy = second.persist(folder / "second");
+  expect_two_windows(second);
 }
 
 TEST_F(KafkaTime, CountsABacklogInAnyOrder) {

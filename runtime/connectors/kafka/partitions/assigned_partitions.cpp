@@ -13,8 +13,7 @@ AssignedPartitions::AssignedPartitions(const std::shared_ptr<detail::Partitions>
 }
 
 AssignedPartitions::~AssignedPartitions() {
-  assignment_done();
-  for (const auto& [key, partition] : all_) list_->remove(partition.id);
+  if (list_) list_->suspend_all();
 }
 
 void AssignedPartitions::await_assignment() {
@@ -52,6 +51,7 @@ void AssignedPartitions::remove_unless(const std::function<bool(const PartitionK
     list_->remove(entry.second.id);
     return true;
   });
+  if (list_) list_->remove_suspended();
 }
 
 std::uint64_t AssignedPartitions::hold_run(const PartitionKey& key, std::int64_t offset, Duration lead) {

@@ -25,6 +25,7 @@ namespace penstock::kafka {
 class AssignedPartitions {
  public:
   explicit AssignedPartitions(const std::shared_ptr<detail::Partitions>& list);
+  // Suspends the partitions, so that they keep their watermarks in snapshots and after the next start().
   ~AssignedPartitions();
   AssignedPartitions(const AssignedPartitions&) = delete;
   AssignedPartitions& operator=(const AssignedPartitions&) = delete;
@@ -41,6 +42,7 @@ class AssignedPartitions {
   // Notes that the group has taken the partition away. It keeps its id, and so its watermark, in case the rebalance
   // brings it back.
   void revoke(const PartitionKey& key);
+  // Also removes the partitions from before the last stop that have not come back.
   void remove_unless(const std::function<bool(const PartitionKey&)>& stays);
 
   // Notes a run that ends with this offset, and returns the id of its partition, or 0 if that is not assigned. Call

@@ -33,9 +33,9 @@ class Partitions {
  public:
   struct Partition {
     std::string name;
-    bool is_caught_up = false;      // the source has read all that the partition has now
-    bool has_read_backlog = false;  // the source has read all that the partition had at the start
-    std::shared_ptr<PartitionPace> pace = {};
+    bool is_caught_up = false;                 // the source has read all that the partition has now
+    bool has_read_backlog = false;             // the source has read all that the partition had at the start
+    std::shared_ptr<PartitionPace> pace = {};  // It is null while the partition is suspended.
   };
   using ById = std::map<std::uint64_t, Partition>;
 
@@ -44,9 +44,14 @@ class Partitions {
   void want() { is_wanted_ = true; }
   bool is_wanted() const { return is_wanted_; }
 
-  // Returns an id that is unique in the process, and never 0.
+  // Returns an id that is unique in the process, and never 0. A suspended partition with this name gets its id back, and
+  // so its watermark.
   std::uint64_t add(std::string name);
   void remove(std::uint64_t id);
+  // A source that stops calls this instead of remove(), if its next start continues where it has stopped. The
+  // partitions are then *suspended*: only all_and_suspended() returns them.
+  void suspend_all();
+  void remove_suspended();
   // Notes whether the source has read all that the partition has now. If so, this call also does end_backlog().
   void set_caught_up(std::uint64_t id, bool is_caught_up);
   // Notes that the source has read all that the partition had at the start. set_caught_up() notes that too, but a busy
@@ -65,15 +70,17 @@ class Partitions {
   void when_woken(std::function<void()> function);
   void wake() const;
 
-  // Returns a number that grows when a partition is added or removed.
+  // Returns a number that grows when a partition is added, suspended or removed.
   std::uint64_t version() const { return version_; }
   ById all() const;
+  ById all_and_suspended() const;
 
  private:
   std::atomic<bool> is_wanted_{false};
   std::atomic<std::uint64_t> version_{0};
   mutable Mutex mutex_;
   ById all_ PENSTOCK_GUARDED_BY(mutex_);
+  std::map<std::string, std::uint64_t> suspended_ PENSTOCK_GUARDED_BY(mutex_);  // It maps names to ids.
   std::function<void()> when_woken_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
