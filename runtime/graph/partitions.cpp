@@ -5,12 +5,19 @@
 #include <utility>
 
 namespace penstock::detail {
+namespace {
+
+std::uint64_t new_partition_id() {
+  static std::atomic<std::uint64_t> last_id{0};
+  return ++last_id;
+}
+
+}  // namespace
 
 std::uint64_t Partitions::add(std::string name) {
-  static std::atomic<std::uint64_t> last_id{0};
   const MutexLock lock(mutex_);
   const auto suspended = suspended_.extract(name);
-  const std::uint64_t id = suspended ? suspended.mapped() : ++last_id;
+  const std::uint64_t id = suspended ? suspended.mapped() : new_partition_id();
   all_[id] = {.name = std::move(name), .pace = std::make_shared<PartitionPace>()};
   ++version_;
   return id;
@@ -30,6 +37,16 @@ void Partitions::suspend_all() {
 void Partitions::remove_suspended() {
   const MutexLock lock(mutex_);
   version_ += std::exchange(suspended_, {}).size();
+}
+
+std::uint64_t Partitions::rewind(std::uint64_t id) {
+  const MutexLock lock(mutex_);
+  auto entry = all_.extract(id);
+  if (!entry) return id;
+  entry.key() = new_partition_id();
+  entry.mapped().is_rewound = true;
+  ++version_;
+  return all_.insert(std::move(entry)).position->first;
 }
 
 void Partitions::set_caught_up(std::uint64_t id, bool is_caught_up) {

@@ -33,10 +33,14 @@ void PartitionTimes::follow_sources() {
   are_all_suspended_ = true;
   for (const auto& source : sources_) {
     for (const auto& [id, partition] : source->all_and_suspended()) {
+      const bool is_new = !before.contains(id);
       const Lane& old = before[id];
-      // A partition that was suspended has a new pace. It may have got messages meanwhile, so it is no longer idle.
+      // A new pace shows that the partition was suspended. Messages may have come meanwhile, so it is no longer idle.
       Lane& lane = lanes_[id] = old.pace == partition.pace ? old : Lane{.newest = old.newest, .pace = partition.pace};
-      if (const auto saved = restored_.extract(partition.name)) lane.newest = saved.mapped();
+      if (const auto saved = restored_.find(partition.name); is_new && saved != restored_.end()) {
+        if (!partition.is_rewound) lane.newest = saved->second;
+        restored_.erase(saved);
+      }
       are_all_suspended_ = are_all_suspended_ && lane.is_suspended();
     }
   }
@@ -116,7 +120,7 @@ void PartitionTimes::find_slowest() {
   EventNanos least = kEndOfTime;
   EventNanos most = newest_;
   for (const auto& [id, lane] : lanes_) {
-    // A stopped source does not hold back a running one. Without such a one, its elements in flight still count.
+    // A stopped source does not hold back a running one. If all have stopped, their elements in flight count.
     if (lane.is_suspended() && !are_all_suspended_) continue;
     most = std::max(most, lane.newest);
     if (lane.is_idle || lane.newest >= least) continue;
@@ -130,6 +134,7 @@ void PartitionTimes::find_slowest() {
 // Saves or loads the name and the newest time of each partition. Loaded times wait in `restored_` until their partition
 // appears.
 void PartitionTimes::saves(SavedState& saved) {
+  if (saved.is_saving()) follow_sources();
   std::vector<std::pair<std::string, EventNanos>> all(restored_.begin(), restored_.end());
   for (const auto& source : sources_) {
     for (const auto& [id, partition] : source->all_and_suspended()) {
@@ -144,7 +149,14 @@ void PartitionTimes::saves(SavedState& saved) {
     // This drops a time that max_ahead of event_time() rejects now.
     if (saved.is_loading()) newest = restore_of(saved).unless_too_late(newest);
   }
-  if (saved.is_loading()) restored_.insert(all.begin(), all.end());
+  if (!saved.is_loading()) return;
+  // Two sources can have partitions with one name, and nothing tells their times apart. So both get the earlier one.
+  for (const auto& [name, newest] : all) {
+    restored_.emplace(name, newest);
+    const auto [first, last] = restored_.equal_range(name);
+    const EventNanos earliest = std::min(first->second, newest);
+    for (auto each = first; each != last; ++each) each->second = earliest;
+  }
 }
 
 EventNanos PartitionTimes::keep_restored(const std::set<std::string>& names) {

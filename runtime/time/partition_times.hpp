@@ -71,7 +71,7 @@ class PartitionTimes {
   std::map<std::uint64_t, Lane> lanes_;
   bool are_all_suspended_ = false;
   // These are the loaded times of partitions that have no lane yet, by their names.
-  std::map<std::string, EventNanos> restored_;
+  std::multimap<std::string, EventNanos> restored_;
   // The result of newest(), and the id of the slowest partition that is not idle, or 0 if there is none.
   std::atomic<EventNanos> newest_{kUntimed};
   std::atomic<std::uint64_t> slowest_{0};

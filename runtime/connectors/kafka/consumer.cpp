@@ -71,8 +71,6 @@ Consumer::Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext c
       messages_wait_(messages_ready_->descriptor(context_.executor)),
       events_wait_(events_ready_->descriptor(context_.executor)) {
   const bool has_event_time = assigned_.is_wanted();
-  // After an outage the source reads emitted messages again. The watermark must wait for them, or they would be late.
-  if (offsets_.undelivered()) context_.partitions->remove_suspended();
   offsets_.restart(most_outstanding(setup_->options, has_event_time),
                    [ready = messages_ready_, alarm = context_.node->take_over_alarm()] {
                      ready->notify();

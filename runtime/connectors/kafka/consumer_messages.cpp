@@ -173,6 +173,7 @@ std::unique_ptr<TakenRun> Consumer::track(MessageRun messages, bool is_for_block
       messages.pop();
       if (messages.size() == 0) return nullptr;
     }
+    if (offsets_.take_rewind(key)) assigned_.rewind(key);
     lookups.tracked = offsets_.add(messages, checksum_of(messages.front()));
     if (!lookups.tracked) return nullptr;
   }

@@ -111,6 +111,7 @@ void Consumer::assign(const rd_kafka_topic_partition_list_t* partitions) {
     offsets_.assign({part.topic, part.partition});
     fingerprints_.may_jump({part.topic, part.partition});
     prepare_to_read(part.topic, part.partition);
+    if (offsets_.take_rewind({part.topic, part.partition})) assigned_.rewind({part.topic, part.partition});
   });
   if (!is_member() || is_cooperative()) {
     if (auto* refused = rd_kafka_incremental_assign(client_, partitions)) rd_kafka_error_destroy(refused);

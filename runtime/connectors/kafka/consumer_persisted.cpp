@@ -86,6 +86,7 @@ void Consumer::start_compared(const std::vector<Comparison>& compared) {
     }
     tell(text + ". The source reads it from its beginning. The state still includes the old messages");
     fingerprints_.forget(done.partition);
+    assigned_.rewind(done.partition);
     starts.back().offset = done.beginning;
   }
   start_reading(starts);

@@ -96,6 +96,7 @@ void OffsetTracker::take_failures() {
     const auto failure = failures.find(in.sequence);
     if (failure == failures.end()) continue;
     in.has_failed = true;
+    rewound_.insert(key);
     if (in.phase == Phase::kSuspended) suspended.push_back(key);
     for (auto run = in.runs.begin(); run != in.runs.end() && !undelivered_ && in.phase != Phase::kSuspended; ++run) {
       if (const std::int64_t offset = (*run)->offset_of(failure->second); offset >= 0)
@@ -112,6 +113,7 @@ bool OffsetTracker::is_repeated(const PartitionKey& key, std::int64_t offset, st
     // The offsets of the group were reset, or the topic was created again.
     if (offset < std::max(in->committed, in->start) || (offset == in->start && checksum != in->start_checksum)) {
       assign(key);
+      rewound_.insert(key);
       return false;
     }
     in->resumed_at = offset;

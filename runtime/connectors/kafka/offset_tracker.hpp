@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -66,6 +67,9 @@ class OffsetTracker {
   // Call it for the first message of a run before add(). Returns true if the message was emitted before its partition was
   // suspended.
   bool is_repeated(const PartitionKey& key, std::int64_t offset, std::uint64_t checksum);
+  // Returns true once if the stream will get emitted messages of the partition again, because one of them has failed or the
+  // offsets were reset. Call it after assign() and after is_repeated().
+  bool take_rewind(const PartitionKey& key) { return !rewound_.empty() && rewound_.erase(key) > 0; }
   // `checksum` is that of the first message. Returns null if the partition is not assigned.
   std::shared_ptr<TrackedRun> add(const MessageRun& messages, std::uint64_t checksum);
 
@@ -123,6 +127,7 @@ class OffsetTracker {
   std::size_t outstanding_ = 0;  // may be too high until update_all()
   std::size_t suspended_ = 0;
   std::map<PartitionKey, Partition> partitions_;
+  std::set<PartitionKey> rewound_;
   std::optional<Commit> undelivered_;
 };
 

@@ -64,6 +64,7 @@ TEST_F(SuspendedTracker, SkipsTheMessagesThatItHasButCommitsThemOnlyWhenTheyAreD
   EXPECT_TRUE(is_repeated(1));
   EXPECT_TRUE(is_repeated(2));
   EXPECT_FALSE(is_repeated(3));
+  EXPECT_FALSE(tracker.take_rewind(kOnly));
   add(3);
   EXPECT_THAT(tracker.take_commits(), IsEmpty());
   held[1] = {};
@@ -96,12 +97,15 @@ TEST_F(SuspendedTracker, DoesNotUndoTheCommitOfAnotherMember) {
 TEST_F(SuspendedTracker, SkipsNothingAfterAnOutage) {
   std::exchange(held[2], {}).mark_not_done();
   tracker.assign(kOnly);
+  EXPECT_TRUE(tracker.take_rewind(kOnly));
   EXPECT_FALSE(is_repeated(1));
+  EXPECT_FALSE(tracker.take_rewind(kOnly));
 }
 
 TEST_F(SuspendedTracker, SkipsNothingIfTheOffsetsOfTheGroupWereReset) {
   tracker.assign(kOnly);
   EXPECT_FALSE(is_repeated(0));
+  EXPECT_TRUE(tracker.take_rewind(kOnly));
   EXPECT_FALSE(is_repeated(1));
 }
 

@@ -60,6 +60,17 @@ TEST_F(SuspendedPartitions, DoNotHoldBackARunningSource) {
   EXPECT_TRUE(times->are_all_among({running}));
 }
 
+TEST_F(SuspendedPartitions, LoseTheirTimesAndTheirElementsInFlightIfTheyAreRewound) {
+  list.suspend_all();
+  start_again();
+  const std::uint64_t rewound = list.rewind(fast);
+  times->note(fast, 350);
+  times->note(slow, 400);
+  EXPECT_EQ(times->newest(), kUntimed);
+  times->note(rewound, 200);
+  EXPECT_EQ(times->newest(), 200);
+}
+
 TEST_F(SuspendedPartitions, BeginWithoutATimeIfTheyWereRemoved) {
   list.suspend_all();
   list.remove_suspended();

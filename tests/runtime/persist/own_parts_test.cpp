@@ -98,6 +98,35 @@ TEST_F(OwnParts, TheSlowestPartitionOfASourceDecidesTheWatermark) {
   EXPECT_THAT(refusal_of([&] { plain.drain(); }), HasSubstr("has no partitions"));
 }
 
+TEST_F(OwnParts, APartitionDoesNotGetTheLaterTimeOfAnotherOneWithItsName) {
+  std::vector<std::size_t> counts;
+  for (const int run : {0, 1}) {
+    VirtualLoop own;
+    // The first partition is the fast one in the first run, and the slow one in the second.
+    const auto body = [run](Emitter<int> out) -> asio::awaitable<void> {
+      const SourcePartition first = out.add_partition("p");
+      const SourcePartition second = out.add_partition("p");
+      out.use_partition(run == 0 ? first : second);
+      co_await out.emit(30);
+      out.use_partition(run == 0 ? second : first);
+      co_await out.emit(5);
+      if (run == 1) co_await out.emit(10);
+      out.request_snapshot();
+      co_await out.pause(1h);
+    };
+    const auto in =
+        from_coroutine<int>(body, {.loop = own, .partitioned = true, .saves = [](SavedState& /*saved*/) {}});
+    const auto windows = in.named("in").event_time(second_of, {.max_delay = 0s}).tumbling(10s).count().named("counts");
+    windows.sink([&](const auto& window) { counts.push_back(window.value); });
+    in.persist("state.db", {.every = 1h});
+    in.start();
+    own.advance(1s);
+    in.stop();
+    in.drain();
+  }
+  EXPECT_THAT(counts, ElementsAre(2));
+}
+
 TEST_F(OwnParts, ASourceLearnsOfEachNewDurablePosition) {
   std::vector<int> durable;
   const auto body = [&durable](Emitter<int> out) -> asio::awaitable<void> {

@@ -45,6 +45,10 @@ void AssignedPartitions::revoke(const PartitionKey& key) {
   note_end(key, kUnknown);
 }
 
+void AssignedPartitions::rewind(const PartitionKey& key) {
+  if (Assigned* const partition = find(key)) partition->id = list_->rewind(partition->id);
+}
+
 void AssignedPartitions::remove_unless(const std::function<bool(const PartitionKey&)>& stays) {
   std::erase_if(all_, [&](const auto& entry) {
     if (stays(entry.first)) return false;

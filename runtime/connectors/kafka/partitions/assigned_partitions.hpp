@@ -42,7 +42,9 @@ class AssignedPartitions {
   // Notes that the group has taken the partition away. It keeps its id, and so its watermark, in case the rebalance
   // brings it back.
   void revoke(const PartitionKey& key);
-  // Also removes the partitions from before the last stop that have not come back.
+  // Makes the watermark wait for a partition that is read again from an earlier offset.
+  void rewind(const PartitionKey& key);
+  // Removes the partitions that do not stay, and those that have not come back since the last stop.
   void remove_unless(const std::function<bool(const PartitionKey&)>& stays);
 
   // Notes a run that ends with this offset, and returns the id of its partition, or 0 if that is not assigned. Call

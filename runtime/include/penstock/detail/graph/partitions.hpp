@@ -36,6 +36,7 @@ class Partitions {
     bool is_caught_up = false;                 // the source has read all that the partition has now
     bool has_read_backlog = false;             // the source has read all that the partition had at the start
     std::shared_ptr<PartitionPace> pace = {};  // It is null while the partition is suspended.
+    bool is_rewound = false;                   // A time that a snapshot has for it no longer holds.
   };
   using ById = std::map<std::uint64_t, Partition>;
 
@@ -48,10 +49,14 @@ class Partitions {
   // so its watermark.
   std::uint64_t add(std::string name);
   void remove(std::uint64_t id);
-  // A source that stops calls this instead of remove(), if its next start continues where it has stopped. The
-  // partitions are then *suspended*: only all_and_suspended() returns them.
+  // Lets the partitions keep their watermarks while their source is stopped. Only all_and_suspended() returns such
+  // *suspended* partitions.
   void suspend_all();
+  // Forgets the suspended partitions, and so their watermarks.
   void remove_suspended();
+  // Notes that the source reads the partition again from an earlier place, so that the watermark must wait for it.
+  // Returns its new id.
+  std::uint64_t rewind(std::uint64_t id);
   // Notes whether the source has read all that the partition has now. If so, this call also does end_backlog().
   void set_caught_up(std::uint64_t id, bool is_caught_up);
   // Notes that the source has read all that the partition had at the start. set_caught_up() notes that too, but a busy
