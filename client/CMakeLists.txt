@@ -14,6 +14,8 @@ penstock_public_library(penstock_client
   fetcher.cpp
   own_program.cpp
   plans.cpp
+  processes/repeated_calls.cpp
+  processes/tenants.cpp
   published.cpp
   run_cells.cpp
   run_task.cpp
@@ -21,7 +23,6 @@ penstock_public_library(penstock_client
   show_progress.cpp
   task_error.cpp
   task_options.cpp
-  tenants.cpp
   wait_for_workers.cpp
   wait_log.cpp
   wire.cpp

@@ -203,6 +203,7 @@ Client client_of_tasks(detail::TaskCluster& cluster) {
     detail::act_for_tasks(connection, cluster);
     connection.address = cluster.scheduler;
     connection.tenant = cluster.tenant;
+    connection.needs_processes = false;
     connection.channel = std::static_pointer_cast<proto_channel::InProcessChannel>(cluster.channel);
     connection.has_own_workers = cluster.channel != nullptr;
     cluster.client =
@@ -288,6 +289,7 @@ void Client::start_asking(std::optional<std::vector<std::string>> retired, Liste
   v1::ClusterRequest request;
   request.set_workers(!retired);
   request.set_tenant(driver().tenant_key());
+  request.set_names_processes(true);
   if (retired) request.mutable_retire()->Assign(retired->begin(), retired->end());
   if (retired && retired->empty()) return listed(nullptr, {});
   ask_scheduler(driver(), std::move(request), [listed = std::move(listed)](absl::StatusOr<v1::ClusterAnswer> answer) {
@@ -301,6 +303,7 @@ void Client::start_asking(std::optional<std::vector<std::string>> retired, Liste
                                                      info.memory_limit(), info.cpu(), info.running(), info.queued(),
                                                      info.done(), info.failed(), info.leaving(), info.waiting()});
       worker.is_foreign = info.is_foreign();
+      worker.processes.assign(info.processes().begin(), info.processes().end());
       for (auto& resource : *info.mutable_resources()) {
         worker.resources.emplace(std::move(*resource.mutable_name()),
                                  static_cast<double>(resource.thousandths()) / 1000);

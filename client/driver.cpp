@@ -282,7 +282,6 @@ void Driver::hello(ClientLink::Outgoing& message) {
   hello.set_worker(options_.worker);
   hello.set_task_key(options_.task_key);
   hello.set_shows_output(wants_output());
-  hello.set_watches_threads(watches_threads_);
   {
     const detail::MutexLock lock(mutex_);
     hello.set_is_reconnecting(state_.lost);
@@ -301,11 +300,7 @@ std::string Driver::begin() {
 }
 
 void Driver::up(const std::shared_ptr<Session>& session, const v1::Welcome& welcome) {
-  if (options_.exact_build && !proto_features::has(welcome, proto_features::kBuilds)) {
-    return link_.hang_up(proto_features::needs_upgrade(options_.address, proto_features::kBuilds), true);
-  }
-  const bool gives_processes = proto_features::has(welcome, proto_features::kOwnProcesses);
-  if (!gives_processes && tenants_.current() != nullptr) {
+  if (!proto_features::has(welcome, proto_features::kOwnProcesses) && tenants_.current() != nullptr) {
     return link_.hang_up(proto_features::needs_upgrade(options_.address, proto_features::kOwnProcesses), true);
   }
   if (wants_output() && !proto_features::has(welcome, proto_features::kOutput)) {
@@ -319,7 +314,6 @@ void Driver::up(const std::shared_ptr<Session>& session, const v1::Welcome& welc
   with_core([&](Core& core, TimePoint now, std::vector<Action>& out) PENSTOCK_REQUIRES(mutex_) {
     state_.session = session;
     state_.dashboard = welcome.dashboard();
-    state_.gives_processes = gives_processes;
     was_lost = std::exchange(state_.lost, false);
     ready = std::exchange(state_.ready, nullptr);
     resent = core.load().tasks;
@@ -349,13 +343,6 @@ void Driver::received(ClientLink::Inbox& inbox) {
     changes_.notify();
   }
   for (const std::string& warning : batch.warnings()) log().warn("{}", detail::printable(warning));
-  if (!batch.tasks_share_process().empty() && watches_threads_.exchange(false)) {
-    log().warn(
-        "several tasks of this program run at the same time in one process, on worker '{}'. If your functions are not "
-        "thread-safe, set ClientOptions::threads_per_process to 1. If they are, set it to 0, which turns this message "
-        "off",
-        detail::printable(batch.tasks_share_process()));
-  }
   for (const v1::TaskOutput& output : batch.output()) show(output);
   for (const v1::ProfileOrder& order : batch.profiles())
     recordings_.start(order.id(), std::chrono::milliseconds(order.duration_ms()), streams_.subject_of(order.stream()));

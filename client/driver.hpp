@@ -24,11 +24,11 @@
 #include "client/own_build.hpp"
 #include "client/own_program.hpp"
 #include "client/plans.hpp"
+#include "client/processes/tenants.hpp"
 #include "client/published.hpp"
 #include "client/reminders.hpp"
 #include "client/run_task.hpp"
 #include "client/streams/stream_reports.hpp"
-#include "client/tenants.hpp"
 #include "client/verify/verifier.hpp"
 #include "client/wait_log.hpp"
 #include "client/wire.hpp"
@@ -82,6 +82,8 @@ class Driver final : public detail::TaskPort,
 
   // Lets later tasks run in processes that have made this call. Throws Error if that is not possible.
   void set_up(SetUp call);
+  // Returns null if this client has no processes that could repeat the call.
+  std::shared_ptr<RepeatedCall> repeat_later(SetUp call, std::vector<std::string> processes);
   // Returns the key of the tenant of later tasks, or an empty text.
   std::string tenant_key() const;
   // Submits a trivial task that needs a worker with this program.
@@ -196,9 +198,8 @@ class Driver final : public detail::TaskPort,
     Core core;
     std::shared_ptr<Session> session = nullptr;
     std::string dashboard = {};
-    bool lost = false;             // the last connection, and the log says so
-    Ready ready = nullptr;         // until it was called
-    bool gives_processes = false;  // the last scheduler has the feature "own processes"
+    bool lost = false;      // the last connection, and the log says so
+    Ready ready = nullptr;  // until it was called
   };
   struct Cluster {
     std::atomic<unsigned> workers{0};
@@ -226,9 +227,8 @@ class Driver final : public detail::TaskPort,
   StreamReports streams_;
   proto_profile::Recordings recordings_;
   Fetcher fetcher_;
-  OwnBuild build_{options_.exact_build};
+  OwnBuild build_;
   Tenants tenants_{options_};
-  std::atomic<bool> watches_threads_{options_.watches_threads};
   const std::shared_ptr<Verifier> verifier_ = Verifier::from_environment(options_);  // mostly null
   std::unique_ptr<OwnProgram> program_;                                              // null unless it is offered
   WaitLog wait_log_;  // of the thread that reads messages

@@ -6,7 +6,6 @@
 #include "client/connect.hpp"
 #include "penstock/client.hpp"
 #include "penstock/detail/fork.hpp"
-#include "penstock/detail/tasks/task_context.hpp"
 #include "proto/link/token.hpp"
 #include "proto/random.hpp"
 
@@ -24,12 +23,11 @@ client::DriverOptions driver_options(const ClientOptions& given) {
   options.max_bytes = given.max_bytes.at_least(1, "ClientOptions::max_bytes");
   options.shared_memory = given.shared_memory;
   options.upload = given.upload;
-  options.exact_build = given.exact_build;
   options.show_elements = given.show_elements;
   options.show_output = given.show_output;
   options.threads_per_process =
-      given.threads_per_process.value_or(0).count_at_least(0, "ClientOptions::threads_per_process");
-  options.watches_threads = !given.threads_per_process && task_context().host == nullptr;
+      given.threads_per_process.value_or(1).count_at_least(0, "ClientOptions::threads_per_process");
+  options.may_share = !given.threads_per_process || options.threads_per_process == 0;
   options.loop = given.loop ? given.loop.get() : LoopThread().loop();
   return options;
 }

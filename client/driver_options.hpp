@@ -30,11 +30,11 @@ struct DriverOptions {
   bool upload = false;           // offers this program to workers that do not have it
   bool has_own_workers = false;  // of a local cluster: users do not start others for it
   std::shared_ptr<Loop> loop;
-  bool exact_build = false;          // as in ClientOptions
-  bool show_elements = false;        // the same
+  bool show_elements = false;        // as in ClientOptions
   bool show_output = false;          // the same
-  unsigned threads_per_process = 0;  // 0: unlimited
-  bool watches_threads = false;      // the log says when two tasks first share a process
+  unsigned threads_per_process = 1;  // 0: unlimited
+  bool may_share = true;             // workers without a supervisor may run its tasks, until it calls set_up()
+  bool needs_processes = true;       // false: the workers themselves serve only this client
   bool has_thread_workers = false;   // its tasks run in this process
   std::string tenant = {};           // for the client of an own process's tasks
 };

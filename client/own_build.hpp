@@ -1,6 +1,6 @@
 // A worker may run the same program as the client, but with another version of one of the program's own shared
 // libraries. Its results could then differ. So the client's Driver adds the versions of these libraries to each plan,
-// and the scheduler prefers workers that have the same ones.
+// and the scheduler uses only workers that have the same ones.
 #pragma once
 
 #include <algorithm>
@@ -21,9 +21,6 @@ namespace penstock::client {
 // unloaded. Thread-safe.
 class OwnBuild {
  public:
-  // `is_exact` is ClientOptions::exact_build. With it, tasks never run on workers that have other versions.
-  explicit OwnBuild(bool is_exact) : is_exact_(is_exact) {}
-
   // Adds the libraries to the plan, unless it has only tasks that workers know by name. Those are not this program's
   // code, so its libraries do not count for them.
   void add_to(v1::PlanDefinition& plan) {
@@ -32,7 +29,7 @@ class OwnBuild {
     const std::uint64_t now = detail::library_generation();
     const detail::MutexLock lock(mutex_);
     if (std::exchange(generation_, now) != now) libraries_ = detail::own_libraries();
-    plan.set_exact_build(is_exact_);
+    plan.set_exact_build(true);
     for (const detail::Library& library : libraries_) {
       v1::Version& version = *plan.add_libraries();
       version.set_name(library.name);
@@ -58,7 +55,6 @@ class OwnBuild {
   }
 
  private:
-  const bool is_exact_;
   std::atomic<std::uint64_t> told_generation_{0};
   detail::Mutex mutex_;
   // This is the value of library_generation() when libraries_ was listed.

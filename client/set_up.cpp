@@ -1,8 +1,11 @@
 // Implements Client::set_up(). The call only becomes part of the client's next tenant (tenant.hpp). The processes that
-// make it start when a task needs them.
+// make it start when a task needs them. This file also notes the calls of run_on_all() that later processes repeat.
+#include <exception>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/bring.hpp"
 #include "client/driver.hpp"
@@ -13,7 +16,6 @@
 #include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
 #include "penstock/task_error.hpp"
-#include "proto/features.hpp"
 
 namespace penstock {
 namespace {
@@ -68,12 +70,6 @@ void client::Driver::set_up(SetUp call) {
     wait_until_settled();
     return call_here(call);
   }
-  {
-    const detail::MutexLock lock(mutex_);
-    if (!state_.gives_processes) {
-      throw Error(proto_features::needs_upgrade(options_.address, proto_features::kOwnProcesses));
-    }
-  }
   const std::optional<SetUp> copy = verifier_ ? std::optional(call) : std::nullopt;
   tenants_.add(std::move(call));
   call_plans_.clear();
@@ -85,6 +81,30 @@ void client::Driver::set_up(SetUp call) {
   } catch (const Error& error) {
     log().warn("PENSTOCK_VERIFY: the function of set_up() fails in this program: {}", detail::printable(error.what()));
   }
+}
+
+std::shared_ptr<client::RepeatedCall> Client::repeat_later(const std::vector<WorkerInfo>& workers,
+                                                           const detail::CallSpec& call,
+                                                           detail::CallArguments arguments) const {
+  auto stage = detail::make_stage(*call.entry, arguments.constants_of(call));
+  if (!stage.ok()) throw Error(std::string(stage.status().message()));
+  std::string input;
+  try {
+    input = whole_input_of(arguments);
+  } catch (const Error&) {
+    return nullptr;  // The tasks fail with the same error.
+  }
+  return driver().repeat_later({*std::move(stage), std::move(input), arguments.take_uses(), true},
+                               usable_workers(workers));
+}
+
+void Client::note_task_of(const std::shared_ptr<client::RepeatedCall>& call, detail::CellPtr task) {
+  if (call != nullptr) call->add_task(std::move(task));
+}
+
+std::shared_ptr<client::RepeatedCall> client::Driver::repeat_later(SetUp call, std::vector<std::string> processes) {
+  if (!options_.task_key.empty() || options_.has_thread_workers) return nullptr;
+  return tenants_.repeat(std::move(call), std::move(processes));
 }
 
 std::string client::Driver::tenant_key() const {

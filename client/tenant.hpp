@@ -13,11 +13,12 @@
 
 namespace penstock::client {
 
-// One call of Client::set_up().
+// One call of Client::set_up() or run_on_all().
 struct SetUp {
   detail::Stage stage;
   std::string input;
   detail::Few<std::shared_ptr<const void>> uses = {};  // objects that the input refers to
+  bool is_repeated = false;                            // it is a call of run_on_all()
 };
 
 // It never changes. Its processes end when the last pointer to it is gone.

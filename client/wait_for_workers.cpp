@@ -57,7 +57,9 @@ std::vector<std::string> Client::usable_workers(const std::vector<WorkerInfo>& w
   const bool has_choice = std::ranges::any_of(workers, runs_this_program);
   std::vector<std::string> names;
   for (const WorkerInfo& worker : workers) {
-    if (has_choice ? runs_this_program(worker) : !worker.leaving) names.push_back(worker.name);
+    if (has_choice ? !runs_this_program(worker) : worker.leaving) continue;
+    names.push_back(worker.name);
+    names.insert(names.end(), worker.processes.begin(), worker.processes.end());
   }
   return names;
 }

@@ -11,6 +11,7 @@
 #include "proto/failure_message.hpp"
 #include "proto/limits.hpp"
 #include "proto/peer_clock.hpp"
+#include "proto/process_names.hpp"
 #include "proto/resources.hpp"
 #include "proto/text.hpp"
 #include "proto/values/value_reader.hpp"
@@ -276,8 +277,8 @@ std::exception_ptr error_of(Failure&& failure) {
   if (!raised && (failure.type == proto_limits::kOutage || failure.type == proto_limits::kTooLarge))
     failure.type.clear();
   return make_task_error({kind_of(failure.kind), std::move(failure.type), std::move(failure.text),
-                          std::move(failure.task), std::move(failure.worker), failure.attempt, outage, "",
-                          std::move(failure.output), detail::decode_exception(failure.cause)});
+                          std::move(failure.task), proto_processes::public_name(failure.worker), failure.attempt,
+                          outage, "", std::move(failure.output), detail::decode_exception(failure.cause)});
 }
 
 }  // namespace penstock::client::wire

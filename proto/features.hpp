@@ -18,14 +18,13 @@ struct Feature {
 
 inline constexpr Feature kManyStreams{"many streams", "show more than 200 streams of a program"};
 inline constexpr Feature kStreamEnds{"stream ends", "show streams that have ended"};
-inline constexpr Feature kBuilds{"builds", "compare the libraries of workers, which ClientOptions::exact_build needs"};
+inline constexpr Feature kBuilds{"builds", "compare the libraries of workers"};
 inline constexpr Feature kProfiles{"profiles", "profile streams"};
 inline constexpr Feature kAbandonedTasks{"abandoned tasks", "tell which unwanted tasks still run"};
 inline constexpr Feature kUnits{"units", "give named units of resources to tasks"};
 inline constexpr Feature kOutput{"output", "forward the output of tasks, which ClientOptions::show_output needs"};
 inline constexpr Feature kOwnAnswers{"own answers", "mark its answers, which tells them from those of a proxy"};
-inline constexpr Feature kOwnProcesses{
-    "own processes", "give a client its own processes, which set_up() and ClientOptions::threads_per_process need"};
+inline constexpr Feature kOwnProcesses{"own processes", "give a client its own processes"};
 inline constexpr Feature kFutureCounts{"future counts", "show the futures of a program"};
 inline constexpr Feature kGaps{"gaps", "insert results into the inputs of other tasks"};
 

@@ -158,7 +158,7 @@ class Driver {
   void perform(SendOutput& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendProcessOrders& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendSetUps& action) PENSTOCK_REQUIRES(mutex_);
-  void perform(SendSharedProcess& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendRepeatedCall& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendHeartbeats& action) PENSTOCK_REQUIRES(mutex_);
   void perform(CloseClient& action) PENSTOCK_REQUIRES(mutex_);
   void perform(CloseWorker& action) PENSTOCK_REQUIRES(mutex_);

@@ -212,9 +212,9 @@ void Driver::perform(SendSetUps& action) {
   }
 }
 
-void Driver::perform(SendSharedProcess& action) {
-  if (auto* peer = peer_of(action.client)) {
-    peer->append(kItemBytes, [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+void Driver::perform(SendRepeatedCall& action) {
+  if (auto* peer = peer_of(action.worker)) {
+    peer->append(kItemBytes + action.call.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
   }
 }
 

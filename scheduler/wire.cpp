@@ -100,6 +100,7 @@ WorkerJoined joined_of(WorkerId worker, v1::WorkerHello& hello) {
   event.task_key = std::move(*hello.mutable_task_key());
   event.build = build_of(hello.build());
   event.starts_processes = hello.starts_processes();
+  event.is_embedded = !hello.supervised();
   event.parent = hello.own().parent();
   event.tenant = hello.own().tenant();
   event.site = hello.site();
@@ -134,7 +135,6 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.clock = batch.clock_ns();
     event.shows_output = hello.shows_output();
     event.is_resumable = batch.has_resume();
-    event.watches_threads = hello.watches_threads();
     event.is_reconnecting = hello.is_reconnecting();
     events.emplace_back(std::move(event));
   } else {
@@ -144,8 +144,13 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     events.emplace_back(ClientCodeChanged{client, {batch.code().modules().begin(), batch.code().modules().end()}});
   }
   for (auto& tenant : *batch.mutable_tenants()) {
-    events.emplace_back(
-        TenantDefined{client, tenant.key(), tenant.threads_per_process(), std::move(*tenant.mutable_set_ups())});
+    events.emplace_back(TenantDefined{client, tenant.key(), tenant.threads_per_process(),
+                                      std::move(*tenant.mutable_set_ups()), tenant.may_share()});
+  }
+  for (v1::RepeatedCall& call : *batch.mutable_calls()) {
+    CallRepeated event{client, call.tenant(), call.number(), {call.processes().begin(), call.processes().end()}};
+    if (call.is_decided()) event.call = std::move(*call.mutable_call());
+    events.emplace_back(std::move(event));
   }
   for (auto& plan : *batch.mutable_plans()) {
     PlanDefined event{client,
@@ -162,7 +167,6 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.nodes.assign(plan.nodes().begin(), plan.nodes().end());
     event.libraries = versions_of(plan.libraries());
     event.signatures = versions_of(plan.signatures());
-    event.exact_build = plan.exact_build();
     event.tenant = plan.tenant();
     event.code = code_of(event.definition);
     events.emplace_back(std::move(event));
@@ -211,7 +215,8 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
                                     std::move(*get.mutable_signature()), get.lost()});
     }
     if (request.published()) events.emplace_back(NamesAsked{client, request.id()});
-    if (request.workers()) events.emplace_back(WorkersAsked{client, request.id(), request.tenant()});
+    if (request.workers())
+      events.emplace_back(WorkersAsked{client, request.id(), request.tenant(), request.names_processes()});
     if (request.retire().empty()) continue;
     WorkersRetired event{client, request.id(), {}};
     for (auto& name : *request.mutable_retire()) event.names.push_back(std::move(name));

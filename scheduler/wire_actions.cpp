@@ -70,10 +70,6 @@ void add(ClientInbox& inbox, SendWait&& action) {
 
 void add(ClientInbox& inbox, SendWarning&& action) { inbox.batch.add_warnings(std::move(action.text)); }
 
-void add(ClientInbox& inbox, SendSharedProcess&& action) {
-  inbox.batch.set_tasks_share_process(std::move(action.worker));
-}
-
 void add(ClientInbox& inbox, SendOutput&& action) {
   v1::TaskOutput& output = *inbox.batch.add_output();
   output.set_worker(std::move(action.worker));
@@ -98,6 +94,7 @@ void add(ClientInbox& inbox, SendWorkers&& action) {
     info.set_leaving(worker.leaving);
     info.set_waiting(worker.waiting);
     info.set_is_foreign(worker.is_foreign);
+    for (std::string& process : worker.processes) info.add_processes(std::move(process));
     proto_resources::encode(worker.resources, {}, *info.mutable_resources());
   }
 }
@@ -202,11 +199,19 @@ void add(WorkerInbox& inbox, SendProcessOrders&& action) {
     ordered.set_name(std::move(process.name));
     ordered.set_tenant(std::move(process.tenant));
     ordered.set_threads(process.threads);
+    ordered.set_is_optional(process.is_optional);
+    ordered.set_siblings(process.siblings);
   }
 }
 
 void add(WorkerInbox& inbox, SendSetUps&& action) {
   inbox.batch.mutable_tenant()->set_set_ups(std::move(action.set_ups));
+}
+
+void add(WorkerInbox& inbox, SendRepeatedCall&& action) {
+  v1::RepeatedCall& call = *inbox.batch.add_calls();
+  call.set_number(action.number);
+  call.set_call(std::move(action.call));
 }
 
 void add(WorkerInbox& inbox, const SendGoneClient& action) {

@@ -15,6 +15,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/limits.hpp"
+#include "proto/process_names.hpp"
 #include "proto/profile/thread_work.hpp"
 #include "worker/crash/crash_handler.hpp"
 #include "worker/output/standard_streams.hpp"
@@ -179,7 +180,7 @@ void Executor::Thread::run() {
   const CrashStack crash_stack(number_);
   Driver& driver = *threads_.driver;
   detail::TaskContext& context = detail::task_context();
-  context.worker = threads_.cluster.worker;
+  context.worker = proto_processes::public_name(threads_.cluster.worker);
   context.host = this;
   if (threads_.openmp_threads > 0) limit_openmp_on_this_thread(threads_.openmp_threads);
   proto_profile::TaskWork& work = proto_profile::task_work();

@@ -117,7 +117,7 @@ class Link::Session final : public Outbox {
 Link::Link(LinkOptions options, std::shared_ptr<Driver> driver)
     : options_(std::move(options)),
       driver_(std::move(driver)),
-      set_ups_(options_.identity.tenant.empty() ? nullptr : std::make_shared<SetUps>()),
+      set_ups_(options_.identity.supervised ? std::make_shared<SetUps>(!options_.identity.tenant.empty()) : nullptr),
       bind_(set_ups_ ? after_set_ups(set_ups_, options_.bind) : options_.bind),
       link_(link_options(options_), *this) {}
 
@@ -170,7 +170,7 @@ std::shared_ptr<proto_link::Poller> Link::poller() {
 void Link::up(const std::shared_ptr<SchedulerLink::Session>& transport, const v1::Welcome& welcome) {
   if (!proto_features::has(welcome, proto_features::kOwnProcesses)) {
     // Such a scheduler would give an own process the tasks of all clients, and would never end it.
-    if (set_ups_)
+    if (!options_.identity.tenant.empty())
       return link_.hang_up(proto_features::needs_upgrade(options_.scheduler, proto_features::kOwnProcesses), true);
     if (options_.orders) options_.orders->send(v1::ProcessOrders().SerializeAsString());
   }
@@ -221,6 +221,9 @@ void Link::received(SchedulerLink::Inbox& inbox) {
                        .has_other_threads = options_.channel == nullptr});  // otherwise they are the program's
   }
   if (set_ups_ && inbox.batch.has_tenant()) set_ups_->define(inbox.batch.tenant().set_ups(), options_.bind);
+  for (const v1::RepeatedCall& call : inbox.batch.calls()) {
+    if (set_ups_) set_ups_->repeat(call.number(), call.call(), options_.bind);
+  }
   if (options_.orders && inbox.batch.has_processes())
     options_.orders->send(inbox.batch.processes().SerializeAsString());
   wire::decode(inbox, bind_, inbound_);

@@ -98,7 +98,7 @@ class Link final : private SchedulerLink::Owner {
 
   const LinkOptions options_;
   const std::shared_ptr<Driver> driver_;
-  const std::shared_ptr<SetUps> set_ups_;  // null unless this is an own process of a client
+  const std::shared_ptr<SetUps> set_ups_;  // null without a supervisor
   const Binder bind_;                      // its plans run the set-ups first
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> leaving_{false};

@@ -50,6 +50,7 @@ WorkerParts parts_of(const Environment& environment) {
   parts.launcher = environment.settings.launcher;
   parts.parent = environment.settings.parent;
   parts.tenant = environment.settings.tenant;
+  parts.siblings = environment.settings.siblings;
   parts.site = environment.settings.site;
   parts.leaves_at = environment.settings.leaves_at;
   parts.orders = OrderSender::open(environment.orders_fd);

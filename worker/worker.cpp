@@ -52,10 +52,10 @@ WorkerOptions completed(WorkerOptions options) {
 }
 
 // Leaves half of the descriptors to connections and users' functions.
-worker::ValueStoreLimits value_limits(const WorkerOptions& options) {
+worker::ValueStoreLimits value_limits(const WorkerOptions& options, unsigned siblings) {
   rlimit descriptors{};
   getrlimit(RLIMIT_NOFILE, &descriptors);
-  return {*options.max_value_bytes, static_cast<std::size_t>(descriptors.rlim_cur / 2)};
+  return {*options.max_value_bytes / std::max(siblings, 1U), static_cast<std::size_t>(descriptors.rlim_cur / 2)};
 }
 
 proto_resources::Allocation resources_of(const WorkerOptions& options) {
@@ -125,10 +125,10 @@ std::string worker::default_worker_name() {
 struct Worker::State {
   State(WorkerOptions completed_options, worker::WorkerParts parts)
       : options(std::move(completed_options)),
-        driver(std::make_shared<worker::Driver>(worker::CoreOptions{static_cast<std::uint32_t>(options.threads),
-                                                                    options.threads * worker::kMaxQueuedPerThread},
-                                                std::make_shared<worker::ValueStore>(value_limits(options)),
-                                                options.supervised)),
+        driver(std::make_shared<worker::Driver>(
+            worker::CoreOptions{static_cast<std::uint32_t>(options.threads),
+                                options.threads * worker::kMaxQueuedPerThread},
+            std::make_shared<worker::ValueStore>(value_limits(options, parts.siblings)), options.supervised)),
         channel(parts.channel),
         black_box(std::move(parts.black_box)),
         openmp_threads(parts.openmp_threads),

@@ -28,6 +28,7 @@ struct WorkerParts {
   std::string tenant = {};                        // the same
   std::chrono::milliseconds leaves_at{0};         // the same
   std::string site = {};                          // the same
+  unsigned siblings = 1;                          // the same
 };
 
 // Returns a unique name of host name, process id and random letters.

@@ -220,7 +220,8 @@ std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options,
       .no_code = detail::is_in_extension()
                      ? "Load libraries with tasks before you call Client::local(), and do not replace their files"
                      : "Load libraries with tasks before you call penstock::init(), so that the workers load them too",
-      .no_resources = "Give the workers resources with LocalOptions::resources"};
+      .no_resources = "Give the workers resources with LocalOptions::resources",
+      .has_single_threads = options.client.threads_per_process.value_or(1) != 0};
   if (!options.through.empty()) {
     server.address = "0.0.0.0";
     server.core.no_worker_timeout = {};  // the next worker may wait in the engine's queue for any time
@@ -259,16 +260,22 @@ Client Client::local(LocalOptions options) {
   if (has_engine && (!processes || options.workers == 0)) {
     throw Error("LocalOptions::through needs worker processes and their number: set `workers`, and do not set `mode`");
   }
-  // Only the workers of an engine have several threads without the program having asked for them.
-  const bool watches_threads = has_engine && !options.threads;
+  auto connection = detail::driver_options(options.client);
+  // Threads can share a model only within one worker.
+  if (processes && connection.threads_per_process == 0 && options.workers == 0 && !options.threads &&
+      options.resources.empty() && options.memory_limit == 0) {
+    options.workers = 1;
+    options.threads = 0;
+  }
   if (!options.threads) options.threads = has_engine ? 0 : 1;
   options.threads->at_least(0, "LocalOptions::threads");
   options.memory_limit.at_least(0, "LocalOptions::memory_limit");
   if (options.workers.at_least(0, "LocalOptions::workers") == 0) options.workers = worker::usable_cpus();
-  auto connection = detail::driver_options(options.client);
-  connection.watches_threads = connection.watches_threads && watches_threads;
   connection.has_thread_workers = !processes;
-  if (!processes && connection.threads_per_process > 0) {  // this is the only process
+  // Any other client gets processes of its own, so the workers themselves can serve this one.
+  connection.needs_processes = processes && connection.threads_per_process > 0 &&
+                               (*options.threads == 0 || *options.threads > connection.threads_per_process);
+  if (!processes && !connection.may_share) {  // this is the only process
     options.workers = 1;
     options.threads = connection.threads_per_process;
   }

@@ -392,7 +392,7 @@ bool is_well(const json& overview) {
 std::string summary(const json& overview) {
   std::uint64_t threads = 0, running = 0;
   for (const json& worker : overview["workers"]) {
-    if (!worker.contains("own_process")) threads += worker["threads"].get<std::uint64_t>();
+    threads += worker["threads"].get<std::uint64_t>();
     running += worker["running"].get<std::uint64_t>();
   }
   const bool is_exact = overview.value("errors_recent_is_exact", overview["errors_recent"] < kKeptErrors);

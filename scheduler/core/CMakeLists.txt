@@ -11,6 +11,7 @@ penstock_library(penstock_scheduler_core
   dispatch.cpp
   families.cpp
   followers.cpp
+  growth.cpp
   invariants.cpp
   lane.cpp
   lifetimes.cpp
@@ -24,6 +25,7 @@ penstock_library(penstock_scheduler_core
   pools.cpp
   programs.cpp
   quarantine.cpp
+  repeated_calls.cpp
   resources.cpp
   result_table.cpp
   rights.cpp

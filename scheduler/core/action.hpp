@@ -82,9 +82,10 @@ struct WorkerInfo {
   std::uint64_t done = 0;
   std::uint64_t failed = 0;
   bool leaving = false;
-  std::uint64_t waiting = 0;  // tasks that wait for other tasks
-  Resources resources;        // all of them, free or not
-  bool is_foreign = false;    // it cannot run the functions of the client that has asked
+  std::uint64_t waiting = 0;                // tasks that wait for other tasks
+  Resources resources;                      // all of them, free or not
+  bool is_foreign = false;                  // it cannot run the functions of the client that has asked
+  std::vector<std::string> processes = {};  // that it can run for this client, except for the first one
 };
 
 struct SendWorkers {
@@ -123,6 +124,8 @@ struct SendProcessOrders {
     std::string name;
     std::string tenant;
     std::uint32_t threads;
+    bool is_optional = false;    // it starts only when the memory has room
+    std::uint32_t siblings = 1;  // the most processes that its tenant can get there
   };
   WorkerId worker;
   std::vector<Process> processes;
@@ -134,10 +137,11 @@ struct SendSetUps {
   std::string set_ups;  // as in TenantDefined
 };
 
-// Two tasks of the client run at the same time on the worker with this name. A session gets it only once.
-struct SendSharedProcess {
-  ClientId client;
-  std::string worker;
+// The worker makes this call before its next task, unless it has had one with this number.
+struct SendRepeatedCall {
+  WorkerId worker;
+  std::uint32_t number;
+  std::string call;  // as in CallRepeated
 };
 
 // The worker can free these stored values.
@@ -246,6 +250,6 @@ using Action =
     std::variant<SendPlan, SendForgetPlan, SendTask, SendCancel, SendOutcome, SendFree, SendGoneClient, SendWorkers,
                  SendAnswer, SendNameAsked, SendRetire, SendProgramRequest, DropProgram, SendOrders, RefuseReport,
                  SendLaunch, SendClusterState, SendWait, SendWarning, SendOutput, SendProcessOrders, SendSetUps,
-                 SendSharedProcess, SendUnpin, SendHeartbeats, CloseClient, CloseWorker, Log>;
+                 SendRepeatedCall, SendUnpin, SendHeartbeats, CloseClient, CloseWorker, Log>;
 
 }  // namespace penstock::scheduler

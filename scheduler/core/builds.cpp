@@ -1,26 +1,42 @@
 // The part of the scheduler's Core for workers that have a client's program, but other versions of its shared
-// libraries. Their results may differ. So tasks prefer workers with the client's versions, and the client gets a
-// warning if they run on others. With the option exact_build, they never do.
+// libraries. Their results may differ, so they get no tasks of that client. If only its tasks load a library, the
+// version of the first result counts.
 //
 // A Kit lists the code, libraries and resources that a worker has, or that a task needs. A pool is the workers with one
 // kit, and a lane is a queue of a client's tasks with the same needs. conflict() returns a library that has different
 // versions in two lists, or null.
 #include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "scheduler/core/state.hpp"
 #include "scheduler/core/wording.hpp"
 
 namespace penstock::scheduler {
+namespace {
+
+// A client remembers the versions of this many libraries.
+constexpr std::size_t kMostMetLibraries = 10'000;
+
+// Tasks that workers know by name are not the client's code, so their libraries may be replaced while it runs.
+bool runs_code_of_client(const Kit& needed) {
+  return std::ranges::any_of(needed.modules, [](const std::string& module) { return !module.starts_with(kNamedTask); });
+}
+
+}  // namespace
 
 // Handles a worker whose libraries have changed while it runs, and moves it to the pool of its new kit. If the change
-// conflicts with a task on that worker, the run becomes void, so the task runs again. But if no better worker can take
-// the task, and exact_build is not set, the client only gets a warning.
+// conflicts with a task on that worker, the run becomes void, so the task runs again.
 void Core::State::on(BuildChanged& event) {
   // hear() notes that the worker is alive, and returns null if it is unknown.
   Worker* const worker = hear(event.worker);
   if (worker == nullptr) return;
   worker->build = shortened(event.build.name, kLongestBuild);
   worker->own_libraries = std::move(event.build.own);
+  worker->accepted_by = {};
+  worker->rejected_by.clear();
+  needs_dispatch = true;
   Kit kit = worker->pool != nullptr ? worker->pool->kit : Kit();
   const Versions before = std::exchange(kit.libraries, std::move(event.build.libraries));
   if (before == kit.libraries) return;
@@ -38,33 +54,22 @@ void Core::State::on(BuildChanged& event) {
   };
   while (Task* const follower = worker->followers.find_if(has_conflict))
     recall_followers(*follower, /*may_have_run=*/true);
-  // Find the tasks whose libraries fitted this worker before the change, but no longer do.
   for (Task* task = worker->assigned.front(); task != nullptr; task = TaskList::next(*task)) {
     compare_pools(*task->lane);
-    const Requirement& needed = *task->lane->requirement;
-    if (conflict(before, needed.kit.libraries) != nullptr || conflict(kit.libraries, needed.kit.libraries) == nullptr)
-      continue;
-    // `needed.pools` can run the task. `has_other_libraries` says that even these have the wrong versions.
-    const bool has_better_worker = !task->is_pinned() && !needed.pools.empty() && !needed.has_other_libraries;
-    if (has_better_worker || needed.kit.exact_build || kit.exact_build) {
-      std::get<Assigned>(task->state).is_void = true;
-    } else {
-      warn_of_libraries(*task, *worker, kit);
-    }
+    if (has_conflict(*task)) std::get<Assigned>(task->state).is_void = true;
   }
   // Some lanes may have gained or lost their only suitable worker.
   consider_all_waits();
   dispatch_all();
 }
 
-// Warns if the workers of a lane differ in a library. If the client has not loaded that library, nothing says which
-// version is right.
+// Warns if the workers of named tasks differ in a library. Nothing says which version is right.
 void Core::State::compare_pools(Lane& lane) {
   // A lane is compared only once after each change of the pools.
   if (std::exchange(lane.compared_pools, pools.changes()) == pools.changes()) return;
   Client& client = *lane.client;
   const Requirement& needed = *lane.requirement;
-  if (needed.kit.modules.empty() || needed.has_other_libraries) return;
+  if (needed.kit.modules.empty()) return;
   // First log the workers that have the code, but that the tasks avoid because of their libraries.
   pools.for_each_pool([&](const Pool& pool) {
     if (!has_all(pool.kit.modules, needed.kit.modules) || conflict(pool.kit.libraries, needed.kit.libraries) == nullptr)
@@ -73,6 +78,7 @@ void Core::State::compare_pools(Lane& lane) {
                                " with " + other_libraries_text(pool.kit, needed.kit));
   });
   // Then compare the pools that do run the tasks with each other.
+  if (runs_code_of_client(needed.kit)) return;
   Versions seen;
   for (const Pool* pool : needed.pools) {
     if (const Version* const library = conflict(seen, pool->own_libraries);
@@ -85,17 +91,52 @@ void Core::State::compare_pools(Lane& lane) {
   }
 }
 
-// Warns the client that its task runs with other libraries than its own. `had` is the kit of the worker.
-void Core::State::warn_of_libraries(const Task& task, const Worker& worker, const Kit& had) {
-  Client& client = *task.lane->client;
-  if (now < client.library_warnings.next()) return;
-  const std::string differences = other_libraries_text(had, task.plan->kit);
-  if (differences.empty() || !client.library_warnings.allows(now)) return;
-  const std::string text = "run on worker " + in_quotes(worker.name) + ", which has " + differences +
-                           ". Their results may differ. Start workers with the same libraries, or set "
-                           "ClientOptions::exact_build to wait for them";
-  log(Log::Level::kWarning, "tasks of client " + in_quotes(client.name) + " " + text);
-  emit(SendWarning{client.id, "tasks " + text});
+// Call it for a result. Returns false if the worker has another version of a library than an earlier result of the same
+// account. Otherwise the worker's versions count from now on.
+bool Core::State::accepts_libraries(const Task& task, Worker& worker) {
+  const Kit& needed = task.plan->kit;
+  const ClientId account = task.lane->account.client;
+  if (worker.own_libraries.empty() || worker.accepted_by == account || !runs_code_of_client(needed)) return true;
+  Client* const client = clients.find(account);
+  if (client == nullptr) return true;
+  Versions unlisted = worker.own_libraries;
+  std::erase_if(unlisted, [&](const Version& each) { return find_version(needed.libraries, each.first) != nullptr; });
+  if (const Version* const met = conflict(unlisted, client->met_libraries)) {
+    std::erase_if(worker.rejected_by, [this](const auto& each) { return clients.find(each.first) == nullptr; });
+    worker.rejected_by[account] = other_libraries_text({.libraries = unlisted}, {.libraries = {*met}});
+    return false;
+  }
+  if (client->met_libraries.size() < kMostMetLibraries) client->met_libraries.merge(unlisted);
+  worker.accepted_by = account;
+  return true;
+}
+
+bool Core::State::has_wrong_library(const Worker& worker, const Lane& lane) {
+  return worker.rejected_by.contains(lane.account.client) && runs_code_of_client(lane.requirement->kit);
+}
+
+// Fails the tasks that have long waited for a worker with the libraries of the earlier results.
+void Core::State::review_libraries() {
+  if (workers.find_if([](const Worker& any) { return !any.rejected_by.empty(); }) == nullptr) return;
+  std::vector<std::pair<Task*, const Worker*>> stranded;
+  for_each_waiting_lane([&](const Lane& lane) {
+    const auto suits = [&](const Worker& any) {
+      const std::string& pinned_to = lane.placement.pinned_to;
+      return lane.requirement->includes(any.pool) && (pinned_to.empty() || pinned_to == any.name);
+    };
+    const auto is_right = [&](const Worker& any) { return suits(any) && !has_wrong_library(any, lane); };
+    const Worker* const wrong = now - lane.served >= options.code_timeout ? workers.find_if(suits) : nullptr;
+    if (wrong == nullptr || workers.find_if(is_right) != nullptr) return;
+    for (Task* task = lane.waiting.front(); task != nullptr; task = TaskList::next(*task))
+      stranded.emplace_back(task, wrong);
+  });
+  for (const auto& [task, worker] : stranded) {
+    fail(*task, FailureKind::kCodeNotAvailable,
+         "code not available: worker " + in_quotes(worker->family_name) + " has " +
+             worker->rejected_by.at(task->lane->account.client) +
+             ", which earlier tasks of this program have used. Give all workers the same libraries, and run the "
+             "program again");
+  }
 }
 
 }  // namespace penstock::scheduler

@@ -16,6 +16,7 @@
 #include "scheduler/core/lane.hpp"
 #include "scheduler/core/plan_table.hpp"
 #include "scheduler/core/program.hpp"
+#include "scheduler/core/repeated_calls.hpp"
 #include "scheduler/core/task_index.hpp"
 #include "scheduler/core/types.hpp"
 
@@ -35,7 +36,6 @@ struct Client {
   std::string name;
   Rights rights;
   detail::WarningLimit logged_refusals{std::chrono::seconds(1)};
-  detail::WarningLimit library_warnings{std::chrono::minutes(1)};
   detail::WarningLimit mixture_warnings{std::chrono::minutes(1)};
   detail::WarningLimit store_warnings{std::chrono::minutes(1)};
   detail::WarningLimit interruption_warnings{std::chrono::minutes(10)};
@@ -68,9 +68,12 @@ struct Client {
   std::string no_program;               // why the program that it offers was refused
   ModuleSet modules;                    // as in ClientCodeChanged
   bool counts_foreign_workers = false;  // while it has no others
-  bool watches_threads = false;         // as in ClientJoined, until it was told
   bool knows_of_unable_worker = false;  // it was told that a worker cannot start own processes
-  bool knows_of_interleaving = false;   // it was told that other tasks run in a process while one waits
+  bool knows_of_full_memory = false;    // it was told that further processes do not start
+  std::string sharing_tenant;           // its tenant with Tenant::may_share, if it has one
+  Versions met_libraries;               // that it has not loaded itself, as its first results have used them
+  bool has_repeated_calls = false;      // here or in a tenant
+  RepeatedCalls calls;                  // for its tasks without a tenant
 
   // Whether none of its tasks may start. A client that is away may have been killed.
   bool is_paused() const { return is_behind || absence; }
@@ -87,7 +90,7 @@ struct Client {
   bool has_use_for(const Kit& kit) const {
     const auto named = std::ranges::lower_bound(kit.modules, kNamedTask);
     const bool has_named_tasks = named != kit.modules.end() && named->starts_with(kNamedTask);
-    return has_code_on(kit) || (has_named_tasks && !(program != nullptr && kit.exact_build));
+    return has_code_on(kit) || (has_named_tasks && !(program != nullptr && kit.is_uploaded));
   }
 
   // Returns null for an unknown number. Caches the last plan, because consecutive tasks mostly have the same one.

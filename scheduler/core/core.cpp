@@ -29,6 +29,7 @@ void Core::handle(Event&& event, TimePoint now, std::vector<Action>& out) {
     if (state_->needs_dispatch) state_->dispatch_all();
     state_->send_followers();
   }
+  if (!state_->crowded_tenants.empty()) state_->grow_slots();
   state_->unpin_needless_results();
   state_->out = nullptr;
 }

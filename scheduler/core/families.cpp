@@ -56,7 +56,7 @@ void Core::State::dissolve_if_needless(Family& family) {
   Worker* const parent = family.parent();
   if (family.has_own_processes() || (parent != nullptr && !family.slots.empty())) return;
   const std::string name = family.name;
-  changed_families.erase(name);
+  std::erase(changed_families, &family);
   families.erase(name);
   if (parent == nullptr) return;
   parent->family = nullptr;
@@ -64,22 +64,32 @@ void Core::State::dissolve_if_needless(Family& family) {
   needs_dispatch = true;
 }
 
-// The credit of each member depends on the tasks of all others.
-void Core::State::refresh_family(Family& family) {
-  family.busy_threads = family.count_busy_threads();
+// The credit of each member depends on whether the family has a free thread. While that stays the same, a change of one
+// member concerns no other.
+void Core::State::refresh_family(Family& family, Worker* only_changed) {
+  if (!std::exchange(family.has_changed, true)) changed_families.push_back(&family);
+  if (only_changed != nullptr) {
+    const bool had_free_thread = family.has_free_thread();
+    family.busy_threads -= std::exchange(only_changed->counted_threads, only_changed->busy_threads());
+    family.busy_threads += only_changed->counted_threads;
+    if (family.has_free_thread() == had_free_thread) return;
+  } else {
+    for (Worker* const member : family.members) member->counted_threads = member->busy_threads();
+    family.busy_threads = family.count_busy_threads();
+  }
   for (Worker* const member : family.members) {
     if (member->pool == nullptr) continue;
     const Credit credit = credit_of(options, *member);
     if (credit != member->credit) set_credit(*member, credit);
   }
-  changed_families.insert(family.name);
 }
 
 void Core::State::dispatch_in_families() {
   while (!changed_families.empty()) {
-    Family& family = families.at(*changed_families.begin());
+    Family& family = *changed_families.front();
     dispatch_in(family);
-    changed_families.erase(family.name);
+    family.has_changed = false;
+    changed_families.erase(changed_families.begin());
   }
 }
 

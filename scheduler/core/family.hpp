@@ -11,11 +11,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "scheduler/core/pools.hpp"
+#include "scheduler/core/repeated_calls.hpp"
 #include "scheduler/core/types.hpp"
 #include "scheduler/core/worker.hpp"
 
@@ -28,7 +30,22 @@ struct Tenant {
   std::string set_ups = {};
   bool is_used = false;     // tasks wait, or have come since the last heartbeat
   std::uint64_t since = 0;  // the moment at which `is_used` last became true
+  bool may_share = false;
+  RepeatedCalls calls = {};
+  std::set<std::string> small_families = {};  // these may be able to start further processes for it
+  bool is_crowded = false;                    // it is in Core::State::crowded_tenants
+
+  // Its processes divide the threads of a worker among them.
+  std::uint32_t threads_of_process(const Worker& parent) const {
+    return threads_per_process == 0 ? parent.threads : std::min(threads_per_process, parent.threads);
+  }
+  std::uint32_t most_processes(const Worker& parent) const {
+    return (parent.threads - 1) / threads_of_process(parent) + 1;
+  }
 };
+
+// A worker takes the first tenant of a further client even beyond CoreOptions::max_tenants, up to this multiple of it.
+inline constexpr std::size_t kClientsPerTenant = 16;
 
 inline bool is_tenant_key(std::string_view key) {
   constexpr std::size_t kLength = 32;
@@ -42,6 +59,9 @@ struct Family {
   struct Slot {
     std::string failure = {};
     TimePoint failed_at = {};
+    std::uint32_t processes = 1;  // that are ordered: see growth.cpp
+    std::uint32_t required = 1;   // These start even if the memory has no room.
+    TimePoint grown_at = {};
   };
 
   std::string name;                        // of the parent
@@ -52,6 +72,7 @@ struct Family {
   // A member has a thread and tasks for it. Then no member gets tasks in advance, because it would keep its threads
   // without a new decision about the shares.
   bool is_contended = false;
+  bool has_changed = false;  // it is in Core::State::changed_families
 
   Worker* parent() const {
     const auto found = std::ranges::find(members, false, &Worker::is_own_process);
@@ -62,16 +83,55 @@ struct Family {
 
   std::size_t count_busy_threads() const {
     std::size_t busy = 0;
-    for (const Worker* const member : members) {
-      if (!member->absence) busy += std::min<std::size_t>(member->active_tasks(), member->threads);
-    }
+    for (const Worker* const member : members) busy += member->busy_threads();
     return busy;
+  }
+  // Returns whether the parent has been asked for processes of this tenant, and none of them has connected yet.
+  bool awaits_first_process(const std::string& tenant) const {
+    const auto slot = slots.find(tenant);
+    return slot != slots.end() && slot->second.failure.empty() && parent() != nullptr && parent()->pool != nullptr &&
+           std::ranges::count(members, tenant, &Worker::tenant) == 0;
   }
   std::size_t running_slots() const {
     return static_cast<std::size_t>(
         std::ranges::count_if(slots, [](const auto& slot) { return slot.second.failure.empty(); }));
   }
 };
+
+// Calls visit() for a worker and for the other members of its family.
+template <typename Visit>
+void for_each_member(const Worker& worker, Visit visit) {
+  if (worker.family == nullptr) return visit(worker);
+  for (const Worker* const member : worker.family->members) visit(*member);
+}
+
+// Returns the worker under which the dashboard shows this one.
+inline Worker& shown_as(Worker& worker) {
+  Worker* const parent = worker.is_own_process() ? worker.family->parent() : nullptr;
+  return parent != nullptr ? *parent : worker;
+}
+
+inline void count_outcome(Worker& worker, bool has_failed) {
+  ++(has_failed ? worker.failed : worker.done);
+  if (Worker& parent = shown_as(worker); &parent != &worker)
+    ++(has_failed ? parent.failed_in_family : parent.done_in_family);
+}
+
+// Returns the row of the dashboard that a thread of this process usually has among those of its parent.
+inline std::uint32_t row_of(const Worker& process, std::uint32_t thread, const Worker& parent) {
+  return ((process.number - 1) * process.threads + thread) % parent.threads;
+}
+
+// The processes of several clients have the same usual rows, so a long run takes any row that was free at its beginning.
+inline Timeline& timeline_of(Worker& worker, std::uint32_t thread, TimePoint begin, Duration run) {
+  Worker& shown = shown_as(worker);
+  if (&shown == &worker) return worker.timelines[thread];
+  Timeline& usual = shown.timelines[row_of(worker, thread, shown)];
+  const auto is_free = [&](const Timeline& row) { return row.end() <= begin + Timeline::kVisible; };
+  if (run < Timeline::kVisible || is_free(usual)) return usual;
+  const auto free = std::ranges::find_if(shown.timelines, is_free);
+  return free != shown.timelines.end() ? *free : usual;
+}
 
 // Returns the pool whose accounts pay for the time of a worker, which must be in a pool. An own process uses that of its
 // parent, so that clients have the same shares with and without own processes.

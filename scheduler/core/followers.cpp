@@ -114,10 +114,13 @@ bool Core::State::may_follow(const Task& task, const Worker& worker) const {
   if (common_worker_of(*task.edges) != &worker || !is_short(options, plan)) return false;
   // The scheduler must decide about these tasks at the moment when they can start.
   if (!plan.resources.empty() || task.deadline != TimePoint::max() || lane.placement != Placement{}) return false;
-  if (task.is_pinned() && task.affinity->near != worker.name) return false;
+  const auto is_named = [&](const std::string& name) {
+    return name == worker.name || (worker.number == 1 && name == worker.family_name);
+  };
+  if (task.is_pinned() && !is_named(task.affinity->near)) return false;
   if (lane.client->is_paused() || !has_room_for_results(*lane.client, 0)) return false;
-  if (!needs.includes(worker.pool) || needs.has_other_libraries || !worker.health->quarantines.empty() ||
-      worker.leaves_at < now + kLeastTimeLeft || has_task_that_needs_idle_worker(*worker.pool))
+  if (!needs.includes(worker.pool) || !worker.health->quarantines.empty() || worker.leaves_at < now + kLeastTimeLeft ||
+      has_task_that_needs_idle_worker(*worker.pool))
     return false;
 
   // The task must not wait longer for a thread of this worker than it would need to reach another one.
@@ -144,7 +147,6 @@ void Core::State::promote_follower(Task& task) {
   Assigned assigned{&worker, charge_of(options, *task.plan, worker), was.since, task.attempt, was.waits};
   assigned.wait_began = now;
   if (worker.pool != nullptr) assigned.paid = shares_of(worker).begin(task.lane->account, task.plan->mean_run);
-  if (task.lane->client->watches_threads) note_shared_process(task, worker);
   attach(task, std::move(assigned));
   ++statistics.counters.dispatched;
 }

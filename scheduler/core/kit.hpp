@@ -52,8 +52,9 @@ struct Kit {
   Resources resources;
   Versions libraries = {};
   Versions signatures = {};
-  bool exact_build = false;  // the plan and the worker must have the same libraries
   std::string tenant = {};   // the key of the tenant whose own process the worker is, or the plan needs
+  bool may_share = false;    // the worker has no supervisor, or such a worker may run the plan despite its tenant
+  bool is_uploaded = false;  // the worker runs an uploaded program
 
   friend auto operator<=>(const Kit&, const Kit&) = default;
 };
@@ -61,11 +62,12 @@ struct Kit {
 // Returns whether a worker that has `had` has the code and the resources for a plan that needs `needed`.
 inline bool suffices(const Kit& had, const Kit& needed) {
   return has_all(had.modules, needed.modules) && covers(had.resources, needed.resources) &&
-         conflict(had.signatures, needed.signatures) == nullptr &&
-         (!(needed.exact_build || had.exact_build) || conflict(had.libraries, needed.libraries) == nullptr);
+         conflict(had.signatures, needed.signatures) == nullptr && conflict(had.libraries, needed.libraries) == nullptr;
 }
 
 // Returns whether such a worker may run the plan itself.
-inline bool meets(const Kit& had, const Kit& needed) { return had.tenant == needed.tenant && suffices(had, needed); }
+inline bool meets(const Kit& had, const Kit& needed) {
+  return (had.tenant == needed.tenant || (had.may_share && needed.may_share)) && suffices(had, needed);
+}
 
 }  // namespace penstock::scheduler

@@ -59,7 +59,7 @@ Placement Core::State::note_interruption(Task& task) {
   task.interruptions = std::min<std::uint8_t>(task.interruptions + 1, UINT8_MAX - 1);
   if (task.interruptions >= kSuspiciousInterruptions) {
     warn_rarely(*task.lane, &Client::interruption_warnings,
-                interrupted_task_text(*task.plan->label, task.interruptions, run, worker.name));
+                interrupted_task_text(*task.plan->label, task.interruptions, run, worker.family_name));
   }
   return placement;
 }

@@ -3,6 +3,7 @@
 #include <functional>
 
 #include "proto/limits.hpp"
+#include "proto/process_names.hpp"
 #include "scheduler/core/state.hpp"
 #include "scheduler/core/wording.hpp"
 
@@ -77,14 +78,14 @@ void Core::State::lose_worker(Worker& worker, std::string_view why) {
     note_loss(worker, why);
   }
   if (worker.retired && !(worker.answered && clean)) remember_retired(worker.name);
-  const bool took_work = worker.pool != nullptr;
+  const bool took_work = worker.pool != nullptr && !worker.is_own_process();
   withdraw(worker);
   // A worker that has left returns only if its supervisor reports that it restarts the process.
   if (const auto found = awaited.find(worker.name); found != awaited.end() && found->second.until == TimePoint::max())
     found->second.until = now + options.exit_report_timeout;
   worker.lost_followers = lose_followers(worker);
   const bool fresh_report = has_fresh_report(worker);
-  if (presumed_dead && fresh_report) history.retract_exit(worker.name, *presumed_dead);
+  if (presumed_dead && fresh_report) history.retract_exit(worker.family_name, *presumed_dead);
   if (worker.leaving || worker.is_alive) {
     settle_without_blame(worker);
   } else if (fresh_report && worker.exit_report->stack_follows) {
@@ -129,6 +130,8 @@ void Core::State::forget_worker(Worker& worker) {
     if (worker.has_plan[slot]) plans.at_slot(slot).holders.erase(worker.id);
   }
   workers_by_name.erase(worker.name);
+  if (worker.is_own_process()) --own_processes;
+  if (!worker.is_alive) forget_calls_of(worker);
   if (worker.family != nullptr) leave_family(worker);
   take_abandoned(worker, {.cancels = worker.cancels});  // other workers may share its resources
   worker.stock.reset();
@@ -268,21 +271,26 @@ Placement Core::State::blame(Task& task, Involvement how, const std::string& wor
     return placement;
   }
   // A trial on a worker that the task avoids does count. Otherwise the task could kill it again and again.
-  const bool is_excused = how.is_trial && !placement.has_failed_on(worker);
+  const std::string witness = proto_processes::parts_of(worker).worker;
+  const bool is_excused = how.is_trial && !placement.has_failed_on(witness);
   // A certain death takes the place of a presumed one, so that only certain ones fail the task.
   const bool replaces = !how.is_presumed && task.presumed > 0 && task.blamed + 1 >= options.max_lost_workers;
   if (!is_excused) replaces ? --task.presumed : ++task.blamed;
   if (is_own_fault(report) || is_excused)
-    note_failure_on(worker, task, is_excused, "it died: " + cause_of_death(report));
-  if (is_excused) placement.tried.push_back(worker);
-  if (!is_excused && (is_own_fault(report) || is_repeated)) placement.avoided.push_back(worker);
+    note_failure_on(witness, task, is_excused, "it died: " + cause_of_death(report));
+  if (is_excused) placement.tried.push_back(witness);
+  if (!is_excused && (is_own_fault(report) || is_repeated)) placement.avoided.push_back(witness);
   return placement;
 }
 
 void Core::State::fail_lost(Task& task, bool was_running, std::string_view worker, const WorkerExited* report) {
   const std::uint32_t before = task.blamed - (was_running ? 1 : 0);
+  const auto tenant = tenants.find(task.plan->kit.tenant);
+  const bool could_share_memory =
+      tenant != tenants.end() ? tenant->second.threads_per_process != 0 : options.advice.has_single_threads;
+  const std::string name = proto_processes::public_name(std::string(worker));
   Failure failure{.kind = FailureKind::kWorkerLost,
-                  .text = worker_lost_text(worker, task, was_running, before, report),
+                  .text = worker_lost_text(name, task, was_running, before, report, could_share_memory),
                   .task = *task.plan->label,
                   .worker = std::string(worker),
                   .attempt = task.attempt};
@@ -300,8 +308,8 @@ void Core::State::fail_lost(Task& task, bool was_running, std::string_view worke
   forget(task);
 }
 
-void Core::State::note_exit(const std::string& worker, TimePoint at, const WorkerExited* report) {
-  WorkerExitSnapshot exit{worker, at, cause_of_death(report)};
+void Core::State::note_exit(const std::string& process, TimePoint at, const WorkerExited* report) {
+  WorkerExitSnapshot exit{proto_processes::parts_of(process).worker, at, cause_of_death(report)};
   if (report != nullptr) {
     std::map<std::pair<std::string, std::string>, std::uint64_t> running;
     for (const TaskId id : report->running) {
@@ -310,7 +318,7 @@ void Core::State::note_exit(const std::string& worker, TimePoint at, const Worke
     for (const auto& [task, number] : running) exit.running.push_back({task.first, task.second, number});
     exit.output = report->last_lines + report->stack;
   }
-  const auto successor = workers_by_name.find(worker);
+  const auto successor = workers_by_name.find(process);
   if (successor != workers_by_name.end()) exit.back = std::max(successor->second->joined - at, Duration{0});
   history.exited(std::move(exit));
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/process_names.hpp"
 #include "scheduler/core/state.hpp"
 
 namespace penstock::scheduler {
@@ -28,7 +29,7 @@ void Core::State::on(TasksPrinted& event) {
     return;
   }
   client->output_bytes += bytes;
-  emit(SendOutput{client->id, worker->name, std::move(event.lines), event.dropped});
+  emit(SendOutput{client->id, proto_processes::public_name(worker->name), std::move(event.lines), event.dropped});
 }
 
 // Gives each client a new allowance for output, and tells it how many lines were dropped.

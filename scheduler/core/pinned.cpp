@@ -17,7 +17,8 @@ void Core::State::place_pinned(Task& task) {
   Worker* const worker = found != workers_by_name.end() ? found->second : nullptr;
   // A plan without modules runs no function of a user. It gives a broadcast value to the process that needs it.
   const bool is_users = !needed.modules.empty();
-  if (worker == nullptr || worker->leaving || (is_users ? worker->tenant != needed.tenant : worker->pool == nullptr)) {
+  const auto serves = [&] { return worker->tenant == needed.tenant || (worker->is_embedded && needed.may_share); };
+  if (worker == nullptr || worker->leaving || (is_users ? !serves() : worker->pool == nullptr)) {
     return fail(task, FailureKind::kNoWorker, no_such_worker_text(task.affinity->near));
   }
   if (const Kit& kit = worker->pool != nullptr ? worker->pool->kit : worker->kit; !suffices(kit, needed)) {
@@ -28,8 +29,7 @@ void Core::State::place_pinned(Task& task) {
     if (task.lane->placement.pinned_to != worker->name) requeue(task, {.pinned_to = worker->name});
     return dispatch_from(*task.lane);
   }
-  // Other tasks wait for a broadcast value, so it needs no room. And a worker with other libraries sees no lane of this
-  // client.
+  // Other tasks wait for a broadcast value, so it needs no room.
   if (worker->assigned.size() >= worker->threads * options.max_prefetch) {
     return fail(task, FailureKind::kRefused, too_many_pinned_text(worker->name, worker->assigned.size()));
   }

@@ -6,6 +6,7 @@
 //
 // - A pinned task needs its own worker (pinned.cpp).
 // - The task avoids workers on which it would probably fail, if there are others (standings.cpp).
+// - The worker must have the libraries with which earlier tasks have run (builds.cpp).
 // - The worker must live long enough for it (lifetimes.cpp).
 // - A long task leaves other accounts their shares of the threads (shares.hpp).
 // - The worker must have the task's resources free. A task that runs alone needs a worker without any other task.
@@ -81,6 +82,7 @@ void Core::State::place(Task& task, Placement placement) {
 bool Core::State::may_take(const Lane& lane, const Worker& worker) const {
   const Placement& placement = lane.placement;
   if (!placement.pinned_to.empty() && placement.pinned_to != worker.name) return false;
+  if (!worker.rejected_by.empty() && has_wrong_library(worker, lane)) return false;
   if (lane.client->is_paused() || placement.awaits_process || !has_what_it_needs(lane, worker) ||
       is_held_back(lane, worker) || suitability(lane, worker) == Suitability::kUnsuitable)
     return false;

@@ -23,6 +23,12 @@ void Core::State::on(PlanDefined& event) {
     return;
   }
   ClientPlan& defined = client->plans[event.plan];
+  const Account account = account_of(*client, event);
+  // A worker without a supervisor does not know the tenant of its task, which the tasks of that task need too.
+  const Client* const cause = client->is_of_tasks ? clients.find(account.client) : nullptr;
+  if (cause != nullptr && event.tenant.empty() && !event.modules.empty()) event.tenant = cause->sharing_tenant;
+  if (const auto tenant = tenants.find(event.tenant); tenant != tenants.end())
+    event.may_share = tenant->second.may_share;
   defined.refusal = refusal_for(event);
   if (!defined.refusal.empty()) {
     log(Log::Level::kWarning, "a plan of client " + in_quotes(client->name) + " is refused: " + defined.refusal);
@@ -40,7 +46,7 @@ void Core::State::on(PlanDefined& event) {
   if (event.modules.empty()) client->keeps_values = true;  // plans without modules store values on workers
   ++plan.references;
   defined.plan = &plan;
-  defined.lane = &lane_for(*client, {plan.requirement, event.priority, account_of(*client, event)});
+  defined.lane = &lane_for(*client, {plan.requirement, event.priority, account});
 }
 
 void Core::State::on(PlanMeasured& event) {
@@ -50,7 +56,7 @@ void Core::State::on(PlanMeasured& event) {
   Plan* const plan = plans.find(event.plan);
   if (plan == nullptr) return;  // released with its last task
   if (!plan->owner.nodes.empty()) {
-    streams.measured(plan->owner.client, plan->owner.nodes, event, worker->name, now);
+    streams.measured(plan->owner.client, plan->owner.nodes, event, worker->family_name, now);
   }
   for (std::size_t i = 0; i < std::min(plan->stages.size(), event.stages.size()); ++i) {
     plan->stages[i].figures.add(event.stages[i]);
@@ -81,7 +87,7 @@ std::string Core::State::refusal_for(const PlanDefined& event) const {
            ", its limit. A plan stays while it has tasks, or futures whose results are stored on workers. Destroy the "
            "futures that you do not need any more";
   }
-  if (pools.requirement_count() >= options.max_module_sets && !pools.has_requirement(event.kit())) {
+  if (pools.requirement_count() >= options.max_module_sets + tenants.size() && !pools.has_requirement(event.kit())) {
     return "the plans in the scheduler need " + counted(pools.requirement_count(), "different set") +
            " of modules and resources, its limit";
   }

@@ -25,16 +25,8 @@ void part(Pool& pool, Requirement& requirement) {
   std::erase(pool.requirements, &requirement);
 }
 
-// Joins them, unless the requirement has better pools.
 void offer_pool(Pool& pool, Requirement& requirement) {
-  if (!meets(pool.kit, requirement.kit)) return;
-  const bool differs = conflict(pool.kit.libraries, requirement.kit.libraries) != nullptr;
-  if (differs != requirement.has_other_libraries) {
-    if (differs && !requirement.pools.empty()) return;
-    while (!requirement.pools.empty()) part(*requirement.pools.back(), requirement);
-    requirement.has_other_libraries = differs;
-  }
-  join(pool, requirement);
+  if (meets(pool.kit, requirement.kit)) join(pool, requirement);
 }
 
 }  // namespace
@@ -65,7 +57,7 @@ Requirement& Pools::require(const Kit& kit) {
   if (requirement == nullptr) {
     requirement = std::make_unique<Requirement>();
     requirement->kit = kit;
-    choose_pools(*requirement);
+    for (const auto& [had, pool] : pools_) offer_pool(*pool, *requirement);
   }
   ++requirement->references;
   return *requirement;
@@ -78,10 +70,6 @@ void Pools::release(Requirement& requirement) {
   while (!requirement.pools.empty()) part(*requirement.pools.back(), requirement);
   const Kit key = std::move(requirement.kit);
   requirements_.erase(key);
-}
-
-void Pools::choose_pools(Requirement& requirement) {
-  for (const auto& [had, pool] : pools_) offer_pool(*pool, requirement);
 }
 
 bool Pools::admit(Worker& worker, const Kit& kit, const std::vector<ModuleInfo>& modules) {
@@ -112,10 +100,7 @@ bool Pools::withdraw(Worker& worker) {
   if (--pool.workers > 0) return false;
   ++changes_;
   const auto removed = pools_.extract(pool.kit);
-  for (Requirement* requirement : pool.requirements) {
-    std::erase(requirement->pools, &pool);
-    if (requirement->pools.empty()) choose_pools(*requirement);
-  }
+  for (Requirement* requirement : pool.requirements) std::erase(requirement->pools, &pool);
   return true;
 }
 
@@ -139,8 +124,9 @@ Kit kit_of(const WorkerJoined& worker) {
           worker.resources,
           worker.build.libraries,
           std::move(signatures),
-          is_uploaded_worker(worker.tenant.empty() ? worker.name : worker.parent),
-          worker.tenant};
+          worker.tenant,
+          worker.is_embedded && worker.tenant.empty(),
+          is_uploaded_worker(worker.tenant.empty() ? worker.name : worker.parent)};
 }
 
 }  // namespace penstock::scheduler

@@ -47,11 +47,10 @@ struct Pool {
 
 struct Requirement {
   Kit kit;
-  std::uint64_t references = 0;      // plans and lanes that use it
-  LaneList lanes;                    // those with waiting tasks; no worker with room may take one of them
-  std::vector<Pool*> pools;          // that meet it; those with other libraries only if there are no others
-  bool has_other_libraries = false;  // these pools have
-  std::size_t next_pool = 0;         // where the next search begins
+  std::uint64_t references = 0;  // plans and lanes that use it
+  LaneList lanes;                // those with waiting tasks; no worker with room may take one of them
+  std::vector<Pool*> pools;      // that meet it
+  std::size_t next_pool = 0;     // where the next search begins
 
   // As of the last sample of the load; see scaling.cpp.
   std::uint64_t backlog = 0;               // tasks that wait, here or on a worker, while no thread is free for them
@@ -113,8 +112,6 @@ class Pools {
   }
 
  private:
-  void choose_pools(Requirement& requirement);
-
   std::map<Kit, std::unique_ptr<Pool>> pools_;
   std::map<Kit, std::unique_ptr<Requirement>> requirements_;
   std::size_t workers_ = 0;

@@ -5,6 +5,8 @@
 // is why a few failures in a row suffice for a suspicion. But the inputs may be at fault, so a suspected worker keeps
 // working, and only its failures do not count. The next run of such a task decides: if it succeeds on another worker,
 // the first one is broken, and if it fails there too, the suspicion ends without a message.
+//
+// A worker and its own processes run on one machine, so they have one record, under the name of the worker.
 #include <algorithm>
 #include <chrono>
 #include <string>
@@ -114,14 +116,15 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
   const bool fails_here_too = own != record.streaks.end();
   const bool has_just_recovered = fails_here_too && own->second.failures > 0;
   if (fails_here_too && own->second.is_reported) {
-    log(Log::Level::kWarning, "worker " + in_quotes(worker.name) + " runs " + in_quotes(function.label) + " again");
+    log(Log::Level::kWarning,
+        "worker " + in_quotes(worker.family_name) + " runs " + in_quotes(function.label) + " again");
   }
   if (fails_here_too) {
     own->second.end();
     own->second.has_succeeded = true;
   }
   if (std::exchange(record.failed_for, {}) != ClientId{}) {
-    failing.erase(worker.name);
+    failing.erase(worker.family_name);
     needs_dispatch = true;
   }
   if (!record.quarantines.empty()) {
@@ -133,10 +136,10 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
     // that does not.
     if (quarantine != nullptr && quarantine->state == Trust::kSuspected && quarantine->function == function &&
         task.assigned()->is_trial)
-      acquit(worker.name, account);
+      acquit(worker.family_name, account);
     if (std::erase_if(record.quarantines, [&](const auto& each) { return each.second.function == function; }) > 0 ||
         quarantine != nullptr)
-      note_quarantines(worker.name);
+      note_quarantines(worker.family_name);
   }
   if (!failing.empty() && failing.size() <= kMostFailing) renew_doubts(function);
   // A retry proves nothing if the function fails now and then on all workers, and neither does a trial during an
@@ -144,7 +147,7 @@ void Core::State::note_success_on(Worker& worker, const Task& task) {
   const Placement& placement = task.lane->placement;
   if (has_just_recovered || (fails_here_too && placement.tried.empty())) return;
   placement.for_each_witness([&](const std::string& name) {
-    if (name != worker.name) add_proof(name, task);
+    if (name != worker.family_name) add_proof(name, task);
   });
 }
 
@@ -228,7 +231,7 @@ void Core::State::review_quarantines() {
   std::erase_if(awaited, [this](const auto& each) { return now >= each.second.until; });
   if (awaits_workers_until && now >= *awaits_workers_until) awaits_workers_until.reset();
   for (auto record = health.begin(); record != health.end();) {
-    const bool is_known = workers_by_name.contains(record->first);
+    const bool is_known = workers_by_name.contains(record->first) || families.contains(record->first);
     if (is_known) record->second.seen = now;
     if (!is_known && (record->second.streaks.empty() || now - record->second.seen > kHealthMemory)) {
       quarantined.erase(record->first);

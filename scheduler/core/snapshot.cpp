@@ -18,8 +18,8 @@ WorkerSnapshot show(const Worker& worker, TimePoint now) {
   shown.memory_limit = worker.memory_limit;
   shown.cpu = worker.cpu;
   shown.assigned = worker.assigned.size();
-  shown.done = worker.done;
-  shown.failed = worker.failed;
+  shown.done = worker.done + worker.done_in_family;
+  shown.failed = worker.failed + worker.failed_in_family;
   shown.leaving = worker.leaving;
   shown.waiting = worker.waiting;
   shown.resources = worker.resources;
@@ -29,10 +29,9 @@ WorkerSnapshot show(const Worker& worker, TimePoint now) {
   shown.output = worker.output;
   shown.build = worker.build;
   shown.abandoned = worker.abandoned;
-  shown.is_own_process = worker.is_own_process();
   for (const auto& [account, quarantine] : worker.health->quarantines) {
     const FailureStreak* const streak = worker.health->proven_streak(quarantine.function);
-    if (streak != nullptr) shown.broken = broken_worker_text(worker.name, quarantine.function.label, *streak);
+    if (streak != nullptr) shown.broken = broken_worker_text(worker.family_name, quarantine.function.label, *streak);
   }
   for (auto& [name, amount] : shown.free) amount = std::max<std::int64_t>(amount, 0);
   for (const Timeline& timeline : worker.timelines) shown.timeline.push_back(timeline.spans(now));
@@ -88,6 +87,25 @@ void add_abandoned(const Worker& worker, const PeerTable<ClientId, Client>& clie
   std::ranges::stable_sort(to, {}, &RunningSnapshot::begin);
 }
 
+// Adds an own process to the figures of its parent.
+void add_process(const Worker& process, std::vector<RunningSnapshot> running, const Worker& parent,
+                 WorkerSnapshot& to) {
+  to.memory += process.memory;
+  to.cpu += process.cpu;
+  to.assigned += process.assigned.size();
+  to.waiting += process.waiting;
+  to.abandoned += process.abandoned;
+  if (!process.output.empty()) to.output = process.output;
+  for (RunningSnapshot& task : running) {
+    task.thread = row_of(process, task.thread, parent);
+    const auto is_taken = [&] { return std::ranges::count(to.running, task.thread, &RunningSnapshot::thread) > 0; };
+    for (std::uint32_t tries = 1; tries < parent.threads && is_taken(); ++tries)
+      task.thread = (task.thread + 1) % parent.threads;
+    to.running.push_back(std::move(task));
+  }
+  std::ranges::stable_sort(to.running, {}, &RunningSnapshot::begin);
+}
+
 ClientSnapshot show(const Client& client) {
   return {client.id, client.name, client.waiting, client.assigned, client.done, client.failed, client.joined};
 }
@@ -122,17 +140,28 @@ Snapshot Core::snapshot(TimePoint now) const {
   state_->statistics.fill(result, now);
   state_->streams.fill(result);
   const StreamIndex streams(result.streams);
+  const auto all_running_on = [&](const Worker& worker) {
+    std::vector<RunningSnapshot> running = running_on(worker, state_->tasks, streams);
+    add_abandoned(worker, state_->clients, running);
+    return running;
+  };
   state_->workers.for_each([&](const Worker& worker) {
     if (worker.absence) {
       result.waiting += worker.assigned.size();
       return;
     }
-    result.workers.push_back(show(worker, now));
-    result.workers.back().running = running_on(worker, state_->tasks, streams);
-    add_abandoned(worker, state_->clients, result.workers.back().running);
-    result.workers.back().memory_history = state_->history.memory_of(worker.name);
     result.assigned += worker.assigned.size();
-    result.running += result.workers.back().busy_threads();
+    // An own process has an entry only while its parent is missing.
+    const Worker* const parent = worker.is_own_process() ? worker.family->parent() : nullptr;
+    if (parent != nullptr && !parent->absence) return;
+    WorkerSnapshot& shown = result.workers.emplace_back(show(worker, now));
+    shown.running = all_running_on(worker);
+    shown.memory_history = state_->history.memory_of(worker.name);
+    for_each_member(worker, [&](const Worker& member) {
+      if (!worker.is_own_process() && member.is_own_process() && !member.absence)
+        add_process(member, all_running_on(member), worker, shown);
+    });
+    result.running += shown.busy_threads();
   });
   state_->clients.for_each([&](const Client& client) {
     result.clients.push_back(show(client));

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "proto/process_names.hpp"
 #include "scheduler/core/state.hpp"
 
 namespace penstock::scheduler {
@@ -33,10 +34,10 @@ Standing standing_of(const std::string& worker, const WorkerHealth& health, cons
 
 // A broken worker runs only one trial at a time. A trial that waits for other tasks does not count.
 bool runs_a_trial(const Worker& worker) {
-  for (const Task* task = worker.assigned.front(); task != nullptr; task = TaskList::next(*task)) {
-    if (task->assigned()->is_trial && !task->assigned()->waits) return true;
-  }
-  return false;
+  bool runs = false;
+  const auto is_trial = [](const Task& task) { return task.assigned()->is_trial && !task.assigned()->waits; };
+  for_each_member(worker, [&](const Worker& member) { runs = runs || member.assigned.find_if(is_trial) != nullptr; });
+  return runs;
 }
 
 }  // namespace
@@ -48,17 +49,23 @@ Standing Core::State::best_standing(const Requirement& requirement, const Prefer
   std::size_t others = requirement.workers();
   Standing best = Standing::kBroken;
   const auto consider = [&](const std::string& name) {
-    const auto found = workers_by_name.find(name);
-    if (found == workers_by_name.end() || !requirement.includes(found->second->pool)) return;
-    best = std::min(best, standing_of(name, *found->second->health, wanted));
-    --others;
+    const auto count = [&](const Worker& member) {
+      if (member.family_name != name || !requirement.includes(member.pool)) return;
+      best = std::min(best, standing_of(name, *member.health, wanted));
+      --others;
+    };
+    if (const auto family = families.find(name); family != families.end()) {
+      for (const Worker* const member : family->second.members) count(*member);
+    } else if (const auto found = workers_by_name.find(name); found != workers_by_name.end()) {
+      count(*found->second);
+    }
   };
   for (const std::string& name : quarantined) consider(name);
   wanted.placement.for_each_witness([&](const std::string& name) {
     if (!quarantined.contains(name)) consider(name);
   });
   // `failing` has the workers whose last task has failed. If more workers than these are left, one is sound anyway.
-  if (wanted.avoids_failing && others <= failing.size()) {
+  if (wanted.avoids_failing && others <= failing.size() + own_processes) {
     for (const std::string& name : failing) {
       if (!quarantined.contains(name) && !wanted.placement.has_failed_on(name)) consider(name);
     }
@@ -71,13 +78,20 @@ Standing Core::State::best_awaited_standing(const Requirement& requirement, cons
   if (awaits_workers_until) return Standing::kSound;
   static const WorkerHealth kNoFailures;
   Standing best = Standing::kBroken;
-  for (const auto& [name, worker] : awaited) {
-    if (!meets(worker.kit, requirement.kit)) continue;
+  const auto consider = [&](const std::string& name) {
     const auto record = health.find(name);
     best = std::min(best, standing_of(name, record != health.end() ? record->second : kNoFailures, wanted));
+  };
+  for (const auto& [name, worker] : awaited) {
+    if (meets(worker.kit, requirement.kit)) consider(proto_processes::parts_of(name).worker);
+    if (best == Standing::kSound) return best;
+  }
+  if (requirement.kit.tenant.empty()) return best;
+  for (const auto& [name, family] : families) {
+    if (family.awaits_first_process(requirement.kit.tenant)) consider(name);
     if (best == Standing::kSound) break;
   }
-  return best != Standing::kSound && is_process_starting(requirement.kit.tenant) ? Standing::kSound : best;
+  return best;
 }
 
 // Returns whether a sound worker other than this one can run the lane's tasks, now or soon.
@@ -94,7 +108,7 @@ Suitability Core::State::suitability(const Lane& lane, const Worker& worker) con
   if (worker.health->quarantines.empty() && placement.avoided.empty()) return Suitability::kSuitable;
   const Preferences wanted{placement, lane.account.client,
                            !placement.avoided.empty() && failing.size() <= kMostFailing};
-  const Standing standing = standing_of(worker.name, *worker.health, wanted);
+  const Standing standing = standing_of(worker.family_name, *worker.health, wanted);
   if (standing == Standing::kSound || !placement.pinned_to.empty()) return Suitability::kSuitable;
   const bool blames_input = lane.patience == Lane::Patience::kBlamesInput && standing != Standing::kBroken;
   if (blames_input || standing <= best_standing(*lane.requirement, wanted)) {
@@ -105,8 +119,8 @@ Suitability Core::State::suitability(const Lane& lane, const Worker& worker) con
   bool takes_trial = lane.is_trial_due;
   if (standing == Standing::kBroken) {
     takes_trial = worker.health->quarantine_for(wanted.account)->state == Quarantine::State::kOnTrial &&
-                  !placement.has_failed_on(worker.name) && !runs_a_trial(worker);
-  } else if (!placement.has_tried(worker.name) && placement.tried.size() < 2) {
+                  !placement.has_failed_on(worker.family_name) && !runs_a_trial(worker);
+  } else if (!placement.has_tried(worker.family_name) && placement.tried.size() < 2) {
     takes_trial = takes_trial || standing == Standing::kSuspected || lane.patience != Lane::Patience::kWaits;
   }
   return takes_trial && worker.credit == Credit::kIdle ? Suitability::kTrial : Suitability::kUnsuitable;
@@ -117,7 +131,8 @@ bool Core::State::is_trial(const Task& task, const Worker& worker) const {
   if (task.is_pinned()) return false;
   return suitability(*task.lane, worker) == Suitability::kTrial ||
          (worker.health->proven_streak(task.plan->function) != nullptr &&
-          !task.lane->placement.has_failed_on(worker.name) && has_other_sound_worker(*task.lane, worker.name));
+          !task.lane->placement.has_failed_on(worker.family_name) &&
+          has_other_sound_worker(*task.lane, worker.family_name));
 }
 
 // Returns for each account the workers that are sound for it, and have one of its tasks on a thread.
@@ -128,7 +143,7 @@ Core::State::WorkersOfAccounts Core::State::sound_workers_in_use() const {
     for (const Task* task = worker.assigned.front(); task != nullptr; task = TaskList::next(*task)) {
       const ClientId account = task->lane->account.client;
       if (is_running(*task) && !task->assigned()->is_trial && worker.health->quarantine_for(account) == nullptr)
-        accounts[account].insert(worker.name);
+        accounts[account].insert(worker.family_name);
     }
   });
   return accounts;

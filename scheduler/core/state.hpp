@@ -215,6 +215,7 @@ struct Core::State {
   void forget_retired();  // those that did not come back
   Worker* hear(WorkerId id);
   std::string refusal_for(const WorkerJoined& event) const;
+  bool is_full_for(const WorkerJoined& event) const;
   void replace_predecessor(const WorkerJoined& event);
   std::shared_ptr<Stock> stock_of(const Worker& worker);
   void admit(Worker& worker, const Kit& kit, const std::vector<ModuleInfo>& modules);
@@ -232,32 +233,42 @@ struct Core::State {
   std::vector<const Requirement*> requirements_of_used_tenants() const;
   void place_tenants(const Worker* joined = nullptr);
   bool place_tenants(Worker& worker, const std::vector<const Requirement*>& needs);
-  bool make_room_for_tenant(Family& family);
+  bool make_room_for_tenant(Family& family, bool is_first_of_client);
   void tell_of_unable_worker(const Tenant& tenant, const Worker& worker);
-  void tell_of_interleaving(const Worker& process);
   void send_process_orders(const Worker& worker);
   void review_tenants();
   ProcessWait process_wait_on(const Worker& worker, const Kit& needed) const;
   ProcessWait process_wait_of(const Kit& needed) const;
   WhyNobody why_no_process(const Kit& needed, const Worker* only = nullptr) const;
   bool awaits_own_process(Task& pinned);
-  bool is_process_starting(const std::string& tenant) const;
   void review_awaited_processes();
-  void list_own_processes(const Worker& parent, const std::string& key, std::vector<WorkerInfo>& to) const;
+  void list_own_processes(const Worker& parent, const WorkersAsked& event, std::vector<WorkerInfo>& to) const;
   Worker* parent_named(const std::string& name) const;  // the name can also be that of one of its own processes
+
+  // ---- growth.cpp
+  void note_crowding(const std::string& key);  // a task of this tenant waits for a thread
+  void grow_slots();
+  void review_growth();
+
+  // ---- repeated_calls.cpp
+  void on(CallRepeated& event);
+  void send_repeated_calls(const Lane& lane, Worker& worker);
+  void forget_calls_of(const Worker& worker);
 
   // ---- families.cpp
   Family& family_named(const std::string& parent);
   void join_family(Worker& worker, const std::string& parent);
   void leave_family(Worker& worker);
   void dissolve_if_needless(Family& family);
-  void refresh_family(Family& family);
+  void refresh_family(Family& family, Worker* only_changed = nullptr);
   void dispatch_in_families();
   void dispatch_in(Family& family);
 
   // ---- builds.cpp
   void on(BuildChanged& event);
-  void warn_of_libraries(const Task& task, const Worker& worker, const Kit& had);  // if they differ
+  bool accepts_libraries(const Task& task, Worker& worker);
+  static bool has_wrong_library(const Worker& worker, const Lane& lane);
+  void review_libraries();
   void compare_pools(Lane& lane);
 
   // ---- loss.cpp
@@ -279,7 +290,7 @@ struct Core::State {
   Placement blame(Task& task, Involvement how, const std::string& worker, const WorkerExited* report);
   void fail_lost(Task& task, bool was_running, std::string_view worker, const WorkerExited* report);
   LostWorker* find_lost(const std::string& name);
-  void note_exit(const std::string& worker, TimePoint at, const WorkerExited* report);
+  void note_exit(const std::string& process, TimePoint at, const WorkerExited* report);
 
   // ---- dispatch.cpp
   void dispatch_to(Pool& pool);
@@ -301,7 +312,6 @@ struct Core::State {
   Worker& nearest(const Task& task, Worker& other) const;
   void send_plan_once(Worker& worker, Plan& plan);
   void send_set_ups_once(Worker& worker);
-  void note_shared_process(const Task& task, const Worker& worker);
   void note_served(Lane& lane);
   void activate(Lane& lane);  // it has got its first waiting task
   void deactivate(Lane& lane);
@@ -451,6 +461,7 @@ struct Core::State {
   std::map<std::pair<std::string, std::uint64_t>, LostWorker> lost_workers;  // name, number
   std::map<std::string, TimePoint> retired;  // workers that may come back, by name: when they were lost
   std::uint64_t losses = 0;
+  std::size_t own_processes = 0;                             // among `workers`
   std::map<std::string, WorkerHealth> health;                // by the name of the worker
   std::set<std::string> quarantined;                         // the names whose record has a quarantine
   std::set<std::string> failing;                             // the same, with WorkerHealth::failed_for
@@ -463,7 +474,8 @@ struct Core::State {
   std::map<std::string, Launcher> launchers;                 // by name
   std::map<std::string, Tenant> tenants;                     // by key
   std::map<std::string, Family> families;                    // by the name of the parent
-  std::set<std::string> changed_families;                    // one of their members may have got room
+  std::vector<std::string> crowded_tenants;                  // they may need further processes after this event
+  std::vector<Family*> changed_families;                     // one of their members may have got room
   Demand demand;
   Deadlines deadlines;
   Statistics statistics;

@@ -67,7 +67,7 @@ void Core::State::release_tasks(Worker& worker) {
 // Takes back the presumed death of a worker: its entry in the dashboard, and the blame of its tasks.
 void Core::State::excuse(Worker& worker) {
   if (worker.absence && worker.absence->presumed_dead)
-    history.retract_exit(worker.name, *worker.absence->presumed_dead);
+    history.retract_exit(worker.family_name, *worker.absence->presumed_dead);
   for (auto& [id, run] : worker.strays) {
     if (Task* const task = tasks.find(id)) excuse(*task, run, worker);
   }

@@ -1,53 +1,35 @@
 // The part of the scheduler's Core that decides which workers run own processes for which tenants (family.hpp). As with
 // uploaded programs, processes start only when a task needs them, and each order lists all that a worker should run.
 #include <algorithm>
-#include <charconv>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "proto/process_names.hpp"
 #include "scheduler/core/state.hpp"
 #include "scheduler/core/wording.hpp"
 
 namespace penstock::scheduler {
 namespace {
 
-// The name of an own process is "PARENT+k3x9q2ab-2", with the beginning of its tenant's key and its number.
-constexpr std::size_t kKeyInName = 8;
-
-std::string name_of_process(const std::string& parent, const std::string& key, std::uint32_t number) {
-  return parent + "+" + key.substr(0, kKeyInName) + "-" + std::to_string(number);
-}
-
-struct ProcessName {
-  std::string parent;
-  std::uint32_t number = 1;
-};
-
-// The name of any other worker stands for its first own process.
-ProcessName parts_of_name(const std::string& name) {
-  const std::size_t plus = name.rfind('+');
-  const std::size_t dash = plus + 1 + kKeyInName;
-  if (plus == std::string::npos || dash >= name.size() || name[dash] != '-') return {name};
-  ProcessName parts{name.substr(0, plus)};
-  const char* const end = name.data() + name.size();
-  const auto [stop, error] = std::from_chars(name.data() + dash + 1, end, parts.number);
-  return error == std::errc() && stop == end ? parts : ProcessName{name};
-}
-
-// Divides the threads of the worker among the processes of a tenant.
-std::vector<SendProcessOrders::Process> processes_of(const Worker& parent, const std::string& key,
-                                                     const Tenant& tenant) {
-  const std::uint32_t most = tenant.threads_per_process == 0 ? parent.threads : tenant.threads_per_process;
+// Returns the first `count` processes of a tenant, or all if it can have fewer.
+std::vector<SendProcessOrders::Process> processes_of(const Worker& parent, const std::string& key, const Tenant& tenant,
+                                                     std::uint32_t count) {
+  const std::uint32_t most = tenant.most_processes(parent);
+  const std::uint32_t threads = tenant.threads_of_process(parent);
   std::vector<SendProcessOrders::Process> processes;
-  for (std::uint32_t left = parent.threads, number = 1; left > 0; left -= processes.back().threads, ++number) {
-    processes.push_back({name_of_process(parent.name, key, number), key, std::min(left, most)});
+  for (std::uint32_t i = 0; i < std::min(count, most); ++i) {
+    processes.push_back({.name = proto_processes::name_of(parent.name, key, i + 1),
+                         .tenant = key,
+                         .threads = std::min(parent.threads - i * threads, threads),
+                         .siblings = most});
   }
   return processes;
 }
 
 bool could_be_parent(const Worker& worker, const Kit& needed) {
-  return worker.pool != nullptr && !worker.is_own_process() && suffices(worker.pool->kit, needed);
+  return worker.pool != nullptr && !worker.is_own_process() && !(worker.is_embedded && needed.may_share) &&
+         suffices(worker.pool->kit, needed);
 }
 
 const Family::Slot* slot_of(const Worker& parent, const std::string& key) {
@@ -57,9 +39,10 @@ const Family::Slot* slot_of(const Worker& parent, const std::string& key) {
 }
 
 std::string unable_text(const Worker& worker) {
-  return "worker " + in_quotes(worker.name) +
-         " cannot start the processes that set_up() and threads_per_process need, " +
-         (worker.supervised ? "because its penstock-worker or its program is too old" : "because it has no supervisor");
+  return "worker " + in_quotes(worker.name) + " cannot start the processes that " +
+         (worker.supervised ? "each client gets, because its penstock-worker or its program is too old, or a wrapper "
+                              "has closed its descriptors"
+                            : "set_up() and threads_per_process need, because it has no supervisor");
 }
 
 constexpr const char* kAdviceForProcesses = "Start workers with penstock-worker, in the version that the program uses.";
@@ -70,7 +53,8 @@ constexpr const char* kAdviceForProcesses = "Start workers with penstock-worker,
 
 // A client that has begun a new session takes its tenants over, so that their processes keep running.
 void Core::State::on(TenantDefined& event) {
-  if (hear(event.client) == nullptr) return;
+  Client* const client = hear(event.client);
+  if (client == nullptr) return;
   if (!is_tenant_key(event.key) || (tenants.size() >= options.max_plans && !tenants.contains(event.key))) {
     ++statistics.counters.dropped_other;
     return;
@@ -78,6 +62,8 @@ void Core::State::on(TenantDefined& event) {
   const auto [found, is_new] =
       tenants.try_emplace(event.key, Tenant{event.client, event.threads_per_process, std::move(event.set_ups)});
   found->second.client = event.client;
+  if (is_new) found->second.may_share = event.may_share;
+  if (found->second.may_share) client->sharing_tenant = event.key;
 }
 
 void Core::State::on(TenantForgotten& event) {
@@ -162,8 +148,9 @@ bool Core::State::place_tenants(Worker& worker, const std::vector<const Requirem
     return std::pair(std::ranges::count_if(family.slots, is_of_client), tenant.since);
   };
   bool has_changed = false;
-  while (!keys.empty() && make_room_for_tenant(family)) {
+  while (!keys.empty()) {
     const std::string key = *std::ranges::min_element(keys, {}, rank_of);
+    if (!make_room_for_tenant(family, rank_of(key).first == 0)) break;
     std::erase(keys, key);
     family.slots.try_emplace(key);
     has_changed = true;
@@ -173,8 +160,9 @@ bool Core::State::place_tenants(Worker& worker, const std::vector<const Requirem
 }
 
 // If the family is full, evicts a tenant whose processes have neither tasks nor stored values. A heartbeat reports these
-// values, so the processes must have been idle for longer than that.
-bool Core::State::make_room_for_tenant(Family& family) {
+// values, so the processes must have been idle for longer than that. A client without any process does not wait for
+// an eviction, because the other clients may run for days.
+bool Core::State::make_room_for_tenant(Family& family, bool is_first_of_client) {
   if (family.running_slots() < options.max_tenants) return true;
   const auto is_idle = [&](const auto& slot) {
     const auto is_needed = [&](const Worker* member) {
@@ -184,7 +172,8 @@ bool Core::State::make_room_for_tenant(Family& family) {
            std::ranges::none_of(family.members, is_needed);
   };
   const auto idle = std::ranges::find_if(family.slots, is_idle);
-  if (idle == family.slots.end()) return false;
+  if (idle == family.slots.end())
+    return is_first_of_client && family.running_slots() < kClientsPerTenant * options.max_tenants;
   family.slots.erase(idle);
   return true;
 }
@@ -195,24 +184,17 @@ void Core::State::tell_of_unable_worker(const Tenant& tenant, const Worker& work
   emit(SendWarning{client.id, unable_text(worker) + ". It gets no tasks of this client. " + kAdviceForProcesses});
 }
 
-// A task that waits gives its thread away, because the tasks that it waits for might otherwise never run.
-void Core::State::tell_of_interleaving(const Worker& process) {
-  const auto tenant = tenants.find(process.tenant);
-  if (tenant == tenants.end() || tenant->second.threads_per_process != 1) return;
-  Client& client = *clients.find(tenant->second.client);
-  if (std::exchange(client.knows_of_interleaving, true)) return;
-  emit(SendWarning{client.id,
-                   "a task waits for other tasks. Meanwhile further tasks run in its process, although "
-                   "threads_per_process is 1. They may change its global variables, such as a random generator."});
-}
-
 void Core::State::send_process_orders(const Worker& worker) {
   if (!worker.starts_processes) return;
   SendProcessOrders orders{worker.id, {}};
   if (worker.family != nullptr) {
     for (const auto& [key, slot] : worker.family->slots) {
       if (!slot.failure.empty()) continue;
-      for (auto& process : processes_of(worker, key, tenants.at(key))) orders.processes.push_back(std::move(process));
+      std::uint32_t number = 0;
+      for (auto& process : processes_of(worker, key, tenants.at(key), slot.processes)) {
+        process.is_optional = ++number > slot.required;
+        orders.processes.push_back(std::move(process));
+      }
     }
   }
   emit(std::move(orders));
@@ -267,7 +249,12 @@ ProcessWait Core::State::process_wait_on(const Worker& worker, const Kit& needed
   if (!worker.starts_processes || !tenants.contains(needed.tenant)) return ProcessWait::kRefused;
   const Family::Slot* const slot = slot_of(worker, needed.tenant);
   if (slot == nullptr) return ProcessWait::kNoRoom;
-  return slot->failure.empty() ? ProcessWait::kStarting : ProcessWait::kRefused;
+  if (!slot->failure.empty()) return ProcessWait::kRefused;
+  // A process can have other libraries than its parent, because it has started later or a task has loaded them.
+  const auto differs = [&](const Worker* member) {
+    return member->tenant == needed.tenant && member->pool != nullptr && !suffices(member->pool->kit, needed);
+  };
+  return std::ranges::any_of(worker.family->members, differs) ? ProcessWait::kNone : ProcessWait::kStarting;
 }
 
 // Returns the most hopeful state of any worker.
@@ -313,15 +300,18 @@ WhyNobody Core::State::why_no_process(const Kit& needed, const Worker* only) con
 bool Core::State::awaits_own_process(Task& pinned) {
   const Kit& needed = pinned.plan->kit;
   const Worker* const parent = parent_named(pinned.affinity->near);
+  if (parent == nullptr || (parent->is_embedded && needed.may_share)) return false;
   const std::uint32_t number =
-      parent != nullptr && parent->name == pinned.affinity->near ? 1 : parts_of_name(pinned.affinity->near).number;
-  if (parent == nullptr) return false;
-  const std::string name = name_of_process(parent->name, needed.tenant, number);
+      parent->name == pinned.affinity->near ? 1 : proto_processes::parts_of(pinned.affinity->near).number;
+  const std::string name = proto_processes::name_of(parent->name, needed.tenant, number);
   const auto process = workers_by_name.find(name);
   const bool is_ready = process != workers_by_name.end() && process->second->pool != nullptr;
   const ProcessWait wait = process_wait_on(*parent, needed);
   if (!is_ready && wait == ProcessWait::kNone && parent->pool != nullptr) {
-    const WhyNobody why = why_no_code(*pinned.plan, pools, options.advice);
+    const WhyNobody why = suffices(parent->pool->kit, needed)
+                              ? why_nobody(*pinned.plan, pools, options.advice)
+                              : why_other_version(parent->pool->kit, *pinned.plan)
+                                    .value_or(why_no_code(*pinned.plan, pools, options.advice));
     fail(pinned, why.kind, why.text());
     return true;
   }
@@ -333,21 +323,15 @@ bool Core::State::awaits_own_process(Task& pinned) {
     fail(pinned, why.kind, why.text());
     return true;
   }
-  if (number == 0 || number > processes_of(*parent, needed.tenant, tenants.at(needed.tenant)).size()) return false;
+  if (number == 0 || number > tenants.at(needed.tenant).most_processes(*parent)) return false;
+  if (wait == ProcessWait::kStarting && number > slot_of(*parent, needed.tenant)->required) {
+    Family::Slot& slot = parent->family->slots.at(needed.tenant);
+    slot.required = number;
+    slot.processes = std::max(slot.processes, number);
+    send_process_orders(*parent);
+  }
   if (!pinned.lane->placement.awaits_process) requeue(pinned, {.awaits_process = true});
   return true;
-}
-
-// Returns whether a worker has been asked for processes of this tenant, and none of them has connected yet.
-bool Core::State::is_process_starting(const std::string& tenant) const {
-  const auto is_starting = [&](const auto& each) {
-    const Family& family = each.second;
-    const auto slot = family.slots.find(tenant);
-    const Worker* const parent = family.parent();
-    return slot != family.slots.end() && slot->second.failure.empty() && parent != nullptr && parent->pool != nullptr &&
-           std::ranges::count(family.members, tenant, &Worker::tenant) == 0;
-  };
-  return !tenant.empty() && std::ranges::any_of(families, is_starting);
 }
 
 void Core::State::review_awaited_processes() {
@@ -362,8 +346,15 @@ void Core::State::review_awaited_processes() {
 // ---- names --------------------------------------------------------------------------------------
 
 // Also lists the processes that have not started yet. A task that is pinned to one of them makes it start.
-void Core::State::list_own_processes(const Worker& parent, const std::string& key, std::vector<WorkerInfo>& to) const {
-  for (SendProcessOrders::Process& process : processes_of(parent, key, tenants.at(key))) {
+void Core::State::list_own_processes(const Worker& parent, const WorkersAsked& event,
+                                     std::vector<WorkerInfo>& to) const {
+  auto processes = processes_of(parent, event.tenant, tenants.at(event.tenant), parent.threads);
+  if (event.names_processes) {
+    WorkerInfo& info = to.emplace_back(info_of(parent));
+    for (std::size_t i = 1; i < processes.size(); ++i) info.processes.push_back(std::move(processes[i].name));
+    return;
+  }
+  for (SendProcessOrders::Process& process : processes) {
     const auto running = workers_by_name.find(process.name);
     if (running != workers_by_name.end() && running->second->pool != nullptr) {
       to.push_back(info_of(*running->second));
@@ -377,7 +368,7 @@ void Core::State::list_own_processes(const Worker& parent, const std::string& ke
 }
 
 Worker* Core::State::parent_named(const std::string& name) const {
-  for (const std::string& each : {name, parts_of_name(name).parent}) {
+  for (const std::string& each : {name, proto_processes::parts_of(name).worker}) {
     const auto found = workers_by_name.find(each);
     if (found != workers_by_name.end() && !found->second->is_own_process()) return found->second;
   }

@@ -60,6 +60,8 @@ void Core::State::on_due(HeartbeatDue) {
   review_lifetimes();
   review_reservations();
   review_tenants();
+  review_growth();
+  review_libraries();
   review_clients_without_workers();
   workers.for_each([this](Worker& worker) {
     cancel_needless_strays(worker);

@@ -63,6 +63,7 @@ struct Advice {
   std::string no_worker = "Start one with: penstock-worker --scheduler HOST:PORT --app ./YOUR_PROGRAM";
   std::string no_code = "Start the workers with this build of the program (--app), or load its library there (--load).";
   std::string no_resources = "Start a worker that has them (--resources).";
+  bool has_single_threads = false;  // the workers have one thread each only because the client has not asked for more
 };
 
 struct CoreOptions {
@@ -93,7 +94,7 @@ struct CoreOptions {
   std::uint64_t max_program_bytes = std::uint64_t{256} << 20;  // of each program
   Duration upload_timeout = std::chrono::seconds{120};  // how long tasks wait for an upload that makes no progress
   Duration program_idle = std::chrono::minutes{5};  // how long a program keeps running after its last client has left
-  std::size_t max_tenants = 16;                     // for which one worker runs own processes at the same time
+  std::size_t max_tenants = 16;                     // beyond these, a worker takes only one for each further client
   // The scheduler keeps results of about this size for dependent tasks, and a quarter of it for one client.
   std::size_t max_result_bytes = std::size_t{512} << 20;
 };

@@ -38,6 +38,7 @@ constexpr std::array<std::pair<int, const char*>, 16> kSignals{{{1, "SIGHUP"},
                                                                 {25, "SIGXFSZ"},
                                                                 {31, "SIGSYS"}}};
 constexpr int kIllegalInstruction = 4;
+constexpr int kKillSignal = 9;
 
 std::string signal_text(int signal) {
   std::string text = "signal " + std::to_string(signal);
@@ -143,8 +144,13 @@ std::string cause_of_death(const WorkerExited* report) {
   return report->reason.empty() ? end : end + ", because " + shortened(report->reason, 200);
 }
 
+std::string share_memory_text() {
+  return "each process has its own copy of models and broadcast values. If your functions are thread-safe, set "
+         "ClientOptions::threads_per_process = 0, so that the threads of a worker share one copy";
+}
+
 std::string worker_lost_text(std::string_view worker, const Task& task, bool was_running, std::uint32_t deaths_before,
-                             const WorkerExited* report) {
+                             const WorkerExited* report, bool could_share_memory) {
   std::string text = "worker " + std::string(worker) + " died " +
                      (was_running ? "while running " : "before it had finished ") + *task.plan->label + ": " +
                      cause_of_death(report);
@@ -153,6 +159,8 @@ std::string worker_lost_text(std::string_view worker, const Task& task, bool was
   }
   if (report == nullptr) return text;
   if (report->signal == kIllegalInstruction) text += ". The program may have been built for a newer CPU";
+  if (report->signal == kKillSignal && could_share_memory)
+    text += ". If the memory has run out: " + share_memory_text();
   if (!report->stack.empty()) text += "\n" + report->stack;
   // The output of the process may contain lines of other clients' tasks.
   std::string lines = report->last_lines;
@@ -254,8 +262,8 @@ WhyNobody why_nobody(const Plan& plan, const Pools& pools, const Advice& advice)
   std::set<std::string> there;  // the resources of workers with the code
   std::optional<WhyNobody> other_version;
   pools.for_each_pool([&](const Pool& pool) {
-    if (!pool.kit.tenant.empty()) return;  // its parent stands for it
-    if (!other_version) other_version = why_other_version(pool.kit, plan);
+    if (!pool.kit.tenant.empty() && pool.kit.tenant != plan.kit.tenant) return;  // its parent stands for it
+    if (!other_version && !suffices(pool.kit, plan.kit)) other_version = why_other_version(pool.kit, plan);
     if (has_all(pool.kit.modules, modules)) there.insert(in_words(pool.kit.resources));
   });
   if (other_version) return *other_version;

@@ -28,7 +28,8 @@ std::string short_build(std::string_view build_id);
 std::string cause_of_death(const WorkerExited* report);
 // Explains why a task failed with its worker. `deaths_before`: how many other workers died before while running it.
 std::string worker_lost_text(std::string_view worker, const Task& task, bool was_running, std::uint32_t deaths_before,
-                             const WorkerExited* report);
+                             const WorkerExited* report, bool could_share_memory);
+std::string share_memory_text();
 std::string broken_worker_text(std::string_view worker, std::string_view function, const FailureStreak& streak);
 std::string interrupted_task_text(std::string_view function, unsigned times, Duration last_run,
                                   std::string_view worker);

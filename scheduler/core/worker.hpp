@@ -83,14 +83,22 @@ struct Worker {
   std::string certificate;
   std::string build;  // for people
   Versions own_libraries;
-  std::optional<TimePoint> task_ended;  // the last time
-  WorkerHealth* health = nullptr;       // never null
-  bool has_just_failed = false;         // its last task
+  ClientId accepted_by{};                       // the last account for which these libraries were right
+  std::map<ClientId, std::string> rejected_by;  // the accounts for which one is wrong, with the difference in words
+  std::optional<TimePoint> task_ended;          // the last time
+  WorkerHealth* health = nullptr;               // never null
+  bool has_just_failed = false;                 // its last task
 
   bool starts_processes = false;  // as in WorkerJoined
   std::string tenant;             // the same
   bool has_set_ups = false;       // of its tenant, in this session
   Family* family = nullptr;       // null unless it is an own process, or has some
+  bool is_embedded = false;       // as in WorkerJoined
+  // The name of its parent, or else its own. Failures count for this name, and the dashboard shows it.
+  std::string family_name;
+  std::uint32_t number = 1;          // among the processes of its tenant in the family
+  std::uint32_t repeated_calls = 0;  // that it was sent
+  std::size_t counted_threads = 0;   // its part of Family::busy_threads
 
   bool lists_abandoned = false;  // as in WorkerJoined
   std::uint64_t cancels = 0;     // that it was sent
@@ -133,6 +141,8 @@ struct Worker {
   std::string output;                     // the last lines
   std::uint64_t done = 0;
   std::uint64_t failed = 0;
+  std::uint64_t done_in_family = 0;  // by its own processes
+  std::uint64_t failed_in_family = 0;
 
   // The supervisor's report of the process's end, if it arrives before the connection ends.
   std::optional<WorkerExited> exit_report;
@@ -148,6 +158,7 @@ struct Worker {
   bool can_pin() const { return fills_gaps && pinned_bytes < kMostPinnedBytes; }
   bool runs_several() const { return threads > 1 && active_tasks() > 1; }
   bool is_own_process() const { return !tenant.empty(); }
+  std::size_t busy_threads() const { return absence ? 0 : std::min<std::size_t>(active_tasks(), threads); }
   bool is_idle_since(TimePoint time) const { return assigned.empty() && needed <= time; }
   bool is_temporary() const { return leave_when_idle > Duration{0}; }
 };

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "proto/process_names.hpp"
 #include "scheduler/core/state.hpp"
 #include "scheduler/core/wording.hpp"
 
@@ -7,16 +8,33 @@ namespace penstock::scheduler {
 namespace {
 
 constexpr std::chrono::minutes kRemembersRetired{1};
+// The scheduler takes this multiple of CoreOptions::max_workers as own processes.
+constexpr std::size_t kProcessesPerWorker = 16;
 // A longer time would overflow the clock.
 constexpr Duration kLongestLifetime = std::chrono::hours(24 * 365 * 100);
 
 }  // namespace
 
+// The figures of a parent include those of its own processes.
 WorkerInfo info_of(const Worker& worker) {
-  const std::uint64_t active = worker.active_tasks();
-  const std::uint64_t running = std::min<std::uint64_t>(active, worker.threads);
-  return {worker.name,      worker.threads, worker.memory, worker.memory_limit, worker.cpu,     running,
-          active - running, worker.done,    worker.failed, worker.leaving,      worker.waiting, worker.resources};
+  WorkerInfo info{.name = worker.name,
+                  .threads = worker.threads,
+                  .memory_limit = worker.memory_limit,
+                  .done = worker.done + worker.done_in_family,
+                  .failed = worker.failed + worker.failed_in_family,
+                  .leaving = worker.leaving,
+                  .resources = worker.resources};
+  for_each_member(worker, [&](const Worker& member) {
+    if (worker.is_own_process() && &member != &worker) return;
+    const std::uint64_t active = member.active_tasks();
+    const std::uint64_t running = std::min<std::uint64_t>(active, member.threads);
+    info.memory += member.memory;
+    info.cpu += member.cpu;
+    info.running += running;
+    info.queued += active - running;
+    info.waiting += member.waiting;
+  });
+  return info;
 }
 
 void Core::State::on(WorkerJoined& event) {
@@ -52,9 +70,10 @@ void Core::State::on(WorkerJoined& event) {
   worker->fills_gaps = event.fills_gaps;
   worker->lists_abandoned = event.lists_abandoned;
   take_abandoned(*worker, std::move(event.abandoned));
-  worker->health = &health[worker->name];
-  const std::string& machine = event.parent.empty() ? worker->name : event.parent;
-  worker->health->site = shortened(event.site.empty() ? machine : event.site, kLongestBuild);
+  worker->family_name = event.tenant.empty() ? worker->name : event.parent;
+  worker->health = &health[worker->family_name];
+  worker->health->site = shortened(event.site.empty() ? worker->family_name : event.site, kLongestBuild);
+  worker->is_embedded = kit.may_share;
   worker->leave_when_idle = event.leave_when_idle;
   if (event.time_left > Duration{0}) worker->leaves_at = now + std::min(event.time_left, kLongestLifetime);
   worker->launcher = std::move(event.launcher);
@@ -68,7 +87,11 @@ void Core::State::on(WorkerJoined& event) {
   worker->starts_processes = event.starts_processes && !worker->is_own_process();
   Worker& joined = workers.add(std::move(worker));
   if (joined.is_own_process()) {
+    ++own_processes;
+    joined.number = proto_processes::parts_of(joined.name).number;
     join_family(joined, event.parent);
+    if (const auto tenant = tenants.find(joined.tenant); tenant != tenants.end())
+      tenant->second.small_families.insert(event.parent);
   } else if (families.contains(joined.name)) {
     join_family(joined, joined.name);
   }
@@ -82,8 +105,10 @@ void Core::State::on(WorkerLeft& event) {
     return;
   }
   // An own process that is no longer ordered may be stopped while it connects, before it can say that it leaves.
-  if (worker->is_own_process() && worker->assigned.empty() && !worker->family->slots.contains(worker->tenant))
-    worker->leaving = true;
+  if (worker->is_own_process() && worker->assigned.empty()) {
+    const auto slot = worker->family->slots.find(worker->tenant);
+    if (slot == worker->family->slots.end() || worker->number > slot->second.processes) worker->leaving = true;
+  }
   lose_worker(*worker, "connection ended");
 }
 
@@ -99,22 +124,23 @@ void Core::State::leave(Worker& worker) {
   log(Log::Level::kInfo,
       "worker " + in_quotes(worker.name) + " is leaving with " + counted(worker.assigned.size(), "unfinished task"));
   withdraw(worker);
-  tell_cluster_state();
-  dispatch_all();  // workers with other libraries may have to take over
+  if (!worker.is_own_process()) tell_cluster_state();
+  dispatch_all();
 }
 
 void Core::State::on(WorkersAsked& event) {
   const Client* const client = hear(event.client);
   if (client == nullptr) return;
-  const bool has_tenant = tenants.contains(event.tenant);
+  const auto tenant = tenants.find(event.tenant);
+  const bool has_tenant = tenant != tenants.end();
   SendWorkers answer{event.client, event.request, {}};
   workers.for_each([&](const Worker& worker) {
     if (worker.absence || worker.is_own_process()) return;
     const bool has_code = worker.pool != nullptr && client->has_code_on(worker.pool->kit);
-    if (has_tenant && has_code && worker.starts_processes)
-      return list_own_processes(worker, event.tenant, answer.workers);
+    if (has_tenant && has_code && worker.starts_processes) return list_own_processes(worker, event, answer.workers);
     answer.workers.push_back(info_of(worker));
-    answer.workers.back().is_foreign = worker.pool != nullptr && (!has_code || has_tenant);
+    const bool serves = !has_tenant || (worker.is_embedded && tenant->second.may_share);
+    answer.workers.back().is_foreign = worker.pool != nullptr && (!has_code || !serves);
   });
   emit(std::move(answer));
 }
@@ -183,7 +209,7 @@ void Core::State::on(WorkerReported& event) {
   }
   worker->unmeasured.clear();
   if (!event.output.empty()) worker->output = last_part(event.output);
-  history.used_memory(worker->name, event.memory, now);
+  if (!worker->is_own_process()) history.used_memory(worker->name, info_of(*worker).memory, now);
   if (event.values > 0) worker->needed = now;
   retire_if_idle(*worker);
 }
@@ -199,11 +225,16 @@ Worker* Core::State::hear(WorkerId id) {
   return worker;
 }
 
+bool Core::State::is_full_for(const WorkerJoined& event) const {
+  if (!event.tenant.empty()) return own_processes >= kProcessesPerWorker * options.max_workers;
+  return workers.size() - own_processes >= options.max_workers;
+}
+
 // A worker that reconnects after a network failure, or replaces one that has died, need not wait until the old session times out.
 void Core::State::replace_predecessor(const WorkerJoined& event) {
   const auto found = workers_by_name.find(event.name);
   if (found == workers_by_name.end()) {
-    if (workers.size() < options.max_workers) return;
+    if (!is_full_for(event)) return;
     if (Worker* const away = workers.find_if([](const Worker& any) { return any.absence.has_value(); })) give_up(*away);
     return;
   }
@@ -221,10 +252,12 @@ std::string Core::State::refusal_for(const WorkerJoined& event) const {
   if (workers_by_name.contains(event.name)) {
     return "a worker named " + in_quotes(event.name) + " is connected already; give this one another --name";
   }
-  if (workers.size() >= options.max_workers) {
-    return "the scheduler has " + counted(workers.size(), "worker") + ", its limit";
+  if (is_full_for(event)) {
+    if (!event.tenant.empty())
+      return "the scheduler has " + std::to_string(own_processes) + " own processes, its limit";
+    return "the scheduler has " + counted(workers.size() - own_processes, "worker") + ", its limit";
   }
-  if (pools.pool_count() >= options.max_module_sets && !pools.has_pool(kit_of(event))) {
+  if (pools.pool_count() >= options.max_module_sets + own_processes && !pools.has_pool(kit_of(event))) {
     return "the workers have " + counted(pools.pool_count(), "different set") +
            " of modules and resources, the scheduler's limit. Start all workers with the same build and resources";
   }
@@ -243,7 +276,7 @@ std::shared_ptr<Stock> Core::State::stock_of(const Worker& worker) {
 
 void Core::State::admit(Worker& worker, const Kit& kit, const std::vector<ModuleInfo>& modules) {
   workers_by_name.emplace(worker.name, &worker);
-  history.joined(worker.name, now);
+  history.joined(worker.family_name, now);
   no_worker_logged = false;
   log(Log::Level::kInfo, "worker " + in_quotes(worker.name) + " joined with " + counted(worker.threads, "thread") +
                              " and " + counted(modules.size(), "module") +
@@ -252,11 +285,11 @@ void Core::State::admit(Worker& worker, const Kit& kit, const std::vector<Module
   const bool is_new_pool = pools.admit(worker, kit, modules);
   note_admission(worker);
   refresh_credit(worker);
-  place_tenants(&worker);
+  if (!worker.is_own_process()) place_tenants(&worker);
   // The worker may also end the wait for an upload, or for own processes.
-  if (is_new_pool || kit.exact_build || !tenants.empty()) consider_all_waits();
+  if (is_new_pool || kit.is_uploaded || !tenants.empty()) consider_all_waits();
   for (Requirement* requirement : worker.pool->requirements) requirement->backlog_since.reset();
-  tell_cluster_state();
+  if (!worker.is_own_process()) tell_cluster_state();
   if (retired.erase(worker.name) > 0) {
     log(Log::Level::kInfo, "worker " + in_quotes(worker.name) + " was retired before: telling it again to leave");
     return retire(worker);
@@ -289,7 +322,7 @@ void Core::State::withdraw(Worker& worker) {
 }
 
 void Core::State::refresh_credit(Worker& worker) {
-  if (worker.family != nullptr) refresh_family(*worker.family);
+  if (worker.family != nullptr) refresh_family(*worker.family, &worker);
   if (worker.pool != nullptr) set_credit(worker, credit_of(options, worker));
 }
 

@@ -128,7 +128,6 @@ class StatusWriter {
                      {"running", running(worker)},
                      {"memory_history", memory_history(worker)},
                      {"timeline", timelines(worker)}});
-      if (worker.is_own_process) out.back()["own_process"] = true;
       if (query_.output_of == static_cast<std::uint64_t>(worker.id)) out.back()["output"] = worker.output;
     }
     return out;
@@ -268,7 +267,7 @@ std::string status_json(const Snapshot& snapshot, std::chrono::system_clock::tim
 
 std::string health_json(const Snapshot& snapshot) {
   return dump({{"status", "ok"},
-               {"workers", snapshot.shared_workers()},
+               {"workers", snapshot.workers.size()},
                {"uptime_seconds", rounded(milliseconds(snapshot.at - snapshot.started) / 1000)}});
 }
 

@@ -153,7 +153,7 @@ void add_peers(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
   const std::vector<std::string> labels = worker_labels(snapshot.workers);
   for (std::size_t i = 0; i < labels.size(); ++i) {
     const WorkerSnapshot& worker = snapshot.workers[i];
-    if (!worker.is_own_process) threads += worker.threads;
+    threads += worker.threads;
     memory.push_back({labels[i], static_cast<double>(worker.memory)});
     cpu.push_back({labels[i], worker.cpu});
   }
@@ -170,7 +170,7 @@ void add_peers(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
       gauge("penstock_stuck_tasks", "Running tasks that take much longer than usual.", static_cast<double>(stuck)));
   out.push_back(gauge("penstock_abandoned_tasks", "Running tasks that nothing needs any more.", abandoned));
   out.push_back(gauge("penstock_broken_workers", "Workers that fail tasks which succeed elsewhere.", broken));
-  out.push_back(gauge("penstock_workers", "Connected workers.", static_cast<double>(snapshot.shared_workers())));
+  out.push_back(gauge("penstock_workers", "Connected workers.", static_cast<double>(snapshot.workers.size())));
   out.push_back(gauge("penstock_workers_wanted", "Workers that the present load needs.",
                       static_cast<double>(snapshot.workers_wanted)));
   out.push_back(gauge("penstock_worker_threads", "Threads of all connected workers.", threads));

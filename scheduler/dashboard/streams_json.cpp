@@ -191,7 +191,6 @@ class Writer {
                          {"memory_limit", worker.memory_limit},
                          {"build", worker.build},
                          {"cpu", three_digits(worker.cpu)}});
-      if (worker.is_own_process) workers.back()["own_process"] = true;
     }
     json ended = json::array();
     for (const EndedStream& one : snapshot_.ended) ended.push_back(ended_json(one, snapshot_));

@@ -79,7 +79,6 @@ struct WorkerSnapshot {
   std::string build = {};                    // its program and own libraries; empty: unknown
   std::uint64_t abandoned = 0;               // threads that run tasks which nothing needs any more
   std::string broken = {};                   // if it fails tasks that succeed elsewhere: a sentence for people
-  bool is_own_process = false;               // of a client; its threads are those of another worker
 
   std::uint64_t busy_threads() const { return std::min<std::uint64_t>(assigned - waiting + abandoned, threads); }
 };
@@ -438,11 +437,6 @@ struct Snapshot {
   std::array<std::uint64_t, 4> ended_total{};  // since the start, by EndedStream::How
   std::vector<FuturesSnapshot> futures;        // connected programs by id, then those that have ended
   std::uint64_t futures_left_out = 0;          // further programs
-
-  // The number of workers without the own processes of clients.
-  std::size_t shared_workers() const {
-    return static_cast<std::size_t>(std::ranges::count(workers, false, &WorkerSnapshot::is_own_process));
-  }
 };
 
 }  // namespace penstock::scheduler

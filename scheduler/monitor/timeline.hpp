@@ -27,6 +27,7 @@ class Timeline {
 
   std::vector<Span> spans(TimePoint now) const;
   std::size_t size() const { return pieces_.size() - first_; }
+  TimePoint end() const { return size() > 0 ? pieces_.back().end : TimePoint::min(); }  // of the last run
 
  private:
   struct Piece {

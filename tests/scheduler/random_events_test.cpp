@@ -314,7 +314,7 @@ class Chaos {
   void watch(const SendRetire&) {}
   void watch(const SendProcessOrders& a) { EXPECT_TRUE(workers_.contains(static_cast<std::uint64_t>(a.worker))); }
   void watch(const SendSetUps&) {}
-  void watch(const SendSharedProcess&) {}
+  void watch(const SendRepeatedCall&) {}
   void watch(const SendUnpin&) {}
   void watch(const SendLaunch&) {}
   void watch(const SendProgramRequest&) {}

@@ -130,7 +130,9 @@ struct ActionText {
   std::string operator()(const SendUnpin& a) const {
     return "unpin w" + number(a.worker) + " " + std::to_string(a.keys.size());
   }
-  std::string operator()(const SendSharedProcess& a) const { return "shared c" + number(a.client) + " " + a.worker; }
+  std::string operator()(const SendRepeatedCall& a) const {
+    return "repeat w" + number(a.worker) + " " + std::to_string(a.number) + " " + quote(a.call);
+  }
   std::string operator()(const SendGoneClient& a) const {
     return "gone w" + number(a.worker) + " c" + number(a.client);
   }

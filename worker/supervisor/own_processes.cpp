@@ -5,11 +5,12 @@
 
 #include "own_processes.pb.h"
 #include "worker/log.hpp"
+#include "worker/system/process_stat.hpp"
 
 namespace penstock::worker {
 namespace {
 
-// `siblings` is the number of processes of the tenant, including this one.
+// `siblings` is the most processes that the tenant can have, including this one.
 SupervisorOptions options_of(const v1::ProcessOrders::Process& process, unsigned siblings, SupervisorOptions options) {
   WorkerSettings& settings = options.settings;
   if (settings.resource_group.empty()) settings.resource_group = settings.name;
@@ -19,7 +20,7 @@ SupervisorOptions options_of(const v1::ProcessOrders::Process& process, unsigned
   // The parent alone stands for the machine when a launcher or the scheduler counts and retires workers.
   settings.launcher.clear();
   settings.leave_when_idle = {};
-  if (settings.max_value_bytes) *settings.max_value_bytes /= siblings;
+  settings.siblings = siblings;
   options.workers_here *= siblings;
   options.on_end = nullptr;
   return options;
@@ -35,13 +36,15 @@ void OwnProcesses::obey(const std::string& orders) {
   ordered_.clear();
   for (const auto& process : message.processes()) {
     if (process.tenant().empty()) continue;
-    ordered_.emplace(process.name(), options_of(process, siblings.at(process.tenant()), parent_));
+    const unsigned most = std::max(siblings.at(process.tenant()), process.siblings());
+    ordered_.push_back({options_of(process, most, parent_), process.is_optional()});
   }
   const detail::MutexLock lock(mutex_);
   for (auto& [name, process] : processes_) {
     // A process that has ended by itself starts again if it is still ordered.
     const bool has_ended = process.supervisor->wait_for(std::chrono::milliseconds(0)).has_value();
-    if (!process.is_wanted || (!has_ended && ordered_.erase(name) > 0)) continue;
+    const auto is_its = [&, &own = name](const Order& order) { return order.options.settings.name == own; };
+    if (!process.is_wanted || (!has_ended && std::erase_if(ordered_, is_its) > 0)) continue;
     log().info("stopping {}, which its client does not need any more", name);
     process.is_wanted = false;
     process.supervisor->request_stop_without_grace();
@@ -53,14 +56,47 @@ void OwnProcesses::look_after() {
   std::erase_if(processes_, [](const auto& each) {
     return !each.second.is_wanted && each.second.supervisor->wait_for(std::chrono::milliseconds(0));
   });
-  for (auto next = ordered_.begin(); next != ordered_.end();) {
-    const auto order = next++;
-    if (processes_.contains(order->first)) continue;
-    auto supervisor = std::make_unique<Supervisor>(std::move(order->second), program_);
+  has_postponed_ = false;
+  std::map<std::string, std::uint64_t> room;  // by tenant
+  for (Order& order : std::exchange(ordered_, {})) {
+    const std::string name = order.options.settings.name;
+    const std::string tenant = order.options.settings.tenant;
+    if (order.is_optional && !room.contains(tenant)) room[tenant] = room_for(tenant);
+    has_postponed_ = has_postponed_ || processes_.contains(name);
+    if (processes_.contains(name) || (order.is_optional && room[tenant] == 0)) {
+      ordered_.push_back(std::move(order));
+      continue;
+    }
+    if (order.is_optional) --room[tenant];
+    auto supervisor = std::make_unique<Supervisor>(std::move(order.options), program_);
     supervisor->start();
-    processes_.emplace(order->first, Process{std::move(supervisor)});
-    ordered_.erase(order);
+    processes_.emplace(name, Process{std::move(supervisor), tenant});
   }
+  std::erase_if(gates_, [this](const auto& gate) {
+    return std::ranges::none_of(ordered_,
+                                [&](const Order& order) { return order.options.settings.tenant == gate.first; });
+  });
+}
+
+std::uint64_t OwnProcesses::room_for(const std::string& tenant) {
+  const auto now = std::chrono::steady_clock::now();
+  MemoryGate& gate = gates_.try_emplace(tenant, now).first->second;
+  std::uint64_t running = 0;
+  std::uint64_t fitting = 0;
+  if (now >= gate.due()) {
+    MemoryGate::Sample sample{.available = available_bytes() / std::max(parent_.workers_here, 1U),
+                              .limit = parent_.settings.memory_limit};
+    for (const auto& [name, process] : processes_) {
+      if (process.tenant != tenant || !process.is_wanted) continue;
+      const std::uint64_t bytes = resident_bytes(process.supervisor->child());
+      sample.largest = std::max(sample.largest, bytes);
+      sample.used += bytes;
+      ++running;
+    }
+    fitting = gate.room(sample, now).value_or(0);
+  }
+  has_postponed_ = has_postponed_ || gate.due() <= now + MemoryGate::kSteady;
+  return fitting - std::min(fitting, running);
 }
 
 void OwnProcesses::request_stop(bool at_once, bool without_grace) {

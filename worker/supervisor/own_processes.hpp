@@ -1,15 +1,18 @@
 // Runs the worker processes that clients have for themselves, beside one shared worker, their *parent*. The scheduler
 // lists all processes that should run (own_processes.proto), and this class starts and stops them accordingly. Each has
-// a Supervisor of its own, so it is restarted after a crash, and outlives a crash of the parent.
+// a Supervisor of its own, so it is restarted after a crash, and outlives a crash of the parent. An optional process
+// starts only when the memory has room for it.
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "penstock/detail/mutex.hpp"
+#include "worker/core/memory_gate.hpp"
 #include "worker/supervisor/supervisor.hpp"
 
 namespace penstock::worker {
@@ -26,8 +29,9 @@ class OwnProcesses {
   void obey(const std::string& orders);
   // Forgets the stopped processes that have ended, and starts the ordered ones.
   void look_after();
-  // Returns whether an ordered process waits until its predecessor with the same name has ended.
-  bool has_postponed() const { return !ordered_.empty(); }
+  // Returns whether look_after() has more to do in a moment. An ordered process may wait until its predecessor with the
+  // same name has ended, or until the size of its siblings is known.
+  bool has_postponed() const { return has_postponed_; }
 
   // Stops all processes for good, as Supervisor::request_stop() and request_stop_without_grace() do.
   void request_stop(bool at_once, bool without_grace);
@@ -39,12 +43,22 @@ class OwnProcesses {
  private:
   struct Process {
     std::unique_ptr<Supervisor> supervisor;
+    std::string tenant;
     bool is_wanted = true;
   };
+  struct Order {
+    SupervisorOptions options;
+    bool is_optional = false;
+  };
+
+  // Returns how many further processes of the tenant may start now.
+  std::uint64_t room_for(const std::string& tenant) PENSTOCK_REQUIRES(mutex_);
 
   const SupervisorOptions& parent_;
   const std::shared_ptr<const PinnedProgram> program_;
-  std::map<std::string, SupervisorOptions> ordered_;  // by name, until they are started
+  std::vector<Order> ordered_;               // until they are started
+  std::map<std::string, MemoryGate> gates_;  // by the tenants that have optional orders
+  bool has_postponed_ = false;
   bool is_stopping_ = false;
   mutable detail::Mutex mutex_;
   std::map<std::string, Process> processes_ PENSTOCK_GUARDED_BY(mutex_);  // by name

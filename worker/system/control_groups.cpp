@@ -96,6 +96,20 @@ std::optional<double> read_memory_limit(const std::string& folder, Version versi
   return bytes;
 }
 
+std::optional<double> read_memory_room(const std::string& folder, Version version) {
+  const std::optional<double> limit = read_memory_limit(folder, version);
+  if (!limit) return std::nullopt;
+  double used = 0;
+  std::ifstream(folder + (version == Version::k2 ? "/memory.current" : "/memory.usage_in_bytes")) >> used;
+  const std::string prefix = version == Version::k2 ? "" : "total_";
+  std::ifstream figures(folder + "/memory.stat");
+  double bytes = 0;
+  for (std::string name; figures >> name >> bytes;) {
+    if (name == prefix + "active_file" || name == prefix + "inactive_file") used -= bytes;
+  }
+  return std::clamp(*limit - used, 0.0, *limit);
+}
+
 unsigned allowed_cpus() {
   // Starts with the size of cpu_set_t. The kernel's own set may be larger.
   for (int cpus = CPU_SETSIZE; cpus <= CPU_SETSIZE * 64; cpus *= 2) {
@@ -114,6 +128,11 @@ std::optional<double> group_cpu_limit(const std::string& root) { return least_li
 
 std::optional<std::uint64_t> group_memory_limit(const std::string& root) {
   const auto bytes = least_limit(root, "memory", read_memory_limit);
+  return bytes ? std::optional(static_cast<std::uint64_t>(*bytes)) : std::nullopt;
+}
+
+std::optional<std::uint64_t> group_memory_room(const std::string& root) {
+  const auto bytes = least_limit(root, "memory", read_memory_room);
   return bytes ? std::optional(static_cast<std::uint64_t>(*bytes)) : std::nullopt;
 }
 

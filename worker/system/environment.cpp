@@ -36,6 +36,7 @@ constexpr const char* kSupervisor = "PENSTOCK_SUPERVISOR_PID";
 constexpr const char* kOrders = "PENSTOCK_ORDERS_FD";
 constexpr const char* kParent = "PENSTOCK_WORKER_PARENT";
 constexpr const char* kSite = "PENSTOCK_WORKER_SITE";
+constexpr const char* kSiblings = "PENSTOCK_WORKER_SIBLINGS";
 constexpr const char* kTenant = "PENSTOCK_WORKER_TENANT";
 
 std::string in_digits(std::optional<std::uint64_t> number) { return number ? absl::StrCat(*number) : ""; }
@@ -90,6 +91,7 @@ Variables to_variables(const Environment& environment) {
           {kParent, environment.settings.parent},
           {kSite, environment.settings.site},
           {kTenant, environment.settings.tenant},
+          {kSiblings, absl::StrCat(environment.settings.siblings)},
           {kOrders, absl::StrCat(environment.orders_fd)},
           {kBlackBox, absl::StrCat(environment.black_box_fd)},
           {kSupervisor, absl::StrCat(environment.supervisor)}};
@@ -107,6 +109,7 @@ absl::StatusOr<Environment> read_environment(const Lookup& lookup) {
   status.Update(read_number(lookup, kLifetime, out.settings.lifetime));
   status.Update(read_number(lookup, kLeavesAt, out.settings.leaves_at));
   status.Update(read_number(lookup, kLauncherWorkers, out.launcher_workers));
+  status.Update(read_number(lookup, kSiblings, out.settings.siblings));
   status.Update(read_number(lookup, kBlackBox, out.black_box_fd));
   status.Update(read_number(lookup, kSupervisor, out.supervisor));
   status.Update(read_number(lookup, kOrders, out.orders_fd));

@@ -21,13 +21,17 @@ std::chrono::microseconds cpu_used() {
   return micros(usage.ru_utime) + micros(usage.ru_stime);
 }
 
-// Returns 0 if there is no such process.
-std::uint64_t status_number(pid_t pid, const char* wanted) {
-  std::ifstream status("/proc/" + std::to_string(pid) + "/status");
+std::optional<std::uint64_t> number_in(const std::string& path, const char* wanted) {
+  std::ifstream status(path);
   for (std::string name; status >> name;) {
     if (std::uint64_t number = 0; name == wanted && status >> number) return number;
   }
-  return 0;
+  return std::nullopt;
+}
+
+// Returns 0 if there is no such process.
+std::uint64_t status_number(pid_t pid, const char* wanted) {
+  return number_in("/proc/" + std::to_string(pid) + "/status", wanted).value_or(0);
 }
 
 }  // namespace
@@ -40,6 +44,12 @@ std::uint64_t machine_bytes() {
   const std::uint64_t machine =
       static_cast<std::uint64_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
   return std::min(machine, group_memory_limit().value_or(machine));
+}
+
+std::uint64_t available_bytes() {
+  const std::optional<std::uint64_t> kibibytes = number_in("/proc/meminfo", "MemAvailable:");
+  const std::uint64_t machine = kibibytes ? *kibibytes << 10 : machine_bytes();
+  return std::min(machine, group_memory_room().value_or(machine));
 }
 
 std::uint64_t default_value_bytes(std::uint64_t memory_limit, unsigned workers) {

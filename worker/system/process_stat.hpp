@@ -21,6 +21,9 @@ bool is_traced(pid_t pid);
 // Returns the memory of the machine, or the limit of the container if that is smaller.
 std::uint64_t machine_bytes();
 
+// Returns how much more memory processes can get without swapping, on the machine and in the container.
+std::uint64_t available_bytes();
+
 // Returns the default limit for stored results: half of the memory limit. Without a limit, it is half of the worker's
 // share of the machine's memory if `workers` are started together.
 std::uint64_t default_value_bytes(std::uint64_t memory_limit, unsigned workers);

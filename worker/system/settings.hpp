@@ -32,7 +32,8 @@ struct WorkerSettings {
   // For an own process of a client: the worker whose supervisor has started it, and the key of its tenant.
   std::string parent{};
   std::string tenant{};
-  std::string site{};  // the name of the penstock-worker, if that runs its workers on its own machine
+  unsigned siblings = 1;  // This many processes of the tenant divide `max_value_bytes` among their stored results.
+  std::string site{};     // the name of the penstock-worker, if that runs its workers on its own machine
   // The worker must have exited this long after its start. 0 means unlimited. begin_lifetime() replaces it by
   // `leaves_at`, which is a time of the steady clock, and so valid only on this machine.
   std::chrono::milliseconds lifetime{0};

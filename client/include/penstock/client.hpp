@@ -89,18 +89,16 @@ struct ClientOptions {
   // The path of an access file such as client.json, for TLS. It replaces the token, and has the scheduler's address. It
   // is read again at each reconnect. Default: PENSTOCK_ACCESS from the environment, unless `token` is set.
   std::string access = {};
-  // Tasks go to workers that have the same versions of this program's own shared libraries. If there are none, they run
-  // on other workers of this program, with a warning. With this option they wait instead, as for any missing code: after
-  // 10 s (penstock-scheduler --code-timeout) they fail with CodeNotAvailable.
-  bool exact_build = false;
+  // Has no effect. Tasks always go only to workers with the same versions of this program's own shared libraries.
+  bool exact_build = true;
   // The dashboard and `penstock peek` show the last elements and the frequent keys of each node, to all who may read them.
   bool show_elements = false;
   // The lines that this client's tasks print on any worker appear in this program's log, with the worker's name in front.
   // Beyond 256 KiB per second and worker, lines are dropped and counted. Client::local() always shows its workers' output.
   bool show_output = false;
-  // The most tasks of this client that run in one process at the same time. Use 1 for code that is not thread-safe. The
-  // client then gets processes of its own, as many as it takes to use all threads of each worker. 0 means unlimited. So
-  // does the default, but on a separate cluster the log then says once when two tasks share a process.
+  // The most tasks that run at the same time in one of this client's worker processes. Default: 1, so that functions
+  // need not be thread-safe. With 0, all threads of a worker share one process, and so one copy of a large model. If it
+  // is not set, a Worker that a program embeds and Workers::kThreads use all their threads.
   std::optional<Size> threads_per_process = {};
 };
 
@@ -111,7 +109,9 @@ struct LocalOptions {
     kThreads,    // run in this process and need no preparation, but a crash in a task ends the program
   };
   Workers mode = Workers::kProcesses;  // PENSTOCK_WORKERS=threads in the environment replaces it, for debuggers
-  Size workers = 0;                    // 0 starts one for each CPU that this process may use
+  // 0 starts one for each CPU that this process may use. With `client.threads_per_process` = 0, and without `threads`,
+  // `resources` and `memory_limit`, it starts one worker with a thread for each CPU.
+  Size workers = 0;
   std::optional<Size> threads = {};  // of each worker; default: 1, but with `through` one for each CPU that it may use
   std::string resources = {};        // of each worker: "gpu=1, memory=4GiB"; the units of "gpu=[0,1]" are divided
   // Starts each worker with this shell command before its own, such as "srun -n1 -c8" or "ssh HOST". This program must
@@ -128,7 +128,7 @@ struct LocalOptions {
   Size memory_limit = 0;
 };
 
-// A worker as the scheduler knows it.
+// A worker as the scheduler knows it. The figures include the processes that it runs for clients.
 struct WorkerInfo {
   std::string name;
   unsigned threads = 0;
@@ -143,11 +143,14 @@ struct WorkerInfo {
   std::uint64_t waiting = 0;                     // tasks that wait for other tasks
   std::map<std::string, double> resources = {};  // amounts by name
   bool is_foreign = false;                       // it cannot run the functions of this program
+  // The further processes that it can run for this client, as names for TaskOptions::worker. `name` means the first one.
+  std::vector<std::string> processes = {};
 };
 
 namespace client {
 class Driver;
-}
+class RepeatedCall;
+}  // namespace client
 namespace detail {
 class ClientState;
 
@@ -357,14 +360,26 @@ class Client {
     for (const auto& future : futures) future.cancel();
   }
 
-  // Runs function(args...) once on each connected worker that can run it, or in each own process of this client, and
-  // returns the futures by worker name. If a worker leaves before that, its future fails with WorkerLost.
+  // Runs function(args...) once in each process that the workers can run for this client, and returns the futures by
+  // name. If a process ends before that, its future fails with WorkerLost. If the function returns nothing, a process
+  // that starts later repeats the call before its first task. run_on_all() then waits for futures among the arguments.
   template <class F = detail::OverloadedFunctionNeedsALambda, class... Args>
   auto run_on_all(const F& function, const Args&... args) const {
-    return run_on(workers_for_all(), function, args...);
+    const std::vector<WorkerInfo> workers = workers_for_all();
+    if constexpr (std::is_void_v<detail::call_result_t<F, detail::ArgumentOf<Args>...>>) {
+      const detail::CallSpec call = detail::call_of<F, detail::ArgumentOf<Args>...>(function);
+      detail::CallArguments arguments(call.input);
+      (arguments.add(args), ...);
+      const auto repeated = repeat_later(workers, call, std::move(arguments));
+      auto futures = run_on(workers, function, args...);
+      for (const auto& [name, future] : futures) note_task_of(repeated, future.cell_pointer());
+      return futures;
+    } else {
+      return run_on(workers, function, args...);
+    }
   }
-  // Runs function(args...) once on each of these workers, except leaving and foreign ones. Does not ask the scheduler, so
-  // it suits coroutines: run_on(co_await async_list_workers(), function).
+  // Runs function(args...) once in each process of these workers, except leaving and foreign ones. Later processes do
+  // not repeat it. Does not ask the scheduler, so it suits coroutines: run_on(co_await async_list_workers(), function).
   template <class F = detail::OverloadedFunctionNeedsALambda, class... Args>
   auto run_on(const std::vector<WorkerInfo>& workers, const F& function, const Args&... args) const {
     std::map<std::string, Future<detail::call_result_t<F, detail::ArgumentOf<Args>...>>> futures;
@@ -377,7 +392,6 @@ class Client {
   }
 
   // Returns the connected workers in the order in which they connected. Throws Error if the client is closed meanwhile.
-  // If this client has processes of its own, these stand for their workers.
   std::vector<WorkerInfo> list_workers() const;
   // Lists the workers without blocking. Completes with void(std::exception_ptr, std::vector<WorkerInfo>).
   template <class Token = asio::use_awaitable_t<>>
@@ -477,6 +491,11 @@ class Client {
   client::Driver& driver() const;
   void add_set_up(const detail::CallSpec& call, detail::CallArguments arguments) const;
   std::vector<WorkerInfo> workers_for_all() const;
+  // Returns null if no later process can repeat the call.
+  std::shared_ptr<client::RepeatedCall> repeat_later(const std::vector<WorkerInfo>& workers,
+                                                     const detail::CallSpec& call,
+                                                     detail::CallArguments arguments) const;
+  static void note_task_of(const std::shared_ptr<client::RepeatedCall>& call, detail::CellPtr task);
   static std::vector<std::string> usable_workers(const std::vector<WorkerInfo>& workers);
   using Got = detail::Done<std::string>;  // the encoded value
   using Done = detail::Done<>;

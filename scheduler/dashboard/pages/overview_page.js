@@ -223,7 +223,7 @@ export class OverviewPage {
     const left_out = data.streams_left_out ? `; ${count(data.streams_left_out)} of them are not shown` : "";
     set_text(this.stream_card.note, streams.length === 0 ? "" :
              `${count(streams.length + data.streams_left_out)} in ${counted(programs, "program")}${left_out}`);
-    const threads = workers.reduce((sum, one) => sum + (one.own_process ? 0 : one.threads), 0);
+    const threads = workers.reduce((sum, one) => sum + one.threads, 0);
     const busy = workers.reduce((sum, one) => sum + one.running, 0);
     set_text(this.worker_card.note, workers.length === 0 ? "" : `${workers.length}, with ${busy} of ${threads} threads busy`);
     const lost_at = new Map([...exits].reverse().map((one) => [one.worker, one.at]));

@@ -238,7 +238,7 @@ export class WorkersPage {
     if (shown?.id !== this.shown?.id) set_text(this.output, "");
     this.shown = shown;
     keep_list(this.workers, workers.slice(0, kMostWorkers).map((one) => ({...one, selected: one === shown})), (one) => one.id, worker_row);
-    const threads = workers.reduce((sum, one) => sum + (one.own_process ? 0 : one.threads), 0);
+    const threads = workers.reduce((sum, one) => sum + one.threads, 0);
     set_text(this.worker_card.note, workers.length ? `${workers.length}, with ${threads} threads` : "");
     this.memory_card.hidden = this.output_card.hidden = !shown;
     if (!shown && this.selected) set_text(this.worker_card.note, this.selected + " is not connected");

@@ -114,7 +114,7 @@ class SchedulerProcess final : public Listener {
   void perform(scheduler::RefuseReport&) {}
   void perform(scheduler::SendProcessOrders&) {}
   void perform(scheduler::SendSetUps&) {}
-  void perform(scheduler::SendSharedProcess&) {}
+  void perform(scheduler::SendRepeatedCall&) {}
   void perform(scheduler::Log& action);
   WorkerPeer* peer_of(scheduler::WorkerId id);
   ClientPeer* peer_of(scheduler::ClientId id);

@@ -1,8 +1,8 @@
-#include "client/tenants.hpp"
+#include "client/processes/tenants.hpp"
 
+#include <algorithm>
 #include <utility>
 
-#include "client/wire.hpp"
 #include "penstock/error.hpp"
 #include "proto/random.hpp"
 
@@ -16,11 +16,13 @@ constexpr std::size_t kMostSetUpBytes = std::size_t{256} << 20;
 }  // namespace
 
 Tenants::Tenants(const DriverOptions& options)
-    : threads_per_process_(options.threads_per_process), is_inherited_(!options.tenant.empty()) {
+    : threads_per_process_(options.threads_per_process),
+      may_share_(options.may_share),
+      is_inherited_(!options.tenant.empty()) {
   const detail::MutexLock lock(mutex_);
   if (is_inherited_) {
     make_current({options.tenant});
-  } else if (threads_per_process_ > 0 && !options.has_thread_workers) {
+  } else if (options.needs_processes) {
     make_current({proto_random::token()});
   }
 }
@@ -47,8 +49,17 @@ void Tenants::add(SetUp call) {
   const detail::MutexLock lock(mutex_);
   Tenant next{proto_random::token()};
   if (current_ != nullptr) next.set_ups = current_->set_ups;
+  // The new processes also repeat the earlier calls of run_on_all(), in the order of the program.
+  if (const auto earlier = calls_.find(current_ != nullptr ? current_->key : ""); earlier != calls_.end()) {
+    if (!earlier->second.is_complete()) {
+      throw Error(
+          "set_up() starts new processes, which cannot repeat so many calls of run_on_all(). Call set_up() first, or "
+          "let the function of run_on_all() return a value if it need not be repeated");
+    }
+    for (auto& each : earlier->second.not_failed()) next.set_ups.push_back(std::move(each));
+  }
   next.set_ups.push_back(std::make_shared<const SetUp>(std::move(call)));
-  if (next.set_ups.size() > kMostSetUps) {
+  if (std::cmp_greater(std::ranges::count(next.set_ups, false, &SetUp::is_repeated), kMostSetUps)) {
     throw Error("set_up() was called " + std::to_string(kMostSetUps) +
                 " times, its limit for one client. Pass values that change often as arguments of the tasks");
   }
@@ -61,8 +72,15 @@ void Tenants::add(SetUp call) {
   previous = make_current(std::move(next));
 }
 
+std::shared_ptr<RepeatedCall> Tenants::repeat(SetUp call, std::vector<std::string> processes) {
+  const detail::MutexLock lock(mutex_);
+  has_calls_ = true;
+  return calls_[current_ != nullptr ? current_->key : ""].add(std::move(call), std::move(processes));
+}
+
 void Tenants::add_news_to(v1::ClientBatch& batch, const std::shared_ptr<const void>& session) {
-  if (current_address_ == nullptr) return;
+  if (current_address_ == nullptr && !has_calls_) return;
+  std::vector<decltype(calls_)::node_type> needless;  // destroyed after the lock is released
   std::vector<std::string> ended;
   {
     const detail::MutexLock lock(ended_->mutex);
@@ -70,10 +88,17 @@ void Tenants::add_news_to(v1::ClientBatch& batch, const std::shared_ptr<const vo
   }
   {
     const detail::MutexLock lock(mutex_);
-    if (session_.owner_before(session) || session.owner_before(session_)) defined_.clear();
+    if (session_.owner_before(session) || session.owner_before(session_)) {
+      defined_.clear();
+      for (auto& [key, calls] : calls_) calls.begin_session();
+    }
     session_ = session;
     for (const std::string& key : ended) {
       if (defined_.erase(key) > 0) batch.add_forget_tenants(key);
+      needless.push_back(calls_.extract(key));
+    }
+    for (auto& [key, calls] : calls_) {
+      if (key.empty() || defined_.contains(key)) calls.add_news_to(batch, key);
     }
   }
   define(current(), batch);
@@ -84,16 +109,15 @@ void Tenants::define(const TenantPtr& tenant, v1::ClientBatch& batch) {
   {
     const detail::MutexLock lock(mutex_);
     if (!defined_.insert(tenant->key).second) return;
+    if (const auto calls = calls_.find(tenant->key); calls != calls_.end())
+      calls->second.add_news_to(batch, tenant->key);
   }
   v1::SetUps calls;
-  for (const auto& each : tenant->set_ups) {
-    v1::SetUps::Call& call = *calls.add_calls();
-    wire::encode(each->stage, *call.mutable_stage());
-    call.set_input(each->input);
-  }
+  for (const auto& each : tenant->set_ups) encode(*each, calls);
   v1::Tenant& message = *batch.add_tenants();
   message.set_key(tenant->key);
   message.set_threads_per_process(threads_per_process_);
+  message.set_may_share(may_share_ && tenant->set_ups.empty());
   message.set_set_ups(calls.SerializeAsString());
 }
 
