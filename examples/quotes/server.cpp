@@ -59,7 +59,7 @@ int main(int argc, char** argv) try {
   penstock::init();
   if (argc != 3) throw penstock::Error("usage: example_quotes SCHEDULER PORT");
   asio::io_context io;
-  const auto client = penstock::Client::connect(argv[1], {.max_tasks = 500, .exact_build = true});
+  const auto client = penstock::Client::connect(argv[1], {.max_tasks = 500});
   tcp::acceptor acceptor(io, {asio::ip::address_v4::loopback(), static_cast<unsigned short>(std::stoi(argv[2]))});
   asio::signal_set signals(io, SIGINT, SIGTERM);
   signals.async_wait([&](std::error_code, int) { acceptor.close(); });  // open requests still get their answers

@@ -1,4 +1,4 @@
-// Client::set_up() and ClientOptions::threads_per_process, on local clusters of processes.
+// The processes of a client, Client::set_up() and ClientOptions::threads_per_process, on local clusters of processes.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/client/door.hpp"
 #include "tests/support/logged_problems.hpp"
 #include "tests/support/matchers.hpp"
 
@@ -56,11 +57,103 @@ TEST_F(ClientWithOwnProcesses, GivesEachTaskTheSettingsOfItsSubmit) {
   EXPECT_THAT(client.gather(results), ElementsAre(1, 10, 20, 30));
 }
 
-TEST_F(ClientWithOwnProcesses, HearsThatOtherTasksRunWhileItsTaskWaits) {
-  const LoggedProblems problems;
-  const Client single = Client::local({.workers = 1, .dashboard = false, .client = {.threads_per_process = 1}});
-  EXPECT_EQ(single.submit([] { return Client::current().submit(times_factor, 5).get(); }).get(), 5);
-  EXPECT_THAT(problems.text, HasSubstr("further tasks run in its process"));
+TEST_F(ClientWithOwnProcesses, LosesOnlyTheTaskThatCrashes) {
+  const Client one = Client::local({.workers = 1, .threads = 2, .dashboard = false});
+  const Door door;
+  const auto neighbour =
+      one.submit([](const std::string& name) { return wait_at(name) ? this_task::attempt() : 0; }, door.name());
+  ASSERT_TRUE(door.is_reached());
+  EXPECT_THROW(one.submit([] { _exit(9); }).get(), WorkerLost);
+  door.open();
+  EXPECT_EQ(neighbour.get(), 1U);
+}
+
+TEST_F(ClientWithOwnProcesses, StartsNoFurtherProcessForOneTaskAtATime) {
+  const Client one = Client::local({.workers = 1, .threads = 4, .dashboard = false});
+  std::set<int> processes;
+  for (int i = 0; i < 50; ++i) processes.insert(one.submit(process_id).get());
+  EXPECT_EQ(processes.size(), 1U);
+}
+
+TEST_F(ClientWithOwnProcesses, StartsNoFurtherProcessIfTheMemoryHasNoRoom) {
+  const Client one = Client::local({.workers = 1, .threads = 4, .dashboard = false, .memory_limit = 700U << 20U});
+  const auto with_model = [](int) {
+    static const std::vector<char> model(400U << 20U, 1);
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    return getpid() * model.back();
+  };
+  const int first = one.submit(with_model, 0).get();
+  EXPECT_THAT(one.gather(one.map(with_model, std::vector<int>(20))), testing::Each(first));
+}
+
+TEST_F(ClientWithOwnProcesses, NamesTheOptionThatSavesMemoryIfTheSystemKillsItsProcesses) {
+  EXPECT_THAT([&] { client.submit([] { return raise(SIGKILL); }).get(); },
+              testing::ThrowsMessage<WorkerLost>(HasSubstr("threads_per_process = 0")));
+}
+
+TEST_F(ClientWithOwnProcesses, HasOneProcessForEachWorkerWithZeroThreadsPerProcess) {
+  const Client safe = Client::connect(client.address(), {.threads_per_process = 0});
+  const Client other = Client::connect(client.address(), {.threads_per_process = 0});
+  std::set<int> processes;
+  for (const Client& each : {safe, other}) {
+    for (const auto& [name, process] : each.run_on_all(process_id)) processes.insert(process.get());
+  }
+  EXPECT_EQ(processes.size(), 4U);
+}
+
+TEST_F(ClientWithOwnProcesses, ServesManyClientsAtOnceAndInARow) {
+  const Client one = Client::local({.workers = 1, .dashboard = false});
+  std::vector<Client> clients;
+  std::vector<Future<std::vector<int>>> stored;  // They keep the processes from being evicted.
+  std::set<int> processes{one.submit(process_id).get()};
+  for (int i = 0; i < 20; ++i) {
+    clients.push_back(Client::connect(one.address()));
+    stored.push_back(clients.back().submit([] { return std::vector<int>(100'000); }));
+    processes.insert(clients.back().submit(process_id).get());
+    processes.insert(Client::connect(one.address()).submit(process_id).get());
+  }
+  EXPECT_EQ(processes.size(), 41U);
+}
+
+TEST_F(ClientWithOwnProcesses, RepeatsEachSuccessfulCallOfRunOnAllOnceAfterARestart) {
+  for (const Client& each : {client, Client::local({.workers = 1, .dashboard = false})}) {
+    for (const auto& [name, done] : each.run_on_all(add_to_factor, 2)) done.get();
+    for (const auto& [name, done] : each.run_on_all([] { throw std::runtime_error("no"); })) done.wait();
+    for (const auto& [name, done] : each.run_on_all([] { factor *= 10; })) done.get();
+    for (const auto& [name, result] : each.run_on_all(times_factor, 1)) EXPECT_EQ(result.get(), 30);
+    for (const auto& [name, process] : each.run_on_all(process_id)) {
+      kill(process.get(), SIGKILL);
+      EXPECT_TRUE(becomes_true([id = process.get()] { return kill(id, 0) != 0; }));
+    }
+    EXPECT_EQ(each.submit(times_factor, 1).get(), 30);
+    each.set_up(add_to_factor, 5);
+    EXPECT_EQ(each.submit(times_factor, 1).get(), 35);
+  }
+}
+
+TEST_F(ClientWithOwnProcesses, KnowsItsFirstProcessByTheNameOfTheWorker) {
+  const auto name_here = [] { return this_task::worker(); };
+  const auto names = client.run_on_all(name_here);
+  for (const auto& [name, there] : names) EXPECT_EQ(there.get(), name);
+  const std::vector<WorkerInfo> workers = client.list_workers();
+  ASSERT_EQ(workers.size(), 2U);
+  for (const WorkerInfo& worker : workers) {
+    EXPECT_TRUE(names.contains(worker.name) && names.contains(worker.processes.at(0)));
+    EXPECT_EQ(worker.done, 2U);
+  }
+}
+
+TEST_F(ClientWithOwnProcesses, UsesAWorkerWithoutASupervisorAndKeepsTheTasksOfItsTasks) {
+  Worker embedded({.scheduler = client.address(), .name = "embedded", .threads = 1, .token = client.token()});
+  embedded.start();
+  client.wait_for_workers(3);
+  const Client there = client.with({.worker = "embedded"});
+  EXPECT_EQ(there.submit(process_id).get(), getpid());
+  const auto inner = [](const std::string& worker) {
+    return Client::current().with({.worker = worker}).submit(process_id).get();
+  };
+  const std::string first = client.list_workers().front().name;
+  EXPECT_EQ(there.submit(inner, first).get(), client.with({.worker = first}).submit(process_id).get());
 }
 
 TEST_F(ClientWithOwnProcesses, RunsMoreSettingsThanAWorkerHasSlots) {
@@ -175,7 +268,7 @@ TEST_F(ClientWithOwnProcesses, SharesNoProcessWithAnotherClientAndEndsThemWithIt
 }
 
 TEST_F(ClientWithOwnProcesses, RunsOneTaskAtATimeInEachOfAsManyProcessesAsThereAreThreads) {
-  const Client careful = Client::connect(client.address(), {.threads_per_process = 1});
+  const Client careful = Client::connect(client.address());
   std::set<int> processes;
   for (const auto& [name, process] : careful.run_on_all(process_id)) processes.insert(process.get());
   EXPECT_EQ(processes.size(), 4U);

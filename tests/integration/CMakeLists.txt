@@ -256,7 +256,7 @@ foreach(case
     sets_up_an_uploaded_program_again_after_a_restart_of_the_scheduler
     ends_the_own_processes_of_a_program_that_was_killed
     lets_own_processes_finish_when_their_worker_is_stopped
-    says_once_that_tasks_share_a_process_and_verifies_their_results
+    verifies_the_results_of_tasks_that_share_a_process
     runs_on_all_workers_of_its_own_program_beside_another_one)
   penstock_cluster_test(${case} integration own_processes_test.py)
 endforeach()

@@ -5,8 +5,8 @@
 //
 // It multiplies the numbers below ELEMENTS by FACTOR on the workers, or numbers without end until SIGTERM. In that case,
 // it logs each process that has run an element. It prints how many results were wrong. MODE is one of these:
-//   careful    uses set_up() and threads_per_process = 1
-//   careless   uses neither
+//   careful    uses set_up()
+//   careless   sets threads_per_process = 0
 //   everywhere prints the results of run_on_all()
 #include <unistd.h>
 
@@ -67,7 +67,7 @@ int main(int argc, char** argv) try {
   factor = std::stoi(argv[2]);
   static_cast<void>(std::signal(SIGTERM, [](int) { is_stopped = true; }));
   penstock::LocalOptions options{.workers = 1, .threads = 2, .dashboard = false};
-  if (mode == "careful") options.client.threads_per_process = 1;
+  if (mode == "careless") options.client.threads_per_process = 0;
   const auto client = penstock::Client::from_environment(options);
   if (mode == "careful") client.set_up(set_factor, factor);
   if (mode != "everywhere") return run_stream(client, argc > 3 ? std::optional(std::stoi(argv[3])) : std::nullopt);

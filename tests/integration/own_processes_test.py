@@ -10,7 +10,6 @@ import cluster_test
 from cluster_test import alive, wait_until
 
 RIGHT = "0 lost, 0 wrong\n"
-SHARED_PROCESS = "set ClientOptions::threads_per_process to 1"
 
 
 def program_of(build):
@@ -63,8 +62,7 @@ def keeps_the_settings_of_two_programs_apart_while_workers_are_killed(cluster):
             program.wait_for_log(rf"(?s)(ran in .*?){{{before + 2}}}")
     assert not set(processes_of(programs[0])) & set(processes_of(programs[1]))
     finish(*programs)
-    assert not any(SHARED_PROCESS in program.log() for program in programs)
-    wait_until(lambda: len(cluster.status()["workers"]) == 2, "only the shared workers to be left")
+    wait_until(lambda: [len(worker.children()) for worker in workers] == [1, 0, 1], "only the workers to be left")
 
 
 def sets_up_an_uploaded_program_again_after_a_restart_of_the_scheduler(cluster):
@@ -102,18 +100,15 @@ def lets_own_processes_finish_when_their_worker_is_stopped(cluster):
     finish(program)
 
 
-def says_once_that_tasks_share_a_process_and_verifies_their_results(cluster):
+def verifies_the_results_of_tasks_that_share_a_process(cluster):
     cluster.scheduler()
     start_worker(cluster, "first")
     careless = run_program(cluster, "careless", 3, 200)
     assert careless.out() != RIGHT
-    assert careless.log().count(SHARED_PROCESS) == 1, careless.log()
     verified = run_program(cluster, "careless", 3, 200, PENSTOCK_VERIFY="1")
     assert re.search(r"'multiply' gives a different result on a worker. For the element \d+", verified.log()), verified.log()
     careful = run_program(cluster, "careful", 3, 200, PENSTOCK_VERIFY="1")
     assert careful.out() == RIGHT and "PENSTOCK_VERIFY" not in careful.log(), careful.log()
-    local = run_program(cluster, "careless", 1, 50, PENSTOCK_SCHEDULER="")
-    assert SHARED_PROCESS not in local.log(), local.log()
 
 
 def runs_on_all_workers_of_its_own_program_beside_another_one(cluster):

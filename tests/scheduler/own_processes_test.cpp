@@ -1,6 +1,7 @@
 // The scheduler's decisions about the processes that clients have for themselves. tests/sim/own_processes_test.cpp draws
 // whole clusters with them.
 #include <string>
+#include <tuple>
 
 #include "tests/support/scheduler_core_fixture.hpp"
 
@@ -47,12 +48,101 @@ TEST_F(OwnProcessesTest, StartWhenATaskNeedsThemAndGetTheSetUpsFirst) {
   EXPECT_THAT(taken(), ElementsAre("set-ups w2 'settings'", "plan w2 p1 'square'", "run w2 t0 a1 p1 'x'"));
 }
 
-TEST_F(OwnProcessesTest, AreAsManyAsItTakesToUseAllThreads) {
+TEST_F(OwnProcessesTest, GrowOnlyWhileTasksWaitUntilTheyUseAllThreads) {
   have_client(1);
   have_tenant(1, 1, 'a', 2);
-  submit(1, 1);
+  for (std::uint64_t id = 1; id <= 2; ++id) submit(1, id);
   have_worker(1, {.threads = 5, .starts_processes = true});
-  EXPECT_THAT(taken(), ElementsAre("processes w1 w1+aaaaaaaa-1:2 w1+aaaaaaaa-2:2 w1+aaaaaaaa-3:1"));
+  EXPECT_THAT(taken(), ElementsAre("processes w1 w1+aaaaaaaa-1:2"));
+  have_process(2, 'a', 2);
+  advance(3s);
+  EXPECT_THAT(taken(), ::testing::Not(Contains(HasSubstr("processes"))));
+  submit(1, 3);
+  EXPECT_THAT(taken(), ElementsAre("processes w1 w1+aaaaaaaa-1:2 w1+aaaaaaaa-2:2?"));
+  for (std::uint64_t id = 4; id <= 9; ++id) submit(1, id);
+  have_process(3, 'a', 2, 2);
+  EXPECT_THAT(taken(), Contains("processes w1 w1+aaaaaaaa-1:2 w1+aaaaaaaa-2:2? w1+aaaaaaaa-3:1?"));
+}
+
+TEST_F(OwnProcessesTest, DoNotGrowForTasksThatWaitForAResource) {
+  have_client(1);
+  handle(TenantDefined{ClientId{1}, key_of('a'), 1});
+  have_plan(1, 1, {.resources = {{"gpu", 1000}}, .tenant = key_of('a')});
+  for (std::uint64_t id = 1; id <= 5; ++id) submit(1, id);
+  have_worker(1, {.threads = 8, .resources = {{"gpu", 1000}}, .resource_group = "w1", .starts_processes = true});
+  taken();
+  have_worker(2, {.name = "w1+aaaaaaaa-1",
+                  .resources = {{"gpu", 1000}},
+                  .resource_group = "w1",
+                  .parent = "w1",
+                  .tenant = key_of('a')});
+  advance(3s);
+  EXPECT_THAT(taken(),
+              ::testing::AllOf(Contains(HasSubstr("run w2")), ::testing::Not(Contains(HasSubstr("processes")))));
+}
+
+TEST_F(OwnProcessesTest, ThatDoNotStartAreExplainedAndWithdrawnWhenNoTaskWaits) {
+  have_tenant_and_parent(1);
+  submit(1, 1);
+  taken();
+  submit(1, 2);
+  have_process(2, 'a', 1);
+  EXPECT_THAT(taken(), Contains("processes w1 w1+aaaaaaaa-1:1 w1+aaaaaaaa-2:1?"));
+  advance(30s);
+  EXPECT_THAT(taken(), ElementsAre(HasSubstr("threads_per_process = 0")));
+  finish(2, task_id(0));
+  taken();
+  finish(2, task_id(1));
+  taken();
+  advance(2s);
+  EXPECT_THAT(taken(), ElementsAre("processes w1 w1+aaaaaaaa-1:1"));
+}
+
+TEST_F(OwnProcessesTest, AppearAsPartOfTheirParent) {
+  have_tenant_and_parent(1);
+  submit(1, 1);
+  taken();
+  have_process(2, 'a', 1);
+  taken();
+  finish(2, task_id(0));
+  taken();
+  submit(1, 2);
+  taken();
+  handle(WorkerReported{WorkerId{1}, 5});
+  handle(WorkerReported{WorkerId{2}, 7});
+  ASSERT_EQ(snapshot().workers.size(), 1U);
+  const WorkerSnapshot shown = snapshot().workers.front();
+  EXPECT_EQ(std::tuple(shown.name, shown.threads, shown.assigned, shown.done, shown.memory),
+            std::tuple("w1", 2U, 1U, 1U, 12U));
+  EXPECT_EQ(shown.timeline.front().size(), 1U);
+}
+
+TEST_F(OwnProcessesTest, RepeatOnlyTheCallsThatTheyHaveNotGotAsTasks) {
+  have_tenant_and_parent(1);
+  handle(CallRepeated{ClientId{1}, key_of('a'), 0, {"w1"}});
+  submit_pinned(1, 1, "w1");
+  taken();
+  have_process(2, 'a', 1);
+  EXPECT_THAT(taken(), Contains("repeat w2 0 ''"));
+  finish(2, task_id(0));
+  taken();
+  worker_left(2);
+  taken();
+  handle(CallRepeated{ClientId{1}, key_of('a'), 0, {}, "call"});
+  have_process(3, 'a', 1);
+  submit(1, 2);
+  EXPECT_THAT(taken(), Contains("repeat w3 0 'call'"));
+}
+
+TEST_F(OwnProcessesTest, AreNotNeededOnAWorkerWithoutASupervisorIfTheClientMayShare) {
+  have_client(1);
+  handle(TenantDefined{ClientId{1}, key_of('a'), 1, "", true});
+  have_plan(1, 1, {.tenant = key_of('a')});
+  have_worker(1, {.threads = 2, .is_embedded = true});
+  submit(1, 1);
+  EXPECT_THAT(taken(), ElementsAre(HasSubstr("plan w1"), HasSubstr("run w1")));
+  submit_pinned(1, 2, "w1");
+  EXPECT_THAT(taken(), ElementsAre(HasSubstr("run w1")));
 }
 
 TEST_F(OwnProcessesTest, ServeNoOtherClientAndEndWithTheirOwn) {
@@ -153,7 +243,7 @@ TEST_F(OwnProcessesTest, AreListedAndCanBeChosenBeforeTheyHaveStarted) {
   EXPECT_THAT(taken(),
               ElementsAre("workers c1 request=7 w1+aaaaaaaa-1 running=0 queued=0 w1+aaaaaaaa-2 running=0 queued=0"));
   submit_pinned(1, 1, "w1+aaaaaaaa-2");
-  EXPECT_THAT(taken(), ElementsAre("processes w1 w1+aaaaaaaa-1:1 w1+aaaaaaaa-2:1"));
+  EXPECT_THAT(taken(), ElementsAre("processes w1 w1+aaaaaaaa-1:1", "processes w1 w1+aaaaaaaa-1:1 w1+aaaaaaaa-2:1"));
   have_process(2, 'a', 1, 1);
   EXPECT_THAT(taken(), IsEmpty());
   have_process(3, 'a', 1, 2);
@@ -197,19 +287,6 @@ TEST_F(OwnProcessesTest, MakeRoomForAnotherTenantOnlyWhenTheyAreIdle) {
   taken();
   advance(3s);
   EXPECT_THAT(taken(), ElementsAre("processes w1 w1+bbbbbbbb-1:2"));
-}
-
-TEST_F(OwnProcessesTest, AClientHearsOnceThatItsTasksShareAProcess) {
-  handle(ClientJoined{.client = ClientId{1}, .name = "c1", .watches_threads = true});
-  taken();
-  have_worker(1, {.threads = 3});
-  have_plan(1, 1);
-  submit(1, 1);
-  EXPECT_THAT(taken(), ElementsAre(HasSubstr("plan"), HasSubstr("run")));
-  submit(1, 2);
-  EXPECT_THAT(taken(), ElementsAre("shared c1 w1", HasSubstr("run")));
-  submit(1, 3);
-  EXPECT_THAT(taken(), ElementsAre(HasSubstr("run")));
 }
 
 TEST_F(OwnProcessesTest, AClientCountsOtherWorkersIfNoneWithItsCodeComes) {

@@ -122,7 +122,13 @@ class Chaos {
 
   void change_tenants() {
     const ClientId client{pick(clients_)};
-    if (any(3) > 0) return handle(TenantDefined{client, any_tenant(), static_cast<std::uint32_t>(any(3))});
+    if (any(4) == 0) {
+      CallRepeated call{client, any(3) > 0 ? any_tenant() : "", static_cast<std::uint32_t>(any(3)), {"w1"}};
+      if (any(2) == 0) call.call = "call";
+      return handle(std::move(call));
+    }
+    if (any(3) > 0)
+      return handle(TenantDefined{client, any_tenant(), static_cast<std::uint32_t>(any(3)), "", any(2) == 0});
     if (any(2) == 0) return handle(TenantForgotten{client, any_tenant()});
     handle(OwnProcessFailed{"w" + std::to_string(any(5)), any_tenant(), "no"});
   }

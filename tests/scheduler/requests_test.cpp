@@ -15,17 +15,16 @@ class Builds : public SchedulerCoreTest {
                         .build = {"", std::move(libraries)}});
     workers_.push_back(id);
   }
-  void client_with_new_library(bool is_exact = false) {
+  void client_with_new_library() {
     have_client(1);
     PlanDefined plan{ClientId{1}, 1, "f", {"app"}, "f", "app"};
     plan.libraries = {{"libown.so", "new"}};
     plan.signatures = {{"app", "(i4,)->i4"}};
-    plan.exact_build = is_exact;
     handle(plan);
   }
 };
 
-TEST_F(Builds, OthersGetTasksOnlyWhenTheLastMatchingWorkerLeaves) {
+TEST_F(Builds, OthersGetNoTasksEvenWhenTheLastMatchingWorkerLeaves) {
   worker_with(1, {{"libown.so", "old"}});
   worker_with(2, {{"libown.so", "new"}, {"libc.so.6", "any"}});
   client_with_new_library();
@@ -34,14 +33,16 @@ TEST_F(Builds, OthersGetTasksOnlyWhenTheLastMatchingWorkerLeaves) {
   submit(1, 2);
   EXPECT_THAT(taken(), IsEmpty());
   handle(WorkerLeaving{WorkerId{2}});
+  advance(11s);
   const auto actions = taken();
-  EXPECT_THAT(actions, Contains("run w1 t1 a1 p1 ''"));
-  EXPECT_THAT(actions, Contains(HasSubstr("'w1', which has libown.so (build 6f6c64) instead of build 6e6577")));
+  EXPECT_THAT(actions, Not(Contains(HasSubstr("run w1"))));
+  EXPECT_THAT(actions, Contains(::testing::AllOf(HasSubstr("outcome c1 2"),
+                                                 HasSubstr("libown.so (build 6f6c64) instead of build 6e6577"))));
 }
 
-TEST_F(Builds, AnExactClientWaitsForItsLibraries) {
+TEST_F(Builds, AClientWaitsForItsLibraries) {
   worker_with(1, {{"libown.so", "old"}});
-  client_with_new_library(true);
+  client_with_new_library();
   submit(1, 1);
   advance(2s);
   EXPECT_THAT(taken(), Contains(HasSubstr("have libown.so")));
@@ -73,13 +74,35 @@ TEST_F(Builds, ALeavingWorkerDeliversNoResultOfAnOldLibrary) {
   EXPECT_THAT(taken(), ElementsAre("plan w2 p1 'f'", "run w2 t0 a2 p1 ''"));
 }
 
-TEST_F(Builds, ThatDifferInALibraryWhichOnlyTasksLoadCauseAWarning) {
+TEST_F(Builds, TheFirstResultDecidesTheVersionOfALibraryThatOnlyTasksLoad) {
+  worker_with(1, {});
+  worker_with(2, {});
+  client_with_new_library();
   for (const std::uint64_t id : {1, 2}) {
-    worker_with(id, {});
+    submit(1, id);
+    taken();
+  }
+  for (const std::uint64_t id : {1, 2}) {
     const Versions own{Version("plugin.so", std::to_string(id))};
     handle(BuildChanged{WorkerId{id}, {"", own, own}});
   }
-  client_with_new_library();
+  finish(1, task_id(0));
+  EXPECT_THAT(taken(), ElementsAre(HasSubstr("outcome c1 1")));
+  finish(2, task_id(1));
+  EXPECT_THAT(taken(), ElementsAre("run w1 t1 a2 p1 ''"));
+  worker_left(1);
+  advance(12s);
+  EXPECT_THAT(taken(), Contains(::testing::AllOf(HasSubstr("outcome c1 2"), HasSubstr("'w2' has plugin.so"))));
+}
+
+TEST_F(Builds, ThatDifferInALibraryOfNamedTasksCauseAWarning) {
+  for (const std::uint64_t id : {1, 2}) {
+    have_worker(id, {.modules = {"task:f"}});
+    const Versions own{Version("plugin.so", std::to_string(id))};
+    handle(BuildChanged{WorkerId{id}, {"", own, own}});
+  }
+  have_client(1);
+  have_plan(1, 1, {.modules = {"task:f"}});
   submit(1, 1);
   EXPECT_THAT(taken(), Contains(HasSubstr("different versions of 'plugin.so'")));
 }

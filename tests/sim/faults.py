@@ -111,7 +111,7 @@ FAULTS = [
 # Each of these breaks one of the rules in scheduler/README.md. The files are relative to scheduler/core.
 SCHEDULER_FAULTS = [
     ("rule 1: a task does not wait for a worker that may return", "standings.cpp",
-     "    if (!meets(worker.kit, requirement.kit)) continue;", "    if (!worker.kit.modules.empty()) continue;"),
+     "    if (meets(worker.kit, requirement.kit)) consider(", "    if (worker.kit.modules.empty()) consider("),
     ("rule 1: a failure counts on a worker that was told to stop", "tasks.cpp",
      "if (worker->leaving && !task->is_pinned() && has_raised(event))", "if (false)"),
     ("rule 2: a suspected worker gets no trials", "standings.cpp",

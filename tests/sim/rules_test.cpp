@@ -48,7 +48,7 @@ std::vector<Program> draw_programs(Random& random) {
   std::vector<Program> programs(random.between(1, 3));
   for (Program& program : programs) {
     program.weight = static_cast<std::uint32_t>(random.between(1, 3));
-    program.has_own_processes = random.chance(30);
+    program.has_own_processes = random.chance(70);
     program.threads_per_process = static_cast<std::uint32_t>(random.below(3));
     program.run = random.chance(50) ? random.between(seconds(2), kLongestRun) : milliseconds(random.between(15, 300));
     program.bad_percent = random.chance(30) ? 40 : 0;

@@ -48,6 +48,7 @@ struct WorkerSpec {
   std::string parent = {};
   std::string tenant = {};
   bool fills_gaps = false;
+  bool is_embedded = false;
 };
 
 struct PlanSpec {
@@ -123,6 +124,7 @@ class SchedulerCoreTest : public ::testing::Test {
     event.leave_when_idle = spec.leave_when_idle;
     event.launcher = std::move(spec.launcher);
     event.fills_gaps = spec.fills_gaps;
+    event.is_embedded = spec.is_embedded;
     event.is_resumable = spec.is_resumable;
     event.task_key = std::move(spec.task_key);
     event.starts_processes = spec.starts_processes;

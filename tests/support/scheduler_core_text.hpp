@@ -123,7 +123,8 @@ struct ActionText {
   }
   std::string operator()(const SendProcessOrders& a) const {
     std::string text = "processes w" + number(a.worker);
-    for (const auto& process : a.processes) text += " " + process.name + ":" + std::to_string(process.threads);
+    for (const auto& process : a.processes)
+      text += " " + process.name + ":" + std::to_string(process.threads) + (process.is_optional ? "?" : "");
     return text;
   }
   std::string operator()(const SendSetUps& a) const { return "set-ups w" + number(a.worker) + " " + quote(a.set_ups); }

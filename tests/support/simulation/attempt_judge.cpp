@@ -3,9 +3,16 @@
 #include <algorithm>
 #include <variant>
 
+#include "proto/process_names.hpp"
 #include "scheduler/core/pools.hpp"
 
 namespace penstock::simulation {
+namespace {
+
+// A failure in an own process counts for its worker.
+std::string family_of(const std::string& process) { return proto_processes::parts_of(process).worker; }
+
+}  // namespace
 
 AttemptJudge::Worker* AttemptJudge::find(scheduler::WorkerId id) {
   const auto found = std::ranges::find(workers_, id, [](const auto& each) { return each.second.id; });
@@ -33,7 +40,8 @@ void AttemptJudge::before(const scheduler::Event& event, TimePoint now) {
   } else if (const auto* const plan = std::get_if<scheduler::PlanDefined>(&event)) {
     plans_[{plan->client, plan->plan}] = plan->kit();
   } else if (const auto* const task = std::get_if<scheduler::TaskSubmitted>(&event); task != nullptr && !task->pinned) {
-    const std::set<std::string> failed_on(task->failed_on.begin(), task->failed_on.end());
+    std::set<std::string> failed_on;
+    for (const std::string& name : task->failed_on) failed_on.insert(family_of(name));
     tasks_[{task->client, std::string(task->input)}] = {task->plan, failed_on, failed_on};
   } else if (const auto* const finished = std::get_if<scheduler::TaskFinished>(&event)) {
     note(*finished);
@@ -80,7 +88,8 @@ void AttemptJudge::note(const scheduler::SendTask& action, TimePoint now) {
   const auto worker = std::ranges::find(workers_, action.worker, [](const auto& each) { return each.second.id; });
   runs_.erase({action.task, action.worker});
   if (action.pinned || !tasks_.contains(key) || worker == workers_.end()) return;
-  runs_[{action.task, action.worker}] = {key, worker->first, objection_to(worker->first, key, now)};
+  const std::string name = family_of(worker->first);
+  runs_[{action.task, action.worker}] = {key, name, objection_to(name, key, now)};
 }
 
 // While a better worker is only busy, a first attempt may count, and so may a task that has failed on several workers.
@@ -89,9 +98,10 @@ std::string AttemptJudge::objection_to(const std::string& worker, const TaskKey&
   const bool is_named = named_broken_.contains(worker);
   if (!is_named && !task.failed_on.contains(worker)) return "";
   const scheduler::Kit& needed = plans_.at({key.first, task.plan});
-  for (const auto& [name, other] : workers_) {
+  for (const auto& [process, other] : workers_) {
+    const std::string name = family_of(process);
     if (name == worker || other.is_leaving || named_broken_.contains(name) || task.witnesses.contains(name) ||
-        !scheduler::meets(other.kit, needed) || scheduler::conflict(other.kit.libraries, needed.libraries) != nullptr)
+        !scheduler::meets(other.kit, needed))
       continue;
     if (other.away_since == TimePoint::max()) {
       if (is_named || task.witnesses.size() == 1) return name + " was connected";

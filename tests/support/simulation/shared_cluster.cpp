@@ -5,10 +5,11 @@
 #include <utility>
 #include <variant>
 
+#include "proto/process_names.hpp"
+
 namespace penstock::simulation {
 namespace {
 
-constexpr int kTasksInFlight = 60;
 constexpr std::chrono::milliseconds kTimeToFail{5};
 constexpr std::chrono::milliseconds kGraceOfMachine{500};
 
@@ -26,7 +27,7 @@ SharedCluster::SharedCluster(std::uint64_t seed, std::vector<Machine> machines, 
     handle(scheduler::ClientJoined{id_of(program), "client", programs_[program].weight});
     set_up(program);
     after(programs_[program].begins_after, [this, program] {
-      for (int i = 0; i < kTasksInFlight; ++i) submit_new(program);
+      for (unsigned i = 0; i < programs_[program].in_flight; ++i) submit_new(program);
     });
   }
   beat();
@@ -149,6 +150,7 @@ void SharedCluster::stop(const std::string& name) {
 
 // Acts as the supervisor does.
 void SharedCluster::perform(const scheduler::SendProcessOrders& orders) {
+  check_orders(orders, find(orders.worker)->machine);
   over_link(orders.worker, [this, orders, machine = find(orders.worker)->machine] {
     if (machines_[machine].is_stopping) return;
     for (const auto& [name, process] : std::map(processes_)) {
@@ -157,9 +159,16 @@ void SharedCluster::perform(const scheduler::SendProcessOrders& orders) {
       if (process.machine == machine && !process.tenant.empty() && !is_ordered) stop(name);
     }
     for (const scheduler::SendProcessOrders::Process& ordered : orders.processes) {
+      const std::uint32_t room = machines_[machine].room;
+      if (ordered.is_optional && room > 0 && proto_processes::parts_of(ordered.name).number > room) continue;
       if (!processes_.contains(ordered.name)) start(ordered.name, {machine, ordered.threads, ordered.tenant});
     }
   });
+}
+
+std::size_t SharedCluster::processes_of(std::size_t program) const {
+  const auto is_its = [&](const auto& each) { return each.second.tenant == programs_[program].tenant; };
+  return static_cast<std::size_t>(std::ranges::count_if(processes_, is_its));
 }
 
 // ---- faults -------------------------------------------------------------------------------------

@@ -28,6 +28,7 @@ class SharedCluster {
     std::uint32_t threads = 1;
     bool is_broken = false;  // Each task fails there at once.
     Duration lifetime{};     // After it, the machine stops and starts again. 0 means unlimited.
+    std::uint32_t room = 0;  // Its memory holds this many processes of a tenant. 0 means unlimited.
 
     bool is_stopping = false;
     bool is_cut = false;
@@ -56,6 +57,7 @@ class SharedCluster {
     unsigned retries = 0;
     bool is_pinned = false;  // to the first machine
     Duration begins_after{};
+    unsigned in_flight = 60;
 
     std::uint32_t plan = 0;
     std::string tenant = {};
@@ -86,6 +88,7 @@ class SharedCluster {
 
   const std::vector<Machine>& machines() const { return machines_; }
   const std::vector<Program>& programs() const { return programs_; }
+  std::size_t processes_of(std::size_t program) const;     // with its present tenant
   const std::string& problem() const { return problem_; }  // the first one
 
  private:
@@ -136,6 +139,7 @@ class SharedCluster {
   // ---- shared_cluster_rules.cpp
   void fail(const std::string& problem);
   void check_start(const Process& process, const scheduler::SendTask& run);
+  void check_orders(const scheduler::SendProcessOrders& orders, std::size_t machine);
   void check_idleness();
   bool has_task_for(const Program& program, std::size_t machine) const;
   void check_warnings();
@@ -150,6 +154,7 @@ class SharedCluster {
   AttemptJudge judge_;
   std::multimap<TimePoint, std::function<void()>> due_;
   std::map<std::string, Process> processes_;
+  std::map<std::size_t, std::set<std::string>> ordered_;  // by machine: the names in its last orders
   std::uint64_t last_id_ = 100;
   TimePoint last_fault_ = began_;
   bool has_had_cuts_ = false;

@@ -1,6 +1,7 @@
 // Checks the rules of scheduler/README.md while a SharedCluster runs. AttemptJudge checks the first one.
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "tests/support/simulation/shared_cluster.hpp"
 
@@ -52,6 +53,23 @@ void SharedCluster::check_start(const Process& process, const scheduler::SendTas
     fail("long tasks get more than their share of the threads");
 }
 
+// A tenant gets a further process only while it has more tasks than its processes on that machine have threads.
+void SharedCluster::check_orders(const scheduler::SendProcessOrders& orders, std::size_t machine) {
+  const std::set<std::string> before = std::exchange(ordered_[machine], {});
+  std::map<std::string, std::size_t> threads;  // by tenant, of the earlier processes in the list
+  for (const scheduler::SendProcessOrders::Process& ordered : orders.processes) {
+    ordered_[machine].insert(ordered.name);
+    std::size_t tasks = 0;
+    for (const Program& program : programs_) {
+      for (const auto& [number, task] : program.tasks) tasks += task.tenant == ordered.tenant ? 1 : 0;
+    }
+    // After a cut, a process may still run tasks that have ended elsewhere.
+    if (ordered.is_optional && !before.contains(ordered.name) && tasks <= threads[ordered.tenant] && !has_had_cuts_)
+      fail("a further process starts although no task waits for it");
+    threads[ordered.tenant] += ordered.threads;
+  }
+}
+
 // A task that has failed on this machine, or on several others, may wait for a better worker.
 bool SharedCluster::has_task_for(const Program& program, std::size_t machine) const {
   const bool has_time = program.is_pinned || machines_[machine].leaves_at - now_ > program.run + kLongRun;
@@ -87,7 +105,7 @@ void SharedCluster::check_idleness() {
       });
       return busy + static_cast<std::size_t>(claims) < machine.threads && has_task_for(program, index);
     };
-    const bool is_sound = !machine.is_broken && !machine.is_cut && !machine.is_stopping;
+    const bool is_sound = machine.room == 0 && !machine.is_broken && !machine.is_cut && !machine.is_stopping;
     const bool idles = is_sound && std::ranges::any_of(programs_, is_neglected);
     machine.idle_since = idles ? std::min(machine.idle_since, now_) : TimePoint::max();
     if (idles && now_ - machine.idle_since > kMomentOfIdleness)

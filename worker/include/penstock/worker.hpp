@@ -4,7 +4,8 @@
 // before start(). Large results stay in the worker as stored values. Clients and other workers read them at a separate
 // port, which requires a certificate of the cluster or its token.
 //
-// If a task could crash, use the program penstock-worker instead, so that the crash does not affect your program.
+// If a task could crash, use the program penstock-worker instead, so that the crash does not affect your program. Do so
+// too if tasks are not thread-safe: a Worker cannot start processes, so the tasks of all clients share this one.
 //
 // Errors: the constructor throws Error for invalid options and for an unusable access file. wait() returns the reason why a worker ended, for example
 // because the scheduler refused it.
