@@ -193,7 +193,8 @@ void add(WorkerInbox& inbox, const SendRetire& action) {
 // The orders are complete, so they replace earlier ones in the same message.
 void add(WorkerInbox& inbox, SendProcessOrders&& action) {
   v1::ProcessOrders& orders = *inbox.batch.mutable_processes();
-  orders.Clear();
+  orders.clear_processes();
+  if (action.is_first) orders.set_is_first(true);
   for (SendProcessOrders::Process& process : action.processes) {
     auto& ordered = *orders.add_processes();
     ordered.set_name(std::move(process.name));

@@ -129,6 +129,7 @@ struct SendProcessOrders {
   };
   WorkerId worker;
   std::vector<Process> processes;
+  bool is_first = false;  // in the worker's session
 };
 
 // Comes before the first SendTask to an own process.

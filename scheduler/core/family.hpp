@@ -92,6 +92,10 @@ struct Family {
     return slot != slots.end() && slot->second.failure.empty() && parent() != nullptr && parent()->pool != nullptr &&
            std::ranges::count(members, tenant, &Worker::tenant) == 0;
   }
+  bool has_ordered(const Worker& process) const {
+    const auto slot = slots.find(process.tenant);
+    return slot != slots.end() && process.number <= slot->second.processes;
+  }
   std::size_t running_slots() const {
     return static_cast<std::size_t>(
         std::ranges::count_if(slots, [](const auto& slot) { return slot.second.failure.empty(); }));

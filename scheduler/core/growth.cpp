@@ -107,12 +107,28 @@ void Core::State::grow_slots() {
   }
 }
 
+// Orders the processes that have outlived the last scheduler, once their clients are back. So they keep their state.
+void Core::State::adopt_processes(Family& family, const Worker& parent) {
+  bool has_adopted = false;
+  for (Worker* const member : family.members) {
+    if (!member->is_inherited || member->leaving || !tenants.contains(member->tenant)) continue;
+    member->is_inherited = false;
+    if (family.has_ordered(*member) || family.running_slots() >= kClientsPerTenant * options.max_tenants) continue;
+    Family::Slot& slot = family.slots[member->tenant];
+    slot.processes = std::clamp(member->number, slot.processes, std::max(slot.processes, parent.threads));
+    slot.grown_at = now;
+    has_adopted = true;
+  }
+  if (has_adopted) send_process_orders(parent);
+}
+
 // With each heartbeat: looks at all slots again, and at the ordered processes that have not come for a long time. The
 // supervisor holds these back because of their memory.
 void Core::State::review_growth() {
   for (auto& [name, family] : families) {
     const Worker* const parent = family.parent();
     if (parent == nullptr || parent->pool == nullptr) continue;
+    if (parent->starts_processes) adopt_processes(family, *parent);
     for (auto& [key, slot] : family.slots) {
       Tenant& tenant = tenants.at(key);
       if (slot.processes < tenant.most_processes(*parent)) tenant.small_families.insert(name);

@@ -235,7 +235,7 @@ struct Core::State {
   bool place_tenants(Worker& worker, const std::vector<const Requirement*>& needs);
   bool make_room_for_tenant(Family& family, bool is_first_of_client);
   void tell_of_unable_worker(const Tenant& tenant, const Worker& worker);
-  void send_process_orders(const Worker& worker);
+  void send_process_orders(const Worker& worker, bool is_first = false);
   void review_tenants();
   ProcessWait process_wait_on(const Worker& worker, const Kit& needed) const;
   ProcessWait process_wait_of(const Kit& needed) const;
@@ -248,6 +248,7 @@ struct Core::State {
   // ---- growth.cpp
   void note_crowding(const std::string& key);  // a task of this tenant waits for a thread
   void grow_slots();
+  void adopt_processes(Family& family, const Worker& parent);
   void review_growth();
 
   // ---- repeated_calls.cpp

@@ -124,7 +124,7 @@ void Core::State::place_tenants(const Worker* joined) {
       if (place_tenants(worker, needs) && &worker != joined) send_process_orders(worker);
     });
   }
-  if (joined != nullptr && joined->starts_processes) send_process_orders(*joined);
+  if (joined != nullptr && joined->starts_processes) send_process_orders(*joined, /*is_first=*/true);
 }
 
 // Gives the worker's free slots to the tenants that need it. Returns whether its orders have changed.
@@ -184,9 +184,9 @@ void Core::State::tell_of_unable_worker(const Tenant& tenant, const Worker& work
   emit(SendWarning{client.id, unable_text(worker) + ". It gets no tasks of this client. " + kAdviceForProcesses});
 }
 
-void Core::State::send_process_orders(const Worker& worker) {
+void Core::State::send_process_orders(const Worker& worker, bool is_first) {
   if (!worker.starts_processes) return;
-  SendProcessOrders orders{worker.id, {}};
+  SendProcessOrders orders{worker.id, {}, is_first};
   if (worker.family != nullptr) {
     for (const auto& [key, slot] : worker.family->slots) {
       if (!slot.failure.empty()) continue;

@@ -97,6 +97,7 @@ struct Worker {
   // The name of its parent, or else its own. Failures count for this name, and the dashboard shows it.
   std::string family_name;
   std::uint32_t number = 1;          // among the processes of its tenant in the family
+  bool is_inherited = false;         // an earlier scheduler has ordered it
   std::uint32_t repeated_calls = 0;  // that it was sent
   std::size_t counted_threads = 0;   // its part of Family::busy_threads
 

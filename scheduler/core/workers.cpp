@@ -90,6 +90,7 @@ void Core::State::on(WorkerJoined& event) {
     ++own_processes;
     joined.number = proto_processes::parts_of(joined.name).number;
     join_family(joined, event.parent);
+    joined.is_inherited = !joined.family->has_ordered(joined);
     if (const auto tenant = tenants.find(joined.tenant); tenant != tenants.end())
       tenant->second.small_families.insert(event.parent);
   } else if (families.contains(joined.name)) {
@@ -105,10 +106,8 @@ void Core::State::on(WorkerLeft& event) {
     return;
   }
   // An own process that is no longer ordered may be stopped while it connects, before it can say that it leaves.
-  if (worker->is_own_process() && worker->assigned.empty()) {
-    const auto slot = worker->family->slots.find(worker->tenant);
-    if (slot == worker->family->slots.end() || worker->number > slot->second.processes) worker->leaving = true;
-  }
+  if (worker->is_own_process() && worker->assigned.empty() && !worker->family->has_ordered(*worker))
+    worker->leaving = true;
   lose_worker(*worker, "connection ended");
 }
 

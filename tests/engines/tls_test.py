@@ -298,8 +298,8 @@ def uploaded_programs_get_the_token_only_from_clients_without_tls(cluster):
         host = cluster.start("host", [cluster.worker_bin, "--accept-uploads", "--access", access], cluster.env)
         client = cluster.start("client", [cluster.build / "tests/integration/uploader", cluster.env["PENSTOCK_SCHEDULER"], 100_000], secret)
         wait_until(client.out, "the first result")
-        process, = host.children()
-        assert (b"the-token" in pathlib.Path(f"/proc/{process}/environ").read_bytes()) == gets_token
+        environments = [pathlib.Path(f"/proc/{process}/environ").read_bytes() for process in host.children()]
+        assert {b"the-token" in each for each in environments} == {gets_token}
         client.kill()
         stop(host, scheduler)
     refused = cluster.start("admin", [cluster.worker_bin, "--accept-uploads", "--access", access / "admin.json"])

@@ -61,6 +61,16 @@ def descendants(pid):
     return found
 
 
+def own_process_of(supervisor):
+    """Waits until a worker runs a process for a client, and returns its id."""
+    def is_own(pid):
+        try:
+            return re.search(rb"PENSTOCK_WORKER_TENANT=\w", pathlib.Path(f"/proc/{pid}/environ").read_bytes())
+        except (FileNotFoundError, ProcessLookupError):
+            return False
+    return wait_until(lambda: next(filter(is_own, supervisor.children()), None), "a process for a client")
+
+
 class Process:
     """A program whose standard error goes to a file that tests can read while it runs."""
 
@@ -259,12 +269,24 @@ def start_stuck_job(cluster, words):
 
     Returns the demo, the supervisor of that worker, and the frozen process.
     """
-    supervisor = cluster.workers()[0]
+    supervisor, other = cluster.workers()
     cluster.wait_for_workers(2)
-    frozen = supervisor.children()[0]
-    os.kill(frozen, signal.SIGSTOP)
+    # Frozen workers start no process for the demo. A frozen demo sends no more tasks than its in-flight limit.
+    first, second = supervisor.children()[0], other.children()[0]
+    for pid in first, second:
+        os.kill(pid, signal.SIGSTOP)
     demo = cluster.demo(words.path, "--no-single")
-    cluster.wait_for_done(2)
+    wait_until(lambda: cluster.status()["counters"]["submitted"] > 0, "a task")
+    demo.kill(signal.SIGSTOP)
+    os.kill(first, signal.SIGCONT)
+    cluster.wait_for_done(1)
+    frozen = own_process_of(supervisor)
+    os.kill(frozen, signal.SIGSTOP)
+    demo.kill(signal.SIGCONT)
+    wait_until(lambda: any(worker["assigned"] for worker in cluster.status()["workers"]), "a task for the frozen process")
+    done = tasks_done(cluster.status())
+    os.kill(second, signal.SIGCONT)
+    cluster.wait_for_done(done + 1)
     assert demo.process.poll() is None, "the demo was over before the kill"
     return demo, supervisor, frozen
 

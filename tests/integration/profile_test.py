@@ -106,7 +106,7 @@ def profiles_without_disturbing_a_task(cluster):
     wait_until(lambda: running(cluster, "be_difficult")["total_done"] > done, "further results")
     assert program.process.poll() is None and running(cluster, "be_difficult")["failed"] == 0, program.log()
     assert not api(cluster, "overview")["exits"], scheduler.log() + worker.log()
-    for pid in program.pid, worker.children()[0]:
+    for pid in program.pid, *worker.children():
         wait_until(lambda pid=pid: not is_sampled(pid), "the end of the sampling thread")
     program.kill()
 
@@ -154,7 +154,7 @@ def shows_a_flame_graph_and_who_is_missing_in_it(cluster):
         shows(".flame", "BoundPlan::run")
         check_fits(browser, 390, 800)
 
-        [child] = worker.children()
+        child = cluster_test.own_process_of(worker)
         os.kill(child, signal.SIGSTOP)  # so it cannot answer before its death
         stream = running(cluster, "score")["id"]
         api(cluster, f"profiles/{stream}?seconds=1", "PUT")

@@ -55,7 +55,7 @@ def runs_an_uploaded_program_through_every_death(cluster):
     scheduler.wait()
     scheduler = cluster.scheduler(port=port)
     cluster.wait_for_done(20)
-    os.kill(first.children()[0], signal.SIGKILL)
+    os.kill(cluster_test.own_process_of(first), signal.SIGKILL)
     cluster.wait_for_done(40)
     first.kill()
     first.wait()

@@ -98,6 +98,17 @@ TEST_F(OwnProcessesTest, ThatDoNotStartAreExplainedAndWithdrawnWhenNoTaskWaits) 
   EXPECT_THAT(taken(), ElementsAre("processes w1 w1+aaaaaaaa-1:1"));
 }
 
+TEST_F(OwnProcessesTest, AreOrderedAgainByANewSchedulerWhenTheirClientReturns) {
+  have_worker(1, {.threads = 2, .starts_processes = true});
+  taken();
+  have_process(2, 'a', 1, 2);
+  advance(2s);
+  have_client(1);
+  have_tenant(1, 1, 'a', 1);
+  advance(2s);
+  EXPECT_THAT(taken(), ElementsAre("processes w1 w1+aaaaaaaa-1:1 w1+aaaaaaaa-2:1?"));
+}
+
 TEST_F(OwnProcessesTest, AppearAsPartOfTheirParent) {
   have_tenant_and_parent(1);
   submit(1, 1);

@@ -10,6 +10,9 @@
 namespace penstock::worker {
 namespace {
 
+// After a restart of the scheduler, clients have this time to claim their processes.
+constexpr std::chrono::seconds kTimeToReturn{15};
+
 // `siblings` is the most processes that the tenant can have, including this one.
 SupervisorOptions options_of(const v1::ProcessOrders::Process& process, unsigned siblings, SupervisorOptions options) {
   WorkerSettings& settings = options.settings;
@@ -44,15 +47,29 @@ void OwnProcesses::obey(const std::string& orders) {
     // A process that has ended by itself starts again if it is still ordered.
     const bool has_ended = process.supervisor->wait_for(std::chrono::milliseconds(0)).has_value();
     const auto is_its = [&, &own = name](const Order& order) { return order.options.settings.name == own; };
-    if (!process.is_wanted || (!has_ended && std::erase_if(ordered_, is_its) > 0)) continue;
-    log().info("stopping {}, which its client does not need any more", name);
-    process.is_wanted = false;
-    process.supervisor->request_stop_without_grace();
+    if (!process.is_wanted) continue;
+    if (!has_ended && std::erase_if(ordered_, is_its) > 0) {
+      process.kept_until.reset();
+    } else if (has_ended || (!message.is_first() && !process.kept_until)) {
+      dismiss(name, process);
+    } else if (!process.kept_until) {
+      process.kept_until = std::chrono::steady_clock::now() + kTimeToReturn;
+    }
   }
+}
+
+void OwnProcesses::dismiss(const std::string& name, Process& process) {
+  log().info("stopping {}, which its client does not need any more", name);
+  process.is_wanted = false;
+  process.supervisor->request_stop_without_grace();
 }
 
 void OwnProcesses::look_after() {
   const detail::MutexLock lock(mutex_);
+  for (auto& [name, process] : processes_) {
+    if (process.is_wanted && process.kept_until && std::chrono::steady_clock::now() >= *process.kept_until)
+      dismiss(name, process);
+  }
   std::erase_if(processes_, [](const auto& each) {
     return !each.second.is_wanted && each.second.supervisor->wait_for(std::chrono::milliseconds(0));
   });

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -45,12 +46,15 @@ class OwnProcesses {
     std::unique_ptr<Supervisor> supervisor;
     std::string tenant;
     bool is_wanted = true;
+    // It is set while only the orders of an earlier session have listed the process.
+    std::optional<std::chrono::steady_clock::time_point> kept_until = {};
   };
   struct Order {
     SupervisorOptions options;
     bool is_optional = false;
   };
 
+  static void dismiss(const std::string& name, Process& process);
   // Returns how many further processes of the tenant may start now.
   std::uint64_t room_for(const std::string& tenant) PENSTOCK_REQUIRES(mutex_);
 

@@ -113,7 +113,7 @@ def penstock(build, distant=None):
         relay = DistantRelay(cluster.address)
         supervisor = cluster.worker("w", "--workers", peers.WORKERS, app=program, address=distant == "workers" and relay.address)
         cluster.wait_for_workers(peers.WORKERS)
-        pids = [scheduler.pid, *supervisor.children()]
+        pids = []
         command = [program, relay.address, "far"] if distant == "client" else [program, cluster.address, "near"]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as client:
             def run(graph, microseconds=0, size=16):
@@ -127,6 +127,7 @@ def penstock(build, distant=None):
 
             run.relay = relay
             run(graph_of("stencil", 160))
+            pids += [scheduler.pid, *supervisor.children()]  # The first graph has started the processes of the client.
             yield run
 
 
