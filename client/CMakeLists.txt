@@ -36,6 +36,11 @@ penstock_public_library(penstock_client
   blocks/split_files.cpp
   blocks/step_runner.cpp
   blocks/watermark_intervals.cpp
+  ending/client_end.cpp
+  ending/effects.cpp
+  ending/end_wait.cpp
+  ending/program_end.cpp
+  ending/stream_end.cpp
   keyed/accumulate_tasks.cpp
   keyed/key_calls.cpp
   keyed/keyed_rounds.cpp
@@ -44,6 +49,7 @@ penstock_public_library(penstock_client
   keyed/remote_accumulate.cpp
   keyed/remote_keyed_accumulate.cpp
   keyed/round_tasks.cpp
+  reduction/associativity.cpp
   reduction/constants.cpp
   reduction/tasks.cpp
   reduction/tree.cpp
@@ -78,7 +84,7 @@ target_include_directories(penstock_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_client
   PUBLIC penstock_runtime absl::status
-  PRIVATE penstock_client_core penstock_profile penstock_transport spdlog::spdlog
+  PRIVATE penstock_client_core penstock_profile penstock_transport spdlog::spdlog ${CMAKE_DL_LIBS}
           penstock_worker)  # see own_program.cpp
 # penstock_fast_rebuild() asks for this property, which each target inherits from the libraries that it links.
 set_target_properties(penstock_client PROPERTIES COMPATIBLE_INTERFACE_BOOL PENSTOCK_HAS_CLIENT INTERFACE_PENSTOCK_HAS_CLIENT ON)

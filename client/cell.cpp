@@ -126,6 +126,33 @@ std::shared_ptr<Cell> Cell::followed() const {
   return rare->followed.lock();
 }
 
+std::shared_ptr<Cell> Cell::origin() const {
+  Rare* const rare = rare_.load();
+  if (rare == nullptr) return nullptr;
+  const MutexLock lock(rare->mutex);
+  return rare->origin;
+}
+
+void Cell::note_read() {
+  is_excused_ = true;
+  if (const CellPtr first = origin()) first->is_excused_ = true;
+}
+
+// A task that the program has given up excuses the tasks after it, but not the others that have the same input.
+void Cell::inherit_error(const CellPtr& input) {
+  if (input->is_excused_) is_excused_ = true;
+  CellPtr first = input->origin();
+  if (!first) first = input;
+  const MutexLock lock(rare().mutex);
+  rare().origin = std::move(first);
+}
+
+bool Cell::has_unread_error() const {
+  if (!settled() || !outcome_.error || is_excused_) return false;
+  const CellPtr first = origin();
+  return !first || !first->is_excused_;
+}
+
 void Cell::wait() const {
   if (settled()) return;
   if (!wait_in_task(rare().mutex, rare().settled, std::nullopt, [this] { return settled(); })) throw_stopped();

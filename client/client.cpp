@@ -12,6 +12,7 @@
 
 #include "client/connect.hpp"
 #include "client/driver.hpp"
+#include "client/ending/client_end.hpp"
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/tasks/task_host.hpp"
 #include "penstock/error.hpp"
@@ -34,6 +35,7 @@ class ClientState {
   const std::shared_ptr<Loop> loop;
   const std::shared_ptr<void> cluster;  // null unless made by Client::local()
   std::shared_ptr<client::Driver> driver;
+  std::optional<client::ClientEnd> end;  // empty for the client that the tasks of a worker share
 };
 
 namespace {
@@ -151,6 +153,7 @@ void start_client(client::DriverOptions options, std::shared_ptr<void> cluster, 
           connected(std::make_exception_ptr(Error(std::string(status.message()))), Client());
         }
       });
+  if (current == Current::kBecomes) state->end.emplace(state->driver);
   ready->set_value();
 }
 
@@ -465,8 +468,10 @@ std::string Client::dashboard() const { return driver().dashboard(); }
 bool Client::has_ended() const { return driver().has_ended(); }
 
 void Client::close() const {
+  if (state_ && state_->end) driver().effects().wait();
   driver().wait_until_settled();
   driver().close();
+  if (const auto error = state_->end ? driver().effects().take_unread().first : nullptr) std::rethrow_exception(error);
 }
 
 Client Client::with(TaskOptions options) const {

@@ -192,6 +192,7 @@ void Driver::settle(Settle&& end) {
   if (const auto* const input = std::get_if<FailedInput>(&end.outcome)) {
     // Without Outcome::failed, because retry() is for the task of the input. This one has never run.
     return input->receiver->watch([from = input->receiver, to = end.receiver] {
+      to->inherit_error(from);
       to->settle({"", from->outcome().error, {}});
     });
   }
@@ -421,8 +422,7 @@ void Driver::over(const proto_link::Over& over) {
   Ready ready;
   with_core([&](Core& core, TimePoint now, std::vector<Action>& out) PENSTOCK_REQUIRES(mutex_) {
     ready = std::exchange(state_.ready, nullptr);
-    core.handle(Closed{stopped ? FailureKind::kCancelled : FailureKind::kRefused, why, !options_.worker.empty()}, now,
-                out);
+    core.handle(Closed{stopped ? FailureKind::kCancelled : FailureKind::kRefused, why}, now, out);
   });
   changes_.notify();
   if (ready) ready(absl::UnavailableError(why));

@@ -18,6 +18,7 @@
 #include "client/change_signal.hpp"
 #include "client/core/core.hpp"
 #include "client/driver_options.hpp"
+#include "client/ending/effects.hpp"
 #include "client/fetcher.hpp"
 #include "client/handles.hpp"
 #include "client/optional_tasks.hpp"
@@ -92,6 +93,10 @@ class Driver final : public detail::TaskPort,
   void wait_for_room(TimePoint deadline = TimePoint::max());
   void wait_until_settled();
   std::vector<FunctionCounts> function_counts() const;
+
+  void expect_effect(const detail::CellPtr& cell, bool is_callback) override { effects_.add(cell, is_callback); }
+  Effects& effects() { return effects_; }
+  bool is_cut_off() const override { return cluster_.is_cut_off; }
 
   void watch(const detail::Shared<detail::Graph>& graph) override { streams_.watch(graph); }
 
@@ -217,6 +222,7 @@ class Driver final : public detail::TaskPort,
   std::atomic<std::size_t> expected_tasks_{0};  // their arguments are not there yet
   ChangeSignal changes_;
   Reminders reminders_;
+  Effects effects_;
   OptionalTasks optional_blocks_;
   OptionalTasks invitations_;
   CallPlans call_plans_;

@@ -192,6 +192,7 @@ detail::CellPtr Driver::submit_again(const detail::FailedTask& task, TimePoint d
 
 void Driver::cancel(const detail::CellPtr& cell) {
   detail::check_cluster();
+  cell->note_unwanted();
   handle(TaskCancelled{TaskId{cell->id}, cell.get()});
   if (cell->settled()) return;
   // The core has passed the result to the task's dependants already, and another thread is about to settle the cell.

@@ -132,7 +132,7 @@ void decode(ClientInbox& from, std::vector<Event>& events) {
 
 LocationPtr location_of(const v1::KeptValue& value, std::string details) {
   return std::make_shared<const Location>(
-      Location{value.worker(), value.task(), value.attempt(), value.size(), std::move(details)});
+      Location{value.worker(), value.task(), value.attempt(), value.size(), std::move(details), value.checksum()});
 }
 
 void add(ClientBatch& to, SendTask&& action) {

@@ -80,7 +80,9 @@ class BatchResults {
     detail::SharedMemoryPtr memory = may_share && shown_.empty() ? detail::allocate_shared(size()) : nullptr;
     if (memory) {
       copy_to(memory->begin());
-      return Kept{std::make_shared<StoredValue>(std::static_pointer_cast<proto_values::SharedBytes>(memory))};
+      // Only the client reads these results, and only once, so they need no checksum.
+      const auto shared = std::static_pointer_cast<proto_values::SharedBytes>(memory);
+      return Kept{std::make_shared<StoredValue>(shared->bytes(), shared->location())};
     }
     if (!large_.empty()) {
       std::string all(size(), '\0');

@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 
+#include <penstock/detail/fork.hpp>
 #include <penstock/detail/tasks/bound_plan.hpp>
 #include <penstock/detail/tasks/libraries.hpp>
 #include <penstock/detail/tasks/module.hpp>
@@ -52,6 +53,11 @@ Result run(const detail::BoundPlan& plan, const TaskInput& input) {
                              : plan.run(Decoder(input.bytes.view, input.bytes.owner), output, meter);
   TaskOutput* const printed = TaskOutput::current();
   std::string lines = printed != nullptr && (failure || input.spare != nullptr) ? printed->finish() : std::string();
+  if (context.effects) [[unlikely]] {
+    const auto effects = std::exchange(context.effects, nullptr);
+    std::string error = failure || detail::cluster_stayed_in_parent() ? "" : effects->finish();
+    if (!error.empty()) return Failure{FailureKind::kRaised, "penstock::Error", std::move(error), ""};
+  }
   if (!failure && input.spare != nullptr) return std::move(*input.spare);
   if (!failure && !output.memory()) return output.take();
   if (!failure) {
@@ -102,6 +108,7 @@ std::string encode_kept(const SendDone& done, const StoredValue& value, const Id
   kept.set_address(identity.values_address);
   kept.set_name(value.name());
   kept.set_is_resumable(true);
+  kept.set_checksum(value.checksum());
   if (value.location() != nullptr) *kept.mutable_memory() = proto_values::message_of(*value.location());
   return kept.SerializeAsString();
 }

@@ -1,6 +1,7 @@
 # The logic of a client, without network and clock.
 penstock_library(penstock_client_core
   broadcasts.cpp
+  changed_values.cpp
   core.cpp
   dependencies.cpp
   gate.cpp

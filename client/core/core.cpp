@@ -85,28 +85,9 @@ void Core::on(Tick&&, Actions& out) {
   write(out);
 }
 
-// A program that has dropped its futures would never see their errors.
-void Core::log_cancelled_tasks(Actions& out) {
-  std::size_t count = 0;
-  const Plan* first = nullptr;
-  bool has_other_plans = false;
-  ledger_.for_each([&](TaskId /*id*/, const Task& task) {
-    if (task.plan == nullptr || task.receiver == nullptr) return;
-    if (count++ == 0) first = task.plan;
-    has_other_plans = has_other_plans || task.plan->terms.label != first->terms.label;
-  });
-  if (count == 0) return;
-  out.emplace_back(Log{Log::Level::kWarning,
-                       "the client has ended, which cancels " + std::to_string(count) + " unfinished " +
-                           (count == 1 ? "task" : "tasks") + " of '" + first->terms.label + "'" +
-                           (has_other_plans ? " and other functions" : "") +
-                           ". To wait for them, call close() first. If you do not need them, cancel() their futures"});
-}
-
 void Core::on(Closed&& event, Actions& out) {
   connection_.is_up = false;
   closed_ = std::move(event.why);
-  if (event.kind == FailureKind::kCancelled && !event.is_of_worker) log_cancelled_tasks(out);
   while (ledger_.size() > 0) {
     const TaskId id = ledger_.first_from(TaskId{0});
     fail(id, *ledger_.find(id), event.kind, *closed_, out);

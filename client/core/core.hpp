@@ -172,6 +172,9 @@ class Core {
     std::size_t counted = 0;       // the bytes of its recipe, if they count as memory of futures
     std::size_t lineage = 0;       // the same, together with the recipes that only this value needs
     bool is_being_copied = false;  // one of `holds` is that of the core's own read
+    bool is_seen = false;          // it, or a result that was made of it, has come here; so it must not change
+    unsigned valid_from = 0;       // the versions before this one had other bytes
+    std::uint64_t checksum = 0;    // as in Location
 
     // Returns true if the value must be sent, because reading it from workers has failed repeatedly.
     bool must_travel() const { return failed_reads >= kMostFailedReads && size <= proto_limits::kMaxValueBytes; }
@@ -226,7 +229,6 @@ class Core {
   TaskId add(Task&& task);
   void settle(TaskId id, Task& task, Outcome outcome, Duration run, Actions& out);
   static void count_end(const Task& task, const Outcome& outcome, Duration run);
-  void log_cancelled_tasks(Actions& out);
   void fail(TaskId id, Task& task, FailureKind kind, std::string text, Actions& out, const char* type = "");
   std::pair<PlanPtr, Input> remove(TaskId id, Task& task, bool can_rerun, Actions& out);
   void pause(TaskId id, Task& task, Duration pause);
@@ -307,6 +309,12 @@ class Core {
   void free(LocationPtr value, std::uint64_t session);
   void note_read(const ValueRead& event, Actions& out);
   bool cuts_chain(const Input& input) const;
+
+  // ---- changed_values.cpp
+  void note_seen(const Input& input);
+  bool accepts_remade(ValueId id, Value& value, const Result& result);
+  void outdate(ValueId first);
+  bool has_outdated_parts(const Input& input) const;
 
   // ---- memory.cpp
   void on(ResultDropped&& event, Actions& out);

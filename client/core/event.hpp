@@ -27,7 +27,6 @@ struct Tick {};
 struct Closed {
   FailureKind kind;
   std::string why;
-  bool is_of_worker = false;  // Tasks have used the client, and they run again if their worker ends.
 };
 
 struct ClusterChanged {

@@ -172,6 +172,15 @@ void Core::finish(TaskId id, Task& task, Result&& result, Duration run, Actions&
     if ((*failure)->in_setup && task.plan->setup_failures.add(**failure, run, now_)) broken_plan_ = task.plan;
     return settle(id, task, std::move(*failure), run, out);
   }
+  if (!task.input.parts.empty()) {
+    auto* const stored = std::get_if<LocationPtr>(&result);
+    if (has_outdated_parts(task.input)) {
+      if (stored != nullptr) free(std::move(*stored), connection_.session);
+      isolate(task, out);
+      return send_again(id, task);
+    }
+    if (stored == nullptr) note_seen(task.input);
+  }
   if (task.plan != broken_plan_) task.plan->setup_failures.succeeded();
   if (has_dependencies_ && task.has_key) note_result(id, task, result, out);
   for (const Input::Part& part : task.input.parts) values_.stored.at(part.value).failed_reads = 0;

@@ -51,11 +51,12 @@ using SharedText = std::shared_ptr<const std::string_view>;
 
 // Where a worker stores a value.
 struct Location {
-  std::string worker;         // its name
-  std::uint64_t task = 0;     // with `attempt`, the name of the value on that worker
-  std::uint32_t attempt = 0;  // of this task
-  std::size_t size = 0;       // in bytes
-  std::string details = {};   // for those who read the value; the core only passes them on
+  std::string worker;          // its name
+  std::uint64_t task = 0;      // with `attempt`, the name of the value on that worker
+  std::uint32_t attempt = 0;   // of this task
+  std::size_t size = 0;        // in bytes
+  std::string details = {};    // for those who read the value; the core only passes them on
+  std::uint64_t checksum = 0;  // 0: unknown
 };
 using LocationPtr = std::shared_ptr<const Location>;
 

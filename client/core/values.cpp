@@ -32,8 +32,10 @@ LocationPtr Core::location_of(ValueId value) const {
 void Core::keep(TaskId id, Task& task, LocationPtr where, Duration run, Actions& out) {
   const ValueId value{++values_.last};
   const std::size_t size = where->size;
+  const std::uint64_t checksum = where->checksum;
   Value made{
       StoredState(std::move(where), connection_.session), task.plan, task.input, position_of(id, task), run, size};
+  made.checksum = checksum;
   use(*task.plan);
   for (const Input::Part& part : made.recipe.parts) {
     Value& input = values_.stored.at(part.value);
@@ -72,7 +74,10 @@ void Core::read(TaskId id, Task& task, Actions& out) {
     return;
   }
   const Value& value = values_.stored.at(part.value);
-  if (value.state.is_here()) return settle(id, task, value.state.bytes(), value.run, out);
+  if (value.state.is_here()) {
+    note_seen(task.input);
+    return settle(id, task, value.state.bytes(), value.run, out);
+  }
   part.version = value.state.version();
   task.state = Reading{};
   out.emplace_back(ReadValue{id, value.state.where()});
@@ -84,6 +89,8 @@ void Core::on(ValueRead&& event, Actions& out) {
   if (task == nullptr || !task->is<Reading>()) return;
   const Input::Part part = task->input.parts[0];
   Value& value = values_.stored.at(part.value);
+  if (has_outdated_parts(task->input)) event.end = ValueRead::End::kGone;
+  if (event.end == ValueRead::End::kRead) note_seen(task->input);
   if (task->receiver == nullptr) {  // the core has wanted a copy, and can do without
     value.is_being_copied = false;
     if (event.end == ValueRead::End::kRead) replace_recipe(value, event.bytes, out);
@@ -192,6 +199,14 @@ void Core::made(ValueId id, Result&& result, Duration run, Actions& out) {
   Value& value = values_.stored.at(id);
   value.run = run;
   ++value.holds;  // until all that waited have had their turn
+  if (!accepts_remade(id, value, result)) {
+    if (auto* const where = std::get_if<LocationPtr>(&result)) free(std::move(*where), connection_.session);
+    result = std::make_unique<Failure>(
+        Failure{FailureKind::kInputLost, "",
+                "its result was lost and computed again, and now differs from the one that was already used. Make the "
+                "function deterministic, for example with a seed as an argument, or get() the result and pass that on",
+                value.plan->terms.label});
+  }
   if (auto* const failure = std::get_if<FailurePtr>(&result)) {
     for (const TaskId waiting : value.state.failed()) {
       Task* const task = ledger_.find(waiting);

@@ -72,13 +72,7 @@ class KeyedRounds::Queue {
         most_steps_(kLeastStepsPerThread * tasks_.threads()) {
     node_.need_loop({});
   }
-  ~Queue() {
-    const auto has_element = &StepBatch::Step::has_element;
-    const auto left = std::ranges::count_if(std::span(present_.steps).subspan(present_.done_steps), has_element) +
-                      std::ranges::count_if(next_.steps, has_element);
-    if (left > 0 && node_.snapshotter() == nullptr)
-      client::log().warn("stream destroyed with elements in flight: {}. Call drain() first to wait for them", left);
-  }
+  ~Queue() = default;
   Queue(const Queue&) = delete;
   Queue& operator=(const Queue&) = delete;
 

@@ -8,7 +8,6 @@
 #include "client/log.hpp"
 #include "client/reduction/copied_payload.hpp"
 #include "client/reduction/recent_calls.hpp"
-#include "penstock/detail/reduction/associativity.hpp"
 #include "penstock/detail/reduction/reduction.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/detail/tasks/task_context.hpp"
@@ -116,14 +115,6 @@ bool are_same_in_any_order(std::string first, std::string second) {
   std::ranges::sort(first);
   std::ranges::sort(second);
   return first == second;
-}
-
-void warn_of_grouping(long double from_left, long double from_right) {
-  client::log().warn(
-      "transform_reduce(): `combine` is not associative, so the result differs from that of a loop. For three partial "
-      "results, combine(combine(a, b), c) is {:.15g}, but combine(a, combine(b, c)) is {:.15g}. Move all work on a "
-      "single value into the function, and let `combine` only merge two results, as std::plus<>() does",
-      from_left, from_right);
 }
 
 void throw_no_neutral_value() {

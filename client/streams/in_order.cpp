@@ -234,12 +234,6 @@ void InOrder::emit_values(const Ticket& ticket, Values values, const CellPtr&, D
 Gather::Gather(NodeContext context, PortPtr port, Order order)
     : InOrder(std::move(context), "gather", kTransparentNode, std::move(port), order) {}
 
-Gather::~Gather() {
-  const std::size_t left = in_flight();
-  if (left == 0 || snapshotter() != nullptr) return;  // the next run of a persisted graph has them
-  client::log().warn("stream destroyed with elements in flight: {}. Call drain() first to wait for them", left);
-}
-
 // The stream of late elements has its own gather(), whose policy must not replace that of the results.
 std::vector<NodePtr> local_nodes_before(NodeBase& node) {
   std::vector<NodePtr> nodes;

@@ -9,6 +9,7 @@
 #include "client/blocks/block_results.hpp"
 #include "client/blocks/planner.hpp"
 #include "client/core/run_length.hpp"
+#include "client/ending/stream_end.hpp"
 #include "client/streams/remote_rows.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/client.hpp"
@@ -64,6 +65,7 @@ Scatter::Scatter(const NodeContext& context, const Client& client, const Scatter
   cannot_be_destroyed();
   if (!client.options().worker.empty()) gate_->fit_one_worker();
   client.port()->watch(graph());
+  at_exit_ = client::drain_at_end(graph(), port_);
   if (shows_elements(*graph())) keep_elements();
 }
 

@@ -3,6 +3,7 @@
 #include <cxxabi.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <cstring>
 #include <exception>
@@ -92,9 +93,34 @@ std::vector<Covered> covered_by_bases(const ClassLayout& layout, const char* obj
                               " cannot be encoded, because " + why);
 }
 
+[[noreturn]] void refuse_gap(const ClassLayout& layout, std::size_t offset) {
+  refuse_class(layout,
+               "its PENSTOCK_CLASS lacks the member at byte " + std::to_string(offset) +
+                   " or soon after: list all members, and give each base class with members its own PENSTOCK_CLASS");
+}
+
 }  // namespace
 
-void require_all_members(const ClassLayout& layout, const void* object, std::span<const MemberPlace> members) {
+std::vector<unsigned char> bytes_that_constructor_writes(const std::type_info& type, std::size_t size,
+                                                         std::size_t alignment, void (*construct)(void*),
+                                                         void (*destroy)(void*)) {
+  if (typeid(type) != typeid(abi::__class_type_info)) return {};
+  std::vector<unsigned char> memory(size + alignment);
+  void* address = memory.data();
+  std::size_t space = memory.size();
+  auto* const object = static_cast<unsigned char*>(std::align(alignment, size, address, space));
+  std::vector<unsigned char> is_written(size, 0);
+  for (const unsigned char filling : std::array<unsigned char, 2>{0, 0xFF}) {
+    std::memset(object, filling, size);
+    construct(object);
+    for (std::size_t i = 0; i < size; ++i) is_written[i] |= static_cast<unsigned char>(object[i] ^ filling);
+    destroy(object);
+  }
+  return is_written;
+}
+
+void require_all_members(const ClassLayout& layout, const void* object, std::span<const MemberPlace> members,
+                         std::span<const unsigned char> data_mask) {
   const Hierarchy hierarchy = hierarchy_of(*layout.type, object);
   std::vector<Covered> covered = covered_by_bases(layout, static_cast<const char*>(object), hierarchy);
   for (const MemberPlace& member : members) {
@@ -120,12 +146,14 @@ void require_all_members(const ClassLayout& layout, const void* object, std::spa
   covered.push_back({layout.data_size, 0, layout.may_be_plain && alignment == layout.alignment ? layout.alignment : 1});
   std::size_t end = 0;
   for (const Covered& each : covered) {
-    if (each.offset >= end + std::max(each.alignment, slack)) {
-      refuse_class(
-          layout, "its PENSTOCK_CLASS lacks the member at byte " + std::to_string(end) +
-                      " or soon after: list all members, and give each base class with members its own PENSTOCK_CLASS");
-    }
+    if (each.offset >= end + std::max(each.alignment, slack)) refuse_gap(layout, end);
     end = std::max(end, each.offset + each.size);
+  }
+  // The mask is that of a whole object, and virtual bases lie elsewhere if `object` is a base itself.
+  if (hierarchy.has_virtual_base) return;
+  for (std::size_t offset = 0; offset < data_mask.size(); ++offset) {
+    const auto contains = [offset](const Covered& each) { return offset - each.offset < each.size; };
+    if (data_mask[offset] != 0 && std::ranges::none_of(covered, contains)) refuse_gap(layout, offset);
   }
 }
 

@@ -75,6 +75,8 @@ struct Graph::Nodes : absl::btree_set<NodePtr, ById> {
   }
 
   bool have_sequence_trackers = false;
+  bool were_removed = false;  // some of them
+  Finisher finisher;
   std::vector<const GraphObserver*> observers;  // in the order of adding
 };
 
@@ -129,6 +131,7 @@ NodePtr Graph::remove_node(NodeBase& node) {
   const MutexLock lock(shape_mutex());
   Nodes& nodes = *root().nodes_;
   const auto found = nodes.find(node.life()->id());
+  nodes.were_removed = true;
   return found != nodes.end() ? std::move(nodes.extract(found).value()) : nullptr;
 }
 
@@ -165,7 +168,10 @@ void Graph::join(Graph& other) {
   for (const GraphObserver* const observer : nodes->observers) to.nodes_->add_observer(*observer);
   to.nodes_->merge(*nodes);
   to.nodes_->have_sequence_trackers |= nodes->have_sequence_trackers;
+  to.nodes_->were_removed |= nodes->were_removed;
+  if (!to.nodes_->finisher) to.nodes_->finisher = std::move(nodes->finisher);
   if (from.holds_.any()) to.holds_.add();
+  if (from.handles_.any()) to.handles_.add();
   if (from.in_flight_.any()) to.in_flight_.add();
   if (!errors) return;
   Errors& all = to.errors();
@@ -261,6 +267,36 @@ bool Graph::remove_owner() {
   lock.unlock();
   end(std::move(remains));
   return true;
+}
+
+void Graph::add_handle() {
+  if (handles_.add_to_some()) return;
+  const MutexLock lock(shape_mutex());
+  add_up(&Graph::handles_);
+}
+
+void Graph::remove_handle() {
+  if (handles_.take_from_several()) return;
+  UniqueLock lock(shape_mutex());
+  if (!take_up(&Graph::handles_)) return;
+  Finisher finisher = std::exchange(root().nodes_->finisher, nullptr);
+  lock.unlock();
+  if (finisher) finisher(Shared(this));
+}
+
+void Graph::finish_with(Finisher finisher) {
+  const MutexLock lock(shape_mutex());
+  root().nodes_->finisher.swap(finisher);
+}
+
+bool Graph::has_removed_nodes() {
+  const MutexLock lock(shape_mutex());
+  return root().nodes_->were_removed;
+}
+
+bool Graph::has_error_handler() {
+  const MutexLock lock(shape_mutex());
+  return root().errors_ && root().errors_->handler;
 }
 
 bool Graph::begin_visit() {

@@ -90,9 +90,20 @@ void Graph::await_end() {
           "handle while you hold a lock that such a function needs");
 }
 
+bool Graph::is_entered_here() {
+  const MutexLock lock(shape_mutex());
+  return is_among(innermost_graph);
+}
+
+HandleHold::HandleHold(const GraphHold& hold) : GraphHold(hold) {
+  if (graph_) graph_->add_handle();
+}
+
 HandleHold::~HandleHold() {
   const Shared<Graph> graph = std::move(graph_);
-  if (graph && graph->remove_owner()) graph->await_end();
+  if (!graph) return;
+  graph->remove_handle();
+  if (graph->remove_owner()) graph->await_end();
 }
 
 const InGraph* InGraph::innermost() { return innermost_graph; }

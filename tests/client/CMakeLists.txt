@@ -6,7 +6,7 @@ penstock_test(client_test LABEL integration BUSY SHARDS 3 COST 40
   SOURCES arrays_test.cpp as_completed_test.cpp client_test.cpp cluster_control_test.cpp distributed_debounce_test.cpp distributed_stream_test.cpp distributed_handle_test.cpp distributed_nodes_test.cpp distributed_window_test.cpp future_chain_test.cpp futures_test.cpp gather_order_test.cpp limits_test.cpp large_values_test.cpp named_task_test.cpp shared_data_test.cpp short_tasks_test.cpp tasks_of_tasks_test.cpp back_pressure_test.cpp running_values_test.cpp waiting_tasks_test.cpp stage_figures_test.cpp foreign_text_test.cpp reachable_test.cpp ../support/cluster_main.cpp
     outage_test.cpp random_pipelines_test.cpp runs_test.cpp distributed_batches_test.cpp worker_objects_test.cpp
     distributed_time_test.cpp independent_futures_test.cpp keyed_runs_test.cpp whole_values_test.cpp
-    generator_test.cpp transform_reduce_test.cpp
+    ends_test.cpp generator_test.cpp transform_reduce_test.cpp
     dependent_futures_test.cpp own_processes_test.cpp task_causes_test.cpp verify_test.cpp
   LIBRARIES penstock::penstock penstock_scheduler penstock_worker)
 

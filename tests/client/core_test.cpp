@@ -442,7 +442,6 @@ TEST_F(ClientCoreRules, AnInputThatNoMessageCanCarryIsRefused) {
 TEST_F(ClientCoreRules, AClosedClientRefusesTasks) {
   submit("a");
   EXPECT_THAT(handle(Closed{FailureKind::kCancelled, "closed"}), ElementsAre("failed: closed"));
-  EXPECT_THAT(logged_, ::testing::HasSubstr("cancels 1 unfinished task of"));
   EXPECT_THAT(submit("b"), ElementsAre("failed: closed, can rerun"));
 }
 

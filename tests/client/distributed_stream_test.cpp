@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/client/destroy_sinks.hpp"
 #include "tests/client/door.hpp"
 #include "tests/runtime/temp_folder.hpp"
 #include "tests/support/deadline.hpp"
@@ -404,7 +405,7 @@ TEST_F(DistributedStreamTest, MayBeDroppedWithTasksInFlight) {
   EXPECT_EQ(client.submit(add_one, 1).get(), 2);
 }
 
-TEST_F(DistributedStreamTest, CancelsItsTasksWhenItIsDestroyed) {
+TEST_F(DistributedStreamTest, CancelsItsTasksWhenItIsDestroyedWithoutItsSinks) {
   // With only one thread, a task that continued would block the next one.
   const auto one = Client::local({.mode = Client::Workers::kThreads, .workers = 1, .dashboard = false});
   const auto add = [](int a, int b) { return a + b; };
@@ -434,6 +435,7 @@ TEST_F(DistributedStreamTest, CancelsItsTasksWhenItIsDestroyed) {
       shape(source.scatter(one));
       for (int x = 0; x < 5; ++x) source.emit(x);
       std::this_thread::sleep_for(20ms);  // by now, some tasks are usually running
+      destroy_sinks(source);
     }
     EXPECT_TRUE(one.submit(add_one, 1).wait_for(kDeadline)) << &shape - shapes.data();
   }

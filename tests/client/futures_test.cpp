@@ -14,6 +14,7 @@
 #include <thread>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/client/destroy_sinks.hpp"
 #include "tests/client/door.hpp"
 #include "tests/support/deadline.hpp"
 #include "tests/support/matchers.hpp"
@@ -146,6 +147,7 @@ TEST(FuturesAlone, ADestroyedStreamWithRunningTasksDoesNotKeepItsClient) {
         .sink([](int) {});
     for (int x = 0; x < 10; ++x) source.emit(x);
     std::this_thread::sleep_for(30ms);
+    destroy_sinks(source);
   }
   EXPECT_TRUE(no_client_is_left());
 }

@@ -2,6 +2,7 @@
 #include <asio/use_future.hpp>
 #include <future>
 
+#include "tests/client/destroy_sinks.hpp"
 #include "tests/client/join_order_case.hpp"
 
 namespace penstock::join_order {
@@ -41,6 +42,7 @@ TEST_F(JoinOrder, AGraphCanBeDestroyedWhileElementsWait) {
     const Stream<int> source;
     held(source.scatter()).gather().zip_latest(source).sink([](const Pair&) {});
     for (int x = 0; x < 20; ++x) source.emit(x, Token([&released] { ++released; }));
+    destroy_sinks(source);
   }
   door.open();
   EXPECT_TRUE(becomes_true([&] { return released == 20; }));

@@ -152,22 +152,64 @@ TEST_F(TransformReduce, AddsResultsOfAnotherTypeWithASecondOverload) {
   }
 }
 
-TEST_F(TransformReduce, WarnsOfNumbersWhoseCombinationIsNotAssociative) {
-  const auto warns = [&](auto initial, auto combine, int length) {
-    const LoggedProblems problems;
-    const auto term = [](int x) { return static_cast<decltype(initial)>(x) / 3 + 2; };
+template <class T, class Combine, class Term>
+bool is_refused(const Client& client, T initial, Combine combine, Term term, int length = 1000) {
+  try {
     client.transform_reduce(iota(1, 1 + length), initial, combine, term);
-    return problems.text.find("`combine` is not associative") != std::string::npos;
+    return false;
+  } catch (const Error& error) {
+    EXPECT_NE(std::string(error.what()).find("`combine` is not associative"), std::string::npos) << error.what();
+    return true;
+  }
+}
+
+TEST_F(TransformReduce, ComparesTheGroupingsOfStructsMemberByMember) {
+  struct Moments {
+    long count;
+    double mean;
+    double squares;
   };
-  EXPECT_TRUE(warns(
+  const auto sample = [](int x) { return Moments{1, 1e9 + x * 1e-6, 1e-3}; };
+  const auto merge = [](Moments a, Moments b) {
+    const auto [left, right] = std::pair(static_cast<double>(a.count), static_cast<double>(b.count));
+    const double delta = b.mean - a.mean;
+    return Moments{a.count + b.count, a.mean + delta * right / (left + right),
+                   a.squares + b.squares + delta * delta * left * right / (left + right)};
+  };
+  EXPECT_FALSE(is_refused(client, Moments{}, merge, sample));
+  const auto counts_calls = [](Moments a, Moments b) { return Moments{a.count + 1, a.mean + b.mean, 0}; };
+  EXPECT_TRUE(is_refused(client, Moments{}, counts_calls, sample));
+
+  using Compensated = std::pair<float, float>;
+  const auto two_sum = [](Compensated a, Compensated b) {
+    const float sum = a.first + b.first;
+    const float part = sum - a.first;
+    return Compensated{sum, (a.first - (sum - part)) + (b.first - part) + a.second + b.second};
+  };
+  EXPECT_FALSE(is_refused(client, Compensated{}, two_sum, [](int x) { return Compensated{1e4F / float(x), 0}; }));
+
+  using Row = std::vector<double>;
+  const auto adds_squares = [](Row a, const Row& b) {
+    for (std::size_t i = 0; i < a.size(); ++i) a[i] += b[i] * b[i];
+    return a;
+  };
+  EXPECT_TRUE(is_refused(client, Row(3), adds_squares, [](int x) { return Row(3, x < 12 ? 0 : 2); }));
+}
+
+TEST_F(TransformReduce, RefusesNumbersWhoseCombinationIsNotAssociative) {
+  const auto refuses = [&](auto initial, auto combine, int length) {
+    const auto term = [](int x) { return static_cast<decltype(initial)>(x) / 3 + 2; };
+    return is_refused(client, initial, combine, term, length);
+  };
+  EXPECT_TRUE(refuses(
       0U, [](unsigned sum, unsigned x) { return sum + x * x; }, 100));
-  EXPECT_TRUE(warns(
+  EXPECT_TRUE(refuses(
       0.0, [](double a, double b) { return (a + b) / 2; }, 2));
-  EXPECT_TRUE(warns(0L, std::minus<>(), 10'000));
-  EXPECT_FALSE(warns(0.1F, std::plus<>(), 10'000));
-  EXPECT_FALSE(warns(1.0, std::multiplies<>(), 10'000));
-  EXPECT_FALSE(warns(7U, std::bit_xor<>(), 10'000));
-  EXPECT_FALSE(warns(
+  EXPECT_TRUE(refuses(0L, std::minus<>(), 10'000));
+  EXPECT_FALSE(refuses(0.1F, std::plus<>(), 10'000));
+  EXPECT_FALSE(refuses(1.0, std::multiplies<>(), 10'000));
+  EXPECT_FALSE(refuses(7U, std::bit_xor<>(), 10'000));
+  EXPECT_FALSE(refuses(
       -HUGE_VAL, [](double a, double b) { return std::max(a, b); }, 100));
 }
 

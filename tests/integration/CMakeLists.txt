@@ -239,7 +239,7 @@ foreach(case
     shows_a_cancelled_task_and_keeps_its_gpu_until_it_returns
     reduces_a_tree_depth_first
     limits_the_memory_of_local_workers
-    logs_the_tasks_that_the_exit_of_a_program_cancels
+    cancels_tasks_with_a_result_quietly_at_the_exit_of_a_program
     gives_a_worker_no_task_that_is_longer_than_its_lifetime
     names_the_limits_that_unread_results_reach
     makes_no_further_results_for_a_program_that_is_behind

@@ -101,12 +101,9 @@ def limits_the_memory_of_local_workers(cluster):
     assert Shared(cluster).run("local_memory").out() == "1 failed\n"
 
 
-def logs_the_tasks_that_the_exit_of_a_program_cancels(cluster):
-    shared = Shared(cluster)
-    shared.release("done")
-    assert "cancels" not in shared.run("hold", "done").log()
-    log = shared.run("forget", "never").log()
-    assert re.search(r"cancels 3 unfinished tasks of '\S*hold", log), log
+def cancels_tasks_with_a_result_quietly_at_the_exit_of_a_program(cluster):
+    log = Shared(cluster).run("forget", "never").log()
+    assert "client:" not in log, log
 
 
 def gives_a_worker_no_task_that_is_longer_than_its_lifetime(cluster):

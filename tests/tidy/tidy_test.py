@@ -177,6 +177,7 @@ def check_scheduler_sees_only_small_headers_of_the_runtime():
 
 # Headers without state that a core may include.
 PURE = ("penstock/detail/check.hpp", "penstock/detail/few.hpp", "proto/failure.hpp", "proto/limits.hpp",
+        "proto/value_checksum.hpp",
         "proto/allocation.hpp", "proto/awake_clock.hpp", "proto/peer_clock.hpp", "proto/time_left.hpp",
         "proto/batch.hpp", "proto/gaps.hpp", "absl/strings/cord.h", WARNING_LIMIT, *SHARED_WITH_SCHEDULER)
 # The pure folders, and the other folders that each may include.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/value_checksum.hpp"
+
 namespace penstock::worker {
 namespace {
 
@@ -23,7 +25,11 @@ StoredValue::StoredValue(std::string bytes)
         auto own = std::make_shared<const std::string>(std::move(bytes));
         const std::string_view view = *own;
         return proto_values::Bytes{view, std::move(own)};
-      }()) {}
+      }()),
+      checksum_(proto_values::checksum_of(bytes_.view)) {}
+
+StoredValue::StoredValue(const std::shared_ptr<const proto_values::SharedBytes>& bytes)
+    : bytes_(bytes->bytes()), checksum_(proto_values::checksum_of(bytes_.view)), location_(bytes->location()) {}
 
 std::shared_ptr<void> ValueStore::take_room(std::uint64_t bytes, std::size_t descriptors) {
   if (!open_ || !take(room_->bytes, bytes, limits_.max_bytes)) return nullptr;

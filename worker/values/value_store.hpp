@@ -30,13 +30,14 @@ class StoredValue : public std::enable_shared_from_this<StoredValue> {
  public:
   // On the heap.
   explicit StoredValue(std::string bytes);
-  explicit StoredValue(const std::shared_ptr<const proto_values::SharedBytes>& bytes)
-      : StoredValue(bytes->bytes(), bytes->location()) {}
-  // Bytes that this or another process shares.
+  explicit StoredValue(const std::shared_ptr<const proto_values::SharedBytes>& bytes);
+  // Bytes that this or another process shares. Such a value has no checksum.
   StoredValue(proto_values::Bytes bytes, proto_values::Location location)
       : bytes_(std::move(bytes)), location_(std::move(location)) {}
 
   std::size_t size() const { return bytes_.view.size(); }
+  // Returns 0 if it is unknown.
+  std::uint64_t checksum() const { return checksum_; }
   // The globally unique name of the value. Only those who may read the value know it.
   const std::string& name() const { return name_; }
   // Where other processes can read it. Null if the value is on the heap.
@@ -48,6 +49,7 @@ class StoredValue : public std::enable_shared_from_this<StoredValue> {
   friend class ValueStore;
 
   const proto_values::Bytes bytes_;
+  const std::uint64_t checksum_ = 0;
   const std::string name_ = proto_values::unique_name();
   const std::optional<proto_values::Location> location_;
   mutable std::shared_ptr<void> room_;  // that it takes in a ValueStore

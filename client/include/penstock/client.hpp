@@ -6,6 +6,10 @@
 // Client objects are handles that are cheap to copy. The connection closes when the last handle and the last stream
 // that uses it are gone, and a local cluster stops then. Futures do not keep the connection open.
 //
+// Before that, and at exit(0), the client waits for the tasks that return nothing, with their inputs, and for plain callbacks
+// of async_get() and async_gather(). If such a task fails and nothing has read its error, the client logs that error, and the
+// program's exit status becomes 1. All other tasks are cancelled. The client does not wait while an exception unwinds.
+//
 // A task can use the cluster too: in a task, Client::current() is a client of the cluster that runs it.
 //
 //   double simulate(const Plan& plan) {
@@ -15,7 +19,8 @@
 //
 // While a task waits for other tasks, its worker runs another one, so that tasks cannot block each other.
 // At most 1000 tasks of one worker can wait; one more fails with Error. If the worker dies, the tasks that its tasks
-// submitted are dropped, and its tasks run again elsewhere.
+// submitted are dropped, and its tasks run again elsewhere. A task ends only after those of its tasks that return nothing,
+// and fails with an unread error of theirs.
 //
 // Errors: connect() throws Error if no scheduler answers within ClientOptions::connect_timeout (5 s) or if the
 // scheduler refuses the client. An empty handle throws Error. A failed task throws its TaskError from Future::get().
@@ -207,7 +212,8 @@ class Client {
     static_assert(kFits, "these arguments do not fit the types that remote<R(Args...)>() was given");
     detail::CallArguments arguments{std::string()};
     if constexpr (kFits) (arguments.add_as<Args>(args), ...);
-    return {run(task.stage(detail::NamedForm::kCall), std::move(arguments)), port(), options_};
+    using Result = typename RemoteTask<R(Args...)>::Result;
+    return Future<Result>::submitted(run(task.stage(detail::NamedForm::kCall), std::move(arguments)), port(), options_);
   }
 
   // Like submit(), but never blocks. Returns std::nullopt if ClientOptions::max_tasks or max_bytes are in flight.
@@ -259,7 +265,14 @@ class Client {
   std::vector<T> gather(const std::vector<Future<T>>& futures) const {
     std::vector<T> values;
     values.reserve(futures.size());
-    for (const auto& future : futures) values.push_back(future.get());
+    try {
+      for (const auto& future : futures) values.push_back(future.get());
+    } catch (const TaskError&) {  // The first error stands for those of the later tasks.
+      for (const auto& future : futures) {
+        if (future.port().lock()) future.cell_pointer()->note_unwanted();
+      }
+      throw;
+    }
     return values;
   }
   // Waits for the futures of a list in braces and returns their values in order.
@@ -422,7 +435,8 @@ class Client {
   void show_progress() const;
 
   // Waits until all tasks have a result or an error, then closes the connection. Tasks that are submitted later fail
-  // with TaskRefused. Call drain() first on streams that use this client.
+  // with TaskRefused. Call drain() first on streams that use this client. Throws the first unread error of the tasks
+  // that return nothing.
   void close() const;
   // Closes the connection in a separate thread. Completes with void(std::exception_ptr) when close() would return.
   template <class Token = asio::use_awaitable_t<>>
@@ -505,7 +519,8 @@ class Client {
     if (!call.plan) call.spec = detail::call_of<F, detail::ArgumentOf<Args>...>(function);
     detail::CallArguments arguments(call.spec.input);
     (arguments.add(args), ...);
-    return {run(call, std::move(arguments)), port(), options_};
+    using Result = detail::call_result_t<F, detail::ArgumentOf<Args>...>;
+    return Future<Result>::submitted(run(call, std::move(arguments)), port(), options_);
   }
   bool has_room() const;
   TimePoint begin_task() const;  // waits for room, and returns the deadline

@@ -7,6 +7,9 @@
 //
 // Copies of a future refer to the same task. A future does not keep its client alive.
 //
+// A function that returns nothing gives a Future<std::monostate>, which you need not keep: the end of the client waits for
+// its task. If the task fails, and neither get() nor status() has told you so, the program fails. See client.hpp.
+//
 // A result of more than 64 KiB stays on the worker that made it until the last future of the task is gone. get() and
 // the workers of other tasks read it from there. If that worker dies, the task runs again when the result is needed.
 //
@@ -34,7 +37,9 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <type_traits>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "penstock/codec.hpp"
@@ -99,6 +104,7 @@ class Future {
   // Waits for the task and returns its result, decoded again in each call. Throws a TaskError if the task failed.
   T get() const {
     cell().wait();
+    if (cell().outcome().error) cell().note_read();
     if (cell().outcome().kept.empty()) return detail::value_of<T>(cell().outcome());
     const auto here = detail::here(port_, cell_pointer());
     here->wait();
@@ -112,7 +118,9 @@ class Future {
   // Returns whether the task has finished, without blocking.
   FutureStatus status() const {
     if (!cell().settled()) return FutureStatus::kPending;
-    return cell().outcome().error ? FutureStatus::kFailed : FutureStatus::kReady;
+    if (!cell().outcome().error) return FutureStatus::kReady;
+    cell().note_read();
+    return FutureStatus::kFailed;
   }
 
   // Runs function(result, extra...) on a worker when this task has finished. The same as client.submit(function,
@@ -130,8 +138,9 @@ class Future {
     if (!cell().settled() || !cell().outcome().failed) {
       throw Error("retry(): this task has not failed, or was never sent to a worker: check status() first");
     }
-    return {port->submit_again(*cell().outcome().failed, detail::deadline_of(detail::options_of(options_))), port_,
-            options_};
+    cell().note_read();
+    return submitted(port->submit_again(*cell().outcome().failed, detail::deadline_of(detail::options_of(options_))),
+                     port_, options_);
   }
 
   // Cancels the task: get() throws TaskCancelled, unless the task has finished. A running task is asked to stop
@@ -154,6 +163,11 @@ class Future {
   }
 
   // ---- for the library ----
+  // Makes the first future of a new task.
+  static Future submitted(detail::CellPtr cell, std::weak_ptr<detail::TaskPort> port, detail::TaskOptionsPtr options) {
+    if constexpr (std::is_same_v<T, std::monostate>) detail::note_effect(port, cell);
+    return {std::move(cell), std::move(port), std::move(options)};
+  }
   const detail::CellPtr& cell_pointer() const {
     if (!cell_) throw Error("this Future is empty: assign to it a Future that submit() returned");
     return cell_;
@@ -171,8 +185,12 @@ class Future {
         wait->on_cancel = [task = cell, of = port] {
           if (!task->is_shared) Future(task, of).cancel();
         };
+      wait->outlast(port);
       detail::when_here(port, cell, [wait](detail::CellPtr here) {
-        wait->complete([here = std::move(here)] { return std::tuple<T>(detail::value_of<T>(here->outcome())); });
+        wait->complete([here = std::move(here)] {
+          if (here->outcome().error) here->note_read();
+          return std::tuple<T>(detail::value_of<T>(here->outcome()));
+        });
       });
     }
   };
@@ -289,6 +307,7 @@ template <class T, class Token = asio::use_awaitable_t<>>
 auto async_gather(std::vector<Future<T>> futures, Token&& token = {}) {
   return detail::start_wait<std::vector<T>>(
       [all = std::move(futures)](const detail::PendingPtr<std::vector<T>>& wait) {
+        if (!all.empty()) wait->outlast(all.front().port());
         struct Gathering {
           std::vector<detail::CellPtr> cells;
           std::atomic<std::size_t> missing;
@@ -300,6 +319,7 @@ auto async_gather(std::vector<Future<T>> futures, Token&& token = {}) {
           wait->complete([cells = std::move(state->cells)] {
             std::vector<T> values;
             values.reserve(cells.size());
+            for (const auto& cell : cells) cell->note_read();
             for (const auto& cell : cells) values.push_back(detail::value_of<T>(cell->outcome()));
             return std::tuple<std::vector<T>>(std::move(values));
           });

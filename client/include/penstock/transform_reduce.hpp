@@ -6,8 +6,8 @@
 //
 // Penstock divides the range into tasks. It keeps the order of the values, so `combine` must be associative, but need not be
 // commutative. The grouping depends only on the length of the range. So a floating-point result has the same digits on
-// any cluster, although they may differ from those of the loop. If T is a number, the client tries both groupings of its
-// first results, and logs a warning if they differ.
+// any cluster, although they may differ from those of the loop. If T consists of numbers, the client tries both groupings of
+// its first results, and throws Error if they differ by more than rounding.
 //
 // Parameters:
 // - range: any range, also a single-pass one. Its values are sent with the tasks, but std::views::iota is never expanded.
@@ -127,6 +127,7 @@ T Client::transform_reduce(Range&& range, T initial, const Combine& combine, con
           associativity.add(result);
           results.add(std::move(result), length);
         });
+    associativity.finish();
     if (results.empty()) return initial;
     T total = results.total();
     detail::combine_into(combiner, initial, total);

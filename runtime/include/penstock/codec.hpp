@@ -5,7 +5,7 @@
 // Most types need no extra code: numbers, bool, enums with a fixed type, std::string, all standard containers, optional,
 // variant, tuple, pair, array, bitset, chrono durations, time points and dates (year_month_day), filesystem paths,
 // unique_ptr, shared_ptr, complex, random engines, distributions without tables, pointers to functions and protobuf
-// messages. So do aggregates of these types, including recursive ones.
+// messages. So do aggregates of these types, including recursive ones, packed ones and those with bit-fields.
 //
 // Any other class needs one line in its body, which lists its own members:
 //
@@ -44,8 +44,8 @@
 // - a container has a further member, such as a capacity, or a comparator whose state cannot be encoded.
 //
 // For a container with its own iterator class or with an array inside, a further member causes only a warning, because it
-// looks like a trace of earlier elements. In a class with constructors, a forgotten member that fits into the padding
-// before a listed one cannot be noticed.
+// looks like a trace of earlier elements. clang notices a forgotten member that fits into padding only if the class has
+// no base, and its default constructor sets that member.
 //
 // Thread safety: all functions are thread-safe.
 //

@@ -7,7 +7,7 @@
 // Handles are cheap to copy. A graph lives as long as a handle to any of its nodes, or a started source in it. If a
 // function of the graph captures such a handle, the graph is never freed. destroy() removes a single node earlier.
 // The destructor of the last handle waits for the functions of the graph that are running. So after stop() and drain(),
-// no function outlives that handle.
+// no function outlives that handle. If the graph has a scatter(), that destructor drains it first, and so does exit(0).
 //
 // connect(), disconnect() and destroy() can change the graph while elements pass through it.
 //

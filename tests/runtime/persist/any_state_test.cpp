@@ -45,7 +45,7 @@ struct Derived : Bits {
   int c;
 };
 struct Nested {
-  std::vector<std::optional<Bits>> all;
+  std::vector<std::optional<Tagged>> all;
 };
 struct Polymorphic {
   std::unique_ptr<Base> base;
@@ -85,12 +85,12 @@ int count_storable() {
 
 TEST(AnyState, TypesWithoutAnEncodingAreRecognisedWithoutACompilerError) {
   using namespace odd;
-  EXPECT_EQ((count_storable<Bits, Tagged, Uncounted, UncountedFirst, Refers, Derived, Nested, Pimpl, Constant,
-                            NoDefault, int*, std::shared_ptr<Bits>, std::string_view, std::any, std::mutex,
-                            std::atomic<int>, std::queue<int>, std::function<void()>, std::vector<NoDefault>,
+  EXPECT_EQ((count_storable<Tagged, Uncounted, UncountedFirst, Refers, Derived, Nested, Pimpl, Constant, NoDefault,
+                            int*, std::shared_ptr<Tagged>, std::string_view, std::any, std::mutex, std::atomic<int>,
+                            std::queue<int>, std::function<void()>, std::vector<NoDefault>,
                             std::variant<int, NoDefault>, std::tuple<int&>, Failure>()),
             0);
-  EXPECT_EQ((count_storable<Plain, std::vector<bool>, std::monostate, std::set<std::pair<int, char>>>()), 4);
+  EXPECT_EQ((count_storable<Plain, Bits, std::vector<bool>, std::monostate, std::set<std::pair<int, char>>>()), 5);
   EXPECT_EQ((count_storable<Polymorphic, std::shared_ptr<int>>()), 2);
 }
 
@@ -98,10 +98,9 @@ struct AnyStateFile : PersistCase {};
 
 TEST_F(AnyStateFile, PersistNamesTheNodeAndTheType) {
   const Stream<int> numbers;
-  numbers.accumulate([](odd::Bits& bits, int x) { bits.a = static_cast<unsigned>(x) & 7U; }, odd::Bits{})
-      .named("flags");
+  numbers.accumulate([](odd::Tagged& tagged, int x) { tagged.whole = x; }, odd::Tagged{}).named("flags");
   EXPECT_THAT(refusal_of([&] { numbers.persist("state.db"); }),
-              ::testing::ContainsRegex("'flags' stores values of type .*Bits, which cannot be encoded"));
+              ::testing::ContainsRegex("'flags' stores values of type .*Tagged, which cannot be encoded"));
   EXPECT_FALSE(std::filesystem::exists("state.db"));
 }
 

@@ -123,7 +123,7 @@ auto Future<T>::then(const F& function, const Extra&... extra) const {
   arguments.add(*this);
   (arguments.add(extra), ...);
   const auto plan = arguments.plan_of(*port, call, detail::options_of(options_));
-  return Future<Result>(
+  return Future<Result>::submitted(
       detail::submit_with(port, plan, std::move(arguments), detail::deadline_of(detail::options_of(options_))), port_,
       options_);
 }

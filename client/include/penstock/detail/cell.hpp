@@ -107,6 +107,15 @@ class Cell {
   void follow(const std::shared_ptr<Cell>& other);
   std::shared_ptr<Cell> followed() const;
 
+  // Notes that the program knows the error of this cell, or will know it. That includes the task where the error began.
+  void note_read();
+  // Notes that the program does not need this task, so that no error of it counts as unread.
+  void note_unwanted() { is_excused_ = true; }
+  // Notes that this task has failed because its input has. Call it before settle().
+  void inherit_error(const std::shared_ptr<Cell>& input);
+  // Whether it has settled with an error that the program has neither read nor asked for.
+  bool has_unread_error() const;
+
   // The id of the task in the session's ledger. Set before other threads can see the cell.
   std::uint64_t id = 0;
   // The position of the task in its client's queue, or 0.
@@ -131,15 +140,18 @@ class Cell {
     Mutex mutex;
     std::condition_variable settled;
     std::weak_ptr<Cell> followed PENSTOCK_GUARDED_BY(mutex);
+    std::shared_ptr<Cell> origin PENSTOCK_GUARDED_BY(mutex);  // of an inherited error
   };
   class DueWatches;
   // The value of watches_ in a settled cell.
   static Watch* settled_mark() { return reinterpret_cast<Watch*>(std::uintptr_t{1}); }
   Rare& rare() const;
+  std::shared_ptr<Cell> origin() const;
   void settle_after_fork();
 
   Outcome outcome_;  // written by the thread that set claimed_
   std::atomic<bool> claimed_{false};
+  std::atomic<bool> is_excused_{false};
   std::atomic<Watch*> watches_{nullptr};  // a list, the newest first
   mutable std::atomic<Rare*> rare_{nullptr};
 };

@@ -74,8 +74,6 @@ extern template class Receiver<InOrder, RemoteElement>;
 class Gather : public InOrder, public Offload {
  public:
   Gather(NodeContext context, PortPtr port, Order order);
-  // Logs a warning if elements are still in flight.
-  ~Gather() override;
   static constexpr const char* kWhyNoRetry =
       "has only the results and cannot run tasks again: use with({.retries = n}) directly after the map that fails";
   const char* why_no_retry() const override { return kWhyNoRetry; }

@@ -83,6 +83,7 @@ class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker, public 
   std::atomic<EventNanos> watermark_{kUntimed};
   std::atomic<bool> spare_is_taken_{false};
   std::string spare_;
+  std::shared_ptr<void> at_exit_;  // from drain_at_end()
 };
 
 // Says which elements a join puts into one tuple.

@@ -119,6 +119,11 @@ class TaskPort {
   // Offers a value to the workers while the result exists, without blocking. Returns null if it cannot.
   virtual std::shared_ptr<const void> broadcast(const std::string&, Payload) { return nullptr; }
 
+  // Lets the end of the client wait until the cell has settled, and check that its error was read.
+  virtual void expect_effect(const CellPtr&, bool /*is_callback*/) {}
+  // Whether the connection to the scheduler is lost at the moment.
+  virtual bool is_cut_off() const { return false; }
+
   // Shows the graph in the dashboard while it exists.
   virtual void watch(const Shared<Graph>&) {}
 
@@ -138,6 +143,25 @@ using PortPtr = std::shared_ptr<TaskPort>;
 
 // Notes that the task on the calling thread, if there is one, has submitted this cell's task.
 void note_submitted(const PortPtr& port, const CellPtr& cell);
+
+// Notes a task that returns nothing. The end of its client waits for it, and so does the task that has submitted it.
+void note_effect(const std::weak_ptr<TaskPort>& port, const CellPtr& cell);
+
+// A completion handler that runs without an executor of the program. The end of the client waits while this object exists.
+class AwaitedCallback {
+ public:
+  explicit AwaitedCallback(const std::weak_ptr<TaskPort>& port);
+  AwaitedCallback(const AwaitedCallback&) = delete;
+  AwaitedCallback& operator=(const AwaitedCallback&) = delete;
+  ~AwaitedCallback();
+
+  // Call it before the handler, on its thread. That thread must destroy the object too.
+  void begin();
+
+ private:
+  const CellPtr cell_ = std::make_shared<Cell>();
+  bool has_begun_ = false;
+};
 
 // Tracks outstanding work, so that the executor runs until the handler has been called.
 template <class Executor>

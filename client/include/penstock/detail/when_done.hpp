@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 
 #include "penstock/detail/asio.hpp"
@@ -25,6 +26,9 @@ class PendingWait {
   virtual ~PendingWait() = default;
   // Thread-safe. Only the first call counts.
   virtual void complete(Finish finish) = 0;
+  // Lets the end of this client wait for the handler if it is a plain callback. The program itself decides whether any
+  // other handler runs, because it runs the executor. Call it while the operation starts.
+  virtual void outlast(const std::weak_ptr<TaskPort>& port) = 0;
 
   std::function<void()> on_cancel;  // can be set while the operation starts
 };
@@ -45,6 +49,8 @@ class PendingHandler final : public PendingWait<Values...>,
     executor_.reset();
     asio::post(executor,
                [self = this->shared_from_this(), handler = std::move(handler_), finish = std::move(finish)]() mutable {
+                 const std::unique_ptr<AwaitedCallback> awaited = std::move(self->awaited_);
+                 if (awaited) awaited->begin();
                  std::tuple<Values...> values;
                  std::exception_ptr error = self->is_decided_.exchange(true) ? aborted_wait() : nullptr;
                  try {
@@ -58,6 +64,11 @@ class PendingHandler final : public PendingWait<Values...>,
                });
   }
 
+  void outlast([[maybe_unused]] const std::weak_ptr<TaskPort>& port) override {
+    if constexpr (std::is_same_v<asio::associated_executor_t<Handler>, asio::system_executor>)
+      awaited_ = std::make_unique<AwaitedCallback>(port);
+  }
+
   void cancel() {
     if (is_decided_.exchange(true)) return;
     if (this->on_cancel) this->on_cancel();
@@ -69,6 +80,7 @@ class PendingHandler final : public PendingWait<Values...>,
 
   std::optional<Executor> executor_;
   Handler handler_;
+  std::unique_ptr<AwaitedCallback> awaited_;
   std::atomic<bool> is_posted_{false};
   std::atomic<bool> is_decided_{false};  // between the result and a cancellation
 };

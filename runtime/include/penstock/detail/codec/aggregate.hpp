@@ -2,8 +2,8 @@
 //
 // It does the same as Boost.PFR. We do not use that library because users would need Boost to compile their programs,
 // its errors are hard to read, and it compiles more slowly. This version relies on structured bindings, and on `{}`
-// initialising exactly one field, even if that is an array or an aggregate. It does not support bit-fields, anonymous
-// unions, base classes and fields without a default constructor.
+// initialising exactly one field, even if that is an array or an aggregate. It does not support anonymous unions, base
+// classes and fields without a default constructor. Bit-fields and packed fields can only be copied: see packed_fields.hpp.
 #pragma once
 
 #include <concepts>
@@ -11,6 +11,8 @@
 #include <tuple>
 #include <type_traits>
 #include <utility>
+
+#include "penstock/detail/codec/class_facts.hpp"
 
 namespace penstock::detail {
 
@@ -50,38 +52,42 @@ inline constexpr std::size_t kMaxFields = 32;
 #define PENSTOCK_BRACES_31 PENSTOCK_BRACES_30, {}
 #define PENSTOCK_BRACES_32 PENSTOCK_BRACES_31, {}
 #define PENSTOCK_BRACES_33 PENSTOCK_BRACES_32, {}
-#define PENSTOCK_NAMES_1 f1
-#define PENSTOCK_NAMES_2 PENSTOCK_NAMES_1, f2
-#define PENSTOCK_NAMES_3 PENSTOCK_NAMES_2, f3
-#define PENSTOCK_NAMES_4 PENSTOCK_NAMES_3, f4
-#define PENSTOCK_NAMES_5 PENSTOCK_NAMES_4, f5
-#define PENSTOCK_NAMES_6 PENSTOCK_NAMES_5, f6
-#define PENSTOCK_NAMES_7 PENSTOCK_NAMES_6, f7
-#define PENSTOCK_NAMES_8 PENSTOCK_NAMES_7, f8
-#define PENSTOCK_NAMES_9 PENSTOCK_NAMES_8, f9
-#define PENSTOCK_NAMES_10 PENSTOCK_NAMES_9, f10
-#define PENSTOCK_NAMES_11 PENSTOCK_NAMES_10, f11
-#define PENSTOCK_NAMES_12 PENSTOCK_NAMES_11, f12
-#define PENSTOCK_NAMES_13 PENSTOCK_NAMES_12, f13
-#define PENSTOCK_NAMES_14 PENSTOCK_NAMES_13, f14
-#define PENSTOCK_NAMES_15 PENSTOCK_NAMES_14, f15
-#define PENSTOCK_NAMES_16 PENSTOCK_NAMES_15, f16
-#define PENSTOCK_NAMES_17 PENSTOCK_NAMES_16, f17
-#define PENSTOCK_NAMES_18 PENSTOCK_NAMES_17, f18
-#define PENSTOCK_NAMES_19 PENSTOCK_NAMES_18, f19
-#define PENSTOCK_NAMES_20 PENSTOCK_NAMES_19, f20
-#define PENSTOCK_NAMES_21 PENSTOCK_NAMES_20, f21
-#define PENSTOCK_NAMES_22 PENSTOCK_NAMES_21, f22
-#define PENSTOCK_NAMES_23 PENSTOCK_NAMES_22, f23
-#define PENSTOCK_NAMES_24 PENSTOCK_NAMES_23, f24
-#define PENSTOCK_NAMES_25 PENSTOCK_NAMES_24, f25
-#define PENSTOCK_NAMES_26 PENSTOCK_NAMES_25, f26
-#define PENSTOCK_NAMES_27 PENSTOCK_NAMES_26, f27
-#define PENSTOCK_NAMES_28 PENSTOCK_NAMES_27, f28
-#define PENSTOCK_NAMES_29 PENSTOCK_NAMES_28, f29
-#define PENSTOCK_NAMES_30 PENSTOCK_NAMES_29, f30
-#define PENSTOCK_NAMES_31 PENSTOCK_NAMES_30, f31
-#define PENSTOCK_NAMES_32 PENSTOCK_NAMES_31, f32
+// Applies X to the number of each field, with AND() between them.
+#define PENSTOCK_FIELDS_1(X, AND) X(1)
+#define PENSTOCK_FIELDS_2(X, AND) PENSTOCK_FIELDS_1(X, AND) AND() X(2)
+#define PENSTOCK_FIELDS_3(X, AND) PENSTOCK_FIELDS_2(X, AND) AND() X(3)
+#define PENSTOCK_FIELDS_4(X, AND) PENSTOCK_FIELDS_3(X, AND) AND() X(4)
+#define PENSTOCK_FIELDS_5(X, AND) PENSTOCK_FIELDS_4(X, AND) AND() X(5)
+#define PENSTOCK_FIELDS_6(X, AND) PENSTOCK_FIELDS_5(X, AND) AND() X(6)
+#define PENSTOCK_FIELDS_7(X, AND) PENSTOCK_FIELDS_6(X, AND) AND() X(7)
+#define PENSTOCK_FIELDS_8(X, AND) PENSTOCK_FIELDS_7(X, AND) AND() X(8)
+#define PENSTOCK_FIELDS_9(X, AND) PENSTOCK_FIELDS_8(X, AND) AND() X(9)
+#define PENSTOCK_FIELDS_10(X, AND) PENSTOCK_FIELDS_9(X, AND) AND() X(10)
+#define PENSTOCK_FIELDS_11(X, AND) PENSTOCK_FIELDS_10(X, AND) AND() X(11)
+#define PENSTOCK_FIELDS_12(X, AND) PENSTOCK_FIELDS_11(X, AND) AND() X(12)
+#define PENSTOCK_FIELDS_13(X, AND) PENSTOCK_FIELDS_12(X, AND) AND() X(13)
+#define PENSTOCK_FIELDS_14(X, AND) PENSTOCK_FIELDS_13(X, AND) AND() X(14)
+#define PENSTOCK_FIELDS_15(X, AND) PENSTOCK_FIELDS_14(X, AND) AND() X(15)
+#define PENSTOCK_FIELDS_16(X, AND) PENSTOCK_FIELDS_15(X, AND) AND() X(16)
+#define PENSTOCK_FIELDS_17(X, AND) PENSTOCK_FIELDS_16(X, AND) AND() X(17)
+#define PENSTOCK_FIELDS_18(X, AND) PENSTOCK_FIELDS_17(X, AND) AND() X(18)
+#define PENSTOCK_FIELDS_19(X, AND) PENSTOCK_FIELDS_18(X, AND) AND() X(19)
+#define PENSTOCK_FIELDS_20(X, AND) PENSTOCK_FIELDS_19(X, AND) AND() X(20)
+#define PENSTOCK_FIELDS_21(X, AND) PENSTOCK_FIELDS_20(X, AND) AND() X(21)
+#define PENSTOCK_FIELDS_22(X, AND) PENSTOCK_FIELDS_21(X, AND) AND() X(22)
+#define PENSTOCK_FIELDS_23(X, AND) PENSTOCK_FIELDS_22(X, AND) AND() X(23)
+#define PENSTOCK_FIELDS_24(X, AND) PENSTOCK_FIELDS_23(X, AND) AND() X(24)
+#define PENSTOCK_FIELDS_25(X, AND) PENSTOCK_FIELDS_24(X, AND) AND() X(25)
+#define PENSTOCK_FIELDS_26(X, AND) PENSTOCK_FIELDS_25(X, AND) AND() X(26)
+#define PENSTOCK_FIELDS_27(X, AND) PENSTOCK_FIELDS_26(X, AND) AND() X(27)
+#define PENSTOCK_FIELDS_28(X, AND) PENSTOCK_FIELDS_27(X, AND) AND() X(28)
+#define PENSTOCK_FIELDS_29(X, AND) PENSTOCK_FIELDS_28(X, AND) AND() X(29)
+#define PENSTOCK_FIELDS_30(X, AND) PENSTOCK_FIELDS_29(X, AND) AND() X(30)
+#define PENSTOCK_FIELDS_31(X, AND) PENSTOCK_FIELDS_30(X, AND) AND() X(31)
+#define PENSTOCK_FIELDS_32(X, AND) PENSTOCK_FIELDS_31(X, AND) AND() X(32)
+#define PENSTOCK_COMMA() ,
+#define PENSTOCK_NAME(i) f##i
+#define PENSTOCK_NAMES(n) PENSTOCK_FIELDS_##n(PENSTOCK_NAME, PENSTOCK_COMMA)
 #define PENSTOCK_EACH_COUNT(X) \
   X(1) X(2) X(3) X(4) X(5) X(6) X(7) X(8) \
   X(9) X(10) X(11) X(12) X(13) X(14) X(15) X(16) \
@@ -136,10 +142,10 @@ struct TupleTypeOf {
 template <class T>
 auto has_addressable_fields([[maybe_unused]] T& t) {
   constexpr std::size_t kCount = field_count<T>();
-#define PENSTOCK_CAN_TIE(n)                                                       \
-  if constexpr (kCount == n) {                                                    \
-    [[maybe_unused]] PENSTOCK_NAMES_STORAGE auto& [PENSTOCK_NAMES_##n] = t;       \
-    return std::bool_constant<requires { TupleTypeOf()(PENSTOCK_NAMES_##n); }>(); \
+#define PENSTOCK_CAN_TIE(n)                                                      \
+  if constexpr (kCount == n) {                                                   \
+    [[maybe_unused]] PENSTOCK_NAMES_STORAGE auto& [PENSTOCK_NAMES(n)] = t;       \
+    return std::bool_constant<requires { TupleTypeOf()(PENSTOCK_NAMES(n)); }>(); \
   } else  // NOLINT(readability/braces)
   PENSTOCK_EACH_COUNT(PENSTOCK_CAN_TIE) { return std::false_type(); }
 #undef PENSTOCK_CAN_TIE
@@ -169,15 +175,21 @@ consteval bool is_miscounted() {
                      : takes_after<T, kCount, ToAnyValue>() || takes_after<T, kCount, ToAnyReference>();
 }
 
-// Whether tie_fields(), which binds a reference to each field of an aggregate, compiles. kIndex runs over the fields
-// that were counted. tie_fields() does not compile if T has more fields than that, or if a field is a union or has no
-// address. takes_after<T, N, V>() asks whether the field after the first N can be initialised with a V.
+// Whether a structured binding of the fields compiles. kIndex runs over the fields that were counted. The binding does
+// not compile if T has more fields than that, or if a field is an anonymous union. takes_after<T, N, V>() asks whether
+// the field after the first N can be initialised with a V.
+template <class T, std::size_t... kIndex>
+consteval bool can_name_fields(std::index_sequence<kIndex...>) {
+  return !is_miscounted<T>() && !(takes_after<T, kIndex, ToAnyUnion>() || ...);
+}
+
+// Whether tie_fields(), which binds a reference to each field of an aggregate, compiles.
 template <class T, std::size_t... kIndex>
 consteval bool can_tie_fields(std::index_sequence<kIndex...>) {
-  if constexpr (is_miscounted<T>() || (takes_after<T, kIndex, ToAnyUnion>() || ...)) {
-    return false;
-  } else {
+  if constexpr (can_name_fields<T>(std::index_sequence<kIndex...>())) {
     return decltype(has_addressable_fields(std::declval<T&>()))::value;
+  } else {
+    return false;
   }
 }
 
@@ -197,10 +209,10 @@ template <class T, class Visit>
 [[gnu::always_inline]] constexpr auto visit_fields(T& t, const Visit& visit) {
   constexpr std::size_t kCount = field_count<std::remove_const_t<T>>();
   static_assert(kCount <= kMaxFields);
-#define PENSTOCK_VISIT(n)             \
-  if constexpr (kCount == n) {        \
-    auto& [PENSTOCK_NAMES_##n] = t;   \
-    return visit(PENSTOCK_NAMES_##n); \
+#define PENSTOCK_VISIT(n)            \
+  if constexpr (kCount == n) {       \
+    auto& [PENSTOCK_NAMES(n)] = t;   \
+    return visit(PENSTOCK_NAMES(n)); \
   } else  // NOLINT(readability/braces)
   PENSTOCK_EACH_COUNT(PENSTOCK_VISIT) { return visit(); }
 #undef PENSTOCK_VISIT
@@ -213,6 +225,43 @@ constexpr auto tie_fields(T& t) {
 }
 template <class T>
 using TiedFields = typename decltype(detail::visit_fields(std::declval<T&>(), TupleTypeOf()))::type;
+
+// Its result type lists the declared types of the fields, also of those to which no reference can refer.
+template <class T>
+auto field_types([[maybe_unused]] T& t) {
+  constexpr std::size_t kCount = field_count<T>();
+#define PENSTOCK_TYPE(i) decltype(f##i)
+#define PENSTOCK_TYPES(n)                                               \
+  if constexpr (kCount == n) {                                          \
+    [[maybe_unused]] auto& [PENSTOCK_NAMES(n)] = t;                     \
+    return Types<PENSTOCK_FIELDS_##n(PENSTOCK_TYPE, PENSTOCK_COMMA)>(); \
+  } else  // NOLINT(readability/braces)
+  PENSTOCK_EACH_COUNT(PENSTOCK_TYPES) { return Types<>(); }
+#undef PENSTOCK_TYPES
+#undef PENSTOCK_TYPE
+}
+
+// Passes each field to `copier` without a reference, together with its number, which begins at 1. A scalar field gets the
+// result of copier.scalar(number, value), and any other field goes to copier.memory(number, address).
+template <class T, class Copier>
+void copy_fields(T& t, Copier copier) {
+  constexpr std::size_t kCount = field_count<T>();
+#define PENSTOCK_NOTHING()
+#define PENSTOCK_COPY(i)                          \
+  if constexpr (std::is_scalar_v<decltype(f##i)>) \
+    f##i = copier.scalar(i, f##i);                \
+  else                                            \
+    copier.memory(i, __builtin_addressof(f##i));
+#define PENSTOCK_COPY_ALL(n)                             \
+  if constexpr (kCount == n) {                           \
+    auto& [PENSTOCK_NAMES(n)] = t;                       \
+    PENSTOCK_FIELDS_##n(PENSTOCK_COPY, PENSTOCK_NOTHING) \
+  }
+  PENSTOCK_EACH_COUNT(PENSTOCK_COPY_ALL)
+#undef PENSTOCK_COPY_ALL
+#undef PENSTOCK_COPY
+#undef PENSTOCK_NOTHING
+}
 
 #undef PENSTOCK_BRACES_1
 #undef PENSTOCK_BRACES_2
@@ -247,38 +296,41 @@ using TiedFields = typename decltype(detail::visit_fields(std::declval<T&>(), Tu
 #undef PENSTOCK_BRACES_31
 #undef PENSTOCK_BRACES_32
 #undef PENSTOCK_BRACES_33
-#undef PENSTOCK_NAMES_1
-#undef PENSTOCK_NAMES_2
-#undef PENSTOCK_NAMES_3
-#undef PENSTOCK_NAMES_4
-#undef PENSTOCK_NAMES_5
-#undef PENSTOCK_NAMES_6
-#undef PENSTOCK_NAMES_7
-#undef PENSTOCK_NAMES_8
-#undef PENSTOCK_NAMES_9
-#undef PENSTOCK_NAMES_10
-#undef PENSTOCK_NAMES_11
-#undef PENSTOCK_NAMES_12
-#undef PENSTOCK_NAMES_13
-#undef PENSTOCK_NAMES_14
-#undef PENSTOCK_NAMES_15
-#undef PENSTOCK_NAMES_16
-#undef PENSTOCK_NAMES_17
-#undef PENSTOCK_NAMES_18
-#undef PENSTOCK_NAMES_19
-#undef PENSTOCK_NAMES_20
-#undef PENSTOCK_NAMES_21
-#undef PENSTOCK_NAMES_22
-#undef PENSTOCK_NAMES_23
-#undef PENSTOCK_NAMES_24
-#undef PENSTOCK_NAMES_25
-#undef PENSTOCK_NAMES_26
-#undef PENSTOCK_NAMES_27
-#undef PENSTOCK_NAMES_28
-#undef PENSTOCK_NAMES_29
-#undef PENSTOCK_NAMES_30
-#undef PENSTOCK_NAMES_31
-#undef PENSTOCK_NAMES_32
+#undef PENSTOCK_FIELDS_1
+#undef PENSTOCK_FIELDS_2
+#undef PENSTOCK_FIELDS_3
+#undef PENSTOCK_FIELDS_4
+#undef PENSTOCK_FIELDS_5
+#undef PENSTOCK_FIELDS_6
+#undef PENSTOCK_FIELDS_7
+#undef PENSTOCK_FIELDS_8
+#undef PENSTOCK_FIELDS_9
+#undef PENSTOCK_FIELDS_10
+#undef PENSTOCK_FIELDS_11
+#undef PENSTOCK_FIELDS_12
+#undef PENSTOCK_FIELDS_13
+#undef PENSTOCK_FIELDS_14
+#undef PENSTOCK_FIELDS_15
+#undef PENSTOCK_FIELDS_16
+#undef PENSTOCK_FIELDS_17
+#undef PENSTOCK_FIELDS_18
+#undef PENSTOCK_FIELDS_19
+#undef PENSTOCK_FIELDS_20
+#undef PENSTOCK_FIELDS_21
+#undef PENSTOCK_FIELDS_22
+#undef PENSTOCK_FIELDS_23
+#undef PENSTOCK_FIELDS_24
+#undef PENSTOCK_FIELDS_25
+#undef PENSTOCK_FIELDS_26
+#undef PENSTOCK_FIELDS_27
+#undef PENSTOCK_FIELDS_28
+#undef PENSTOCK_FIELDS_29
+#undef PENSTOCK_FIELDS_30
+#undef PENSTOCK_FIELDS_31
+#undef PENSTOCK_FIELDS_32
+#undef PENSTOCK_COMMA
+#undef PENSTOCK_NAME
+#undef PENSTOCK_NAMES
 #undef PENSTOCK_EACH_COUNT
 
 }  // namespace penstock::detail

@@ -30,10 +30,18 @@ struct MemberPlace {
   void (*destroy)(void* address) = nullptr;
 };
 
-// Throws std::invalid_argument if `object` has data outside of these members, or if one of them is a reference. A small
-// member can hide where padding is possible.
+// Throws std::invalid_argument if `object` has data outside of these members, or if one of them is a reference. Without
+// the result of data_mask(), a small member can hide where padding is possible.
 PENSTOCK_EXPORT void require_all_members(const ClassLayout& layout, const void* object,
-                                         std::span<const MemberPlace> members);
+                                         std::span<const MemberPlace> members,
+                                         std::span<const unsigned char> data_mask = {});
+
+// Makes the result of data_mask() from the default constructor. It is empty for a class with a base, because the
+// initialisation of a base may clear its padding.
+PENSTOCK_EXPORT std::vector<unsigned char> bytes_that_constructor_writes(const std::type_info& type, std::size_t size,
+                                                                         std::size_t alignment,
+                                                                         void (*construct)(void*),
+                                                                         void (*destroy)(void*));
 
 // Throws std::invalid_argument, because PENSTOCK_CLASS lists fewer members than the class has.
 [[noreturn]] PENSTOCK_EXPORT void refuse_short_list(const ClassLayout& layout);

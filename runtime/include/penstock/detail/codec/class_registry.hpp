@@ -125,7 +125,15 @@ struct ClassAnchor {};
                                                                             ::penstock::detail::ClassTag<Name>) { \
     return {};                                                                                                    \
   }                                                                                                               \
-  [[maybe_unused]] auto penstock_members() { return ::penstock::detail::tie_members(__VA_ARGS__); }               \
+  template <class PenstockTie>                                                                                    \
+  auto penstock_tie([[maybe_unused]] PenstockTie penstock_all) {                                                  \
+    if constexpr (requires { penstock_all(__VA_ARGS__); }) {                                                      \
+      return penstock_all(__VA_ARGS__);                                                                           \
+    } else {                                                                                                      \
+      return ::penstock::detail::explain_untied_member<PenstockTie>();                                            \
+    }                                                                                                             \
+  }                                                                                                               \
+  [[maybe_unused]] auto penstock_members() { return penstock_tie(::penstock::detail::TieMembers()); }             \
   [[maybe_unused]] static constexpr ::penstock::detail::ClassText penstock_text() {                               \
     return {"" #__VA_ARGS__, __FILE__};                                                                           \
   }                                                                                                               \

@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "penstock/detail/codec/coder.hpp"
+#include "penstock/detail/codec/data_mask.hpp"
+#include "penstock/detail/codec/packed_fields.hpp"
 #include "penstock/detail/codec/pointer_free.hpp"
 #include "penstock/detail/invoke.hpp"
 
@@ -23,6 +25,8 @@ template <class T, class Visit>
   } else if constexpr (HasFields<Plain>) {
     auto fields = Plain::penstock_fields(value);
     return detail::apply(visit, fields);
+  } else if constexpr (has_packed_fields<Plain>(FieldTypes<Plain>())) {
+    return detail::visit_packed_fields(value, visit, FieldTypes<Plain>());
   } else {
     return detail::visit_fields(value, visit);
   }
@@ -49,7 +53,7 @@ consteval auto encoded_fields() {
   } else if constexpr (InheritsList<T>) {
     return encoded_fields<ListedBase<T>>();
   } else {
-    return typename PartsOf<TiedFields<T>>::Type();
+    return FieldTypes<T>();
   }
 }
 
@@ -68,7 +72,8 @@ void check_listed_members([[maybe_unused]] const T& value) {
         detail::visit_encoded_fields(value, [&]<class... Member>(Member&... member) {
           require_all_members(layout_of<T>(), std::addressof(value),
                               std::array<MemberPlace, sizeof...(Member)>{
-                                  MemberPlace{std::addressof(member), sizeof(Member), alignof(Member)}...});
+                                  MemberPlace{std::addressof(member), sizeof(Member), alignof(Member)}...},
+                              detail::data_mask<T>());
           return true;
         });
   }

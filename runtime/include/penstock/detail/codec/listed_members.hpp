@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <new>
 #include <stdexcept>
 #include <system_error>
 #include <tuple>
@@ -36,6 +37,11 @@ struct ClassAccess {
   template <class T>
   static auto construct() -> decltype(T()) {
     return T();
+  }
+  // Unlike T(), it does not clear the padding.
+  template <class T>
+  static auto construct_in(void* address) -> decltype(::new(address) T) {
+    return ::new (address) T;
   }
 };
 
@@ -139,9 +145,20 @@ auto listed_members(T& value) {
 }
 
 // Like std::tie(), but a const member can be decoded too.
-template <class... Member>
-std::tuple<std::remove_const_t<Member>&...> tie_members(Member&... members) {
-  return {const_cast<std::remove_const_t<Member>&>(members)...};
+struct TieMembers {
+  template <class... Member>
+  std::tuple<std::remove_const_t<Member>&...> operator()(Member&... members) const {
+    return {const_cast<std::remove_const_t<Member>&>(members)...};
+  }
+};
+
+// PENSTOCK_CLASS calls it if no reference can refer to one of the members.
+template <class Tie>
+std::tuple<> explain_untied_member() {
+  static_assert(!std::is_same_v<Tie, TieMembers>,
+                "PENSTOCK_CLASS cannot list a bit-field or a packed member: move these members into a plain struct, "
+                "which needs no list, and list a member of that type. Or specialise penstock::Codec.");
+  return {};
 }
 
 }  // namespace penstock::detail

@@ -27,7 +27,7 @@ consteval bool has_working_coder() {
     if constexpr (std::is_empty_v<T>)
       return true;
     else
-      return can_tie_fields<T>(std::make_index_sequence<field_count<T>()>());
+      return can_name_fields<T>(std::make_index_sequence<field_count<T>()>());
   } else if constexpr (kKind == Kind::kPointer) {
     return Complete<typename T::element_type>;
   } else if constexpr (kKind == Kind::kSet || kKind == Kind::kMap) {

@@ -174,6 +174,15 @@ class Graph : public Counted {
   // Calls the waiter with this key now, without taking the error.
   void end_drain(const void* key);
 
+  // Lets the last handle call `finisher` while the graph is still alive, once. Joined graphs keep one of their finishers.
+  using Finisher = absl::AnyInvocable<void(const Shared<Graph>&)>;
+  void finish_with(Finisher finisher);
+  bool has_error_handler();
+  // Whether the program has removed a node with destroy().
+  bool has_removed_nodes();
+  // Whether the calling thread runs a function of this graph.
+  bool is_entered_here();
+
   // Throws LoopError if this process was made by fork() and a loop of the graph runs only in the parent.
   void check_after_fork();
 
@@ -199,6 +208,9 @@ class Graph : public Counted {
   void add_owner();
   // Returns true if that was the last owner of the whole graph.
   bool remove_owner();
+  void add_handle();
+  // Calls the finisher if that was the last handle of the whole graph.
+  void remove_handle();
   // Returns false if the graph is no longer alive.
   bool begin_visit();
   void end_visit();
@@ -217,6 +229,7 @@ class Graph : public Counted {
   std::uint32_t weight_ PENSTOCK_GUARDED_BY(shape_mutex()) = 1;  // the number of graphs that were joined into this one
   Count owned_;                                                  // only those that were added through this object
   Count holds_;                                                  // the visits, and one for all owners
+  Count handles_;
   Count in_flight_;
   // These three are used in the root only.
   std::uint32_t owned_objects_ PENSTOCK_GUARDED_BY(shape_mutex()) = 0;
@@ -298,8 +311,8 @@ class GraphHold {
 // The hold of a handle. If it is the last owner, its destructor blocks until no user function of the graph can run.
 class HandleHold : public GraphHold {
  public:
-  explicit HandleHold(const GraphHold& hold) : GraphHold(hold) {}
-  HandleHold(const HandleHold&) = default;
+  explicit HandleHold(const GraphHold& hold);
+  HandleHold(const HandleHold& other) : HandleHold(static_cast<const GraphHold&>(other)) {}
   HandleHold(HandleHold&&) noexcept = default;
   HandleHold& operator=(HandleHold other) noexcept {
     std::swap(graph_, other.graph_);

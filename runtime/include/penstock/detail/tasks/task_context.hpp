@@ -25,6 +25,14 @@ struct CallEvidence {
   bool was_cut_short = false;  // a filter has dropped the input before the last function
 };
 
+// Work that a task has started for its effects, and that belongs to its end.
+class TaskEffects {
+ public:
+  virtual ~TaskEffects() = default;
+  // Waits for the work. Returns why the task must fail, or an empty text.
+  virtual std::string finish() = 0;
+};
+
 struct TaskContext {
   std::string worker;                      // the worker's name; empty on threads that are not a worker's
   std::uint32_t attempt = 0;               // 1 for the first attempt
@@ -40,7 +48,8 @@ struct TaskContext {
   std::uint64_t account = 0;  // the scheduler's id of the client that has caused the task; 0 on other threads
   std::map<std::string, std::vector<this_task::Unit>> units = {};  // by resource
   CallEvidence evidence = {};
-  bool runs_set_ups = false;  // whether the thread calls the functions of Client::set_up()
+  bool runs_set_ups = false;                       // whether the thread calls the functions of Client::set_up()
+  std::shared_ptr<TaskEffects> effects = nullptr;  // null for most tasks
 };
 
 // The context of the calling thread. The worker sets it before each task.
