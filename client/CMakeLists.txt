@@ -10,6 +10,7 @@ penstock_public_library(penstock_client
   driver.cpp
   driver_dependencies.cpp
   driver_options.cpp
+  driver_plans.cpp
   driver_tasks.cpp
   fetcher.cpp
   own_program.cpp
@@ -85,7 +86,7 @@ target_include_directories(penstock_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_client
   PUBLIC penstock_runtime absl::status
-  PRIVATE penstock_client_core penstock_profile penstock_transport spdlog::spdlog ${CMAKE_DL_LIBS}
+  PRIVATE penstock_client_core penstock_globals penstock_profile penstock_transport spdlog::spdlog ${CMAKE_DL_LIBS}
           penstock_worker)  # see own_program.cpp
 # penstock_fast_rebuild() asks for this property, which each target inherits from the libraries that it links.
 set_target_properties(penstock_client PROPERTIES COMPATIBLE_INTERFACE_BOOL PENSTOCK_HAS_CLIENT INTERFACE_PENSTOCK_HAS_CLIENT ON)

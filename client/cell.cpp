@@ -11,6 +11,7 @@
 #include "penstock/error.hpp"
 #include "penstock/future.hpp"
 #include "penstock/task_error.hpp"
+#include "runtime/tasks/program_events.hpp"
 
 namespace penstock::detail {
 
@@ -154,11 +155,13 @@ bool Cell::has_unread_error() const {
 }
 
 void Cell::wait() const {
+  note_wait();
   if (settled()) return;
   if (!wait_in_task(rare().mutex, rare().settled, std::nullopt, [this] { return settled(); })) throw_stopped();
 }
 
 bool Cell::wait_for(Interval time) const {
+  note_wait();
   if (settled()) return true;
   const auto end = end_after(time);
   if (wait_in_task(rare().mutex, rare().settled, end, [this] { return settled(); })) return true;

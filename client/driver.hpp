@@ -33,6 +33,7 @@
 #include "client/verify/verifier.hpp"
 #include "client/wait_log.hpp"
 #include "client/wire.hpp"
+#include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/task_port.hpp"
 #include "proto/link/link.hpp"
@@ -178,7 +179,13 @@ class Driver final : public detail::TaskPort,
   detail::PlanPtr call_plan(const CallPlans::Call& call);
   std::shared_ptr<const RegisteredPlan> register_plan(std::vector<detail::Stage> stages, TaskOptions options,
                                                       PlanNeeds needs);
-  // Returns null if no set_up() has come since the plan was made, or if the plan keeps its tenant.
+  // Returns the plan of a call, with the present values of the global variables.
+  detail::PlanPtr find_call_plan(CallPlans::Call call, absl::FunctionRef<detail::Stage()> make_stage);
+  PlanNeeds needs_of(const std::vector<detail::Stage>& stages, const TaskOptions& options);
+  void add_globals(SetUp& call);
+  std::shared_ptr<const void> broadcast(const std::string& name, detail::Payload bytes, const detail::PlanPtr& store);
+  // Returns null if neither a set_up() nor a change of a global variable has come since the plan was made, or if the plan
+  // keeps those of its time.
   detail::PlanPtr plan_for_now(const detail::PlanPtr& plan);
   // Returns the cell for the outcome of a new task.
   detail::CellPtr new_cell(const detail::PlanPtr& plan, const detail::Encoded& input, bool is_run = false);
@@ -227,6 +234,11 @@ class Driver final : public detail::TaskPort,
   OptionalTasks optional_blocks_;
   OptionalTasks invitations_;
   CallPlans call_plans_;
+  std::atomic<bool> has_new_large_global_{false};
+  proto_globals::Watches watches_{[this](const std::string& name, const std::string& bytes) {
+    has_new_large_global_ = true;
+    return broadcast(name, detail::encoded_payload(bytes), store_plan_);
+  }};
   detail::PlanPtr store_plan_;  // as in StorePlanChosen
   std::atomic<std::uint32_t> last_plan_{0};
   Published published_{*this};

@@ -23,8 +23,6 @@ constexpr std::size_t kLeastShared = std::size_t{64} << 10;
 // (scheduler/core/types.hpp).
 constexpr std::size_t kMaxPlans = 20'000;
 
-constexpr std::chrono::seconds kLinger{2};
-
 detail::Stage built_in(std::string_view function, std::string constants = {}) {
   detail::Stage stage;
   stage.function = std::string(function);
@@ -34,100 +32,7 @@ detail::Stage built_in(std::string_view function, std::string constants = {}) {
 
 PlanId id_of(const detail::PlanPtr& plan) { return static_cast<const RegisteredPlan&>(*plan).id; }
 
-// The stages that every worker has only move values, so they need neither set-ups nor a process of their own.
-bool runs_functions(const std::vector<detail::Stage>& stages) {
-  return std::ranges::any_of(stages, [](const detail::Stage& stage) { return !stage.module.empty(); });
-}
-
-PlanNeeds needs_of(const std::vector<detail::Stage>& stages, TenantPtr tenant) {
-  if (tenant == nullptr || !runs_functions(stages)) return {};
-  std::vector<std::string> modules = tenant->modules();
-  return {std::move(tenant), std::move(modules)};
-}
-
 }  // namespace
-
-// ---- plans --------------------------------------------------------------------------------------
-
-detail::PlanPtr Driver::make_plan(std::vector<detail::Stage> stages, TaskOptions options) {
-  PlanNeeds needs = needs_of(stages, tenants_.current());
-  needs.follows_set_ups = runs_functions(stages);
-  return register_plan(std::move(stages), std::move(options), std::move(needs));
-}
-
-std::shared_ptr<const RegisteredPlan> Driver::register_plan(std::vector<detail::Stage> stages, TaskOptions options,
-                                                            PlanNeeds needs) {
-  PlanTerms terms{wire::label_of(stages), options.retries, options.pause,
-                  options.timeout > Duration::zero() ? 1 : std::size_t{options.batch}};
-  if (!stages.empty()) terms.node = stages.front().node;
-  terms.is_built_in = !runs_functions(stages);
-  if (!options_.task_key.empty()) terms.account = detail::task_context().account;
-  if (!options.worker.empty()) terms.worker = std::make_shared<const std::string>(options.worker);
-  auto plan = std::make_shared<const RegisteredPlan>(PlanId{++last_plan_}, std::move(stages), std::move(options),
-                                                     dropped_, std::move(needs));
-  handle(PlanMade{plan->id, std::move(terms), plan});
-  return plan;
-}
-
-// A stream keeps its plans for as long as it lives. After a set_up(), its tasks get a copy with the new tenant.
-detail::PlanPtr Driver::plan_for_now(const detail::PlanPtr& plan) {
-  const auto& first = static_cast<const RegisteredPlan&>(*plan);
-  if (!first.needs.follows_set_ups || tenants_.is_current(first.needs.tenant)) return nullptr;
-  std::shared_ptr<const RegisteredPlan> old;  // destroyed after the lock is released
-  {
-    const detail::MutexLock lock(mutex_);
-    if (first.successor && tenants_.is_current(first.successor->needs.tenant)) return first.successor;
-  }
-  auto successor = register_plan(first.stages(), first.options(), needs_of(first.stages(), tenants_.current()));
-  const detail::MutexLock lock(mutex_);
-  old = std::exchange(first.successor, successor);
-  return successor;
-}
-
-void Driver::choose_store_plan() {
-  store_plan_ = make_plan({built_in(detail::kStoreStage)}, {.batch = 1});
-  handle(StorePlanChosen{id_of(store_plan_)});
-}
-
-detail::PlanPtr Driver::call_plan(const detail::TaskEntry& entry, const std::string& constants,
-                                  const TaskOptions& options) {
-  return call_plan({&entry, constants, options});
-}
-
-detail::PlanPtr Driver::call_plan(const CallPlans::Call& call) {
-  detail::check_cluster();
-  return call_plans_.find(call, [&](const TaskOptions& with) {
-    auto stage = detail::make_stage(*call.entry, std::string(call.constants));
-    if (!stage.ok()) throw Error(std::string(stage.status().message()));
-    const std::vector<detail::Stage> stages{*std::move(stage)};
-    return detail::PlanPtr(register_plan(stages, with, needs_of(stages, tenants_.current())));
-  });
-}
-
-detail::PlanPtr Driver::brief_call_plan(const detail::TaskEntry& entry, const std::string& constants,
-                                        const TaskOptions& options) {
-  const auto plan = std::static_pointer_cast<const RegisteredPlan>(call_plan({&entry, constants, options, true}));
-  plan->was_used = true;
-  if (!plan->lingers.exchange(true)) linger(plan, false);
-  return plan;
-}
-
-// Keeps the plan until it has had no other owner for a whole period. So a loop of submit() and get() keeps its objects.
-void Driver::linger(std::shared_ptr<const RegisteredPlan> plan, bool was_idle) {
-  remind(std::chrono::steady_clock::now() + kLinger, [this, plan = std::move(plan), was_idle](TimePoint) mutable {
-    const bool is_idle = !plan->was_used.exchange(false) && plan.use_count() == 1;
-    if (!is_idle || !was_idle) return linger(std::move(plan), is_idle);
-    plan->lingers = false;
-  });
-}
-
-detail::PlanPtr Driver::call_plan(const detail::Stage& named, const TaskOptions& options) {
-  detail::check_cluster();
-  const std::string name = named.function + named.signature;
-  return call_plans_.find({nullptr, name, options}, [&](const TaskOptions& with) {
-    return detail::PlanPtr(register_plan({named}, with, needs_of({named}, tenants_.current())));
-  });
-}
 
 // ---- tasks --------------------------------------------------------------------------------------
 
@@ -326,6 +231,11 @@ void Driver::wait_until_settled() {
 
 // ---- values -------------------------------------------------------------------------------------
 
+void Driver::choose_store_plan() {
+  store_plan_ = make_plan({built_in(detail::kStoreStage)}, {.batch = 1});
+  handle(StorePlanChosen{id_of(store_plan_)});
+}
+
 detail::CellPtr Driver::store(detail::Payload bytes) {
   // Alone, because the results of a batch cannot stay on a worker.
   const auto plan = call_plan(built_in(detail::kStoreStage), {.batch = 1});
@@ -334,7 +244,11 @@ detail::CellPtr Driver::store(detail::Payload bytes) {
 
 std::shared_ptr<const void> Driver::broadcast(const std::string& name, detail::Payload bytes) {
   detail::check_cluster();
-  const auto store = call_plan(built_in(detail::kStoreStage), {.batch = 1});
+  return broadcast(name, std::move(bytes), call_plan(built_in(detail::kStoreStage), {.batch = 1}));
+}
+
+std::shared_ptr<const void> Driver::broadcast(const std::string& name, detail::Payload bytes,
+                                              const detail::PlanPtr& store) {
   const auto share = make_plan({built_in(detail::kShareStage, name)}, {.batch = 1});
   auto copy = verifier_ ? Verifier::share(name, bytes.view()) : nullptr;
   detail::Encoded value(std::move(bytes));

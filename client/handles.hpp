@@ -14,6 +14,7 @@
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/task_port.hpp"
+#include "proto/globals/watch.hpp"
 
 namespace penstock::client {
 
@@ -57,6 +58,9 @@ struct PlanNeeds {
   std::vector<std::string> modules = {};
   // The plan belongs to a stream, whose tasks use the tenant of the moment. A call keeps that of its submit().
   bool follows_set_ups = false;
+  // The global variables of the functions, and the values that the tasks get. Both are null if the workers need none.
+  proto_globals::WatchPtr watch = nullptr;
+  proto_globals::SnapshotPtr snapshot = nullptr;
 };
 
 class RegisteredPlan final : public detail::Plan {
@@ -75,7 +79,7 @@ class RegisteredPlan final : public detail::Plan {
 
   const PlanId id;
   const PlanNeeds needs;
-  // For Driver::plan_for_now(): the same stages with a later tenant. The driver's lock protects it.
+  // For Driver::plan_for_now(): the same stages with a later tenant or snapshot. The driver's lock protects it.
   mutable std::shared_ptr<const RegisteredPlan> successor;
   // For Driver::linger().
   mutable std::atomic<bool> lingers{false};

@@ -19,14 +19,14 @@ detail::PlanPtr CallPlans::find(const Call& call, Make make) {
   if (call.options.deadline) {  // each request may have another one
     TaskOptions shared = call.options;
     shared.deadline.reset();
-    return find({call.entry, call.constants, shared, call.is_brief}, make);
+    return find({call.entry, call.constants, shared, call.is_brief, 0, call.outdated}, make);
   }
   const detail::TaskContext& context = detail::task_context();
   constexpr int kHighest = std::numeric_limits<int>::max();
   if (context.host == nullptr) return find_exactly(call, make);
   TaskOptions higher = call.options;
   if (context.priority < kHighest) higher.priority = std::max(higher.priority, context.priority + 1);
-  return find_exactly({call.entry, call.constants, higher, call.is_brief, context.account}, make);
+  return find_exactly({call.entry, call.constants, higher, call.is_brief, context.account, call.outdated}, make);
 }
 
 void CallPlans::clear() {
@@ -43,12 +43,14 @@ detail::PlanPtr CallPlans::find_exactly(const Call& call, Make make) {
   if (!recent_.empty()) {  // most calls are like the one before
     const auto& [key, last] = *recent_.back();
     if (key.entry == call.entry && last.libraries == libraries && key.account == call.account &&
-        key.constants == call.constants && std::is_eq(key.options <=> call.options))
+        last.recent.get() != call.outdated && key.constants == call.constants &&
+        std::is_eq(key.options <=> call.options))
       return last.recent;
   }
   auto known = plans_.find(call);
   detail::PlanPtr plan = known != plans_.end() ? known->second.plan.lock() : nullptr;
-  if (plan && known->second.libraries != libraries) {  // other workers may match now
+  // With other libraries, other workers may match now.
+  if (plan && (known->second.libraries != libraries || plan.get() == call.outdated)) {
     oldest = std::exchange(plan, nullptr);
     if (std::exchange(known->second.recent, nullptr)) recent_.erase(known->second.place);
   }

@@ -25,8 +25,9 @@ class CallPlans {
     const detail::TaskEntry* entry;  // null for tasks that are known by name
     std::string_view constants;
     const TaskOptions& options;
-    bool is_brief = false;      // it is never among the last ones used
-    std::uint64_t account = 0;  // as in TaskContext; find() sets it
+    bool is_brief = false;                   // it is never among the last ones used
+    std::uint64_t account = 0;               // as in TaskContext; find() sets it
+    const detail::Plan* outdated = nullptr;  // this plan must be replaced
   };
   using Make = absl::FunctionRef<detail::PlanPtr(const TaskOptions&)>;
 

@@ -71,6 +71,7 @@ void client::Driver::set_up(SetUp call) {
     return call_here(call);
   }
   const std::optional<SetUp> copy = verifier_ ? std::optional(call) : std::nullopt;
+  add_globals(call);
   tenants_.add(std::move(call));
   call_plans_.clear();
   if (!copy) return;
@@ -104,6 +105,7 @@ void Client::note_task_of(const std::shared_ptr<client::RepeatedCall>& call, det
 
 std::shared_ptr<client::RepeatedCall> client::Driver::repeat_later(SetUp call, std::vector<std::string> processes) {
   if (!options_.task_key.empty() || options_.has_thread_workers) return nullptr;
+  add_globals(call);
   return tenants_.repeat(std::move(call), std::move(processes));
 }
 

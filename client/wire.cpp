@@ -174,6 +174,7 @@ void encode(const detail::Stage& from, v1::Stage& to) {
   to.set_signature(from.signature);
   to.set_constants(from.constants);
   to.set_name(from.name);
+  to.set_globals(from.globals);
 }
 
 void add(ClientBatch& to, SendPlan&& action) {

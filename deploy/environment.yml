@@ -27,6 +27,7 @@ dependencies:
   - nlohmann_json
   - prometheus-cpp
   - elfutils
+  - libcapstone
   - zlib
   - zstd
   - libiconv

@@ -1,8 +1,8 @@
 # The protocol, and code that both ends of a connection share. Generated code is compiled without our warnings.
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 set(out ${CMAKE_CURRENT_BINARY_DIR})
-set(protos cluster.proto launchers.proto own_processes.proto streams.proto)
-set(generated cluster.grpc.pb.cc cluster.pb.cc launchers.pb.cc own_processes.pb.cc streams.pb.cc)
+set(protos cluster.proto globals.proto launchers.proto own_processes.proto streams.proto)
+set(generated cluster.grpc.pb.cc cluster.pb.cc globals.pb.cc launchers.pb.cc own_processes.pb.cc streams.pb.cc)
 list(TRANSFORM generated PREPEND ${out}/)
 list(TRANSFORM generated REPLACE "cc$" "h" OUTPUT_VARIABLE generated_headers)
 # Lite messages register nothing with Protobuf. Otherwise a process would abort if it had another file with one of these
@@ -16,7 +16,7 @@ add_custom_command(
 penstock_library(penstock_proto ${generated})
 target_compile_options(penstock_proto PRIVATE -w)
 # These files define the same names as cluster.pb.cc.
-set_source_files_properties(${out}/launchers.pb.cc ${out}/own_processes.pb.cc ${out}/streams.pb.cc
+set_source_files_properties(${out}/globals.pb.cc ${out}/launchers.pb.cc ${out}/own_processes.pb.cc ${out}/streams.pb.cc
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_include_directories(penstock_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
 target_link_libraries(penstock_proto PUBLIC gRPC::grpc++ protobuf::libprotobuf)
@@ -52,6 +52,14 @@ if(PENSTOCK_SHARED_BUILD)  # the preset dev sets it: see link/poller.cpp
 endif()
 # OpenSSL is updated often. Then only these files are compiled again.
 set_source_files_properties(access/certificate.cpp sha256.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+# Sends the global variables of a client to its workers. It loads Capstone with dlopen(), and so needs only its header.
+find_path(CAPSTONE_INCLUDE_DIR capstone/capstone.h REQUIRED)
+penstock_library(penstock_globals globals/baseline.cpp globals/capture.cpp globals/function_facts.cpp globals/generators.cpp
+  globals/installer.cpp globals/instructions.cpp globals/memory.cpp globals/modules.cpp globals/reach.cpp globals/scratch.cpp
+  globals/surroundings.cpp globals/task_globals.cpp globals/traps.cpp globals/values.cpp globals/watch.cpp)
+target_include_directories(penstock_globals SYSTEM PRIVATE ${CAPSTONE_INCLUDE_DIR})
+target_link_libraries(penstock_globals PRIVATE penstock_proto penstock_runtime absl::hash absl::strings ${CMAKE_DL_LIBS})
 
 # Samples and names stacks. It needs no gRPC, because the dashboard without a cluster uses it too.
 penstock_library(penstock_profile profile/recordings.cpp profile/sampler.cpp profile/stack_names.cpp profile/symbols.cpp

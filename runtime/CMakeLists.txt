@@ -256,6 +256,7 @@ penstock_public_library(penstock_runtime
   tasks/function_name.cpp
   tasks/libraries.cpp
   tasks/module.cpp
+  tasks/program_events.cpp
   tasks/shared_values.cpp
   tasks/task_registry.cpp
   tasks/this_task.cpp

@@ -15,6 +15,7 @@ penstock_library(penstock_worker
   stop_requests.cpp
   task_threads.cpp
   wire.cpp
+  with_globals.cpp
   worker.cpp
   crash/crash_handler.cpp
   crash/crash_text.cpp
@@ -51,7 +52,7 @@ target_include_directories(penstock_worker
   PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_worker
   PUBLIC penstock_runtime
-  PRIVATE penstock_worker_core penstock_profile penstock_transport gRPC::grpc++ spdlog::spdlog fmt::fmt
+  PRIVATE penstock_worker_core penstock_globals penstock_profile penstock_transport gRPC::grpc++ spdlog::spdlog fmt::fmt
           absl::status absl::statusor absl::strings Threads::Threads ${CMAKE_DL_LIBS})
 
 penstock_library(penstock_worker_options options.cpp)

@@ -357,6 +357,22 @@ Driver::TimePoint Driver::check_time(TimePoint now) {
   return next;
 }
 
+void Driver::give_up_running_tasks(const Failure& failure) {
+  Round round(*this);
+  for (std::uint32_t thread = 0; thread < slots_.size(); ++thread) {
+    Slot& slot = slots_[thread];
+    if (!slot.assigned || slot.waits || std::exchange(slot.lost, true)) continue;
+    ++lost_threads_;
+    last_lost_task_ = slot.job.plan->functions;
+    slot.due = slot.grace_end = TimePoint::max();
+    Failure own = failure;
+    own.task = last_lost_task_;
+    round.handle(TaskOverdue{thread, std::move(own)});
+  }
+  is_trapped_ = true;
+  check_time_at(std::chrono::steady_clock::now());
+}
+
 void Driver::apply(Round& round, GoOn& action) {
   Slot& slot = slots_[action.thread];
   slot.waits = false;

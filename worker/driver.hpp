@@ -182,6 +182,8 @@ class Driver {
   // Returns whether one thread, or every thread, still runs a task that was reported as failed.
   bool has_lost_a_thread() const;
   bool has_lost_all_threads() const;
+  // Returns whether give_up_running_tasks() is the reason.
+  bool is_trapped() const { return is_trapped_; }
   // Names the last of these tasks by its functions.
   std::string last_lost_task() const;
 
@@ -204,6 +206,9 @@ class Driver {
   // The thread's task has finished waiting. Blocks until it has a run slot. A task that was asked to stop continues
   // without one.
   void wants_on(std::uint32_t thread);
+
+  // Fails the running tasks, of which one cannot continue. Their threads count as lost.
+  void give_up_running_tasks(const Failure& failure);
 
   // ---- for the owner ----
 
@@ -294,6 +299,7 @@ class Driver {
   OutputQueue printed_;
   StopRequests stop_requests_;
   std::atomic<bool> leaving_{false};
+  std::atomic<bool> is_trapped_{false};
 };
 
 }  // namespace penstock::worker

@@ -14,6 +14,7 @@
 #include <penstock/detail/tasks/task_host.hpp>
 
 #include "penstock/detail/mutex.hpp"
+#include "proto/globals/task_globals.hpp"
 #include "proto/limits.hpp"
 #include "proto/process_names.hpp"
 #include "proto/profile/thread_work.hpp"
@@ -205,6 +206,7 @@ void Executor::Thread::run() {
     // A forked child has left the task, probably with an exception. It must not write to the worker's connection.
     if (detail::cluster_stayed_in_parent()) _exit(EXIT_FAILURE);
     note_in_task(false);
+    proto_globals::end_task();
     Duration time = Clock::now() - begin;
     // Run times predict the next tasks, which need no setup unless this one has failed.
     if (const Duration setup = std::exchange(setup_time_, {}); !context.has_setup_failed) time -= setup;
@@ -220,12 +222,19 @@ void Executor::Thread::run() {
 }
 
 void Executor::Thread::begin_wait() {
-  threads_.driver->waits(number_, [this](std::uint32_t added) { threads_.start(added); });
+  proto_globals::begin_wait();
+  try {
+    threads_.driver->waits(number_, [this](std::uint32_t added) { threads_.start(added); });
+  } catch (...) {
+    proto_globals::end_wait();
+    throw;
+  }
   note_end();  // if the process dies now, this task is not the cause
 }
 
 void Executor::Thread::end_wait() {
   threads_.driver->wants_on(number_);
+  proto_globals::end_wait();
   note_begin();
 }
 

@@ -340,7 +340,7 @@ void Link::stuck() {
     return;
   }
   if (std::exchange(stuck_, true)) return;
-  if (leave_because(LinkEnd::Reason::kStuck)) {
+  if (leave_because(LinkEnd::Reason::kStuck) && !driver_->is_trapped()) {
     log().warn(
         "the task '{}' did not stop after its timeout, its cancellation or the loss of its client. {} exits when its "
         "other tasks are done{}",

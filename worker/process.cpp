@@ -19,6 +19,8 @@
 #include <penstock/worker.hpp>
 
 #include "proto/descriptors.hpp"
+#include "proto/globals/baseline.hpp"
+#include "proto/globals/generators.hpp"
 #include "proto/link/channel.hpp"
 #include "proto/link/token.hpp"
 #include "worker/crash/crash_handler.hpp"
@@ -47,6 +49,7 @@ void die_with(pid_t supervisor) {
 
 WorkerParts parts_of(const Environment& environment) {
   WorkerParts parts;
+  parts.is_whole_process = true;
   parts.launcher = environment.settings.launcher;
   parts.parent = environment.settings.parent;
   parts.tenant = environment.settings.tenant;
@@ -134,6 +137,8 @@ void run_worker_process() {
   if (const absl::Status loaded = load_libraries(settings.load); !loaded.ok()) {
     refuse(std::string(loaded.message()));
   }
+  proto_globals::take_baselines(/*is_at_start=*/true);
+  proto_globals::seed_generators_of_c();
   auto credentials = proto_access::Credentials::from_file(settings.access, proto_access::Role::kWorker,
                                                           proto_token::from_environment(), settings.last_access);
   if (!credentials.ok()) refuse(std::string(credentials.status().message()), kExitDistrusted);

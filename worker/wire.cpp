@@ -27,6 +27,7 @@
 #include "proto/values/value_reader.hpp"
 #include "worker/batches.hpp"
 #include "worker/output/task_output.hpp"
+#include "worker/with_globals.hpp"
 
 namespace penstock::worker {
 namespace {
@@ -179,9 +180,11 @@ PlanFunction bind_stages(std::span<const detail::Stage> stages) {
   if (stages.size() == 1 && stages.front().module.empty()) return built_in(stages.front());
   absl::StatusOr<detail::BoundPlan> bound = detail::BoundPlan::bind(stages);
   if (!bound.ok()) return always(unrunnable(bound.status(), stages));
-  return [plan = std::make_shared<const detail::BoundPlan>(*std::move(bound))](const TaskInput& input) {
-    return run(*plan, input);
-  };
+  const bool returns_nothing = *bound->steps().back().entry->result == typeid(std::monostate);
+  return with_globals(stages.front(), returns_nothing,
+                      [plan = std::make_shared<const detail::BoundPlan>(*std::move(bound))](const TaskInput& input) {
+                        return run(*plan, input);
+                      });
 }
 
 void wire::encode_hello(const Identity& identity, WorkerBatch& to) {
@@ -304,6 +307,7 @@ detail::Stage wire::decode_stage(v1::Stage& from) {
   stage.signature = std::move(*from.mutable_signature());
   stage.constants = std::move(*from.mutable_constants());
   stage.name = std::move(*from.mutable_name());
+  stage.globals = std::move(*from.mutable_globals());
   return stage;
 }
 

@@ -11,6 +11,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/tasks/shared_values.hpp"
 #include "penstock/error.hpp"
+#include "proto/globals/task_globals.hpp"
 #include "proto/link/token.hpp"
 #include "proto/random.hpp"
 #include "worker/driver.hpp"
@@ -20,6 +21,7 @@
 #include "worker/system/process_stat.hpp"
 #include "worker/values/input_assembler.hpp"
 #include "worker/values/value_store.hpp"
+#include "worker/with_globals.hpp"
 #include "worker/worker_parts.hpp"
 
 namespace penstock {
@@ -153,7 +155,12 @@ Worker::Worker(WorkerOptions options) : Worker(std::move(options), worker::Worke
 
 Worker::Worker(WorkerOptions options, worker::WorkerParts parts) {
   if (!parts.credentials) parts.credentials = credentials_of(options);
+  const bool is_whole_process = parts.is_whole_process;
   state_ = std::make_unique<State>(completed(std::move(options)), std::move(parts));
+  if (!is_whole_process) return;
+  proto_globals::serve_one_client(state_->options.threads == 1, [driver = state_->driver](std::string why) {
+    driver->give_up_running_tasks(worker::refusal_for_globals(std::move(why), ""));
+  });
 }
 
 Worker::~Worker() {

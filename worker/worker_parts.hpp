@@ -28,7 +28,8 @@ struct WorkerParts {
   std::string tenant = {};                        // the same
   std::chrono::milliseconds leaves_at{0};         // the same
   std::string site = {};                          // the same
-  unsigned siblings = 1;                          // the same
+  bool is_whole_process = false;  // the process is only this worker, so tasks may change its global variables
+  unsigned siblings = 1;          // the same
 };
 
 // Returns a unique name of host name, process id and random letters.

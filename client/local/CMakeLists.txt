@@ -4,7 +4,7 @@ penstock_public_library(penstock from_environment.cpp init.cpp local_cluster.cpp
 set_target_properties(penstock PROPERTIES UNITY_BUILD OFF)  # programs without Client::local() must not link a scheduler
 target_link_libraries(penstock
   PUBLIC penstock_client penstock_runtime
-  PRIVATE penstock_scheduler penstock_worker)
+  PRIVATE penstock_globals penstock_scheduler penstock_worker)
 
 # For tasks or pipelines in shared libraries that a program loads. The library links penstock::plugin, which has headers
 # only. The program links penstock::plugin_host, which exports all of Penstock, so that there is only one copy.

@@ -1,5 +1,6 @@
 #include "penstock/init.hpp"
 
+#include "proto/globals/baseline.hpp"
 #include "runtime/tasks/extension.hpp"
 #include "worker/process.hpp"
 #include "worker/supervisor/orphans.hpp"
@@ -8,6 +9,7 @@ namespace penstock {
 
 void init() {
   if (!detail::note_init()) return;
+  proto_globals::take_baselines(/*is_at_start=*/true);
   worker::leave_orphans_to_parent();
   if (worker::started_as_worker()) worker::run_worker_process();
 }

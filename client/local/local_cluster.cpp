@@ -11,6 +11,7 @@
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "penstock/worker.hpp"
+#include "proto/globals/watch.hpp"
 #include "proto/random.hpp"
 #include "proto/resources.hpp"
 #include "runtime/tasks/extension.hpp"
@@ -248,6 +249,9 @@ Client Client::local(LocalOptions options) {
     throw Error(
         "Client::local() starts this program again as workers, so main() must begin with penstock::init(). To run the "
         "workers in threads instead, use LocalOptions::Workers::kThreads");
+  }
+  if (const std::string reason = proto_globals::reason_against_workers(); processes && !reason.empty()) {
+    throw Error("Client::local(): " + reason);
   }
   if (options.client.upload) {
     throw Error(

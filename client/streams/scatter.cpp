@@ -10,6 +10,7 @@
 #include "client/blocks/planner.hpp"
 #include "client/core/run_length.hpp"
 #include "client/ending/stream_end.hpp"
+#include "client/streams/emitted_globals.hpp"
 #include "client/streams/remote_rows.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/client.hpp"
@@ -47,9 +48,11 @@ Scatter::Scatter(const NodeContext& context, const Client& client, const Scatter
     : NodeBase(context, Stateless{"scatter"}, kScatterNode),
       port_(client.port()),
       first_options_(options),
+      globals_(std::make_shared<EmittedGlobals>()),
       gate_(ScatterGate::create(
           limits_of(options), client.port(), graph(),
           [this](RemoteElement&& element, Delivery& delivery) {
+            const EmittedGlobals::Passing passing(*globals_);
             const EventNanos before = element.ticket.origin().watermark;
             if (before != kUntimed) pass_down(Mark::watermark(before), delivery);
             if (BlockResults* const results = element.ticket.block_results())
@@ -129,7 +132,10 @@ void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origi
     const LargeRuns::Noting noting(arrays, bytes);
     encode(bytes);
   }
+  const auto pass_earlier = [this] { gate_->flush(); };
+  globals_->renew(EmittedGlobals::Depth::kElement, pass_earlier);
   if (arrays.empty() && gate_->join_run(bytes, origin, delivery)) return;
+  globals_->renew(EmittedGlobals::Depth::kTask, pass_earlier);
   Payload value = arrays.empty() ? Payload(std::move(bytes)) : arrays.join(std::move(bytes), client::kLargestInRun);
   gate_->enter(std::move(value), std::move(origin), delivery);
 }

@@ -51,9 +51,9 @@ penstock_pkg_config(penstock-runtime penstock_runtime "Penstock's local streams"
 penstock_pkg_config(penstock-dashboard penstock_stream_dashboard "Penstock's dashboard without a cluster"
   REQUIRES penstock-runtime prometheus-cpp-core spdlog fmt
   LIBS -lpenstock_stream_dashboard -lpenstock_dashboard -lpenstock_scheduler_monitor -lpenstock_profile)
-set(cluster_requires penstock-dashboard grpc++ protobuf absl_cord absl_synchronization libssl libcrypto)
+set(cluster_requires penstock-dashboard grpc++ protobuf absl_cord absl_hash absl_synchronization libssl libcrypto)
 set(cluster_libs -lpenstock_client_core -lpenstock_scheduler -lpenstock_scheduler_core -lpenstock_worker -lpenstock_worker_core
-                 -lpenstock_transport -lpenstock_proto)
+                 -lpenstock_globals -lpenstock_transport -lpenstock_proto)
 penstock_pkg_config(penstock penstock "Time-aware streams whose heavy functions run on a cluster"
   REQUIRES ${cluster_requires} LIBS -lpenstock -lpenstock_client ${cluster_libs})
 penstock_pkg_config(penstock-plugin penstock_plugin "A shared library for a program that links penstock-plugin-host"

@@ -34,6 +34,8 @@ function(penstock_library name)
   target_link_libraries(${name} PRIVATE $<BUILD_INTERFACE:penstock_warnings>)
   # Private headers are included with their path: "scheduler/core/core.hpp".
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
+  # The marker needs the code of each source in one section.
+  target_compile_options(${name} PRIVATE "SHELL:-include proto/globals/library_marker.hpp" -fno-function-sections -fno-data-sections)
 endfunction()
 
 # Defines a static library whose symbols are visible to shared libraries that the program loads.

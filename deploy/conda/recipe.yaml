@@ -36,6 +36,7 @@ requirements:
     - nlohmann_json
     - prometheus-cpp
     - elfutils
+    - libcapstone
     - zlib
     - zstd
     - libiconv
@@ -59,6 +60,7 @@ requirements:
     - zlib
     - mosquitto
     - elfutils
+    - libcapstone
     - tzdata
 
 tests:

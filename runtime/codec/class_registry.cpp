@@ -75,6 +75,14 @@ const ClassEntry* find_class(const std::type_info& type) {
   return nullptr;
 }
 
+std::vector<const ClassEntry*> registered_classes() {
+  KnownClasses& classes = known_classes();
+  const MutexLock lock(classes.mutex);
+  std::vector<const ClassEntry*> entries;
+  for (const auto& [name, known] : classes.by_name) entries.push_back(known.entry);
+  return entries;
+}
+
 const ClassEntry& encode_class(const std::type_info& type, std::string& out) {
   const std::string_view name = type.name();
   KnownClasses& classes = known_classes();

@@ -10,6 +10,7 @@
 #include "runtime/graph/graph_sources.hpp"
 #include "runtime/graph/topology/topology.hpp"
 #include "runtime/stream/async_call.hpp"
+#include "runtime/tasks/program_events.hpp"
 
 namespace penstock {
 namespace {
@@ -244,6 +245,7 @@ void NodeHandle::drain() const {
   if (loop != nullptr && loop->on_loop_thread()) {
     throw_blocking_on_loop("drain()", "async_drain()");
   }
+  detail::note_wait();
   detail::Waiter waiter;
   const detail::LoopWait waits(loop, "drain()", "async_drain()", waiter);
   hold_->when_drained(detail::WakeUp(waiter), loop);

@@ -1,5 +1,7 @@
 #include "penstock/detail/tasks/function_codec.hpp"
 
+#include "runtime/tasks/program_events.hpp"
+
 namespace penstock::detail {
 namespace {
 
@@ -25,7 +27,9 @@ const void* decode_code(Decoder& in) {
 
 void encode_function_pointer(const void* code, std::string& out) {
   encode(code != nullptr, out);
-  if (code != nullptr) encode_code(code, out);
+  if (code == nullptr) return;
+  encode_code(code, out);
+  note_sent_function(code);
 }
 
 bool decode_function_pointer(Decoder& in, const void*& code) {

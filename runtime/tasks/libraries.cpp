@@ -76,9 +76,9 @@ std::string hash_of_library(const std::string& path, const std::string& inode) {
   return hash.bytes();
 }
 
-// Returns whether a library is a runtime library of the compiler, or is in one of the system's folders.
+// Returns whether a library is a runtime library of the compiler or of the client, or is in one of the system's folders.
 bool belongs_to_system(std::string_view soname, std::string_view path) {
-  constexpr std::array kOfCompiler{"libstdc++.", "libgcc_s.", "libgomp."};
+  constexpr std::array kOfCompiler{"libstdc++.", "libgcc_s.", "libgomp.", "libcapstone."};
   if (std::ranges::any_of(kOfCompiler, [soname](const char* name) { return soname.starts_with(name); })) return true;
   if (path.starts_with("/usr/")) path.remove_prefix(std::string_view("/usr").size());
   if (!path.starts_with("/lib/")) return path.starts_with("/lib64/");

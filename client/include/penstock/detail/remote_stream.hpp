@@ -23,6 +23,7 @@ namespace penstock::detail {
 
 class BeforeLocal;
 class BlockPlanner;
+class EmittedGlobals;
 class BlockResults;
 class RemoteAssemble;
 struct ElementForm;
@@ -74,6 +75,7 @@ class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker, public 
 
   const PortPtr port_;
   const ScatterOptions first_options_;
+  const std::shared_ptr<EmittedGlobals> globals_;
   std::shared_ptr<ScatterGate> gate_;
   const Owned<BlockPlanner> planner_;
   std::atomic<std::size_t> singles_{0};  // since the last look for a slow path

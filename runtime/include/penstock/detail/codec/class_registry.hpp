@@ -66,6 +66,8 @@ PENSTOCK_EXPORT const ClassEntry* find_class(const std::type_info& type);
 PENSTOCK_EXPORT const ClassEntry& encode_class(const std::type_info& type, std::string& out);
 // Returns null and records an error if this program has no such class, or if its members differ.
 PENSTOCK_EXPORT const ClassEntry* decode_class(Decoder& in);
+// Returns all classes that decode_class() can return.
+PENSTOCK_EXPORT std::vector<const ClassEntry*> registered_classes();
 
 template <class T>
 std::string names_of_members() {

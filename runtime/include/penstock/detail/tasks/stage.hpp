@@ -74,6 +74,7 @@ struct Stage {
   std::vector<std::shared_ptr<const void>> uses = {};  // on the client: broadcast values that the constants refer to
   bool moves_argument = false;                         // on the client: the function may change its input
   bool only_counts = false;                            // on the client: it is the stage of frequencies()
+  std::string globals = {};  // of the first stage: the client's global variables, as a serialised v1::Globals
 };
 
 // The modules of this process with registered tasks, and an entry for each named task. Loading a library may add more.

@@ -1,0 +1,205 @@
+#include "proto/globals/baseline.hpp"
+
+#include <cxxabi.h>
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <optional>
+
+namespace penstock::proto_globals {
+namespace {
+
+// Lists the streams of fopen(), on which std::ofstream is built too.
+std::vector<FILE*> open_streams() {
+  std::vector<FILE*> streams;
+  const Word list = address_of(dlsym(RTLD_DEFAULT, "_IO_list_all"));
+  for (auto link = try_to_read(list, kWord); link && number_in(*link, 0) != 0;) {
+    streams.push_back(static_cast<FILE*>(pointer_to(number_in(*link, 0))));
+    link = try_to_read(address_of(&streams.back()->_chain), kWord);
+  }
+  return streams;
+}
+
+bool is_stream(std::string_view block) {
+  constexpr unsigned kMagicOfGlibc = 0xFBAD;
+  return block.size() >= sizeof(FILE) && number_in<std::uint32_t>(block, 0) >> 16 == kMagicOfGlibc;
+}
+
+bool is_open_file_buffer(Word address, std::string_view bytes) {
+  static const Word table = [] {
+    const std::filebuf any;
+    return number_at(address_of(&any));
+  }();
+  return bytes.size() >= sizeof(std::filebuf) && number_in(bytes, 0) == table &&
+         static_cast<const std::filebuf*>(pointer_to(address))->is_open();
+}
+
+// Finds the blocks that belong to a variable. Unused bytes on the heap have old pointers to unrelated blocks, which would make a
+// constant look changed. So below the first level it follows only strings, vectors, and the links between nodes of one size.
+class BlockFinder {
+ public:
+  explicit BlockFinder(Baseline& to) : to_(to) {}
+
+  void add(Word first, Word root) {
+    constexpr std::size_t kMostBlocks = 20'000;
+    constexpr Word kMostSearched = Word{1} << 20;
+    std::vector<Word> open{first};
+    while (!open.empty()) {
+      const Word address = open.back();
+      open.pop_back();
+      const Word size = seen_.insert(address).second ? size_of_block(address) : 0;
+      const std::optional<std::string> bytes = try_to_read(address, std::min(size, kMostSearched));
+      if (size == 0 || !bytes || is_stream(*bytes)) continue;
+      if (to_.blocks.size() == kMostBlocks) return void(to_.is_complete = false);
+      to_.blocks.push_back(Digest::of({address, address + size}, root));
+      for (Word at = 0; at < bytes->size(); at += kWord) {
+        if (leads_on(*bytes, at, size)) open.push_back(number_in(*bytes, at));
+      }
+    }
+  }
+
+ private:
+  static bool leads_on(std::string_view bytes, Word at, Word own_size) {
+    const Word target = number_in(bytes, at);
+    const Word size = size_of_block(target);
+    const Word second = number_in(bytes, at + kWord);
+    const Word third = number_in(bytes, at + 2 * kWord);
+    const bool is_string = third >= 16 && second <= third && third < size;
+    const bool is_vector = target < second && second <= third && third <= target + size;
+    return size != 0 && (size == own_size || is_string || is_vector);
+  }
+
+  Baseline& to_;
+  std::set<Word> seen_;
+};
+
+std::string find_emptied_file() {
+  for (FILE* const stream : open_streams()) {
+    const int file = fileno(stream);
+    const int flags = fcntl(file, F_GETFL);
+    struct stat status {};
+    if (file <= STDERR_FILENO || fstat(file, &status) != 0 || !S_ISREG(status.st_mode) || status.st_nlink == 0)
+      continue;
+    const int mode = flags & (O_ACCMODE | O_APPEND);
+    std::error_code unknown;
+    std::string path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(file), unknown);
+    const bool is_of_this_process = path.find(std::to_string(getpid()), path.rfind('/')) != std::string::npos;
+    if ((mode == O_WRONLY || (mode == O_RDWR && status.st_size == 0)) && !is_of_this_process) return path;
+  }
+  return "";
+}
+
+std::string& emptied_file() {
+  static auto& path = *new std::string;
+  return path;
+}
+
+// The baseline is never freed, because other threads read it without a lock.
+void renew_baseline(const Variable& variable, bool is_at_start) {
+  auto* const baseline = new Baseline(Baseline::of(variable));
+  baseline->is_complete = baseline->is_complete && is_at_start;
+  variable.baseline = baseline;
+}
+
+constinit std::atomic<bool> has_seen_construction{false};
+
+void note_construction(Word guard) {
+  has_seen_construction.store(true, std::memory_order_relaxed);
+  const Module* const module = module_at(guard);
+  if (module == nullptr) return;
+  const int earlier_error = errno;
+  if (const Variable* const variable = module->variable_with_guard(guard)) renew_baseline(*variable, true);
+  if (const auto observer = on_construction.load()) observer(guard);
+  errno = earlier_error;
+}
+
+}  // namespace
+
+constinit std::atomic<void (*)(Word guard)> on_construction{nullptr};
+
+Baseline Baseline::of(const Variable& variable) {
+  Baseline baseline;
+  if (variable.size > kMostCopied) {
+    baseline.digest = Digest::of(variable.range(), 0, variable.module.zeroed.contains(variable.address));
+    return baseline;
+  }
+  baseline.bytes = bytes_at(variable.address, variable.size);
+  const int number = number_in<int>(baseline.bytes, 0);
+  baseline.is_descriptor = variable.size == sizeof(int) && number > STDERR_FILENO && fcntl(number, F_GETFD) >= 0;
+  BlockFinder finder(baseline);
+  for (Word at = -variable.address % kWord; at < variable.size; at += kWord) {
+    const Word word = number_in(baseline.bytes, at);
+    if (!may_be_address(word)) continue;
+    if (is_open_file_buffer(variable.address + at, std::string_view(baseline.bytes).substr(at))) {
+      baseline.logs.push_back({at, at + sizeof(std::filebuf)});
+      at += sizeof(std::filebuf) - kWord;
+    } else if (!variable.module.whole.contains(word)) {
+      finder.add(word, at);
+    }
+  }
+  return baseline;
+}
+
+const Baseline* Baseline::of_piece(const Variable& piece) {
+  const std::string& data = piece.module.first_data;
+  auto* const baseline =
+      new Baseline{.bytes = data.substr(std::min(piece.address - piece.module.data.begin, data.size()), piece.size),
+                   .is_complete = false};
+  baseline->bytes.resize(piece.size);
+  return baseline;
+}
+
+bool Baseline::has_same_bytes(const Variable& variable) const {
+  if (variable.size > kMostCopied) return digest.is_current();
+  Word at = 0;
+  for (const Range log : logs) {
+    if (!has_bytes(variable.address + at, std::string_view(bytes).substr(at, log.begin - at))) return false;
+    at = log.end;
+  }
+  return has_bytes(variable.address + at, std::string_view(bytes).substr(at));
+}
+
+std::set<Word> Baseline::changed_roots() const {
+  std::set<Word> roots;
+  for (const Digest& block : blocks) {
+    if (!roots.contains(block.root) && !block.is_current()) roots.insert(block.root);
+  }
+  return roots;
+}
+
+void take_baselines(bool is_at_start) {
+  constexpr Word kMostOfStripped = Word{1} << 20;
+  if (is_at_start && first_module() == nullptr) emptied_file() = find_emptied_file();
+  for (Module* const module : update_modules()) {
+    if (module->is_stripped())
+      module->first_data =
+          bytes_at(module->data.begin, std::min(module->data.end - module->data.begin, kMostOfStripped));
+    for (const Variable& variable : module->variables()) {
+      if (variable.is_constructed()) renew_baseline(variable, is_at_start);
+    }
+  }
+}
+
+// Penstock has constructed static variables of its own before anyone asks.
+bool notices_constructions() { return has_seen_construction.load(std::memory_order_relaxed); }
+
+const std::string& file_emptied_before_start() { return emptied_file(); }
+
+}  // namespace penstock::proto_globals
+
+// Compiled code calls this function when it has constructed a function's static variable. This definition takes the place of
+// that in the shared libstdc++, and then calls it. A static libstdc++ wins instead, and such variables have no baseline.
+// NOLINTNEXTLINE: the ABI has chosen this name
+extern "C" [[gnu::weak, gnu::visibility("default")]] void __cxxabiv1::__cxa_guard_release(__guard* guard) noexcept {
+  using Release = void (*)(__guard*);
+  static constinit std::atomic<Release> original{nullptr};
+  if (original == nullptr) original = reinterpret_cast<Release>(dlsym(RTLD_NEXT, "__cxa_guard_release"));
+  penstock::proto_globals::note_construction(penstock::proto_globals::address_of(guard));
+  original.load()(guard);
+}

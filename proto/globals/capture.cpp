@@ -1,0 +1,335 @@
+#include "proto/globals/capture.hpp"
+
+#include <pthread.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <fstream>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "proto/globals/baseline.hpp"
+#include "proto/globals/known_calls.hpp"
+#include "proto/globals/values.hpp"
+
+namespace penstock::proto_globals {
+namespace {
+
+using Block = v1::GlobalBlock;
+using Part = v1::GlobalBlock::Part;
+
+constexpr Word kLargestValue = Word{1} << 30;
+constexpr Word kLargestInitialValue = Baseline::kMostCopied;
+constexpr int kDeepestPart = 8;
+
+// Returns whether the name is that of a member of this template, for an arithmetic type.
+bool is_for_numbers(std::string_view name, std::string_view of_template) {
+  if (!name.starts_with(of_template)) return false;
+  name.remove_prefix(of_template.size());
+  return KnownCall(name.substr(0, name.find_first_of(",[")))
+      .is({"char", "signed char", "unsigned char", "short", "unsigned short", "int", "unsigned int", "long",
+           "unsigned long", "long long", "unsigned long long", "float", "double"});
+}
+
+// The program may hold a mutex while it submits. Such a mutex of glibc names a thread of this process as its owner.
+bool is_locked_mutex(std::string_view bytes) {
+  const auto mutex = number_in<pthread_mutex_t>(bytes, 0).__data;
+  return (mutex.__lock == 1 || mutex.__lock == 2) && mutex.__nusers >= 1 && mutex.__owner > 0 && mutex.__kind <= 2 &&
+         mutex.__list.__next == nullptr && mutex.__list.__prev == nullptr && mutex.__spins == 0 &&
+         mutex.__count == (mutex.__kind == 1 ? mutex.__count : 0) &&
+         syscall(SYS_tgkill, getpid(), mutex.__owner, 0) == 0;
+}
+
+// Copies one variable with its strings and vectors.
+class Copier {
+ public:
+  Copier(const Variable& variable, const Use& use, Capture& to)
+      : variable_(variable), use_(use), to_(to), baseline_(variable.baseline) {
+    if (baseline_ != nullptr) changed_roots_ = baseline_->changed_roots();
+  }
+
+  void run() {
+    const bool is_same = baseline_ != nullptr && changed_roots_.empty() && baseline_->has_same_bytes(variable_);
+    // An incomplete baseline may have missed a change, so the value is sent if that is possible.
+    const bool is_initial = is_same && baseline_->is_complete;
+    to_.message.set_is_initial(is_same);
+    if (is_initial && (variable_.size > kLargestInitialValue || size_of_blocks() > kLargestInitialValue))
+      return keep_own();
+    if (variable_.size > kLargestValue) return refuse();
+    may_follow_pointers_ = !is_same;
+    Block& block = *to_.message.mutable_value();
+    block.set_bytes(bytes_at(variable_.address, variable_.size));
+    to_.trace.add(variable_.address, block.bytes());
+    copy_variable(block);
+    if (is_same && (has_addresses_ || is_own_in_each_process())) return keep_own();
+    if (is_same && !block.parts().empty() && !is_initial) to_.message.set_is_initial(false);
+    if (total_ > kLargestValue || (use_.is_handle && number_in<int>(block.bytes(), 0) > STDERR_FILENO)) return refuse();
+    const bool is_whole = !use_.has_unknown_size || !block.parts().empty() || variable_.size <= kWord;
+    if (use_.is_in_static && (has_addresses_ || !is_whole)) return keep_own();
+    if (!is_whole) return is_same ? keep_own() : refuse();
+  }
+
+ private:
+  struct Found {
+    Part::Kind kind;
+    Word address = 0;
+    Word used = 0;
+    Word capacity = 0;
+  };
+
+  Word size_of_blocks() const {
+    Word size = 0;
+    for (const Digest& block : baseline_->blocks) size += block.memory.end - block.memory.begin;
+    return size;
+  }
+
+  // A function's flag tells what that process has found or done, such as the features of its CPU.
+  bool is_own_in_each_process() const {
+    return use_.is_handle || baseline_->is_descriptor || !variable_.module.is_main ||
+           (variable_.guard != 0 && variable_.size == 1);
+  }
+
+  // Leaves the variable as each process has initialised it.
+  void keep_own() {
+    to_ = {};
+    to_.message.set_is_initial(true);
+    if (variable_.size > Baseline::kMostCopied) return to_.trace.add(baseline_->digest);
+    Word at = 0;
+    for (const Range log : baseline_->logs) {
+      to_.trace.add(variable_.address + at, bytes_at(variable_.address + at, log.begin - at));
+      at = log.end;
+    }
+    to_.trace.add(variable_.address + at, bytes_at(variable_.address + at, variable_.size - at));
+    for (const Digest& block : baseline_->blocks) to_.trace.add(block);
+  }
+
+  void refuse() {
+    to_.message.clear_value();
+    to_.refusal = cannot_be_sent(variable_.label());
+  }
+
+  // Only an object with a destructor can own a string or a vector.
+  bool may_own() {
+    if (!destructor_) destructor_ = destructor_of(variable_);
+    return destructor_->has_value();
+  }
+  std::string_view type() { return may_own() ? std::string_view(**destructor_) : ""; }
+
+  // Recognises the layouts of libstdc++. The allocator must confirm the block, unless the destructor has named the type.
+  std::optional<Found> find_owner(std::string_view bytes, Word address, bool is_named) const {
+    const Word first = number_in(bytes, 0);
+    const Word second = number_in(bytes, kWord);
+    const Word third = number_in(bytes, 2 * kWord);
+    const bool fits_string = bytes.size() >= sizeof(std::string);
+    if (fits_string && first == address + 2 * kWord && second < 2 * kWord && bytes[2 * kWord + second] == '\0')
+      return Found{Part::SHORT_STRING, 0, second};
+    Found found{Part::VECTOR, first, second - first, third - first};
+    if (fits_string && second <= third && third >= 2 * kWord && third < first) {
+      found = {Part::STRING, first, second + 1, third + 1};
+    } else if (first > second || second > third || first == third) {
+      return std::nullopt;
+    }
+    if (is_named) return found;
+    const Word size = size_of_block(first);
+    const Word most_unused = size < (Word{128} << 10) ? 48 : Word{64} << 10;  // a large block has whole pages
+    return size >= found.capacity && size - found.capacity < most_unused ? std::optional(found) : std::nullopt;
+  }
+
+  // Adds the part at this offset. Returns false if its block cannot be copied.
+  bool add_part(Block& to, Word at, const Found& found, int depth, bool has_only_numbers) {
+    Part part;
+    part.set_offset(at);
+    part.set_kind(found.kind);
+    std::string& bytes = *to.mutable_bytes();
+    if (found.kind != Part::SHORT_STRING) {
+      total_ += found.used;
+      std::optional<std::string> content =
+          total_ <= kLargestValue ? try_to_read(found.address, found.used) : std::nullopt;
+      if (!content || (found.kind == Part::STRING && content->back() != '\0') || !seen_.insert(found.address).second)
+        return false;
+      to_.trace.add(found.address, *content);
+      Block& block = *part.mutable_block();
+      block.set_bytes(*std::move(content));
+      block.set_capacity(found.capacity);
+      block.set_is_aligned(found.kind != Part::STRING && found.address % 32 == 0 && has_plain_allocator_);
+      if (found.kind != Part::STRING && !has_only_numbers) copy_block(block, found.address, depth + 1);
+    }
+    // Neither addresses nor the unused end of a string are sent.
+    const bool is_string = found.kind == Part::STRING || found.kind == Part::SHORT_STRING;
+    std::fill_n(&bytes[at], is_string ? kWord : size_of(found.kind), '\0');
+    const Word used = found.kind == Part::SHORT_STRING ? 2 * kWord + found.used : 3 * kWord;
+    if (is_string) std::fill_n(&bytes[at + used], sizeof(std::string) - used, '\0');
+    to_.message.set_has_vector(to_.message.has_vector() || found.kind == Part::VECTOR);
+    to_.message.set_has_pointer(to_.message.has_pointer() || found.kind == Part::POINTER);
+    *to.add_parts() = std::move(part);
+    return true;
+  }
+
+  // Returns the mapping if the word is an address that means nothing in another process.
+  std::optional<Range> mapping_of(Word word) {
+    if (const Module* const module = module_at(word); module != nullptr && module->is_fixed()) {
+      to_.targets.push_back(word);
+      return std::nullopt;
+    }
+    if (!mappings_) mappings_ = read_mappings();
+    const auto found = mappings_->lower_bound(word);
+    if (found == mappings_->end() || found->second.begin > word) return std::nullopt;
+    has_addresses_ = true;
+    return found->second;
+  }
+
+  void add_address(Word word, Range mapping) {
+    constexpr int kMostAddresses = 3 * 4096;
+    constexpr Word kLeastPage = 4096;
+    if (to_.message.addresses_size() >= kMostAddresses || !pages_.insert(word / kLeastPage).second) return;
+    for (const Word number : {word, mapping.begin, mapping.end}) to_.message.add_addresses(number);
+  }
+
+  void copy_block(Block& block, Word address, int depth) {
+    const std::string_view bytes = block.bytes();
+    for (Word at = -address % kWord; at + kWord <= bytes.size(); at += kWord) {
+      const Word word = number_in(bytes, at);
+      if (!may_be_address(word)) continue;
+      const std::optional<Found> found =
+          depth < kDeepestPart ? find_owner(bytes.substr(at), address + at, false) : std::nullopt;
+      if (found && add_part(block, at, *found, depth, false)) {
+        at += size_of(found->kind) - kWord;
+      } else if (const std::optional<Range> mapping = mapping_of(word)) {
+        add_address(word, *mapping);
+      }
+    }
+  }
+
+  // Returns the size of the string, vector or pointer that it has added, or 0.
+  Word add_own_part(Block& block, Word at) {
+    const std::string_view bytes = std::string_view(block.bytes()).substr(at);
+    const Word word = number_in(bytes, 0);
+    const bool is_string = type().starts_with("std::__cxx11::basic_string<char,");
+    const bool has_only_numbers = is_for_numbers(type(), "std::vector<") || is_for_numbers(type(), "std::unique_ptr<");
+    std::optional<Found> found;
+    if (may_own()) found = find_owner(bytes, variable_.address + at, at == 0 && (is_string || has_only_numbers));
+    const bool is_pointer =
+        use_.pointers.contains(at) || (type().starts_with("std::unique_ptr<") && variable_.size == kWord);
+    // The nodes of a container point to each other, so one of them alone is of no use.
+    if (!found && is_pointer && may_follow_pointers_ && (!may_own() || variable_.size == kWord)) {
+      if (const Word size = size_of_block(word)) found = {Part::POINTER, word, size, size};
+    }
+    if (!found || !add_part(block, at, *found, 0, has_only_numbers)) return 0;
+    if (found->kind != Part::SHORT_STRING) to_.blocks.push_back(word);
+    return size_of(found->kind);
+  }
+
+  // Returns the size of the lock or log at this offset, or 0.
+  Word size_of_own_member(std::string_view bytes, Word at) const {
+    if (const auto lock = use_.locks.find(at); lock != use_.locks.end())
+      return std::min(lock->second, bytes.size() - at);
+    if (baseline_ != nullptr && std::ranges::count(baseline_->logs, at, &Range::begin) > 0) return sizeof(std::filebuf);
+    return number_in<unsigned>(bytes, at) - 1 < 2 && is_locked_mutex(bytes.substr(at)) ? sizeof(pthread_mutex_t) : 0;
+  }
+
+  // The worker keeps its own bytes for locks and logs. It also keeps each address that is still that of the baseline, such as a
+  // table of virtual functions, unless a block on the heap has changed. It then keeps the other unchanged words too.
+  void copy_variable(Block& block) {
+    const std::string_view bytes = block.bytes();
+    const std::string_view first = baseline_ != nullptr ? std::string_view(baseline_->bytes) : "";
+    std::vector<Range> kept;
+    std::vector<Range> unchanged;
+    std::vector<std::pair<Word, Range>> addresses;  // with their offsets
+    for (Word at = -variable_.address % kWord, size = 0; at + kWord <= bytes.size(); at += std::max(size, kWord)) {
+      const Word word = number_in(bytes, at);
+      if ((size = size_of_own_member(bytes, at)) > 0) {
+        kept.push_back({at, at + size});
+      } else if (may_be_address(word) && (size = add_own_part(block, at)) > 0) {
+        changed_roots_.erase(changed_roots_.lower_bound(at), changed_roots_.lower_bound(at + size));
+      } else {
+        if (at < first.size() && word == number_in(first, at)) unchanged.push_back({at, at + kWord});
+        if (const auto mapping = may_be_address(word) ? mapping_of(word) : std::nullopt)
+          addresses.emplace_back(at, *mapping);
+      }
+    }
+    std::set<Word> trapped;
+    for (const auto& [at, mapping] : addresses) {
+      const Word word = number_in(bytes, at);
+      if (word == number_in(first, at) && (changed_roots_.empty() || variable_.module.whole.contains(word))) continue;
+      trapped.insert(at);
+      add_address(word, mapping);
+    }
+    if (trapped.size() < addresses.size()) {
+      std::ranges::copy_if(unchanged, std::back_inserter(kept),
+                           [&](Range word) { return !trapped.contains(word.begin); });
+    }
+    std::ranges::sort(kept, {}, &Range::begin);
+    for (const Range range : kept) {
+      std::fill(&(*block.mutable_bytes())[range.begin], &(*block.mutable_bytes())[range.end], '\0');
+      block.add_kept(range.begin);
+      block.add_kept(range.end);
+    }
+    if (baseline_ == nullptr || !trapped.empty()) return;
+    // The blocks of the kept addresses must stay as they are, too.
+    for (const Digest& each : baseline_->blocks) {
+      if (std::ranges::binary_search(kept, each.root, {}, &Range::begin)) to_.trace.add(each);
+    }
+  }
+
+  const Variable& variable_;
+  const Use& use_;
+  Capture& to_;
+  const Baseline* const baseline_;
+  const bool has_plain_allocator_ = has_plain_allocator();
+  std::set<Word> changed_roots_;
+  std::optional<std::optional<std::string>> destructor_;
+  std::optional<std::map<Word, Range>> mappings_;
+  std::set<Word> seen_;   // blocks
+  std::set<Word> pages_;  // of the addresses in the message
+  Word total_ = 0;
+  bool may_follow_pointers_ = false;
+  bool has_addresses_ = false;
+};
+
+}  // namespace
+
+Capture capture(const Variable& variable, const Use& use) {
+  Capture captured;
+  // The guard comes first, so that a construction at the same time is noticed later.
+  const std::string guard = bytes_at(variable.guard, variable.guard != 0 ? 1 : 0);
+  const bool is_constructed = guard.empty() || guard[0] != '\0';
+  if (is_constructed) Copier(variable, use, captured).run();
+  if (!is_constructed) captured.trace.add(variable.guard, guard);
+  v1::GlobalVariable& message = captured.message;
+  message.set_is_initial(message.is_initial() || !is_constructed);
+  message.set_module(variable.module.id);
+  message.set_offset(variable.address - variable.module.loaded.base);
+  message.set_size(variable.size);
+  message.set_name(variable.label());
+  message.set_is_in_static(use.is_in_static);
+  const std::optional<std::string> destructor =
+      variable.size >= sizeof(std::vector<char>) ? destructor_of(variable) : std::nullopt;
+  const std::string type = destructor.value_or("");
+  message.set_has_destructor(destructor.has_value());
+  if (type.starts_with("std::__cxx11::basic_string<char,")) message.set_type(v1::GlobalVariable::STRING);
+  if (is_for_numbers(type, "std::vector<")) message.set_type(v1::GlobalVariable::VECTOR_OF_NUMBERS);
+  return captured;
+}
+
+std::string line_of_set_up(const std::string& name) {
+  // A function's static variable can be named only through that function.
+  const std::size_t end_of_function = name.rfind(")::");
+  const std::string value = end_of_function != std::string::npos ? name.substr(0, end_of_function + 1) : name;
+  return absl::StrCat("client.set_up([](const auto& given) { ", value, " = given; }, ", value, ");");
+}
+
+std::string cannot_be_sent(const std::string& name) {
+  const std::string beginning =
+      absl::StrCat("it uses the global variable '", name, "', which the program has changed after init()");
+  if (name.find("+0x") != std::string::npos) {
+    return beginning +
+           ". The program is stripped, so the size of that variable is unknown. Do not strip the program, or "
+           "pass the value as an argument of the task";
+  }
+  return absl::StrCat(
+      beginning, ", and which is not made of numbers, strings and vectors alone. Send it before the first task:\n    ",
+      line_of_set_up(name), "\nIf it is a pointer or a file, pass the function that prepares it to set_up() instead");
+}
+
+}  // namespace penstock::proto_globals

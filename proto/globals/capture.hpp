@@ -1,0 +1,29 @@
+// Turns the present value of a variable into a message. It never changes a word because that looks like an address. Such a
+// word travels as it is, and the worker makes sure that a task which follows it is refused (traps.hpp).
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "globals.pb.h"
+#include "proto/globals/reach.hpp"
+
+namespace penstock::proto_globals {
+
+struct Capture {
+  v1::GlobalVariable message;  // without the use of the variable
+  Trace trace;
+  std::vector<Word> blocks;   // to which the variable itself points, and which travel with it
+  std::vector<Word> targets;  // the addresses in it that are the same in all processes
+  std::string refusal;        // why no task may run that can reach the variable; mostly empty
+};
+
+Capture capture(const Variable& variable, const Use& use);
+
+// Returns the call that sends a variable.
+std::string line_of_set_up(const std::string& name);
+// Returns the error for a variable that cannot be sent, with the line of set_up() that sends it.
+std::string cannot_be_sent(const std::string& name);
+
+}  // namespace penstock::proto_globals

@@ -1,0 +1,104 @@
+#include "proto/globals/values.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <new>
+#include <utility>
+
+namespace penstock::proto_globals {
+namespace {
+
+using Block = v1::GlobalBlock;
+using Part = v1::GlobalBlock::Part;
+
+// Returns the offsets of the bytes that the worker does not keep.
+std::vector<Range> sent_ranges(const Block& block) {
+  std::vector<Range> ranges;
+  Word at = 0;
+  for (int i = 0; i + 1 < block.kept_size(); i += 2) {
+    if (at < block.kept(i)) ranges.push_back({at, block.kept(i)});
+    at = block.kept(i + 1);
+  }
+  ranges.push_back({at, block.bytes().size()});
+  return ranges;
+}
+
+Word allocate(const Block& block) {
+  constexpr Word kAlignment = 64;
+  if (!block.is_aligned() || !has_plain_allocator()) return address_of(::operator new(block.capacity()));
+  void* const memory = std::aligned_alloc(kAlignment, (block.capacity() + kAlignment - 1) & -kAlignment);
+  if (memory == nullptr) throw std::bad_alloc();
+  return address_of(memory);
+}
+
+}  // namespace
+
+bool is_sound(const Block& block) {
+  const Word size = block.bytes().size();
+  return std::ranges::is_sorted(block.kept()) && (block.kept().empty() || *block.kept().rbegin() <= size) &&
+         std::ranges::all_of(block.parts(), [size](const Part& part) {
+           return part.offset() < size && size_of(part.kind()) <= size - part.offset() &&
+                  part.block().bytes().size() <= part.block().capacity() && is_sound(part.block());
+         });
+}
+
+bool has_value(Word address, const Block& block) {
+  std::optional<std::string> own = try_to_read(address, block.bytes().size());
+  if (!own) return false;
+  for (const Part& part : block.parts()) {
+    const Word at = part.offset();
+    const Word first = number_in(*own, at);
+    const Word second = number_in(*own, at + kWord);
+    const bool is_short = part.kind() == Part::SHORT_STRING;
+    if (part.kind() == Part::VECTOR && second - first != part.block().bytes().size()) return false;
+    if ((is_short || part.kind() == Part::STRING) && second != number_in(block.bytes(), at + kWord)) return false;
+    const bool has_text = !is_short || try_to_read(first, second) == block.bytes().substr(at + 2 * kWord, second);
+    if (!has_text || !has_value(first, part.block())) return false;
+    own->replace(at, size_of(part.kind()), block.bytes(), at, size_of(part.kind()));
+  }
+  return std::ranges::all_of(sent_ranges(block), [&](Range range) {
+    return own->compare(range.begin, range.end - range.begin, block.bytes(), range.begin, range.end - range.begin) == 0;
+  });
+}
+
+std::vector<WrittenValue::Allocated> WrittenValue::fill(Word address, const Block& block) {
+  for (const Range range : sent_ranges(block)) {
+    copy_bytes(pointer_to(address + range.begin), block.bytes().data() + range.begin, range.end - range.begin);
+  }
+  std::vector<Allocated> blocks;
+  for (const Part& part : block.parts()) {
+    const Word at = address + part.offset();
+    const Word begin = part.kind() == Part::SHORT_STRING ? at + 2 * kWord : allocate(part.block());
+    const std::array words{begin, begin + part.block().bytes().size(), begin + part.block().capacity()};
+    copy_bytes(pointer_to(at), words.data(), part.kind() == Part::VECTOR ? sizeof words : kWord);
+    if (part.kind() != Part::SHORT_STRING) blocks.push_back({at, begin, fill(begin, part.block())});
+  }
+  return blocks;
+}
+
+// A task may have freed a block itself, and then nothing points to it.
+void WrittenValue::free_all(const std::vector<Allocated>& blocks) {
+  for (const Allocated& each : blocks) {
+    if (number_at(each.pointer) != each.block) continue;
+    free_all(each.parts);
+    ::operator delete(pointer_to(each.block));
+  }
+}
+
+void WrittenValue::write(Word address, const Block& block) {
+  own_bytes_ = bytes_at(address, block.bytes().size());
+  written_ = sent_ranges(block);
+  address_ = address;
+  blocks_ = fill(address, block);
+}
+
+void WrittenValue::undo(bool frees) {
+  if (frees) free_all(blocks_);
+  for (const Range range : written_) {
+    copy_bytes(pointer_to(address_ + range.begin), own_bytes_.data() + range.begin, range.end - range.begin);
+  }
+  *this = {};
+}
+
+}  // namespace penstock::proto_globals

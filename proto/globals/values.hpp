@@ -1,0 +1,48 @@
+// Writes the value that a client has sent into a variable of a worker.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "globals.pb.h"
+#include "proto/globals/memory.hpp"
+
+namespace penstock::proto_globals {
+
+inline Word size_of(v1::GlobalBlock::Part::Kind kind) {
+  if (kind == v1::GlobalBlock::Part::POINTER) return kWord;
+  return kind == v1::GlobalBlock::Part::VECTOR ? sizeof(std::vector<char>) : sizeof(std::string);
+}
+
+// Returns whether the sizes and offsets of a block fit each other.
+bool is_sound(const v1::GlobalBlock& block);
+
+// Returns whether the memory has this value already.
+bool has_value(Word address, const v1::GlobalBlock& block);
+
+// The value of the client in one variable. It remembers the worker's own value, which destructors and earlier tasks need.
+class WrittenValue {
+ public:
+  bool is_written() const { return address_ != 0; }
+  // Call undo() first.
+  void write(Word address, const v1::GlobalBlock& block);
+  // Restores the worker's own value. With `frees`, it frees the blocks to which the variable still points.
+  void undo(bool frees);
+
+ private:
+  struct Allocated {
+    Word pointer;  // the address of the word that points to the block
+    Word block;
+    std::vector<Allocated> parts;
+  };
+
+  static std::vector<Allocated> fill(Word address, const v1::GlobalBlock& block);
+  static void free_all(const std::vector<Allocated>& blocks);
+
+  Word address_ = 0;
+  std::string own_bytes_;
+  std::vector<Range> written_;  // offsets
+  std::vector<Allocated> blocks_;
+};
+
+}  // namespace penstock::proto_globals

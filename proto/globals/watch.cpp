@@ -1,0 +1,360 @@
+#include "proto/globals/watch.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "penstock/detail/codec/encoding.hpp"
+#include "penstock/detail/tasks/libraries.hpp"
+#include "penstock/detail/tasks/task_context.hpp"
+#include "penstock/error.hpp"
+#include "proto/globals/baseline.hpp"
+#include "proto/globals/capture.hpp"
+#include "proto/globals/instructions.hpp"
+#include "proto/globals/surroundings.hpp"
+#include "proto/random.hpp"
+#include "runtime/tasks/program_events.hpp"
+
+namespace penstock::proto_globals {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+// One value of a variable. The watches of a client share it, so that a large value is sent once.
+struct Image {
+  Capture captured;
+  std::set<Word> pointers;  // as in Use
+  std::shared_ptr<const void> broadcast;
+
+  bool is_current() const { return captured.trace.are_small_parts_same() && captured.trace.are_large_parts_same(); }
+};
+using ImagePtr = std::shared_ptr<const Image>;
+
+enum class Role : std::uint8_t { kTask, kPinnedTask, kSetUp };
+
+class VariableWatch;
+
+// The watches that have not compared their large variables for the last task.
+struct Overdue {
+  detail::Mutex mutex;
+  std::vector<std::weak_ptr<VariableWatch>> watches PENSTOCK_GUARDED_BY(mutex);
+  std::atomic<std::uint64_t> waits{0};  // how often the program has waited for results
+};
+
+Overdue& overdue() {
+  static auto& all = *new Overdue;
+  return all;
+}
+
+// The constants of a stage name a function or another stage by the build-id of its module, and an offset.
+void add_roots(const detail::Stage& stage, std::vector<Word>& roots) {
+  for (const Module* module = first_module(); module != nullptr; module = module->next) {
+    const std::string& id = module->loaded.build_id;
+    if (id.empty() || !module->is_loaded) continue;
+    if (stage.module == id) roots.push_back(module->loaded.base + stage.offset);
+    for (std::size_t at = stage.constants.find(id); at != std::string::npos; at = stage.constants.find(id, at + 1)) {
+      Decoder rest(std::string_view(stage.constants).substr(at + id.size()));
+      if (std::uint64_t offset = 0; rest.read(offset)) roots.push_back(module->loaded.base + offset);
+    }
+  }
+}
+
+}  // namespace
+
+struct Watches::Shared {
+  ImagePtr image_of(const Variable& variable, const Use& use) PENSTOCK_REQUIRES(mutex) {
+    constexpr std::size_t kLargestInPlan = std::size_t{16} << 10;
+    auto image = std::make_shared<Image>(Image{.pointers = use.pointers});
+    if (ImagePtr known = images[&variable].lock()) {
+      if (std::ranges::includes(known->pointers, use.pointers) && known->is_current()) return known;
+      image->pointers.insert(known->pointers.begin(), known->pointers.end());
+    }
+    Use all = use;
+    all.pointers = image->pointers;
+    image->captured = capture(variable, all);
+    v1::GlobalVariable& message = image->captured.message;
+    std::string value = message.has_value() ? message.value().SerializeAsString() : "";
+    message.set_version(2 * std::hash<std::string>()(value) + (message.is_initial() ? 1 : 0));
+    if (value.size() > kLargestInPlan) {
+      message.clear_value();
+      message.set_broadcast("global-" + proto_random::token());
+      image->broadcast = broadcast(message.broadcast(), value);
+    }
+    images[&variable] = image;
+    return image;
+  }
+
+  const Broadcast broadcast;
+  detail::Mutex mutex = {};
+  std::map<const Variable*, std::weak_ptr<const Image>> images PENSTOCK_GUARDED_BY(mutex) = {};
+  std::map<std::pair<std::vector<Word>, Role>, std::weak_ptr<Watch>> watches PENSTOCK_GUARDED_BY(mutex) = {};
+  std::vector<WatchPtr> recent PENSTOCK_GUARDED_BY(mutex) = {};  // so that a loop of short plans analyses its code once
+  std::vector<Word> set_ups PENSTOCK_GUARDED_BY(mutex) = {};
+  std::uint64_t libraries PENSTOCK_GUARDED_BY(mutex) = 0;
+};
+
+namespace {
+
+// Small variables are compared for each task. Large ones are too, until that has cost too much without finding a change. They
+// are then compared for a twentieth of the time, and before and after each wait for results.
+class VariableWatch final : public Watch, public std::enable_shared_from_this<VariableWatch> {
+ public:
+  VariableWatch(std::weak_ptr<Watches::Shared> shared, std::vector<Word> roots, Role role)
+      : shared_(std::move(shared)), roots_(std::move(roots)), role_(role) {}
+
+  SnapshotPtr look(Depth depth) override {
+    const detail::MutexLock lock(mutex_);
+    return update(depth);
+  }
+  bool is_current(const SnapshotPtr& snapshot, Depth depth) override {
+    const detail::MutexLock lock(mutex_);
+    return update(depth) == snapshot;
+  }
+
+  bool is_constant() const override { return is_constant_.load(std::memory_order_relaxed); }
+  bool takes_functions() const override { return takes_functions_.load(std::memory_order_relaxed); }
+
+  // Throws Error if tasks may have missed a change.
+  void catch_up() {
+    const detail::MutexLock lock(mutex_);
+    if (!is_overdue_ || !compare_large_parts()) return;
+    const std::string why = std::exchange(missed_change_, "");
+    renew(Depth::kElement);
+    throw Error(why);
+  }
+
+ private:
+  struct Watched {
+    const Variable* variable;
+    const Use* use;
+    ImagePtr image = nullptr;
+    bool is_outdated = true;
+  };
+  static constexpr int kFreeComparisons = 32;
+
+  const SnapshotPtr& update(Depth depth) PENSTOCK_REQUIRES(mutex_) {
+    if (!snapshot_) depth = Depth::kTask;
+    const bool needs_surroundings =
+        depth == Depth::kTask ? !reach_.is_pure : depth == Depth::kElement && reach_.uses_surroundings;
+    const bool has_large = depth != Depth::kSmallVariables && has_large_change();
+    if (!snapshot_ || has_large || has_small_change() || (needs_surroundings && !surroundings_.is_current()))
+      renew(depth);
+    return snapshot_;
+  }
+
+  bool has_small_change() const PENSTOCK_REQUIRES(mutex_) {
+    for (const Watched& each : watched_) {
+      if (!each.image->captured.trace.are_small_parts_same()) return true;
+    }
+    return reach_.takes_functions && known_functions_ != detail::count_sent_functions();
+  }
+
+  bool has_large_change() PENSTOCK_REQUIRES(mutex_) {
+    if (!has_large_parts_) return false;
+    const std::uint64_t waits = overdue().waits;
+    if (std::exchange(known_waits_, waits) != waits || comparisons_ < kFreeComparisons ||
+        Clock::now() >= next_comparison_)
+      return compare_large_parts();
+    if (std::exchange(is_overdue_, true)) return false;
+    const detail::MutexLock lock(overdue().mutex);
+    if (!std::exchange(is_listed_, true)) overdue().watches.push_back(weak_from_this());
+    return false;
+  }
+
+  bool compare_large_parts() PENSTOCK_REQUIRES(mutex_) {
+    const Clock::time_point begin = Clock::now();
+    const Variable* changed = nullptr;
+    for (Watched& each : watched_) {
+      each.is_outdated = !each.image->captured.trace.are_large_parts_same();
+      if (each.is_outdated) changed = each.variable;
+    }
+    const Clock::time_point end = Clock::now();
+    next_comparison_ = end + 20 * (end - begin);
+    comparisons_ = changed == nullptr ? std::min(comparisons_ + 1, kFreeComparisons) : 0;
+    if (std::exchange(is_overdue_, false) && changed != nullptr) {
+      missed_change_ =
+          absl::StrCat("the large global variable '", changed->label(),
+                       "' has changed during a quick series of tasks that use it, so some of them may have got its old "
+                       "value. Wait for a result or call drain() before you change it, or pass it as an argument");
+    }
+    return changed != nullptr;
+  }
+
+  void analyse() PENSTOCK_REQUIRES(mutex_) {
+    known_functions_ = detail::count_sent_functions();
+    reach_ = reach_of(roots_);
+    if (reach_.takes_functions) {
+      for (const void* const function : detail::sent_functions()) add_root(address_of(function));
+      reach_ = reach_of(roots_);
+    }
+    watched_.clear();
+    for (const auto& [variable, use] : reach_.variables) {
+      if (use.is_loaded || use.is_taken || role_ == Role::kSetUp) watched_.push_back({variable, &use});
+    }
+    std::ranges::sort(watched_, {}, [](const Watched& each) { return each.variable->address; });
+    takes_functions_ = reach_.takes_functions;
+    is_constant_ = watched_.empty() && reach_.is_pure && !reach_.takes_functions;
+  }
+
+  bool add_root(Word root) PENSTOCK_REQUIRES(mutex_) {
+    if (std::ranges::count(roots_, root) > 0) return false;
+    roots_.push_back(root);
+    return true;
+  }
+
+  // Returns whether a variable points to code or data that the analysis has not seen.
+  bool renew_images(Watches::Shared& shared) PENSTOCK_REQUIRES(mutex_) {
+    constexpr std::size_t kMostRoots = 1000;
+    bool has_new_root = false;
+    has_large_parts_ = false;
+    for (Watched& each : watched_) {
+      if (std::exchange(each.is_outdated, false) || !each.image->captured.trace.are_small_parts_same()) {
+        const detail::MutexLock lock(shared.mutex);
+        each.image = shared.image_of(*each.variable, *each.use);
+      }
+      has_large_parts_ |= each.image->captured.trace.has_large_parts();
+      for (const Word target : each.image->captured.targets) {
+        if (roots_.size() < kMostRoots && !module_at(target)->data.contains(target)) has_new_root |= add_root(target);
+      }
+    }
+    return has_new_root;
+  }
+
+  void renew(Depth depth) PENSTOCK_REQUIRES(mutex_);
+  void describe(const Watched& watched, v1::Globals& to, std::map<Word, const Variable*>& owners) const;
+
+  const std::weak_ptr<Watches::Shared> shared_;
+  detail::Mutex mutex_;
+  std::vector<Word> roots_ PENSTOCK_GUARDED_BY(mutex_);
+  const Role role_;
+  Reach reach_ PENSTOCK_GUARDED_BY(mutex_);
+  std::vector<Watched> watched_ PENSTOCK_GUARDED_BY(mutex_);
+  OwnSurroundings surroundings_ PENSTOCK_GUARDED_BY(mutex_);
+  SnapshotPtr snapshot_ PENSTOCK_GUARDED_BY(mutex_);
+  std::size_t known_functions_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  std::atomic<bool> is_constant_{false};
+  std::atomic<bool> takes_functions_{false};
+
+  bool has_large_parts_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  int comparisons_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // since the last change of a large part
+  Clock::time_point next_comparison_ PENSTOCK_GUARDED_BY(mutex_);
+  std::uint64_t known_waits_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  bool is_overdue_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool is_listed_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  std::string missed_change_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+void before_wait() {
+  ++overdue().waits;
+  std::vector<std::weak_ptr<VariableWatch>> watches;
+  {
+    const detail::MutexLock lock(overdue().mutex);
+    std::erase_if(overdue().watches, [](const auto& each) { return each.expired(); });
+    watches = overdue().watches;
+  }
+  for (const auto& each : watches) {
+    if (const auto watch = each.lock()) watch->catch_up();
+  }
+}
+
+void VariableWatch::describe(const Watched& watched, v1::Globals& to, std::map<Word, const Variable*>& owners) const {
+  const Use& use = *watched.use;
+  const Capture& captured = watched.image->captured;
+  const Word size = watched.variable->size;
+  v1::GlobalVariable& message = *to.add_variables() = captured.message;
+  message.set_is_assigned(use.is_stored || use.is_counted || use.is_once_flag);
+  message.set_is_scratch(use.is_stored || use.is_once_flag || (use.is_taken && size > kWord && use.locks.empty()));
+  message.set_is_generator(use.is_scrambled && !use.is_seeded && size >= sizeof(int) && size <= 4 * kWord);
+  if (!captured.refusal.empty()) message.set_refusal(captured.refusal);
+  // Two pointers to one block would point to two copies on the worker.
+  for (const Word block : captured.blocks) {
+    const Variable* const owner = owners.try_emplace(block, watched.variable).first->second;
+    if (owner != watched.variable) message.set_refusal(cannot_be_sent(message.name()));
+  }
+}
+
+void VariableWatch::renew(Depth depth) {
+  const std::shared_ptr<Watches::Shared> shared = shared_.lock();
+  if (!shared && snapshot_) return;
+  v1::Globals message;
+  if (!roots_.empty() && !decoder_problem().empty()) {
+    message.set_refusal(absl::StrCat("its global variables cannot be found, because Capstone is missing (",
+                                     decoder_problem(),
+                                     "). Install it where the client runs. Debian's package is libcapstone4"));
+  } else if (!roots_.empty() && shared) {
+    if (!snapshot_ || (reach_.takes_functions && known_functions_ != detail::count_sent_functions())) analyse();
+    while (renew_images(*shared)) analyse();
+  } else {
+    reach_.is_pure = false;  // The code of a named task is unknown.
+    reach_.uses_surroundings = true;
+  }
+  if (depth != Depth::kSmallVariables) surroundings_.renew();
+  if (has_large_parts_) detail::observe_waits(&before_wait);
+  Snapshot snapshot;
+  std::map<Word, const Variable*> owners;
+  for (const Watched& each : watched_) {
+    describe(each, message, owners);
+    if (each.image->broadcast) snapshot.uses.push_back(each.image->broadcast);
+  }
+  if (const std::string reason = reason_against_workers(); !reason.empty()) message.set_refusal(reason);
+  if (!missed_change_.empty()) message.set_refusal(std::exchange(missed_change_, ""));
+  message.set_is_pinned(role_ == Role::kPinnedTask);
+  message.set_is_set_up(role_ == Role::kSetUp);
+  *message.mutable_surroundings() = surroundings_.message();
+  message.set_has_entropy(reach_.has_entropy);
+  message.set_is_pure(reach_.is_pure);
+  message.set_process(number_of_process());
+  snapshot.bytes = message.SerializeAsString();
+  if (!snapshot_ || snapshot.bytes != snapshot_->bytes)
+    snapshot_ = std::make_shared<const Snapshot>(std::move(snapshot));
+}
+
+}  // namespace
+
+Watches::Watches(Broadcast broadcast) : shared_(new Shared{std::move(broadcast)}) {}
+
+WatchPtr Watches::of(std::span<const detail::Stage> stages, bool is_pinned) {
+  constexpr std::size_t kMostRecent = 64;
+  take_baselines(/*is_at_start=*/false);
+  std::vector<Word> roots;
+  for (const detail::Stage& stage : stages) add_roots(stage, roots);
+  const std::uint64_t libraries = detail::library_generation();
+  const detail::MutexLock lock(shared_->mutex);
+  if (std::exchange(shared_->libraries, libraries) != libraries) shared_->watches.clear();
+  const std::vector<Word>& set_ups = shared_->set_ups;
+  const bool is_known = std::ranges::all_of(roots, [&](Word root) { return std::ranges::count(set_ups, root) > 0; });
+  const Role role = !is_pinned ? Role::kTask : is_known ? Role::kSetUp : Role::kPinnedTask;
+  if (!roots.empty() && role != Role::kSetUp) roots.insert(roots.end(), set_ups.begin(), set_ups.end());
+  std::weak_ptr<Watch>& known = shared_->watches[{roots, role}];
+  if (WatchPtr watch = known.lock()) return watch;
+  const auto watch = std::make_shared<VariableWatch>(shared_, std::move(roots), role);
+  known = watch;
+  if (shared_->recent.size() == kMostRecent) shared_->recent.erase(shared_->recent.begin());
+  shared_->recent.push_back(watch);
+  return watch;
+}
+
+SnapshotPtr Watches::add_set_up(const detail::Stage& stage) {
+  take_baselines(/*is_at_start=*/false);
+  std::vector<Word> roots;
+  add_roots(stage, roots);
+  {
+    const detail::MutexLock lock(shared_->mutex);
+    for (const Word root : roots) {
+      if (std::ranges::count(shared_->set_ups, root) == 0) shared_->set_ups.push_back(root);
+    }
+  }
+  return std::make_shared<VariableWatch>(shared_, std::move(roots), Role::kSetUp)->look(Watch::Depth::kTask);
+}
+
+std::string reason_against_workers() {
+  const std::string& path = file_emptied_before_start();
+  if (path.empty() || detail::task_context().host != nullptr) return "";
+  return absl::StrCat("the program has opened '", path,
+                      "' for writing before penstock::init(), so each worker would empty that file again. Open it in "
+                      "main() after init(), or open it with std::ios::app");
+}
+
+}  // namespace penstock::proto_globals

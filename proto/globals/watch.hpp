@@ -1,0 +1,68 @@
+// The client's side: watches the variables that its functions can reach, and takes a new snapshot when one has changed.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "penstock/detail/tasks/stage.hpp"
+
+namespace penstock::proto_globals {
+
+// The variables and the surroundings at one moment. It never changes.
+struct Snapshot {
+  std::string bytes;                              // a serialised v1::Globals
+  std::vector<std::shared_ptr<const void>> uses;  // the broadcast values that it names
+};
+using SnapshotPtr = std::shared_ptr<const Snapshot>;
+
+// The variables of some functions. Thread-safe.
+class Watch {
+ public:
+  virtual ~Watch() = default;
+
+  // Says how much is compared.
+  enum class Depth : std::uint8_t {
+    kSmallVariables,
+    kElement,  // all variables, and the surroundings if the functions use files or local times
+    kTask,     // everything
+  };
+
+  // Returns the same snapshot as before if nothing has changed.
+  virtual SnapshotPtr look(Depth depth) = 0;
+  // Returns whether look() gives this snapshot.
+  virtual bool is_current(const SnapshotPtr& snapshot, Depth depth) = 0;
+  // Returns whether look() always gives the same snapshot.
+  virtual bool is_constant() const = 0;
+  // Returns whether the arguments of a task can bring further functions. Then look again after they are encoded.
+  virtual bool takes_functions() const = 0;
+};
+using WatchPtr = std::shared_ptr<Watch>;
+
+// The watches of one client. Thread-safe.
+class Watches {
+ public:
+  // Offers a large value to the workers while the result exists.
+  using Broadcast = std::function<std::shared_ptr<const void>(const std::string& name, const std::string& bytes)>;
+
+  explicit Watches(Broadcast broadcast);
+
+  // `is_pinned` says that the tasks are meant for one worker. Those of run_on_all() then count as a set-up.
+  WatchPtr of(std::span<const detail::Stage> stages, bool is_pinned);
+  // Returns the snapshot for a function of set_up(). The objects that it makes may call further code, so later watches
+  // include this function.
+  SnapshotPtr add_set_up(const detail::Stage& stage);
+
+  struct Shared;
+
+ private:
+  const std::shared_ptr<Shared> shared_;
+};
+
+// Returns why this program cannot have worker processes, or an empty text.
+std::string reason_against_workers();
+
+}  // namespace penstock::proto_globals
