@@ -1,0 +1,63 @@
+#!/usr/bin/env python3
+"""compare_test.py PROGRAM [KIND...] runs the cases of cases.cpp, and demands the serial result or a refusal with the variable's name.
+
+A KIND says how the program was built: `stripped`, `fixed` for one that is not position-independent, `static` for one with a static
+libstdc++, or `sanitized`.
+"""
+
+import concurrent.futures
+import os
+import subprocess
+import sys
+import tempfile
+
+RIGHT = """number array large_array struct string vector large_vector nested array_of_strings mixed_struct pointer unique_pointer
+    environment singleton first_value library other_thread like_addresses vector_like_addresses constant_tables lazy_values
+    bookkeeping unused_pointer logs seeded_twister seeded_small_engine own_twister own_static_twister""".split()
+REFUSED = {
+    "map": "settings::prices", "inner_node": "settings::filled", "hash_table": "settings::hashed",
+    "static_map": "settings::registry()::all", "function": "settings::operation", "callback": "settings::callback",
+    "path": "settings::path", "descriptor": "settings::descriptor", "twister": "settings::twister", "static_twister": "engine",
+    "thread_local_twister": "engine", "small_engine": "settings::small_engine", "own_generator": "settings::shifted",
+}
+HAVE_REMEDY = ["map", "static_map", "function", "descriptor", "twister"]
+# These cases may be either right or refused.
+EITHER = {
+    "fixed": ["function", "callback"],
+    "static": ["constant_tables"],
+    "sanitized": ["like_addresses"],  # All processes have their heap at the same address.
+}
+RIGHT_IF_STRIPPED = "number struct string vector large_vector singleton other_thread constant_tables lazy_values".split()
+
+
+def run(program, *arguments):
+    with tempfile.TemporaryDirectory() as folder:
+        done = subprocess.run([program, *arguments], capture_output=True, text=True, cwd=folder, env={**os.environ, "CASE_FILE": program})
+    return done.stdout if (done.returncode, done.stderr) == (0, "") else f"status {done.returncode}: {done.stdout} {done.stderr}"
+
+
+def problem_of(program, kinds, case, *remedy):
+    found = run(program, case, *remedy)
+    is_refusal = not found.startswith("status") and "global" in found
+    if "stripped" in kinds:
+        is_good = found == "same" or (is_refusal and case not in RIGHT_IF_STRIPPED)
+    elif any(case in EITHER.get(kind, []) for kind in kinds):
+        is_good = found == "same" or is_refusal
+    elif case in REFUSED and not remedy:
+        is_good = is_refusal and REFUSED[case] + "'" in found and "set_up(" in found
+    else:
+        is_good = found == "same"
+    return "" if is_good else f"{case} {' '.join(remedy)}: {found}\n"
+
+
+def main(program, *kinds):
+    runs = [(case,) for case in [*RIGHT, *REFUSED]] + [(case, "set_up") for case in HAVE_REMEDY]
+    if "stripped" in kinds:
+        runs = [(case,) for case in [*RIGHT_IF_STRIPPED, "array", "map", "pointer", "like_addresses"]]
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        problems = "".join(pool.map(lambda each: problem_of(os.path.abspath(program), kinds, *each), runs))
+    sys.exit(problems or 0)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

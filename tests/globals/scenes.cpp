@@ -1,0 +1,218 @@
+// scenes NAME: the programs of scenes_test.py, in which global variables and surroundings meet other features.
+#include <unistd.h>
+
+#include <clocale>
+#include <filesystem>
+#include <fstream>
+#include <iostream>
+#include <map>
+#include <numeric>
+#include <penstock/penstock.hpp>
+#include <set>
+#include <thread>
+
+using penstock::Client;
+
+namespace {
+
+long factor = 1;
+long offset = 0;
+std::vector<long> large;
+std::vector<long> results;
+std::map<int, long> prices;
+std::ofstream report(std::getenv("REPORT") != nullptr ? std::getenv("REPORT") : "");
+
+long scale(long x) { return x * factor; }
+long shift(long x) { return x + offset; }
+long first_of_large(long x) { return x + large.at(0); }
+auto up_to(long count) { return std::views::iota(0L, count); }
+
+struct Shape {
+  virtual ~Shape() = default;
+  virtual long area() const = 0;
+};
+struct Square : Shape {
+  explicit Square(long length) : side(length) {}
+  long area() const override { return side * side * factor; }
+  long side;
+  PENSTOCK_CLASS(Square, side);
+};
+
+template <class Range>
+void print(const Range& values) {
+  for (const auto& value : values) std::cout << value << ' ';
+}
+
+// Prints how many elements have not got the value of their emit().
+void stream(const Client& client) {
+  long wrong = 0;
+  long next = 0;
+  penstock::Stream<long> numbers;
+  numbers.scatter(client).map(scale).map(shift).gather().sink([&](long x) {
+    wrong += x != next * (next / 1000) + next / 7000;
+    ++next;
+  });
+  for (const long x : up_to(30'000)) {
+    factor = x / 1000;
+    offset = x / 7000;
+    numbers.emit(x);
+  }
+  numbers.drain();
+  std::cout << next << ' ' << wrong;
+}
+
+void sweep_without_waits(const Client& client) {
+  large.resize(100'000);
+  std::vector<penstock::Future<long>> futures;
+  for (const long x : up_to(100)) {
+    large[0] = x;
+    futures.push_back(client.submit(first_of_large, 0L));
+  }
+  const std::vector<long> values = client.gather(futures);
+  std::cout << std::ranges::equal(values, up_to(100));
+}
+
+// Many quick tasks, after which a large variable changes. Without a wait between them, the last task may be refused.
+void series(const Client& client, bool waits) {
+  large.resize(1'000'000);
+  std::vector<penstock::Future<long>> futures;
+  while (futures.size() < 2000) futures.push_back(client.submit(first_of_large, 0L));
+  if (waits) futures.back().wait();
+  large[0] = 5;
+  std::cout << client.submit(first_of_large, 0L).get();
+}
+
+long with_scratch(long x) {
+  static std::vector<long> parts;
+  static long current;
+  parts.assign(static_cast<std::size_t>(x) + 1, x);
+  current = x;
+  const long scaled = Client::current().submit(scale, x).get();
+  return scaled + current + std::reduce(parts.begin(), parts.end());
+}
+
+void set_up_and_main(const Client& client) {
+  const auto append = [] { results.push_back(offset); };
+  const auto look = [] { return static_cast<long>(results.size()) * 100 + results.back() * 10 + factor; };
+  offset = 3;
+  factor = 2;
+  append();
+  client.set_up(append);
+  client.set_up([](long given) { factor = given; }, 4L);
+  std::cout << client.submit(look).get() << ' ';
+  factor = 5;
+  std::cout << client.submit(look).get();
+}
+
+// The first task is refused. The program then follows the advice.
+void advice(const Client& client) {
+  const auto price = [](int item) { return prices.at(item); };
+  prices[1] = 42;
+  try {
+    client.submit(price, 1).get();
+  } catch (const penstock::TaskRefused& error) {
+    std::cout << error.what() << '\n';
+  }
+  client.set_up([](const auto& given) { prices = given; }, prices);
+  std::cout << client.submit(price, 1).get();
+}
+
+void surroundings(const Client& client) {
+  const auto describe = [] {
+    const std::time_t epoch = 0;
+    std::tm parts{};
+    return std::filesystem::current_path().filename().string() + ' ' +
+           std::to_string(localtime_r(&epoch, &parts)->tm_hour) + ' ' + std::setlocale(LC_CTYPE, nullptr);
+  };
+  std::vector<penstock::Future<std::string>> futures;
+  for (const std::string folder : {"one", "two"}) {
+    std::filesystem::create_directory(folder);
+    std::filesystem::current_path(folder);
+    setenv("TZ", folder == "one" ? "Asia/Tokyo" : "ABC-3", 1);
+    std::locale::global(std::locale(folder == "one" ? "C.UTF-8" : "C"));
+    futures.push_back(client.submit(describe));
+  }
+  print(client.gather(futures));
+}
+
+void missing_folder(const Client& client) {
+  std::filesystem::create_directory("gone");
+  std::filesystem::current_path("gone");
+  const auto read = [](const std::string& path, long) { return std::filesystem::file_size(path); };
+  // The task waits until its folder is gone.
+  const auto remove = [](const std::string& folder) { return static_cast<long>(std::filesystem::remove(folder)); };
+  const std::string folder = std::filesystem::current_path();
+  std::filesystem::current_path("..");
+  const auto removed = client.submit(remove, client.submit(
+                                                 [](const std::string& path) {
+                                                   while (!std::filesystem::exists("go")) std::this_thread::yield();
+                                                   return path;
+                                                 },
+                                                 folder));
+  std::filesystem::current_path("gone");
+  const auto size = client.submit(read, std::string("go"), removed);
+  std::ofstream("../go") << "x";
+  std::cout << size.get();
+}
+
+void run(const std::string& name) {
+  penstock::LocalOptions options{.workers = name == "scratch" ? 1 : 2, .dashboard = false};
+  if (name == "shared_process")
+    options = {.workers = 1, .threads = 4, .dashboard = false, .client = {.threads_per_process = 0}};
+  report << "heading" << std::endl;
+  const auto client = Client::from_environment(options);
+  factor = 3;
+  if (name == "stream" || name == "shared_process") stream(client);
+  if (name == "sweep_without_waits") sweep_without_waits(client);
+  if (name.starts_with("series")) series(client, name == "series_and_wait");
+  if (name == "scratch") print(client.gather(client.map(with_scratch, up_to(5))));
+  if (name == "set_up_and_main") set_up_and_main(client);
+  if (name == "advice") advice(client);
+  if (name == "surroundings") surroundings(client);
+  if (name == "missing_folder") missing_folder(client);
+  if (name == "reduction") {
+    for (factor = 1; factor <= 3; ++factor)
+      std::cout << client.transform_reduce(up_to(100), 0L, std::plus<>(), scale) << ' ';
+  }
+  if (name == "code_in_arguments") {
+    offset = 7;
+    const auto call = [](long (*function)(long)) { return function(1); };
+    const auto area = [](const std::shared_ptr<Shape>& shape) { return shape->area(); };
+    print(client.gather(client.map(call, std::vector{&scale, &shift})));
+    std::cout << client.submit(area, std::shared_ptr<Shape>(std::make_shared<Square>(2))).get();
+  }
+  if (name == "state") {
+    penstock::Stream<long> numbers;
+    numbers.scatter(client).accumulate([](long sum, long x) { return sum + scale(x); }, 0L).gather().sink([](long sum) {
+      std::cout << sum << ' ';
+    });
+    for (factor = 1; factor <= 3; ++factor) numbers.emit(10), numbers.drain();
+  }
+  if (name == "result_in_a_global") {
+    results.resize(4);
+    client.gather(client.map([](long x) { results[static_cast<std::size_t>(x)] = x + 1; }, up_to(4)));
+    print(results);
+  }
+  if (name == "run_on_all") {
+    const auto fill = [] { prices[1] += 42; };
+    fill();
+    for (const auto& [worker, done] : client.run_on_all(fill)) done.get();
+    std::cout << client.submit([] { return prices.at(1); }).get();
+  }
+  if (name == "rand") {
+    std::set<std::pair<int, long>> draws;
+    for (const auto& [worker, draw] : client.run_on_all([] { return std::pair(std::rand(), lrand48()); }))
+      draws.insert(draw.get());
+    std::cout << draws.size();
+  }
+}
+
+}  // namespace
+
+int main(int, char** argv) try {
+  penstock::init();
+  run(argv[1]);
+} catch (const penstock::Error& error) {
+  std::cout << error.what();
+  return 3;
+}

@@ -1,0 +1,43 @@
+#!/usr/bin/env python3
+"""scenes_test.py PROGRAM [NAME...] runs the programs of scenes.cpp, and compares their status and output."""
+
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+
+SCENES = {
+    "stream": "0: 30000 0",
+    "shared_process": "0: 30000 0",
+    "sweep_without_waits": "0: 1",
+    "series_and_wait": "0: 5",
+    "series": "0: 5|3: .*the large global variable 'large' has changed.*Wait for a result.*",
+    "scratch": "0: 0 6 14 24 36",
+    "set_up_and_main": "0: 134 135",
+    "advice": "0: .*'prices'.*" + re.escape("client.set_up([](const auto& given) { prices = given; }, prices);") + ".*\n42",
+    "surroundings": r"0: one 9 C\.UTF-8 two 3 C",
+    "missing_folder": "3: .*lacks the program's working directory '.*/gone'.*",
+    "reduction": "0: 4950 9900 14850",
+    "code_in_arguments": "0: 3 8 12",
+    "state": "0: 10 30 60",
+    "result_in_a_global": "3: .*returns nothing, and only changes the global variable 'results'.*",
+    "run_on_all": "0: 42",
+    "rand": "0: 2",
+    "emptied_file": r"3: .*has opened '.*/report\.txt' for writing before penstock::init.*",
+}
+
+
+def problem_of(program, name):
+    with tempfile.TemporaryDirectory() as folder:
+        variables = {"REPORT": "report.txt"} if name == "emptied_file" else {}
+        done = subprocess.run([program, name], capture_output=True, text=True, cwd=folder, env={**os.environ, **variables})
+        has_report = not variables or pathlib.Path(folder, "report.txt").read_text() == "heading\n"
+    found = f"{done.returncode}: {done.stdout.strip()}"
+    is_good = re.fullmatch(SCENES[name], found, re.S) and not done.stderr and has_report
+    return "" if is_good else f"{name}: {found} {done.stderr}\n"
+
+
+if __name__ == "__main__":
+    sys.exit("".join(problem_of(os.path.abspath(sys.argv[1]), name) for name in sys.argv[2:] or SCENES) or 0)
